@@ -20,10 +20,22 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let descriptors = protox::compile(&files, [root])?;
     let out = PathBuf::from(std::env::var("OUT_DIR")?);
     std::fs::write(out.join("portcullis.bin"), descriptors.encode_to_vec())?;
+    std::fs::write(out.join("messages.bin"), messages(&descriptors).encode_to_vec())?;
     std::fs::write(out.join("calls.rs"), calls(&descriptors))?;
     std::fs::write(out.join("event_kinds.rs"), format!("&{:?}", event_kinds(&descriptors)))?;
     tonic_prost_build::configure().bytes(".").compile_fds(descriptors)?;
     Ok(())
+}
+
+/// The messages of the public API alone: no comments, source positions, services or internal package.
+fn messages(descriptors: &FileDescriptorSet) -> FileDescriptorSet {
+    let mut stripped = descriptors.clone();
+    stripped.file.retain(|file| file.package() != "portcullis.internal.v1");
+    for file in &mut stripped.file {
+        file.source_code_info = None;
+        file.service.clear();
+    }
+    stripped
 }
 
 /// What each request of the public contract is for, of the methods with one request and one answer. A request with a

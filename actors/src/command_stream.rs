@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use portcullis_domain::backoff::Backoff;
 use portcullis_domain::command::{ActorBody, ActorCommand, CommandBody};
 use portcullis_domain::id::{CommandNo, Epoch, Sequence};
 use portcullis_domain::outcome::{Outcome, Refusal};
@@ -19,8 +20,7 @@ use crate::ports::{ProposeError, Proposer};
 /// The ledger remembers this many outcomes of an actor, so no more may be under way.
 pub(crate) const IN_FLIGHT_MAX: usize = 64;
 
-const RETRY_FIRST: Duration = Duration::from_millis(20);
-const RETRY_MAX: Duration = Duration::from_secs(2);
+const RETRY: Backoff = Backoff::new(Duration::from_millis(20), Duration::from_secs(2));
 /// What an actor had in hand when it ended is asked about for so long.
 const LAST_WORD: Duration = Duration::from_secs(5);
 
@@ -154,7 +154,7 @@ async fn propose(
     ended: CancellationToken,
 ) {
     let sequence = command.sequence;
-    let mut wait = RETRY_FIRST;
+    let mut backoff = RETRY;
     let mut until: Option<Instant> = None;
     loop {
         let answer = proposer
@@ -169,13 +169,13 @@ async fn propose(
             Err(error) => {
                 debug!(%sequence, %error, "command has no outcome yet");
                 portcullis_domain::mutant!(RetriesStop, return);
+                let wait = backoff.next_delay();
                 match error {
-                    ProposeError::NotApplied { retry_after, .. } => retry_after.max(wait).min(RETRY_MAX),
+                    ProposeError::NotApplied { retry_after, .. } => retry_after.max(wait).min(RETRY.max()),
                     _ => wait,
                 }
             }
         };
-        wait = (wait * 2).min(RETRY_MAX);
         if until.is_none() {
             tokio::select! {
                 () = tokio::time::sleep(pause) => {}

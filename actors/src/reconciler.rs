@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use portcullis_domain::backoff::Backoff;
 use portcullis_domain::command::{ClusterCommand, CommandBody};
 use portcullis_domain::id::{CommandNo, Epoch};
 use portcullis_domain::ledger::Ledger;
@@ -34,8 +35,7 @@ use crate::scheduler::SchedulerActor;
 use crate::shell::{Role, Routing, Shell, Signal, Start};
 use crate::wake_flag::WakeFlag;
 
-const BACKOFF_FIRST: Duration = Duration::from_millis(200);
-const BACKOFF_MAX: Duration = Duration::from_secs(10);
+const RESTART: Backoff = Backoff::new(Duration::from_millis(200), Duration::from_secs(10));
 /// An actor that ran for so long starts with a clean record.
 const FORGIVEN: Duration = Duration::from_secs(60);
 
@@ -89,7 +89,8 @@ pub(crate) struct Setup {
 /// An actor that crashed and waits for a new epoch.
 struct Crashed {
     epoch: Epoch,
-    backoff: Duration,
+    /// Earlier crashes in a row.
+    attempts: u32,
     at: Instant,
     asking: bool,
 }
@@ -167,7 +168,7 @@ impl Actor for Reconciler {
             ReconcilerMessage::Asked(key) => {
                 if let Some(crashed) = state.crashed.get_mut(&key) {
                     crashed.asking = false;
-                    crashed.at = Instant::now() + crashed.backoff;
+                    crashed.at = Instant::now() + RESTART.delay(crashed.attempts);
                 }
             }
             ReconcilerMessage::Announced => state.announcing = false,
@@ -302,20 +303,19 @@ impl ReconcilerState {
         if key == ActorKey::Placement {
             // It has no epoch: every step it takes is compare-and-set. The next look starts it again.
             self.placing = None;
-            self.look_after(BACKOFF_FIRST);
+            self.look_after(RESTART.initial());
             return;
         }
-        let backoff = match self.crashed.get(&key) {
-            Some(before) if now.saturating_duration_since(before.at) < FORGIVEN => {
-                (before.backoff * 2).min(BACKOFF_MAX)
-            }
-            _ => BACKOFF_FIRST,
+        let attempts = match self.crashed.get(&key) {
+            Some(before) if now.saturating_duration_since(before.at) < FORGIVEN => before.attempts.saturating_add(1),
+            _ => 0,
         };
+        let backoff = RESTART.delay(attempts);
         self.crashed.insert(
             key,
             Crashed {
                 epoch,
-                backoff,
+                attempts,
                 at: now + backoff,
                 asking: false,
             },

@@ -3,7 +3,6 @@
 //!
 //! `tests/repository` checks the dependencies between the packages.
 
-pub mod account;
 pub mod campaign;
 mod checker;
 pub mod cluster;
@@ -11,6 +10,7 @@ pub mod damage;
 pub mod disk;
 mod evidence;
 pub mod history;
+pub mod invariants;
 pub mod linearizability;
 pub mod load;
 pub mod nemesis;
@@ -18,15 +18,25 @@ pub mod oracle;
 pub mod passes;
 pub mod port;
 pub mod program;
-pub mod promises;
 pub mod simulation;
 pub mod trace;
 pub mod wait;
 pub mod write;
+pub mod write_journal;
 
 pub use campaign::report;
 
 /// Checks the clients' history against the log.
 pub mod court {
     pub use crate::checker::Checker as Court;
+}
+
+/// The former path of [`write_journal`].
+pub mod account {
+    pub use super::write_journal::*;
+}
+
+/// The former path of [`invariants`].
+pub mod promises {
+    pub use super::invariants::*;
 }

@@ -9,8 +9,8 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tonic::transport::Channel;
 
-use crate::account::Account;
 use crate::write::{self, Told};
+use crate::write_journal::Account;
 
 /// Clients that run beside each other.
 const CLIENTS: usize = 2;

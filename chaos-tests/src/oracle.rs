@@ -14,9 +14,9 @@ use portcullis_proto::v1::log_service_client::LogServiceClient;
 use prost::Message as _;
 use tonic::transport::Channel;
 
-use crate::account::Account;
 use crate::cluster::{CALL, call, deadline};
 use crate::write::{SOURCE, Told, equipment};
+use crate::write_journal::Account;
 
 /// Entries that are asked for at the same time.
 const AT_ONCE: usize = 32;

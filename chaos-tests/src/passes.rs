@@ -8,8 +8,8 @@ use portcullis_config::PortClock;
 use portcullis_domain::id::Timestamp;
 
 use crate::cluster::{Blueprint, Cluster};
+use crate::invariants::{Evidence, Violation, readings_kept};
 use crate::port::{Misbehaviour, Nodes, Port, PortOptions};
-use crate::promises::{Evidence, Violation, readings_kept};
 use crate::wait::eventually;
 
 /// Port seconds in a real one: a pass takes less than a second then, so that many end while somebody is hurt.

@@ -75,6 +75,8 @@ mod watch;
 
 use std::collections::BTreeMap;
 
+use exchange_rates::RatesEntry;
+use look_again::LookAgainEntry;
 use portcullis_domain::evidence::{Modality, ThreatFamily};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::Digest;
@@ -85,14 +87,11 @@ use portcullis_domain::policy::{
 };
 use portcullis_domain::ruling::TwoOfficers;
 use portcullis_domain::text_file::{self, NotText};
-use serde::{Deserialize, Serialize};
-use thiserror::Error;
-
-use exchange_rates::RatesEntry;
-use look_again::LookAgainEntry;
 use selection::SelectionEntry;
 pub use selection::percent_to_ppm;
 use sensor_kind::KindEntry;
+use serde::{Deserialize, Serialize};
+use thiserror::Error;
 use watch::WatchEntry;
 
 /// What a scope that names a commodity begins with.
@@ -529,7 +528,7 @@ fn unknown<const N: usize>(key: &str, value: &str, words: [&str; N]) -> PolicyFi
 
 #[cfg(test)]
 mod tests {
-    use portcullis_domain::second_look::LookAgain;
+    use portcullis_domain::rescan::LookAgain;
 
     use super::*;
 

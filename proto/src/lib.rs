@@ -35,3 +35,7 @@ pub const EVENT_KINDS: &[&str] = include!(concat!(env!("OUT_DIR"), "/event_kinds
 
 /// The descriptors of everything above, for gRPC reflection.
 pub const FILE_DESCRIPTOR_SET: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/portcullis.bin"));
+
+/// The descriptors of the messages of [`v1`], without comments: a quarter of [`FILE_DESCRIPTOR_SET`], for short-lived processes.
+#[doc(hidden)]
+pub const MESSAGE_DESCRIPTOR_SET: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/messages.bin"));

@@ -12,21 +12,21 @@
 //!
 //! | Directory | Subject | Public modules |
 //! |---|---|---|
-//! | `base` | Identifiers, the canonical encoding, hashing, cluster versions, refusals and findings | [`codec`], [`finding`], [`id`], [`merkle`], [`text`], [`text_file`], [`version`] |
+//! | `base` | Identifiers, the canonical encoding, hashing, cluster versions, refusals and findings | [`backoff`], [`codec`], [`finding`], [`id`], [`merkle`], [`text`], [`text_file`], [`version`] |
 //! | `freight` | Containers and their documents | [`document`], [`equipment`], [`exchange`], [`manifest`], [`packed`], [`routing`] |
 //! | `sensing` | Lanes and their devices, raw readings, and the evidence derived from them | [`barrier`], [`evidence`], [`lane`], [`model`], [`reading`] |
-//! | `screening` | Policies, selection, fusion, drift, scheduling, inspections, rulings and retention | [`drift`], [`examination`], [`fusion`], [`gate`], [`inspection`], [`policy`], [`privacy`], [`retention`], [`rollout`], [`ruling`], [`schedule`], [`search`], [`second_look`], [`selection`], [`sharing`], [`targeting`], [`visit`] |
+//! | `screening` | Policies, selection, fusion, drift, scheduling, inspections, rulings and retention | [`drift`], [`examination`], [`fusion`], [`gate`], [`inspection`], [`policy`], [`privacy`], [`retention`], [`rollout`], [`ruling`], [`schedule`], [`search`], [`rescan`], [`selection`], [`sharing`], [`targeting`], [`visit`] |
 //! | `cluster` | Nodes, actor placement, messages, readiness, alarms and drills | [`alarm`], [`drill`], [`message`], [`placement`], [`readiness`], [`roster`] |
 //! | `auth` | Identities, roles, accounts, sessions and webhook subscriptions | [`access`], [`account`], [`session`], [`webhook`] |
 //! | `log` | Commands, their outcomes, and the events of the decision log | [`command`], [`event`], [`outcome`], [`rebuilding`] |
 //! | `ledger` | The replicated state machine | [`ledger`] |
-//! | `operations` | Read-only views of the ledger that nodes act on | [`calls`], [`condition`], [`keeping`], [`overdue`] |
+//! | `operations` | Read-only views of the ledger that nodes act on | [`calls`], [`health_alarms`], [`overdue`], [`replica_placement`] |
 //! | `audit` | Invariant checks on the decision log | [`audit`] |
 //! | `explanation` | Explanations of conclusions for officers | [`explanation`] |
 #![cfg_attr(not(test), warn(clippy::disallowed_methods))]
 
 #[macro_use]
-mod planting;
+mod mutation;
 
 pub mod audit;
 mod auth;
@@ -43,13 +43,28 @@ mod screening;
 mod sensing;
 
 pub use auth::{access, account, session, webhook};
-pub use base::{codec, finding, id, merkle, text, text_file, version};
+pub use base::{backoff, codec, finding, id, merkle, text, text_file, version};
 pub use cluster::{alarm, drill, message, placement, readiness, roster};
 pub use freight::{document, equipment, exchange, manifest, manifest::packed, routing};
 pub use log::{command, event, outcome, rebuilding};
-pub use operations::{calls, condition, keeping, overdue};
+pub use operations::{calls, health_alarms, overdue, replica_placement};
 pub use screening::{
-    casework, drift, examination, fusion, gate, inspection, policy, privacy, radiation_alarm, retention, rollout,
-    ruling, schedule, search, second_look, selection, sharing, targeting, visit,
+    casework, drift, examination, fusion, gate, inspection, policy, privacy, radiation_alarm, rescan, retention,
+    rollout, ruling, schedule, search, selection, sharing, targeting, visit,
 };
 pub use sensing::{barrier, evidence, lane, model, reading};
+
+/// The former path of [`health_alarms`].
+pub mod condition {
+    pub use super::health_alarms::*;
+}
+
+/// The former path of [`replica_placement`].
+pub mod keeping {
+    pub use super::replica_placement::*;
+}
+
+/// The former path of [`rescan`].
+pub mod second_look {
+    pub use super::rescan::*;
+}

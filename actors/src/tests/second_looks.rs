@@ -9,7 +9,7 @@ use portcullis_domain::inspection::Stage;
 use portcullis_domain::lane::{DeviceKind, LaneSpec};
 use portcullis_domain::message::ToDevice;
 use portcullis_domain::policy::Policy;
-use portcullis_domain::second_look::LookAgain;
+use portcullis_domain::rescan::LookAgain;
 
 use super::port::*;
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use portcullis_chaos::promises::{Head, Violation};
+use portcullis_chaos::invariants::{Head, Violation};
 use portcullis_consensus::Status;
 use portcullis_domain::id::Digest;
 

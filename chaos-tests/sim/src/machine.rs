@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use portcullis_config::NodeConfig;
-use portcullis_consensus::model::{Latency, ModelDisk, ModelStore};
+use portcullis_consensus::simulated_storage::{Latency, ModelDisk, ModelStore};
 use portcullis_consensus::{Blocking, Consensus, LogSettings, Status};
 use portcullis_domain::readiness::NotReady;
 use portcullis_server::archive::OpenArchive;

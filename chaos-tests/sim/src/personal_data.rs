@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use portcullis_chaos::promises::{Evidence, Record, Violation};
+use portcullis_chaos::invariants::{Evidence, Record, Violation};
 use portcullis_consensus::Disk as _;
 use portcullis_domain::codec::{Canonical as _, Reader};
 use portcullis_domain::event::Event;
 use portcullis_domain::id::Digest;
-use portcullis_domain::keeping::COPIES;
+use portcullis_domain::replica_placement::COPIES;
 
 use crate::machine::Machine;
 use crate::world::{Claim, World};

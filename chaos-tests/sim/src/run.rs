@@ -4,7 +4,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
-use portcullis_chaos::promises::{self, CutOff, Evidence, Recovery, Violation};
+use portcullis_chaos::invariants::{self, CutOff, Evidence, Recovery, Violation};
 use portcullis_chaos::simulation::{Injected, Outcome};
 use portcullis_chaos::write::Told;
 use portcullis_domain::placement::FUSION_SHARDS;
@@ -343,7 +343,7 @@ impl Run {
                 concluded,
                 conclude_within: Some(AFTERWARDS + CONCLUDES_WITHIN),
             });
-            self.violations.extend(promises::check(&evidence));
+            self.violations.extend(invariants::check(&evidence));
             self.violations
                 .extend(personal_data::check(&evidence, &self.world, &self.copies));
         }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use portcullis_chaos::promises::{Evidence, Violation};
+use portcullis_chaos::invariants::{Evidence, Violation};
 use portcullis_config::PortClock;
 use portcullis_domain::codec::from_bytes;
 use portcullis_domain::event::Leaf;

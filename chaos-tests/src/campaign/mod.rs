@@ -14,7 +14,6 @@ use rand_chacha::ChaCha8Rng;
 use serde::{Deserialize, Serialize};
 
 use self::report::Report;
-use crate::account::Account;
 use crate::checker::Checker;
 use crate::cluster::{Blueprint, Cluster};
 use crate::disk::Loss;
@@ -22,6 +21,7 @@ use crate::load::Load;
 use crate::oracle::Violation;
 use crate::passes::Passes;
 use crate::write::Told;
+use crate::write_journal::Account;
 
 /// Every so many cycles the whole log is read again from a node.
 const READ_AGAIN: u64 = 50;

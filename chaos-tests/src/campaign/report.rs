@@ -6,9 +6,9 @@ use std::time::Duration;
 use serde::Serialize;
 
 use super::{Cycle, Harm, Plan};
-use crate::account::Account;
 use crate::oracle::Violation;
 use crate::write::Told;
+use crate::write_journal::Account;
 
 /// The end of a campaign, as printed.
 #[derive(Debug, Clone, Serialize)]

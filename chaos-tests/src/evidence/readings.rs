@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures::StreamExt as _;
 use portcullis_domain::id::Digest;
-use portcullis_domain::keeping::{Mention, mentioned, readings_of};
+use portcullis_domain::replica_placement::{Mention, mentioned, readings_of};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::get_reading_request::Target;
 use portcullis_proto::v1::reading_service_client::ReadingServiceClient;

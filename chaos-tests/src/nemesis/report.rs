@@ -10,11 +10,11 @@ use super::arena::Ended;
 use super::control::Control;
 use super::fault::Fault;
 use super::run::Plan;
-use crate::account::Account;
 use crate::campaign::report::Times;
 use crate::checker::Checker;
 use crate::port::Counts;
 use crate::write::Told;
+use crate::write_journal::Account;
 
 /// Answers to writes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]

@@ -17,10 +17,10 @@ use super::namespace::Network;
 use super::report::{Done, Report, StepReport, Tally};
 use super::schedule::{Schedule, Step};
 use super::traffic::{SERVES_WITHIN, Traffic};
-use crate::account::Account;
 use crate::checker::Checker;
 use crate::cluster::{Blueprint, Cluster};
 use crate::load::Load;
+use crate::write_journal::Account;
 
 /// Clients: one may wait for a node that does not answer while the others go on.
 const CLIENTS: usize = 3;

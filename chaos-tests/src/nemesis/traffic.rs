@@ -9,8 +9,8 @@ use portcullis_domain::lane::LaneSpec;
 
 use crate::cluster::Cluster;
 use crate::history::History;
+use crate::invariants::{CutOff, Evidence, Recovery, check};
 use crate::port::{Counts, Nodes, Port, PortOptions};
-use crate::promises::{CutOff, Evidence, Recovery, check};
 use crate::wait::eventually;
 
 /// Port seconds in a real one: a pass takes about a second then.

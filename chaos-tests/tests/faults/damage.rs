@@ -7,7 +7,6 @@ use std::process::Output;
 use std::time::{Duration, Instant, SystemTime};
 
 use futures::StreamExt as _;
-use portcullis_chaos::account::Account;
 use portcullis_chaos::cluster::{Blueprint, Cluster, call, command, deadline};
 use portcullis_chaos::damage::{copy, files, flip, flip_middle, forge, newest, places, tear, unfinished_record};
 use portcullis_chaos::load::Load;
@@ -15,6 +14,7 @@ use portcullis_chaos::oracle::Oracle;
 use portcullis_chaos::program::program;
 use portcullis_chaos::wait::eventually;
 use portcullis_chaos::write::{self, Told, equipment};
+use portcullis_chaos::write_journal::Account;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::log_service_client::LogServiceClient;
 use portcullis_test_support::{Missing, take_cluster_slot};

@@ -4,9 +4,9 @@ use std::path::Path;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use portcullis_chaos::cluster::{Blueprint, Cluster};
+use portcullis_chaos::invariants::{Evidence, Recovery, check};
 use portcullis_chaos::port::{Counts, Nodes, Port, PortOptions};
 use portcullis_chaos::program::program;
-use portcullis_chaos::promises::{Evidence, Recovery, check};
 use portcullis_chaos::wait::eventually;
 use portcullis_config::PortClock;
 use portcullis_domain::id::Timestamp;

@@ -4,7 +4,6 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use portcullis_chaos::account::Account;
 use portcullis_chaos::campaign::{Campaign, Harm, Plan};
 use portcullis_chaos::cluster::{Blueprint, Cluster};
 use portcullis_chaos::disk::{Loss, unusable};
@@ -12,6 +11,7 @@ use portcullis_chaos::load::Load;
 use portcullis_chaos::oracle::{Oracle, Violation};
 use portcullis_chaos::program::program;
 use portcullis_chaos::write::Told;
+use portcullis_chaos::write_journal::Account;
 use portcullis_test_support::{Missing, take_cluster_slot};
 use rand::SeedableRng as _;
 use rand_chacha::ChaCha8Rng;

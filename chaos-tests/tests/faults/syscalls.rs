@@ -5,13 +5,13 @@ use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use portcullis_chaos::account::Account;
 use portcullis_chaos::cluster::{Blueprint, Cluster};
 use portcullis_chaos::load::Load;
 use portcullis_chaos::oracle::Oracle;
 use portcullis_chaos::program::program;
 use portcullis_chaos::trace::{Call, Tracer, bodies, unusable};
 use portcullis_chaos::write::{self, Told, equipment};
+use portcullis_chaos::write_journal::Account;
 use portcullis_test_support::{Missing, take_cluster_slot};
 
 const WITHIN: Duration = Duration::from_secs(30);

@@ -1,6 +1,6 @@
 //! What a policy's file says about second looks.
 
-use portcullis_domain::second_look::LookAgain;
+use portcullis_domain::rescan::LookAgain;
 use serde::{Deserialize, Serialize};
 
 use super::{PolicyFileError, modality};

@@ -12,8 +12,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use portcullis_domain::id::Digest;
-use portcullis_domain::keeping::{Mention, mentioned};
 use portcullis_domain::ledger::Ledger;
+use portcullis_domain::replica_placement::{Mention, mentioned};
 use portcullis_domain::version::Rule;
 
 use crate::blobs::Blobs;

@@ -24,7 +24,7 @@
 //! | `blobs` | raw readings by their digest |
 //! | `storage` | disk, data folder, threads that block |
 //!
-//! Beside them, `model` is a disk and an index store in memory to simulate a node with.
+//! Beside them, `simulated_storage` is a disk and an index store in memory to simulate a node with.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 #![cfg_attr(not(test), warn(clippy::disallowed_methods))]
 
@@ -38,12 +38,12 @@ mod decision_log;
 mod errors;
 mod history;
 mod index;
-pub mod model;
 mod network;
 mod proposals;
 mod raft_log;
 mod readings;
 mod settings;
+pub mod simulated_storage;
 mod snapshots;
 mod state;
 mod storage;
@@ -78,3 +78,8 @@ pub use storage::blocking::Blocking;
 pub use storage::data_folder::{DataFolderError, FORMAT, owner_of};
 pub use storage::disk::{Disk, DiskFile, Lock, RandomAccess, StdDisk};
 pub use storage::incarnation::incarnation_of;
+
+/// The former path of [`simulated_storage`].
+pub mod model {
+    pub use super::simulated_storage::*;
+}

@@ -10,7 +10,7 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use tonic::{Code, Status};
 
-use crate::asking::Asking;
+use crate::api_client::Asking;
 use crate::controls::{FRESH, address, bill_address, forbidden, notice};
 use crate::frame::{Frame, View, failed, refused, said};
 use crate::language::say;

@@ -10,7 +10,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::headline::{Control, Status as Standing};
 use tonic::Code;
 
-use crate::asking::Asking;
+use crate::api_client::Asking;
 use crate::controls::notice;
 use crate::frame::{Frame, View, failed, refused, said};
 use crate::inspection::load;
@@ -18,8 +18,8 @@ use crate::language::say;
 use crate::viewer::{Scan, Tools};
 use crate::words::{chance, container, dated, source, span, tier, time};
 use crate::{
-    Backend, bills, compare, decision, declaration, evidence, examinations, gate, history, notes, search, selection,
-    sums, targeting, verdict, viewer, visit,
+    Backend, bills, compare, decision, declaration, evidence, examinations, gate, history, notes, score_breakdown,
+    search, selection, targeting, verdict, viewer, visit,
 };
 
 pub(crate) fn routes() -> Router<Backend> {
@@ -103,7 +103,7 @@ async fn page(asking: Asking, frame: Frame, Path(inspection): Path<u64>) -> Resp
                 (declaration::details(case))
                 (history::earlier(asking, case).await)
                 @if case.conclusion.is_some() { (compare::placeholder(inspection)) }
-                (sums::breakdown(case, false))
+                (score_breakdown::breakdown(case, false))
                 (history::timeline(&found))
                 (history::provenance(&frame, case))
             }
@@ -126,7 +126,7 @@ pub(crate) async fn evidence_only(asking: &Asking, frame: &Frame, case: &pb::Ins
                 (declaration::goods(case))
             }
             aside.side { (panel) }
-            div.rest { (evidence::all(asking, case).await) (declaration::details(case)) (sums::breakdown(case, false)) }
+            div.rest { (evidence::all(asking, case).await) (declaration::details(case)) (score_breakdown::breakdown(case, false)) }
         }
     }
 }
@@ -182,7 +182,7 @@ fn head(frame: &Frame, case: &pb::Inspection, links: &Markup, open: &Markup, rad
                 (declaration::dangerous(case))
                 @if let Some(concluded) = concluded {
                     div { dt { (say!("proposal")) } dd { (tier(concluded.tier())) } }
-                    @if let Some(sum) = sums::leading(case).filter(|_| flagged) {
+                    @if let Some(sum) = score_breakdown::leading(case).filter(|_| flagged) {
                         div { dt { (say!("likelihood")) } dd { (chance(sum.probability_ppm)) } }
                     }
                     div { dt { (say!("scanned")) } dd { span.noprint { (time(concluded.concluded_at_ms, now)) } span.paper { (dated(concluded.concluded_at_ms)) } } }

@@ -7,7 +7,7 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use tonic::{Code, Status};
 
-use crate::asking::may_have_happened;
+use crate::api_client::may_have_happened;
 use crate::form::Fields;
 use crate::frame::{Frame, View, request_field, said};
 use crate::language::say;

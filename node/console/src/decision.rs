@@ -11,7 +11,7 @@ use portcullis_proto::v1::inspection::ExaminationResult;
 use self::actions::{Action, examination_due, offered, reasons, reasons_for};
 pub use self::contradiction::reason_contradiction;
 pub(crate) use self::signing::decide;
-use crate::asking::Asking;
+use crate::api_client::Asking;
 use crate::frame::{Frame, request_field};
 use crate::handover::{self, awaited, has_ruled, reservation};
 use crate::language::{phrase, say};

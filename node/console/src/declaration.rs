@@ -7,7 +7,7 @@ use portcullis_proto::v1 as pb;
 
 use crate::evidence::findings;
 use crate::language::say;
-use crate::sums::adds;
+use crate::score_breakdown::adds;
 use crate::verdict::finding;
 use crate::words::number;
 

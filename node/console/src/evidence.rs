@@ -4,9 +4,9 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::reading_body::Content;
 
-use crate::asking::Asking;
+use crate::api_client::Asking;
 use crate::language::say;
-use crate::sums::adds;
+use crate::score_breakdown::adds;
 use crate::verdict::finding;
 use crate::viewer::{device, is_image, measured, missing};
 use crate::words::source_named;

@@ -19,7 +19,7 @@ use portcullis_proto::v1::get_inspection_request::Target;
 use tonic::{Code, Status};
 
 use crate::Backend;
-use crate::asking::Asking;
+use crate::api_client::Asking;
 use crate::controls::{Draft, FRESH, Problem, done, forbidden, form_page, notice, reason_form};
 use crate::form::Fields;
 use crate::frame::{Frame, View, failed, refused, said};

@@ -15,7 +15,7 @@ use tonic::{Code, Status};
 pub(crate) use self::banners::{happened, priority, remedy, subject};
 pub(crate) use self::navigation::View;
 use crate::Backend;
-use crate::asking::{Asking, may_have_happened};
+use crate::api_client::{Asking, may_have_happened};
 use crate::form::Fields;
 use crate::language::{Language, language, of_code, phrase, say};
 use crate::words::{capital, day, moment, number, person, seconds, zone_name};

@@ -4,7 +4,7 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::event::Details;
 
-use crate::asking::Asking;
+use crate::api_client::Asking;
 use crate::frame::Frame;
 use crate::language::say;
 use crate::words::{capital, dated, event, hex, person, ruling, source_named};

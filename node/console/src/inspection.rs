@@ -4,7 +4,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::get_inspection_request::Target;
 use tonic::{Code, Status};
 
-use crate::asking::Asking;
+use crate::api_client::Asking;
 
 pub(crate) async fn load(
     asking: &Asking,

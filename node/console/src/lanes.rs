@@ -9,7 +9,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::device::Kind;
 use portcullis_proto::v1::rollout_service_client::RolloutServiceClient;
 
-use crate::asking::Asking;
+use crate::api_client::Asking;
 use crate::form::Fields;
 use crate::frame::{Frame, View, failed, refused};
 use crate::language::say;

@@ -3,7 +3,7 @@
 //!
 //! | file | idea |
 //! |---|---|
-//! | `asking` | calls in the name of whoever looks at a page |
+//! | `api_client` | calls in the name of whoever looks at a page |
 //! | `browser` | what comes from a browser: cookies, and requests that another site has sent |
 //! | `frame` | what all pages have in common |
 //! | `words` | how containers, times, chances and the port's own words are written |
@@ -14,7 +14,7 @@
 //! | `controls`, `typed` | forms that keep their input; dates and numbers as people type them |
 //! | `me` | who I am, and what I may do |
 //! | `practice` | cases that are over, to practise on |
-//! | `verdict`, `sums` | a case's headline in the reader's language, and its score breakdown |
+//! | `verdict`, `score_breakdown` | a case's headline in the reader's language, and its score breakdown |
 //! | `gate` | what is open before a case can be released |
 //! | `declaration`, `notes`, `history`, `compare` | a case's goods, notes and radiation alarm, record of decisions, and similar cargo |
 //! | `selection` | a case's channel, hold, examination result and parties |
@@ -30,7 +30,7 @@
 //! address, and eight open pages must not wait for each other.
 
 mod alarms;
-mod asking;
+mod api_client;
 mod bills;
 mod browser;
 mod case;
@@ -62,9 +62,9 @@ mod readings;
 mod report;
 mod reports;
 mod rollout;
+mod score_breakdown;
 mod search;
 mod selection;
-mod sums;
 mod targeting;
 mod today;
 mod typed;

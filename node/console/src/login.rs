@@ -11,7 +11,7 @@ use portcullis_proto::v1::begin_login_request::Way;
 use portcullis_proto::v1::finish_login_request::Login;
 use tonic::{Code, Status};
 
-use crate::asking::{Asking, SESSION, will_pass};
+use crate::api_client::{Asking, SESSION, will_pass};
 use crate::browser::{cookie, is_encrypted, keep, own_address};
 use crate::frame::{alone, failed, languages, said};
 use crate::language::say;

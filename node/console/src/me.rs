@@ -5,7 +5,7 @@ use axum::response::{IntoResponse as _, Redirect, Response};
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
-use crate::asking::Asking;
+use crate::api_client::Asking;
 use crate::form::Fields;
 use crate::frame::{Frame, View, claimed, refused};
 use crate::language::{own_page, phrase, say};

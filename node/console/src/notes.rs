@@ -6,7 +6,7 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use tonic::{Code, Status};
 
-use crate::asking::Asking;
+use crate::api_client::Asking;
 use crate::form::Fields;
 use crate::frame::{Frame, refused, request_field};
 use crate::language::say;

@@ -6,7 +6,7 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use tonic::Status;
 
-use crate::asking::Asking;
+use crate::api_client::Asking;
 use crate::form::Fields;
 use crate::frame::{Frame, View, failed, refused, request_field};
 use crate::language::{phrase, say};

@@ -7,7 +7,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::get_inspection_request::Target;
 use tonic::Status;
 
-use crate::asking::Asking;
+use crate::api_client::Asking;
 use crate::case;
 use crate::decision;
 use crate::form::Fields;

@@ -8,7 +8,7 @@ use portcullis_proto::v1 as pb;
 use tonic::{Code, Status};
 
 use self::filters::Filters;
-use crate::asking::Asking;
+use crate::api_client::Asking;
 use crate::case::mark;
 use crate::frame::{Frame, View, failed, refused};
 use crate::handover::{self, awaited, awaits_examination, reservation};

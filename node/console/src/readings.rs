@@ -7,7 +7,7 @@ use portcullis_proto::v1::reading_body::Content;
 use prost::Message as _;
 use tonic::Status;
 
-use crate::asking::Asking;
+use crate::api_client::Asking;
 use crate::material;
 
 /// The readings of one device in the last pass that it spoke in.

@@ -9,7 +9,7 @@ use portcullis_proto::v1::reading_body::Content;
 use crate::language::say;
 use crate::readings::Picture;
 use crate::words::{container, source};
-use crate::{charts, declaration, evidence, history, sums, verdict, viewer, visit};
+use crate::{charts, declaration, evidence, history, score_breakdown, verdict, viewer, visit};
 
 /// The report of `portcullis screen`.
 #[derive(Debug, Clone, Copy)]
@@ -53,7 +53,7 @@ impl Report<'_> {
                 section.rule { (evidence::section(case, portal, &charts::radiation(self.readings).unwrap_or_default())) }
             }
             @if of(pb::Modality::Manifest).is_some() { (declaration::goods(case)) (declaration::details(case)) }
-            (sums::breakdown(case, true))
+            (score_breakdown::breakdown(case, true))
         };
         standalone_page(&format!("{} {}", say!("screening-report"), case.equipment_id), &body)
     }
@@ -84,7 +84,7 @@ impl CaseRecord<'_> {
                 @let width = (one.modality() != pb::Modality::Radiation).then_some("max-width: 440px");
                 section.rule { (evidence::section(case, one, &html! { div style=[width] { (chart.unwrap_or_default()) } })) }
             }
-            (sums::breakdown(case, true))
+            (score_breakdown::breakdown(case, true))
         }
     }
 }

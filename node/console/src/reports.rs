@@ -25,7 +25,7 @@ pub use self::csv::report_csv;
 pub use self::html::report_html;
 pub use self::json::report_json;
 use crate::Backend;
-use crate::asking::Asking;
+use crate::api_client::Asking;
 use crate::controls::{Draft, Problem, address, forbidden};
 use crate::frame::{Frame, View, refused};
 use crate::language::say;

@@ -12,7 +12,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::rollout_service_client::RolloutServiceClient;
 
 use crate::Backend;
-use crate::asking::Asking;
+use crate::api_client::Asking;
 use crate::controls::{Draft, FRESH, Problem, done, forbidden, notice};
 use crate::frame::{Frame, View, failed};
 use crate::language::say;

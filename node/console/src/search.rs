@@ -15,7 +15,7 @@ use tonic::{Code, Status};
 
 use self::query::{DIRECTIONS, FILTERS, NAME_MAX, OUTCOMES, Plan, Scope, TIERS};
 use crate::Backend;
-use crate::asking::Asking;
+use crate::api_client::Asking;
 use crate::controls::{CALL, Draft, Problem, address, bill_address, case_link, forbidden};
 use crate::frame::{Frame, View};
 use crate::language::say;

@@ -4,7 +4,7 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::inspection::ExaminationResult;
 
-use crate::asking::Asking;
+use crate::api_client::Asking;
 use crate::frame::{Frame, said};
 use crate::language::say;
 use crate::words::{source, tier};

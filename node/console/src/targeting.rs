@@ -17,7 +17,7 @@ use maud::{Markup, html};
 use portcullis_proto::v1::targeting_service_client::TargetingServiceClient;
 
 use crate::Backend;
-use crate::asking::Asking;
+use crate::api_client::Asking;
 use crate::controls::notice;
 use crate::frame::{Frame, View};
 use crate::language::say;

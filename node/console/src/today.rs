@@ -7,7 +7,7 @@ use portcullis_proto::v1::report_cell::Content;
 use portcullis_proto::v1::report_service_client::ReportServiceClient;
 use tonic::Status;
 
-use crate::asking::Asking;
+use crate::api_client::Asking;
 use crate::controls::{CALL, address, case_link, forbidden};
 use crate::frame::{Frame, View, failed, said};
 use crate::language::{phrase, say};

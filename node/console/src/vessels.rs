@@ -9,7 +9,7 @@ use portcullis_proto::v1 as pb;
 use tonic::Code;
 
 use crate::Backend;
-use crate::asking::Asking;
+use crate::api_client::Asking;
 use crate::controls::{CALL, FRESH, address, bill_link, call_search, case_link, forbidden};
 use crate::frame::{Frame, View, failed};
 use crate::language::say;

@@ -8,12 +8,12 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use tonic::{Code, Status};
 
-use crate::asking::Asking;
+use crate::api_client::Asking;
 use crate::form::Fields;
 use crate::frame::sentence;
 use crate::language::say;
 use crate::readings::{self, Picture};
-use crate::sums::{adds, contributed};
+use crate::score_breakdown::{adds, contributed};
 use crate::verdict::{appearance, metres};
 use crate::words::source;
 

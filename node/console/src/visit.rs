@@ -8,7 +8,7 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
 use crate::Backend;
-use crate::asking::Asking;
+use crate::api_client::Asking;
 use crate::controls::{CALL, Draft, Problem, REASON_MAX, address, bill_link, call_search, done, forbidden, form_page};
 use crate::frame::{Frame, View};
 use crate::language::{phrase, say};

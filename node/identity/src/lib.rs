@@ -8,12 +8,13 @@
 //! | `verify` | the checks of a certificate chain, ours or a peer's |
 //! | [`validity`] | from when to when a chain is valid |
 //! | [`tls`] | both ends of a connection, by files that may change |
-//! | [`visitor`] | connections of people who have no certificate |
+//! | [`anonymous_client`] | connections of people who have no certificate |
 //! | [`web`] | connections to others than nodes |
 //! | [`authority`] | an authority for ports that have none |
 #![allow(clippy::missing_errors_doc)]
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+pub mod anonymous_client;
 pub mod authority;
 pub mod files;
 pub mod names;
@@ -21,11 +22,15 @@ mod revoked;
 pub mod tls;
 pub mod validity;
 mod verify;
-pub mod visitor;
 pub mod web;
 
+pub use anonymous_client::Visitor;
 pub use files::{FileError, Files};
 pub use names::NameRule;
 pub use tls::{Expected, Identity, describe};
 pub use validity::Validity;
-pub use visitor::Visitor;
+
+/// The former path of [`anonymous_client`].
+pub mod visitor {
+    pub use super::anonymous_client::*;
+}

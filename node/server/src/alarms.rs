@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use portcullis_consensus::Consensus;
 use portcullis_domain::command::CommandBody;
-use portcullis_domain::condition::{Condition, Storage, causes, changes, storage_causes};
+use portcullis_domain::health_alarms::{Condition, Storage, causes, changes, storage_causes};
 use portcullis_domain::id::NodeId;
 use portcullis_domain::version::Rule;
 use tokio_util::sync::CancellationToken;

@@ -32,10 +32,10 @@ use self::rules::{Known, Successor};
 use crate::access::Caller;
 use crate::archive::Archive;
 use crate::clock::PortTime;
+use crate::clock_guard::{Shown, Stamps, Standing};
 use crate::link::HostSlot;
 use crate::neighbours::{Neighbours, PerNeighbour};
 use crate::platform::Space;
-use crate::stamps::{Shown, Stamps, Standing};
 use crate::tasks::{Tasks, supervise};
 
 /// What the last heartbeat of a node said.

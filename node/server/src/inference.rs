@@ -24,7 +24,7 @@ use tokio_util::sync::CancellationToken;
 use self::health::Health;
 use crate::actor_ports::unstamped;
 use crate::log_throttle::LogThrottle;
-use crate::telemetry::figure::{Figure, Kind};
+use crate::telemetry::metric::{Figure, Kind};
 
 const PROBE_EVERY: Duration = Duration::from_secs(2);
 const WARN_EVERY: Duration = Duration::from_secs(60);

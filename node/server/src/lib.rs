@@ -6,13 +6,13 @@
 //! | [`platform`], [`clock`] | all that a node has of its machine |
 //! | [`peer`] | who is at the other end of a connection |
 //! | [`log_throttle`] | rate-limits repeated log messages |
-//! | [`taken`] | what a node's file asks of the cluster, once |
+//! | [`applied_config`] | what a node's file asks of the cluster, once |
 //! | [`access`] | who speaks to this node, and what they may do |
 //! | [`login`] | how people log in |
-//! | [`looks`] | who has looked at what |
+//! | [`access_log`] | who has looked at what |
 //! | [`services`] | answers clients and takes devices |
 //! | [`heartbeat`], [`link`], [`neighbours`] | speak with the other nodes, outside Raft |
-//! | [`stamps`] | whether this node's clock may stamp the log |
+//! | [`clock_guard`] | whether this node's clock may stamp the log |
 //! | [`members`] | who belongs to the cluster |
 //! | [`alarms`] | what of the nodes and lanes wants an answer |
 //! | [`last_hour`] | what the lanes did lately |
@@ -36,14 +36,21 @@
 #![cfg_attr(not(test), warn(clippy::disallowed_methods))]
 
 pub mod access;
+#[allow(
+    clippy::disallowed_methods,
+    reason = "only names that a real machine has proved are written"
+)]
+pub mod access_log;
 pub mod actor_ports;
 pub mod alarms;
+pub mod applied_config;
 #[allow(clippy::disallowed_methods, reason = "the environment of a real machine")]
 pub mod archive;
 #[allow(clippy::disallowed_methods, reason = "works on folders of stopped nodes")]
 pub mod backup;
 #[allow(clippy::disallowed_methods, reason = "the clock of a real machine")]
 pub mod clock;
+pub mod clock_guard;
 pub mod closed;
 mod custody;
 mod fairness;
@@ -53,11 +60,6 @@ pub mod last_hour;
 pub mod link;
 pub mod log_throttle;
 pub mod login;
-#[allow(
-    clippy::disallowed_methods,
-    reason = "only names that a real machine has proved are written"
-)]
-pub mod looks;
 pub mod members;
 mod memory;
 pub mod neighbours;
@@ -73,8 +75,6 @@ mod rollout;
 mod search;
 mod selector;
 pub mod services;
-pub mod stamps;
-pub mod taken;
 mod tasks;
 pub mod telemetry;
 mod vague_goods;
@@ -83,4 +83,19 @@ mod webhooks;
 /// The former path of [`log_throttle`].
 pub mod seldom {
     pub use crate::log_throttle::LogThrottle as Seldom;
+}
+
+/// The former path of [`access_log`].
+pub mod looks {
+    pub use super::access_log::*;
+}
+
+/// The former path of [`clock_guard`].
+pub mod stamps {
+    pub use super::clock_guard::*;
+}
+
+/// The former path of [`applied_config`].
+pub mod taken {
+    pub use super::applied_config::*;
 }

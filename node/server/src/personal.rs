@@ -1,10 +1,9 @@
 //! The replicated, erasable personal data store. Commands and the log hold only commitments to its records.
 //!
 //! A record is durable on a quorum before a command refers to it. Each node follows the log to link records to inspections and
-//! to erase them (`follow`), and fetches those that it lacks (`refill`). `account` says what each node lacks.
+//! to erase them (`follow`), and fetches those that it lacks (`refill`). `replica_status` says what each node lacks.
 //! `docs/adr/personal-data.md` explains the design.
 
-mod account;
 mod commitments;
 mod expiry;
 mod follow;
@@ -14,6 +13,7 @@ mod pieces;
 mod purge;
 mod refill;
 mod replica;
+mod replica_status;
 mod sealing;
 mod serve;
 mod writes;

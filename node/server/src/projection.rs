@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use portcullis_consensus::{Consensus, LeafCache, LogLoad, ReadError};
+use portcullis_domain::backoff::Backoff;
 use portcullis_domain::event::Leaf;
 use portcullis_domain::id::EntryNo;
 use tokio::time::Instant;
@@ -11,9 +12,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::tasks;
 
-/// The delay before a retry doubles between these.
-const RETRY_MIN: Duration = Duration::from_millis(100);
-const RETRY_MAX: Duration = Duration::from_secs(10);
+const RETRY: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(10));
 /// The most entries in a batch.
 const BATCH: usize = 2048;
 /// Beside a busy log, a projection in memory wakes this often instead of at every commit.
@@ -112,7 +111,7 @@ async fn feed<F>(mut consumer: impl Consumer, mut read: impl FnMut(u64) -> F, mu
 where
     F: Future<Output = Result<Batch, ReadError>>,
 {
-    let mut delay = RETRY_MIN;
+    let mut backoff = RETRY;
     loop {
         tasks::set_cursor(next);
         let attempt = async {
@@ -126,7 +125,8 @@ where
                 };
                 let end = next + batch.len() as u64;
                 consumer.consume(batch).await?;
-                (next, delay) = (end, RETRY_MIN);
+                next = end;
+                backoff.reset();
                 tasks::attempted(true);
             }
         };
@@ -140,8 +140,7 @@ where
             error = format!("{error:#}"),
             "a projection of the decision log failed, and will retry"
         );
-        tokio::time::sleep(delay).await;
-        delay = RETRY_MAX.min(2 * delay);
+        tokio::time::sleep(backoff.next_delay()).await;
     }
 }
 
@@ -187,7 +186,9 @@ mod tests {
         let open = move |next: u64| {
             std::future::ready(match reads.fetch_add(1, Ordering::Relaxed) % 2 {
                 _ if next == 12 => Err(ReadError::Stopped),
-                0 => Err(ReadError::NoQuorum { waited: RETRY_MIN }),
+                0 => Err(ReadError::NoQuorum {
+                    waited: RETRY.initial(),
+                }),
                 _ => Ok((next..12).take(3).map(|entry| (entry, leaf())).collect()),
             })
         };
@@ -231,15 +232,15 @@ mod tests {
         supervise!(tasks, "rows", stop, [stored], async move {
             stop.run_until_cancelled(feed(stored, read, 0)).await;
         });
-        tokio::time::sleep(RETRY_MAX).await;
+        tokio::time::sleep(RETRY.max()).await;
         assert!(tasks.failing().is_empty());
-        tokio::time::sleep(10 * RETRY_MAX).await;
+        tokio::time::sleep(10 * RETRY.max()).await;
         assert_eq!(
             (tasks.failing(), tasks.records()["rows"].cursor),
             (vec!["rows".to_owned()], Some(5))
         );
         stored.broken.store(false, Ordering::Relaxed);
-        tokio::time::sleep(2 * RETRY_MAX).await;
+        tokio::time::sleep(2 * RETRY.max()).await;
         assert_eq!((tasks.failing().len(), tasks.records()["rows"].cursor), (0, Some(9)));
     }
 }

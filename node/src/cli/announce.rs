@@ -511,7 +511,7 @@ pub(super) async fn port_time(
     };
     match text.strip_prefix('+') {
         Some(span) => {
-            let span = time::parse_ahead(span).ok_or_else(bad)?;
+            let span = crate::duration::parse_ahead(span).ok_or_else(bad)?;
             let now = Timestamp(cluster.status().await?.port_time_ms);
             Ok(Some(now.plus_millis(span)))
         }

@@ -2,10 +2,11 @@
 
 use clap::{Args, CommandFactory, Parser, Subcommand};
 
+use super::BenchCommand;
+use super::GlobalOptions;
 use super::access::AccessCommand;
 use super::alarm::AlarmCommand;
 use super::announce::AnnounceArgs;
-use super::bench::BenchCommand;
 use super::cluster::ClusterCommand;
 use super::config::ConfigCommand;
 use super::debug::DebugCommand;
@@ -15,7 +16,6 @@ use super::doctor::DoctorArgs;
 use super::drill::DrillCommand;
 use super::events::EventsCommand;
 use super::exercise::ExerciseArgs;
-use super::global::GlobalOptions;
 use super::inspection_command::InspectionCommand;
 use super::lane::LaneCommand;
 use super::learning::EvaluateCommand;

@@ -15,7 +15,7 @@ use portcullis_server::backup::{self, Backup, PersonalGap, RunningNodes, SNAPSHO
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::global::GlobalOptions;
+use super::GlobalOptions;
 use super::{readings, this_node};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};

@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use portcullis_domain::evidence::Modality;
 
-use super::span::parse_span;
+use crate::duration::parse_duration;
 
 /// `portcullis device`.
 #[derive(Debug, Clone, Subcommand)]
@@ -44,7 +44,7 @@ pub struct DeviceCheckArgs {
     #[arg(long, default_value_t = 7421)]
     pub port: u16,
     /// Report after this long, even if the driver has not finished.
-    #[arg(long, visible_alias = "max-wait", value_name = "TIME", default_value = "5m", value_parser = parse_span)]
+    #[arg(long, visible_alias = "max-wait", value_name = "TIME", default_value = "5m", value_parser = parse_duration)]
     pub patience: Duration,
 }
 

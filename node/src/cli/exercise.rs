@@ -8,8 +8,8 @@ use portcullis_client::nodes::Nodes;
 use portcullis_proto::v1 as pb;
 use serde_json::json;
 
-use super::span::parse_span;
 use super::{GlobalOptions, print_document};
+use crate::duration::parse_duration;
 use crate::exercise::{self, Options, Outcome};
 use crate::layout::Column;
 
@@ -20,7 +20,7 @@ pub struct ExerciseArgs {
     #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pub containers: u32,
     /// Interval between containers, on the port's clock.
-    #[arg(long, value_name = "TIME", default_value = "2m", value_parser = parse_span)]
+    #[arg(long, value_name = "TIME", default_value = "2m", value_parser = parse_duration)]
     pub every: Duration,
     /// Covert test: do not mark the containers as an exercise until officers have decided.
     #[arg(long, visible_alias = "covert")]

@@ -14,8 +14,8 @@ use tokio::time::{Instant, sleep};
 use url::Url;
 
 use super::backup::store_url;
-use super::span::parse_span;
 use crate::client::Cluster;
+use crate::duration::parse_duration;
 use crate::failure::{Exit, Failure};
 use crate::output::{Output, remark};
 
@@ -39,7 +39,7 @@ pub struct ExportArgs {
     #[arg(long, short)]
     follow: bool,
     /// Time between two exports with --follow, such as 30s or 5m.
-    #[arg(long, value_name = "TIME", default_value = "1m", value_parser = parse_span, requires = "follow")]
+    #[arg(long, value_name = "TIME", default_value = "1m", value_parser = parse_duration, requires = "follow")]
     every: Duration,
     /// Move this port's files to _superseded/ and export the whole log again.
     #[arg(long)]

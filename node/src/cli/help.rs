@@ -3,7 +3,7 @@
 use clap::Args as _;
 use terminal_size::{Width, terminal_size};
 
-use super::global::GlobalOptions;
+use super::GlobalOptions;
 use crate::layout::Layout;
 
 /// A command's name and its summary of at most 26 characters.

@@ -14,8 +14,8 @@ use portcullis_wire::login::encode_secret;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
+use super::GlobalOptions;
 use super::files;
-use super::global::GlobalOptions;
 use super::request::{RequestOptions, context, encode};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};

@@ -12,7 +12,6 @@ mod announce;
 mod args;
 mod audit;
 mod backup;
-mod bench;
 mod bill;
 mod case_file;
 mod casework;
@@ -26,20 +25,16 @@ mod device;
 mod digest;
 mod doctor;
 mod drill;
-mod edi;
 mod events;
 mod examination;
 pub(crate) mod exercise;
 mod export;
 mod fault_spec;
-mod files;
-mod global;
 mod help;
 mod hold;
 mod import;
 mod inspection;
 mod inspection_command;
-mod json;
 mod lane;
 mod learning;
 mod log;
@@ -70,7 +65,6 @@ mod sessions;
 mod sharing;
 mod shell;
 mod shortcuts;
-mod span;
 mod status;
 mod this_node;
 mod tiles;
@@ -87,6 +81,9 @@ use std::process::ExitCode;
 
 use clap::parser::ValueSource;
 use clap::{CommandFactory as _, FromArgMatches as _};
+pub(crate) use portcullis_command::global::print_document;
+use portcullis_command::{files, json};
+use portcullis_gateway::edi;
 
 pub use access::AccessCommand;
 pub use alarm::AlarmCommand;
@@ -96,11 +93,6 @@ pub use announce::AnnounceArgs;
 pub use args::{Cli, ClientCommand, Command};
 pub use audit::{AuditCommand, AuditExportArgs, AuditVerifyArgs};
 pub use backup::{BackupArgs, CheckBackupArgs};
-pub use bench::{
-    AuditBenchArgs, BenchCommand, BenchSelection, CeilingArgs, ClientArgs, CommitArgs, ComparisonArgs,
-    DocumentBenchArgs, FailoverArgs, HandoverArgs, InspectArgs, MonthArgs, NodesArgs, OtherSystem, PaceArgs, ReadArgs,
-    ReadConsistency, ReportBenchArgs, RestartArgs, SearchBenchArgs, StreamArgs, Target,
-};
 pub use bill::BillCommand;
 pub use casework::CaseworkCommand;
 pub use cluster::ClusterCommand;
@@ -111,13 +103,11 @@ pub use demo::DemoArgs;
 pub use device::{DeviceCheckArgs, DeviceCommand};
 pub use doctor::DoctorArgs;
 pub use drill::DrillCommand;
-pub use edi::EdiCommand;
 pub use events::{EventsCommand, TailArgs};
 pub use examination::ExaminationCommand;
 pub use exercise::ExerciseArgs;
 pub use export::ExportArgs;
 pub use fault_spec::{FaultKind, FaultSpec};
-pub use global::GlobalOptions;
 pub use hold::{HoldCommand, HoldScope};
 pub use inspection_command::InspectionCommand;
 pub use lane::LaneCommand;
@@ -130,6 +120,13 @@ pub use log::LogCommand;
 pub use node::{NodeCommand, NodeJoinArgs, NodeRunArgs, NodeSetupArgs};
 pub use pki::PkiCommand;
 pub use policy::PolicyCommand;
+pub use portcullis_bench::args::{
+    AuditBenchArgs, BenchCommand, BenchSelection, CeilingArgs, ClientArgs, CommitArgs, ComparisonArgs,
+    DocumentBenchArgs, FailoverArgs, HandoverArgs, InspectArgs, MonthArgs, NodesArgs, OtherSystem, PaceArgs, ReadArgs,
+    ReadConsistency, ReportBenchArgs, RestartArgs, SearchBenchArgs, StreamArgs, Target,
+};
+pub use portcullis_command::global::GlobalOptions;
+pub use portcullis_gateway::edi::EdiCommand;
 pub use privacy::PrivacyCommand;
 pub use proof::{ProofArgs, VerifyArgs as LogVerifyArgs};
 pub use reasons::ErrorsArgs;
@@ -156,7 +153,6 @@ pub use webhook::WebhookCommand;
 use self::shortcuts::Flags;
 pub use crate::failure::Exit;
 use crate::failure::Failure;
-use crate::layout::Layout;
 pub use crate::output::Format;
 use crate::output::{Output, remark};
 
@@ -205,17 +201,6 @@ fn report_failure(failure: Failure) -> Exit {
         remark(failure.to_string());
     }
     failure.exit
-}
-
-/// Prints one document to stdout, in the form asked for.
-pub(crate) fn print_document(
-    global: &GlobalOptions,
-    json: impl FnOnce() -> serde_json::Value,
-    text: impl FnOnce(Layout) -> String,
-) -> anyhow::Result<()> {
-    Output::stdout(global.output)
-        .document(json, text)
-        .map_err(|failure| anyhow::anyhow!("{failure}"))
 }
 
 /// Runs a command that needs no node or demo of its own, and says on stderr why if it fails.

@@ -7,7 +7,7 @@ use portcullis_detectors::algorithm::{self, Model};
 use portcullis_domain::policy::Policy;
 use portcullis_inference::{Blocking, Settings};
 
-use super::span::parse_span;
+use crate::duration::parse_duration;
 use crate::failure::{Exit, Failure};
 
 const OPTION: &str = "--model-server";
@@ -25,7 +25,7 @@ pub struct ModelServerArgs {
     #[arg(long, value_name = "FILE", requires = "model_server")]
     pub model_server_token_file: Option<PathBuf>,
     /// Deadline of one inference; 60s by default.
-    #[arg(long, value_name = "TIME", requires = "model_server", value_parser = parse_span)]
+    #[arg(long, value_name = "TIME", requires = "model_server", value_parser = parse_duration)]
     pub model_server_timeout: Option<Duration>,
 }
 

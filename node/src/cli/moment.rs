@@ -28,7 +28,7 @@ impl Moment {
 
     fn read(text: &str, absolute: fn(&str) -> Result<u64, String>) -> Result<Self, String> {
         // A bare number is more likely a year than seconds.
-        match time::parse_ahead(text).filter(|_| text.ends_with(char::is_alphabetic)) {
+        match crate::duration::parse_ahead(text).filter(|_| text.ends_with(char::is_alphabetic)) {
             Some(age) => Ok(Self::Ago(age)),
             None => absolute(text)
                 .map(Self::At)

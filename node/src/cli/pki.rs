@@ -8,7 +8,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use clap::{Subcommand, ValueEnum};
 use portcullis_domain::access::{Name, NameKind, Role};
-use portcullis_domain::keeping::check_zone;
+use portcullis_domain::replica_placement::check_zone;
 use portcullis_identity::authority::{Authority, REVOKED, replace, write_secret};
 use portcullis_identity::{FileError, describe};
 use serde_json::json;

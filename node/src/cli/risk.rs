@@ -10,9 +10,9 @@ use portcullis_domain::codec::to_bytes;
 use portcullis_proto::v1;
 use serde_json::json;
 
+use super::GlobalOptions;
 use super::digest::DigestPrefix;
 use super::files;
-use super::global::GlobalOptions;
 use super::json::to_json;
 use super::learning::{self, ExportsTrainArgs, ImagesTrainArgs, RiskTrainArgs, read_model};
 use super::request::{RequestOptions, context, encode, report};

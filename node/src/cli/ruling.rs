@@ -10,9 +10,9 @@ use super::bill::Related;
 use super::inspection::get;
 use super::json::to_json;
 use super::request::{RequestOptions, context, encode, report, report_with};
-use super::span::show_span;
 use super::words;
 use crate::client::Cluster;
+use crate::duration::format_duration;
 use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout};
 use crate::output::Output;
@@ -183,8 +183,8 @@ fn text(listed: &v1::ListCasesResponse, layout: Layout) -> String {
         let inspection = case.inspection.clone().unwrap_or_default();
         let decide = match case.decide_by_ms {
             0 => String::new(),
-            by if by < now => format!("{} late", show_span(now - by)),
-            by => show_span(by - now),
+            by if by < now => format!("{} late", format_duration(now - by)),
+            by => format_duration(by - now),
         };
         let officer = match (&inspection.awaited, &inspection.reservation) {
             (Some(awaited), _) if awaited.ends_at_ms > now => {

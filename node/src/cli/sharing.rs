@@ -4,7 +4,7 @@ use clap::Subcommand;
 use portcullis_proto::v1;
 use serde_json::json;
 
-use super::global::GlobalOptions;
+use super::GlobalOptions;
 use super::json::to_json;
 use super::request::{RequestOptions, context, encode, report};
 use crate::failure::{Exit, Failure};

@@ -2,17 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use portcullis_domain::condition::{CLOCK_OFF_MS, is_running_full};
+use portcullis_domain::health_alarms::{CLOCK_OFF_MS, is_running_full};
 use portcullis_proto::v1;
 use portcullis_wire::cluster::no_majority;
 use serde_json::json;
 
 use super::json::to_json;
 use super::readings;
-use super::span::show_span;
 use super::upgrade::ready;
 use super::words;
 use crate::client::Cluster;
+use crate::duration::format_duration;
 use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout, or_dash, short};
 use crate::output::Output;
@@ -240,7 +240,7 @@ fn doubts(node: &v1::Node) -> Vec<String> {
 
 /// How far a clock is off.
 fn off(ms: i64) -> String {
-    let span = show_span(ms.unsigned_abs());
+    let span = format_duration(ms.unsigned_abs());
     match ms {
         0.. => format!("{span} ahead"),
         _ => format!("{span} behind"),
@@ -254,7 +254,7 @@ fn signed(ms: i64) -> String {
         1.. => "+",
         _ => "-",
     };
-    format!("{sign}{}", show_span(ms.unsigned_abs()))
+    format!("{sign}{}", format_duration(ms.unsigned_abs()))
 }
 
 const NODES: [Column<'_>; 17] = [
@@ -354,7 +354,7 @@ fn text(status: &v1::GetStatusResponse, data: &Data, placements: bool, layout: L
             state(node).to_owned(),
             words::role(node.role),
             newest.saturating_sub(node.applied_command).to_string(),
-            or_dash(node.heartbeat_age_ms.map(show_span)),
+            or_dash(node.heartbeat_age_ms.map(format_duration)),
             or_dash(Some(&node.program_version).filter(|version| !version.is_empty())),
             or_dash(Some(&node.zone).filter(|zone| !zone.is_empty())),
             or_dash(node.certificate_expires_ms.map(|ms| layout.time(ms))),

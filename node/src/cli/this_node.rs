@@ -6,7 +6,7 @@ use portcullis_client::identity::{Speaker, identify};
 use portcullis_config::NodeConfig;
 use portcullis_server::process;
 
-use super::global::GlobalOptions;
+use super::GlobalOptions;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 

@@ -8,8 +8,8 @@ use serde_json::json;
 use super::examination::TargetArg;
 use super::inspection::equipment;
 use super::request::{RequestOptions, context, encode, report};
-use super::span::show_span;
 use crate::client::Cluster;
+use crate::duration::format_duration;
 use crate::failure::{Exit, Failure, plain};
 use crate::output::Output;
 use crate::time;
@@ -128,7 +128,8 @@ impl CollectorArgs {
 
 /// A bare number is refused: `--within 4` would mean seconds.
 fn transit_time(text: &str) -> Result<u64, String> {
-    let ms = time::parse_ahead(text).filter(|ms| *ms <= TRANSIT_MAX_MS && text.ends_with(char::is_alphabetic));
+    let ms =
+        crate::duration::parse_ahead(text).filter(|ms| *ms <= TRANSIT_MAX_MS && text.ends_with(char::is_alphabetic));
     ms.ok_or_else(|| "expected a time with its unit, such as 90m, 4h or 2d, above 0 and at most 3d".to_owned())
 }
 
@@ -150,7 +151,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: VisitCo
         } => {
             let (context, inspection) = (context(&options, None)?, target.number(cluster).await?);
             let more = json!({ "inspection": inspection, "destination": to, "within_ms": within, "returns": returns });
-            let (back, time) = (if returns { " and back" } else { "" }, show_span(within));
+            let (back, time) = (if returns { " and back" } else { "" }, format_duration(within));
             let done = format!(
                 "insp-{inspection} may move to {}{back} within {time}; this is not a release",
                 plain(&to)

@@ -9,7 +9,7 @@ use portcullis_proto::v1;
 use serde_json::json;
 use tokio::time::{Instant, sleep, timeout_at};
 
-use super::global::GlobalOptions;
+use super::GlobalOptions;
 use super::status::{LOST_PERSONAL, loss, open_loss};
 use super::{readings, this_node};
 use crate::client::Cluster;

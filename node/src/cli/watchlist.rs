@@ -15,7 +15,7 @@ use serde_json::json;
 pub use self::offline::EvaluateNamesArgs;
 pub(super) use self::offline::evaluate;
 use self::text::Shown;
-use super::global::GlobalOptions;
+use super::GlobalOptions;
 use super::inspection;
 use super::json::to_json;
 use super::request::{RequestOptions, context, encode, report};

@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use portcullis_client::call;
 use portcullis_domain::drill::LASTS_MAX_MS;
+use portcullis_local::process::Server;
 use portcullis_proto::v1::{self as pb, fault::Kind};
 use portcullis_server::platform::faults::ANSWERED;
 use tonic::Status;
 
 use crate::cli::{FaultKind, FaultSpec};
-use crate::local::Server;
 use crate::simulated_port::{CALL_WITHIN, Nodes, demo_context};
 
 /// A drill that the demo has begun.

@@ -6,11 +6,11 @@ use std::time::Duration;
 use portcullis_domain::drill::DrillVerdict;
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::placement::shard_of;
+use portcullis_local::cluster::Cluster;
 use portcullis_proto::v1 as pb;
 use portcullis_wire::drill::encode_verdict;
 use tokio::time::Instant;
 
-use super::cluster::Cluster;
 use super::course::Course;
 use super::drill::Drill;
 use crate::cli::{FaultKind, FaultSpec};

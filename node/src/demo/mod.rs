@@ -1,7 +1,6 @@
 //! `portcullis demo`: three nodes as three processes on this machine, and in this process a simulated port that talks to
 //! them as real devices and a real terminal system would.
 
-mod cluster;
 mod course;
 mod drill;
 mod fault;
@@ -14,6 +13,5 @@ mod selective;
 mod showcase;
 mod vessels;
 
-pub(crate) use cluster::{Blueprint, Cluster};
-pub use cluster::{default_dir, key_file};
+pub use portcullis_local::cluster::{default_dir, key_file};
 pub use run::run;

@@ -9,11 +9,11 @@ use bytes::Bytes;
 use portcullis_consensus::{HistoryWriter, Member, Settings};
 use portcullis_domain::id::{ClusterId, Timestamp};
 use portcullis_domain::selection::draw::SecretKey;
+use portcullis_local::cluster::Cluster;
 use portcullis_personal::{DIRECTORY, Kind, Record, Store};
 use portcullis_reports::period::Period;
 use portcullis_reports::simulation::{Past, write_past};
 
-use super::cluster::Cluster;
 use super::showcase::Showcase;
 use crate::cli::DemoArgs;
 

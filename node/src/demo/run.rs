@@ -12,6 +12,7 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::policy::{Policy, Tier};
 use portcullis_domain::version::Version;
+use portcullis_local::cluster::{Blueprint, Cluster, default_dir};
 use portcullis_proto::v1 as pb;
 use portcullis_server::clock::{PortTime, unix_ms};
 use portcullis_simulator::Assessment;
@@ -19,7 +20,6 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use super::cluster::{Blueprint, Cluster, default_dir};
 use super::course::Course;
 use super::fault::{Injected, inject};
 use super::pace::choose_speed;

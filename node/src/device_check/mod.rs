@@ -19,6 +19,7 @@ use portcullis_client::{call, channel};
 use portcullis_config::PeerAddress;
 use portcullis_domain::id::{ClusterId, DeviceId, LaneId, TerminalId};
 use portcullis_domain::lane::{DeviceKind, DeviceSpec, LaneSpec};
+use portcullis_local::process::{Server, stop_all};
 use portcullis_proto::v1 as pb;
 use serde_json::json;
 use tokio::time::{Instant, sleep, timeout};
@@ -29,7 +30,6 @@ use self::phantom::Phantom;
 use self::tap::Tap;
 use crate::cli::{DeviceCheckArgs, GlobalOptions, print_document};
 use crate::layout::Column;
-use crate::local::{Server, stop_all};
 
 const TERMINAL: &str = "T1";
 const LANE: u32 = 1;

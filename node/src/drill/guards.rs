@@ -9,8 +9,8 @@ use tokio::time::{Instant, sleep};
 
 use super::faults::Faults;
 use super::log::{Log, promises};
-use super::marks::Writers;
 use super::members::Member;
+use super::probe_writes::Writers;
 
 const LOOK: Duration = Duration::from_millis(250);
 /// A node that does not answer for so long is missing.

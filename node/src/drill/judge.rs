@@ -8,8 +8,8 @@ use portcullis_proto::v1;
 
 use super::faults::{Done, words};
 use super::log::Log;
-use super::marks::Marks;
 use super::ms;
+use super::probe_writes::Marks;
 use super::report::{Check, FaultReport, seconds};
 use crate::personal_copies;
 

@@ -18,8 +18,8 @@ use portcullis_proto::v1;
 use tokio::time::sleep;
 use tonic::{Code, Status};
 
-use super::marks::Marks;
 use super::members::{Member, Members};
+use super::probe_writes::Marks;
 use super::report::Check;
 
 /// Entries that a node is asked for at the same time.
@@ -297,7 +297,7 @@ pub(super) fn promises(logs: &[Log], marks: &Marks, barrier_orders: Option<&[Equ
 
 #[cfg(test)]
 mod tests {
-    use super::super::marks::Acknowledged;
+    use super::super::probe_writes::Acknowledged;
     use super::*;
 
     /// These signs of life from entry 10 on, where 1 and 2 were acknowledged.

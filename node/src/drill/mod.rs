@@ -8,7 +8,7 @@
 //! | `stop` | stops a drill that another process leads |
 //! | `members` | a separate connection to each node |
 //! | `faults` | injects the faults of the plan |
-//! | `marks` | continuous probe writes and reads |
+//! | `probe_writes` | continuous probe writes and reads |
 //! | `lanes` | simulated containers |
 //! | `guards` | conditions that abort a drill |
 //! | `readiness` | watches the readiness of the nodes |
@@ -25,10 +25,10 @@ mod judge;
 mod junit;
 mod lanes;
 mod log;
-mod marks;
 mod members;
 mod page;
 mod plan;
+mod probe_writes;
 mod readiness;
 mod recovery;
 mod report;

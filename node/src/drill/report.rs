@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use super::marks::Marks;
+use super::probe_writes::Marks;
 use crate::layout::{Column, Layout, or_dash};
 
 /// So many earlier runs stand in a report.

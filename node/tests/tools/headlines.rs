@@ -11,7 +11,7 @@ use portcullis_domain::inspection::{Inspection, Ruling};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::policy::{Policy, Tier};
 use portcullis_domain::rebuilding::{advance, open};
-use portcullis_domain::second_look::worth_another;
+use portcullis_domain::rescan::worth_another;
 use portcullis_learning::screening::{Given, Screening, screen};
 use portcullis_proto::v1 as pb;
 use portcullis_simulator::{Outfit, PortOptions, PortPlan, ReadingSource, Visit};

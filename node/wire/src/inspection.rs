@@ -14,8 +14,8 @@ use portcullis_domain::inspection::{Adjudication, Conclusion, Inspection};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::policy::Policy;
+use portcullis_domain::rescan::SecondLook;
 use portcullis_domain::ruling::Awaited;
-use portcullis_domain::second_look::SecondLook;
 use portcullis_proto::v1 as pb;
 
 use crate::announcement::{encode_digest, encode_exercise, encode_manifest};

@@ -11,8 +11,8 @@ use portcullis_domain::policy::{
     CUSTOM_FAMILIES_MAX, CalibrationPoint, Coefficient, FamilyRule, FindingRule, ManifestModel, MaximumAge, NAME_MAX,
     POINTS_MAX, Policy, RULES_MAX, Requirement, SENSOR_KINDS_MAX, Scope, Stopping,
 };
+use portcullis_domain::rescan::LookAgain;
 use portcullis_domain::ruling::TwoOfficers;
-use portcullis_domain::second_look::LookAgain;
 use portcullis_proto::v1 as pb;
 
 use crate::announcement::encode_digest;

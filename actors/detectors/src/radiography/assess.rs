@@ -6,15 +6,18 @@ mod machinery;
 mod marks;
 pub(super) mod study;
 
+use machinery::Machinery;
+use marks::Marks;
 use portcullis_domain::evidence::{Ability, ThreatFamily, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
+use study::Study;
 
 use super::anomaly::{self, greys::Greys, scene::Scene};
+use super::features::Subject;
 use super::goods::Declared;
 use super::grid::Grid;
 use super::load::Load;
-use super::look::Subject;
 use super::model::ImageModel;
 use super::report::Opinion;
 use super::signature::Signature;
@@ -25,9 +28,6 @@ use super::{
     weigh,
 };
 use crate::interpretation::{Interpretation, WEIGHT_CAP, milli_decibans};
-use machinery::Machinery;
-use marks::Marks;
-use study::Study;
 
 /// What an image weighs for each family, milli-decibans; none where it says nothing.
 type Own = [Option<i32>; 6];

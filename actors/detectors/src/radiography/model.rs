@@ -21,15 +21,15 @@ use portcullis_domain::codec::{Canonical, CodecError, Reader, to_bytes};
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Digest;
+use training::Training;
 
 use super::View;
-use super::look::{Look, OWN, Subject, TRAITS, UNKNOWN, thousandths};
+use super::features::{Look, OWN, Subject, TRAITS, UNKNOWN, thousandths};
 use super::site::SiteParts;
 use super::site::structure::{Structure, StructurePicture};
 use super::site::structure_match::StructureMatch;
 use crate::interpretation::{WEIGHT_CAP, log_sum, milli_decibans};
 use crate::tree::{self, Tree, put_list, put_trees, take_list, take_trees, within};
-use training::Training;
 
 /// What the bytes of every such model begin with; the algorithm follows.
 const MAGIC: [u8; 6] = *b"PCIMAG";

@@ -36,7 +36,7 @@ pub struct Line {
 impl Line {
     /// The line with this slope and offset.
     pub fn new(slope: f64, offset: f64) -> Self {
-        let [slope, offset] = [slope, offset].map(super::look::thousandths);
+        let [slope, offset] = [slope, offset].map(super::features::thousandths);
         Self { slope, offset }
     }
 

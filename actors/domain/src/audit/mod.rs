@@ -6,8 +6,8 @@
 mod approvals;
 mod draws;
 mod exits;
+mod fencing;
 mod gate;
-mod homes;
 mod lanes;
 mod selections;
 
@@ -15,8 +15,8 @@ use std::collections::BTreeMap;
 
 use self::approvals::Approvals;
 use self::exits::Exits;
+use self::fencing::Homes;
 use self::gate::Gate;
-use self::homes::Homes;
 use self::lanes::Lanes;
 use self::selections::Selections;
 use crate::base::id::{CommandNo, InspectionNo};

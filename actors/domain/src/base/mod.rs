@@ -1,5 +1,6 @@
 //! Identifiers, the canonical encoding, hashing, cluster versions, refusals and findings.
 
+pub mod backoff;
 pub mod codec;
 pub mod finding;
 pub(crate) mod hashing;

@@ -10,7 +10,7 @@
 //!
 //! - **a decision** adds a line to the rules below and asks `self.holds(Rule::TheNewOne)` where the ledger decides. Planners
 //!   ask the ledger that they plan from. An event says what was decided: nobody asks when it is carried out on an inspection
-//!   (`course.rs`), because closed ones are rebuilt from their own entries alone;
+//!   (`log/transitions.rs`), because closed ones are rebuilt from their own entries alone;
 //! - **what the ledger holds** leaves the new field at its default until its rule holds, and writes it into the snapshot after
 //!   all others, only if the rule holds (`ledger/snapshot.rs`);
 //! - **which commands there are** says in [`CommandBody::needs`](crate::command::CommandBody::needs) which version a program has

@@ -14,7 +14,7 @@ use crate::fusion::{Reason, Verdict, contributions, family_scores, required_of};
 use crate::inspection::Inspection;
 use crate::manifest::Manifest;
 use crate::policy::{Policy, Tier};
-use crate::second_look::SecondLook;
+use crate::rescan::SecondLook;
 
 pub use decisive::{Cause, Decisive, Observed};
 pub use headline::{Control, Headline, Reader, Status, headline};

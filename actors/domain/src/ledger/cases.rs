@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet};
 
-use super::answers::RequestKey;
+use super::idempotency::RequestKey;
 use crate::base::codec::{Canonical, CodecError, Reader};
 use crate::base::id::{CommandNo, InspectionNo};
 use crate::freight::equipment::EquipmentId;

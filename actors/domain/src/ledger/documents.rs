@@ -6,7 +6,7 @@ use super::announcements::{
     Change, announced_by_another, check_exercise, is_changeable, may_be_same, reference, unchanged, unread_text,
     unstored,
 };
-use super::answers::Fingerprint;
+use super::idempotency::Fingerprint;
 use super::{Decision, Ledger};
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::{Principal, RequestId, SourceId, Timestamp};

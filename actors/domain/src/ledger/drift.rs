@@ -3,9 +3,9 @@
 use super::{Decision, Ledger};
 use crate::base::id::InspectionNo;
 use crate::freight::manifest::TEXT_MAX;
-use crate::log::course::Spot;
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
+use crate::log::transitions::Spot;
 use crate::screening::drift::{ChartKey, DriftAlarm, Observed};
 use crate::screening::fusion::{Reason, Verdict};
 use crate::screening::inspection::Inspection;

@@ -17,8 +17,8 @@ mod visit;
 use super::Ledger;
 use crate::base::id::{EntryNo, InspectionNo};
 use crate::base::version::Rule;
-use crate::log::course::Spot;
 use crate::log::event::{Actor, Event, Leaf, events_in};
+use crate::log::transitions::Spot;
 use crate::screening::drift::DriftAlarm;
 use crate::screening::inspection::{Inspection, Stage};
 

@@ -14,8 +14,8 @@ use crate::base::refusal::{Refusal, RefusalReason};
 use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
 use crate::freight::equipment::EquipmentId;
-use crate::log::course::Spot;
 use crate::log::event::{Actor, Event, Leaf};
+use crate::log::transitions::Spot;
 use crate::screening::ruling::{Awaited, WAITS_MS};
 
 /// After a session has ended, a ruling made in it can wait for a second officer, and then for a third.

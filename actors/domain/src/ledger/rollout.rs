@@ -1,9 +1,9 @@
 //! The ledger's state for a phased rollout, and how it is read.
 
 mod canary;
-mod checkpoints;
 mod evolve;
 mod observing;
+mod promotion_criteria;
 mod runs;
 
 use imbl::OrdMap;
@@ -15,7 +15,7 @@ use crate::base::refusal::Refusal;
 use crate::log::command::RolloutCommand;
 use crate::screening::rollout::{BandTest, Canary, Evaluation, FairnessCheck, Requirements, Side, Tally};
 
-pub use checkpoints::Checkpoint;
+pub use promotion_criteria::Checkpoint;
 pub use runs::COMPARISONS_MAX;
 
 /// Observe-only lanes, candidates, checkpoints and the latest run. It is empty before cluster version 3.

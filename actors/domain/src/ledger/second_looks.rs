@@ -7,7 +7,7 @@ use crate::log::event::Event;
 use crate::screening::fusion::Verdict;
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::Policy;
-use crate::screening::second_look::{LookAgain, worth_another};
+use crate::screening::rescan::{LookAgain, worth_another};
 use crate::sensing::evidence::Modality;
 
 impl Ledger {

@@ -163,7 +163,7 @@ impl Canonical for Ledger {
             devices: Canonical::take(from)?,
             answers: mutant!(
                 AnswersNotInSnapshot,
-                super::answers::Answers::take(from).map(|_| Default::default())?,
+                super::idempotency::Answers::take(from).map(|_| Default::default())?,
                 Canonical::take(from)?,
             ),
             expiring: Canonical::take(from)?,

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use imbl::{OrdMap, Vector};
 
 use super::SequenceWindow;
-use super::answers::{Answers, RequestKey, Spent};
 use super::cases::Cases;
 use super::exits::Departures;
 use super::four_eyes::Origins;
+use super::idempotency::{Answers, RequestKey, Spent};
 use super::log_keys::LogKey;
 use super::policies::Activation;
 use super::rollout::Rollout;

@@ -3,12 +3,12 @@
 //! One request can lead to several events here, such as the end of an earlier visit and the announcement of the next. Each takes a
 //! command number of its own, because an inspection's entries have ascending numbers.
 
+mod agency_holds;
 mod closing;
 mod history;
 mod journey;
 mod moves;
 mod nqr;
-mod stops;
 
 use std::sync::Arc;
 
@@ -24,15 +24,15 @@ use crate::freight::document::DocumentKind;
 use crate::freight::manifest::{Announcement, FINDINGS_MAX};
 use crate::freight::routing::ArrivalMode;
 use crate::log::command::{DocumentCommand, ExternalBody, VisitCommand};
-use crate::log::course::Spot;
 use crate::log::event::{Actor, Event, events_outside};
 use crate::log::outcome::{AnnouncedField, Answer, Applied, Outcome};
+use crate::log::transitions::Spot;
 
+pub(super) use agency_holds::Stops;
+pub use agency_holds::{LiftRequest, StopRecord};
 pub(super) use history::{End, History};
 pub(super) use journey::Journey;
 use moves::Report;
-pub(super) use stops::Stops;
-pub use stops::{LiftRequest, StopRecord};
 
 impl Ledger {
     pub(super) fn decide_visit(&self, by: &Principal, command: VisitCommand) -> Result<Decision, Refusal> {

@@ -9,9 +9,9 @@ use crate::base::id::{ClusterId, EntryNo, Timestamp, WebhookName};
 use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
 use crate::log::command::WebhookCommand;
-use crate::log::course::Spot;
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
+use crate::log::transitions::Spot;
 use crate::screening::inspection::Stage;
 
 fn invalid<T>(field: &str, why: impl Into<String>) -> Result<T, Refusal> {

@@ -1,7 +1,7 @@
 //! Commands, their outcomes, and the events of the decision log.
 
 pub mod command;
-pub(crate) mod course;
 pub mod event;
 pub mod outcome;
 pub mod rebuilding;
+pub(crate) mod transitions;

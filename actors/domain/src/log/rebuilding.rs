@@ -3,8 +3,8 @@
 use thiserror::Error;
 
 use crate::base::id::{EntryNo, InspectionNo};
-use crate::log::course::Spot;
 use crate::log::event::{Actor, Event, Leaf};
+use crate::log::transitions::Spot;
 use crate::screening::inspection::Inspection;
 
 /// Why leaves are not the course of an inspection.

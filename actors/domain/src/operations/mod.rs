@@ -1,6 +1,6 @@
 //! Read-only views of the ledger that nodes act on: replica layout and alarm conditions.
 
 pub mod calls;
-pub mod condition;
-pub mod keeping;
+pub mod health_alarms;
 pub mod overdue;
+pub mod replica_placement;

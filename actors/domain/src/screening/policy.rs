@@ -1,12 +1,12 @@
 //! The policy: everything about fusing and deciding that a port may choose, as integers, by digest.
 
 mod check;
+mod drift_baseline;
 mod encoding;
 pub(crate) mod four_eyes;
 pub(crate) mod rescan;
 mod selection;
 mod sensor_kind;
-mod watch;
 
 use std::fmt;
 
@@ -20,9 +20,9 @@ use crate::freight::exchange::ExchangeRates;
 use crate::sensing::evidence::{Modality, ThreatFamily};
 
 pub use check::{InvalidPolicy, NAME_MAX, POINTS_MAX, RULES_MAX};
+pub use drift_baseline::{SUM_LIMIT, Share, ShareReference, Watch, WeightReference};
 pub use selection::{CERTAIN_PPM, History, SelectionPolicy};
 pub use sensor_kind::{Algorithm, CUSTOM_FAMILIES_MAX, SCORE_POINTS_MAX, SENSOR_KINDS_MAX, ScorePoint, SensorKind};
-pub use watch::{SUM_LIMIT, Share, ShareReference, Watch, WeightReference};
 
 /// The engine's verdict, worse is greater.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]

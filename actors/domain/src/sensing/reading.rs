@@ -5,8 +5,8 @@
 
 mod detector;
 mod image;
-mod taking;
 mod trace;
+mod validation;
 
 use crate::base::codec::canonical;
 use crate::base::finding::Finding;
@@ -20,10 +20,10 @@ pub use image::{
     STRIP_ROWS_MAX, STRIP_SAMPLES_MAX, THREAT_OBJECTS_MAX, TRANSMISSION_FULL, ThreatCategory, ThreatFlag, ThreatObject,
     ThreatReport,
 };
-pub use taking::{CAPTURE_OFF_MAX_MS, CaptureTimes, InLane, Sender, Untaken};
 pub use trace::{
     Calibrant, DRIFT_POINTS_MAX, DriftSpectrum, IonMobility, Polarity, SwabPurpose, TRACE_ALARMS_MAX, TraceAlarm,
 };
+pub use validation::{CAPTURE_OFF_MAX_MS, CaptureTimes, InLane, Sender, Untaken};
 
 /// What is hashed in front of a reading's body before signing, so that a signature means nothing elsewhere.
 pub const SIGNING_CONTEXT: &[u8] = b"portcullis.reading.v1\0";

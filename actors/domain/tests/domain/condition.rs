@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::{ClusterCommand, Command, CommandBody, ExternalBody, ExternalCommand};
-use portcullis_domain::condition::{Condition, causes, changes};
+use portcullis_domain::health_alarms::{Condition, causes, changes};
 use portcullis_domain::id::{BootId, ClusterId, LaneId, NodeId, Timestamp};
 use portcullis_domain::lane::LaneSpec;
 use portcullis_domain::ledger::Ledger;

@@ -22,8 +22,8 @@ use portcullis_domain::manifest::{Announcement, Document, GoodsItem, Manifest, P
 use portcullis_domain::model::Model;
 use portcullis_domain::placement::{ActorKey, shard_of};
 use portcullis_domain::policy::{ManifestModel, Policy, Share, ShareReference, Tier, Watch, WeightReference};
+use portcullis_domain::rescan::LookAgain;
 use portcullis_domain::ruling::TwoOfficers;
-use portcullis_domain::second_look::LookAgain;
 use portcullis_domain::version::Version;
 use proptest::prelude::*;
 

@@ -19,10 +19,10 @@ use portcullis_domain::model::Model;
 use portcullis_domain::outcome::Outcome;
 use portcullis_domain::placement::{ActorKey, NodeRecord, Placement};
 use portcullis_domain::policy::Policy;
+use portcullis_domain::rescan::SecondLook;
 use portcullis_domain::retention::{Retention, Swept};
 use portcullis_domain::roster::Enrolment;
 use portcullis_domain::ruling::{Attention, FirstRuling};
-use portcullis_domain::second_look::SecondLook;
 use portcullis_domain::session::Sessions;
 use portcullis_domain::version::Version;
 

@@ -30,7 +30,7 @@ use portcullis_domain::policy::{
     Tier,
 };
 use portcullis_domain::rebuilding::rebuild;
-use portcullis_domain::second_look::LookAgain;
+use portcullis_domain::rescan::LookAgain;
 use portcullis_domain::version::Version;
 
 mod telling;

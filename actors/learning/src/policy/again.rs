@@ -6,7 +6,7 @@
 
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::policy::{ODDS_LIMIT, Policy};
-use portcullis_domain::second_look::LookAgain;
+use portcullis_domain::rescan::LookAgain;
 
 use super::Labelled;
 use super::learning::needless;

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use portcullis_domain::evidence::{Evidence, ThreatFamily, Weights};
 use portcullis_domain::fusion::{Case, FusionRule, Verdict};
 use portcullis_domain::policy::{ODDS_LIMIT, Policy, Stopping, Tier};
-use portcullis_domain::second_look::worth_another;
+use portcullis_domain::rescan::worth_another;
 
 use super::Labelled;
 

@@ -123,7 +123,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     use portcullis_domain::id::InspectionNo;
-    use portcullis_domain::keeping::{Mention, mentioned};
+    use portcullis_domain::replica_placement::{Mention, mentioned};
 
     use super::*;
 

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use portcullis_consensus::Disk as _;
-use portcullis_consensus::model::{Call, Latency};
+use portcullis_consensus::simulated_storage::{Call, Latency};
 use rand::RngExt as _;
 use rand::seq::IndexedRandom as _;
 use rand_chacha::ChaCha8Rng;

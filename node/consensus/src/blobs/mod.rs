@@ -10,13 +10,13 @@
 //! |---|---|
 //! | `mod` | the folder: putting together, getting, full packs |
 //! | `pack` | a file of blobs |
-//! | `squeezed` | images in less room |
+//! | `compression` | images in less room |
 //! | `table` | where the blobs of a full pack are |
 //! | `removing` | deleting some |
 
+mod compression;
 pub(crate) mod pack;
 mod removing;
-mod squeezed;
 mod table;
 #[cfg(test)]
 mod tests;
@@ -324,7 +324,7 @@ impl Inner {
             if fresh.contains_key(&digest) || self.holds(digest) {
                 continue;
             }
-            let squeezed = (pack.format == Format::Squeezed).then(|| squeezed::squeeze(&content));
+            let squeezed = (pack.format == Format::Squeezed).then(|| compression::squeeze(&content));
             let content = squeezed.flatten().map_or(content, Bytes::from);
             let length = pack.length + piece.len() as u64;
             if length > pack::HEAD as u64 && length + pack::record_bytes(&content) > self.pack_bytes {
@@ -540,7 +540,7 @@ impl Inner {
         read: io::Result<Vec<u8>>,
     ) -> io::Result<Option<Bytes>> {
         let path = self.path(&pack::file_name(number));
-        let why = match read.map(|stored| squeezed::open(stored, digest)) {
+        let why = match read.map(|stored| compression::open(stored, digest)) {
             Ok(Some(content)) => return Ok(Some(content)),
             Ok(None) => "damaged",
             Err(error) if error.kind() == io::ErrorKind::NotFound => "gone with its pack",

@@ -4,7 +4,7 @@
 //! "PBLP"  u8 format  u64 number
 //! any number of   u32 length   32 bytes SHA-256 of the content   u32 CRC-32 (IEEE) of both   content
 //! ```
-//! Integers are big-endian. In format 2 a content may be squeezed (`squeezed.rs`), and `length` is that of what is stored. The
+//! Integers are big-endian. In format 2 a content may be squeezed (`compression.rs`), and `length` is that of what is stored. The
 //! CRC tells the beginning of a blob from any other bytes, so that damage costs the blobs that it is in and no others.
 
 use std::collections::HashMap;
@@ -14,7 +14,7 @@ use std::path::Path;
 use bytes::{Buf, BufMut};
 use portcullis_domain::id::Digest;
 
-use super::squeezed;
+use super::compression;
 use crate::storage::disk::{Disk, RandomAccess};
 use crate::storage::encoding::invalid;
 
@@ -149,7 +149,7 @@ fn blob_at(file: &dyn RandomAccess, at: u64, length: u64) -> io::Result<Option<(
     let Ok(offset) = u32::try_from(content) else {
         return Ok(None);
     };
-    if end > length || squeezed::open(file.read_at(content, size as usize)?, digest).is_none() {
+    if end > length || compression::open(file.read_at(content, size as usize)?, digest).is_none() {
         return Ok(None);
     }
     Ok(Some((digest, Extent { offset, length: size }, end)))

@@ -1,7 +1,7 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::model::{Call, ModelDisk};
+use crate::simulated_storage::{Call, ModelDisk};
 use crate::storage::disk::StdDisk;
 
 const FOLDER: &str = "/blobs";
@@ -80,7 +80,7 @@ async fn what_is_put_at_the_same_time_shares_a_sync_and_a_second_copy_takes_no_r
 async fn images_take_less_room_from_then_on_and_what_was_there_before_stays() {
     let disk = ModelDisk::default();
     let blobs = on(&disk);
-    let (first, second) = (squeezed::tests::scan(1), squeezed::tests::scan(2));
+    let (first, second) = (compression::tests::scan(1), compression::tests::scan(2));
     let keep = async |scan: &Bytes| {
         let content = vec![(Digest::of(scan), scan.clone())];
         blobs.put(Blocking::Inline, &TaskTracker::new(), content).await.unwrap();

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
+use portcullis_domain::backoff::Backoff;
 use portcullis_domain::id::Digest;
 use portcullis_proto::internal::v1 as pb;
 use tokio::sync::mpsc;
@@ -24,8 +25,8 @@ use crate::state::state_machine::Raft;
 
 /// How long one node may be silent.
 const PATIENCE: Duration = Duration::from_secs(10);
-/// Pauses after nobody had what is missing.
-const PAUSE: Range<Duration> = Duration::from_millis(500)..Duration::from_secs(8);
+/// After no node had the missing bundles.
+const RETRY: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(8));
 /// Bundles that one call asks for.
 const RANGE: u64 = 1024;
 /// What is made durable together: so many bundles or so many bytes.
@@ -64,7 +65,7 @@ impl Fetcher {
 
     async fn fetch_all(&self) {
         let (start, mut count, mut bytes) = (Instant::now(), 0, 0);
-        let mut pause = PAUSE.start;
+        let mut backoff = RETRY;
         loop {
             let missing = self.replica.decision_log.bundles.missing(RANGE);
             if missing.is_empty() {
@@ -75,12 +76,11 @@ impl Fetcher {
                 Ok(kept) => {
                     count += kept.bundles;
                     bytes += kept.bytes;
-                    pause = PAUSE.start;
+                    backoff.reset();
                 }
                 Err(detail) => {
                     tracing::warn!(bundle = first, detail, "a bundle of the decision log is missing here");
-                    tokio::time::sleep(pause).await;
-                    pause = (pause * 2).min(PAUSE.end);
+                    tokio::time::sleep(backoff.next_delay()).await;
                 }
             }
         }

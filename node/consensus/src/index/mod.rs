@@ -6,11 +6,11 @@
 //! | file | idea |
 //! |---|---|
 //! | `mod` | following the log |
-//! | `course` | the entries about each inspection |
+//! | `by_inspection` | the entries about each inspection |
 //! | `state_store` | the seam to the store, and its keys |
 //! | `sled_store` | the store on sled |
 
-pub(crate) mod course;
+pub(crate) mod by_inspection;
 #[allow(clippy::disallowed_methods, reason = "sled does its own I/O")]
 pub(crate) mod sled_store;
 pub(crate) mod state_store;
@@ -31,7 +31,7 @@ use crate::catch_up::entries::read_entries;
 use crate::catch_up::fetch::Fetcher;
 use crate::decision_log::load::LogLoad;
 use crate::errors::ReadError;
-use crate::index::course::Courses;
+use crate::index::by_inspection::Courses;
 use crate::index::sled_store::{SledStore, mark_damaged, move_aside};
 use crate::index::state_store::{StateStore, inspection_key};
 use crate::state::checkpoint::Checkpoint;
@@ -314,7 +314,7 @@ impl Index {
     /// Numbers of all entries about an inspection, ascending.
     pub(crate) async fn course(&self, replica: &Replica, inspection: InspectionNo) -> Result<Vec<u64>, ReadError> {
         let store = self.current(replica).await?;
-        let look = move || course::entries(&store.get(&inspection_key(inspection.0))?.unwrap_or_default());
+        let look = move || by_inspection::entries(&store.get(&inspection_key(inspection.0))?.unwrap_or_default());
         let entries = replica.blocking.run(look).await;
         entries.map_err(|error| ReadError::Storage(error.to_string()))
     }

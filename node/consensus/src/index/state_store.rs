@@ -4,7 +4,7 @@
 //! ```text
 //! 'c'                                 checkpoint
 //! 'n'                                 u64 how many entries are indexed
-//! 'i' u64 inspection                  the entries about it, see `crate::index::course`
+//! 'i' u64 inspection                  the entries about it, see `crate::index::by_inspection`
 //! 'k' container 0x00 u64 inspection   nothing: an inspection of a container
 //! 't' u64 log time u64 entry          nothing: when the first entry of a bundle was made
 //! ```

@@ -1,9 +1,9 @@
-//! What is tried again, and when: commands that certainly had no effect, and those that the ledger would know again. All of them
-//! until their deadline.
+//! Retries commands until their deadline, with exponential backoff: those that certainly had no effect, and idempotent ones.
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use portcullis_domain::backoff::Backoff;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
@@ -13,9 +13,7 @@ use crate::proposals::answer::no_leader;
 use crate::proposals::queue::Queue;
 use crate::proposals::submission::PendingCommand;
 
-/// First pause before a command is tried again; doubles up to [`PAUSE_MAX`].
-const PAUSE: Duration = Duration::from_millis(5);
-const PAUSE_MAX: Duration = Duration::from_millis(80);
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(5), Duration::from_millis(80));
 
 /// Puts commands back into the queue.
 pub(crate) struct Retry {
@@ -55,15 +53,15 @@ impl Retry {
             return;
         };
         let now = Instant::now();
-        let mut pause = PAUSE_MAX;
+        let mut pause = BACKOFF.max();
         let mut kept = Vec::with_capacity(commands.len());
         for mut command in commands {
             // The node that sent it tries again: it may know the new leader before this one does.
-            if command.forwarded() || command.deadline() <= now + PAUSE {
+            if command.forwarded() || command.deadline() <= now + BACKOFF.initial() {
                 command.finish(Err(no_leader(why)));
                 continue;
             }
-            pause = pause.min(PAUSE * 2_u32.saturating_pow(command.attempts.min(8)));
+            pause = pause.min(BACKOFF.delay(command.attempts));
             command.attempts += 1;
             command.unclaim();
             kept.push(command);
@@ -84,7 +82,7 @@ impl Retry {
 
     /// No answer came. What is idempotent is tried again, and gets the first answer; the rest is unknown.
     pub(crate) fn without_answer(&self, commands: Vec<PendingCommand>, why: &str) {
-        let soon = Instant::now() + PAUSE;
+        let soon = Instant::now() + BACKOFF.initial();
         let (mut again, mut rest) = (Vec::new(), Vec::new());
         for mut command in commands {
             let idempotent = portcullis_domain::mutant!(LostIsRefused, true, command.doubt());

@@ -17,12 +17,12 @@
 //! | `writer` | batches and syncs |
 //! | `files` | segments made ahead and used again |
 //! | `recovery` | opening: what a crash can leave, and what is damage |
-//! | `flipped` | telling a flipped bit from a torn write |
+//! | `bit_flip` | telling a flipped bit from a torn write |
 //! | `settings` | sizes |
 
+mod bit_flip;
 mod contents;
 mod files;
-mod flipped;
 pub(crate) mod proposal;
 mod queue;
 pub(crate) mod record;

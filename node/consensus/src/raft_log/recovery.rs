@@ -23,9 +23,9 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
+use crate::raft_log::bit_flip::{Flipped, flipped_bit};
 use crate::raft_log::contents::{LogContents, Position};
 use crate::raft_log::files::{Folder, Named, Segment, capacity, within};
-use crate::raft_log::flipped::{Flipped, flipped_bit};
 use crate::raft_log::segment::{
     ALIGN, BODY_CHECK, CONTINUES, HEAD, RECORDS, RecordHeader, SegmentHeader, head_parts, unsupported,
 };

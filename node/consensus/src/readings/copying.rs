@@ -9,9 +9,9 @@ use std::io;
 use std::time::Duration;
 
 use bytes::Bytes;
-use portcullis_domain::condition::is_running_full;
+use portcullis_domain::health_alarms::is_running_full;
 use portcullis_domain::id::{Digest, InspectionNo};
-use portcullis_domain::keeping::{COPIES, readings_of};
+use portcullis_domain::replica_placement::{COPIES, readings_of};
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 

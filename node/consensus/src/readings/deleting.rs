@@ -3,8 +3,8 @@
 use std::collections::HashSet;
 
 use portcullis_domain::id::{Digest, InspectionNo};
-use portcullis_domain::keeping::{COPIES, Mention, mentioned};
 use portcullis_domain::ledger::Ledger;
+use portcullis_domain::replica_placement::{COPIES, Mention, mentioned};
 
 use super::Readings;
 use super::progress::Progress;

@@ -26,8 +26,8 @@ use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
 use portcullis_domain::id::{Digest, InspectionNo, NodeId};
-use portcullis_domain::keeping::Layout;
 use portcullis_domain::ledger::Ledger;
+use portcullis_domain::replica_placement::Layout;
 use tokio::sync::watch;
 use tokio_util::task::TaskTracker;
 

@@ -7,7 +7,7 @@ use std::path::Path;
 
 use portcullis_domain::codec::{Canonical, CodecError, from_bytes, to_bytes};
 use portcullis_domain::id::{Digest, InspectionNo, NodeId};
-use portcullis_domain::keeping::Layout;
+use portcullis_domain::replica_placement::Layout;
 
 use super::Copies;
 use crate::storage::disk::Disk;
@@ -111,7 +111,7 @@ impl Progress {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::ModelDisk;
+    use crate::simulated_storage::ModelDisk;
 
     #[test]
     fn a_loss_is_still_reported_and_saved_while_the_log_is_checked_again() {

@@ -8,7 +8,7 @@ use tonic::Status;
 
 use super::actions::{Action, has_find, reasons};
 use super::{reason, reason_contradiction};
-use crate::asking::Asking;
+use crate::api_client::Asking;
 use crate::form::Fields;
 use crate::frame::{Frame, View, refused};
 use crate::gate;

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
-use crate::asking::Asking;
+use crate::api_client::Asking;
 use crate::frame::Frame;
 use crate::language::say;
 use crate::words::{number, person};

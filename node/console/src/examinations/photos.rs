@@ -14,7 +14,7 @@ use tokio::time::timeout;
 use tonic::Code;
 
 use super::multipart::{self, Part, Unreadable};
-use crate::asking::Asking;
+use crate::api_client::Asking;
 use crate::controls::{FRESH, Problem, done, forbidden};
 use crate::frame::{Frame, View, failed, refused, request_field};
 use crate::language::say;

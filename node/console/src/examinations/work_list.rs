@@ -7,7 +7,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::examination_service_client::ExaminationServiceClient;
 
 use super::briefing::{dangerous_goods, first_place};
-use crate::asking::Asking;
+use crate::api_client::Asking;
 use crate::controls::{Draft, FRESH, address, forbidden};
 use crate::frame::{Frame, View, failed};
 use crate::language::say;

@@ -9,7 +9,7 @@ use portcullis_proto::v1::watchlist_service_client::WatchlistServiceClient;
 use tonic::Status;
 
 use super::{HOLDS, WATCHLISTS, client};
-use crate::asking::Asking;
+use crate::api_client::Asking;
 use crate::controls::{Draft, bill_address, bill_link, case_link, done, reason_form};
 use crate::frame::{Frame, refused};
 use crate::language::say;

@@ -8,7 +8,7 @@ use portcullis_proto::v1 as pb;
 use tokio::time::Instant;
 
 use super::client;
-use crate::asking::Asking;
+use crate::api_client::Asking;
 use crate::controls::{Draft, Problem};
 use crate::language::say;
 use crate::search::{outcome, results};

@@ -4,7 +4,7 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
 use super::client;
-use crate::asking::Asking;
+use crate::api_client::Asking;
 use crate::controls::FRESH;
 use crate::frame::{Frame, said};
 use crate::language::say;

@@ -7,7 +7,7 @@ use portcullis_proto::v1 as pb;
 use tonic::Status;
 
 use super::{HOLDS, approvals, budget, client, tab};
-use crate::asking::Asking;
+use crate::api_client::Asking;
 use crate::controls::{Draft, FRESH, Problem, address, done, forbidden, form_page};
 use crate::frame::{Frame, View, failed};
 use crate::language::say;

@@ -8,7 +8,7 @@ use tonic::Status;
 
 use super::backtest::Backtest;
 use super::{RULES, builder, client, tab, traders};
-use crate::asking::Asking;
+use crate::api_client::Asking;
 use crate::controls::{Draft, FRESH, Problem, done, forbidden, form_page, reason_form};
 use crate::frame::{Frame, View, failed, refused};
 use crate::language::say;

@@ -7,7 +7,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::watchlist_service_client::WatchlistServiceClient;
 
 use super::WATCHLISTS;
-use crate::asking::Asking;
+use crate::api_client::Asking;
 use crate::controls::{Draft, FRESH, Problem, done, forbidden, form_page, reason_form};
 use crate::frame::{Frame, View, refused};
 use crate::language::say;

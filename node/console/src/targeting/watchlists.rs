@@ -10,7 +10,7 @@ use portcullis_proto::v1::watchlist_service_client::WatchlistServiceClient;
 use tonic::Status;
 
 use super::{WATCHLISTS, approvals, client, tab, traders};
-use crate::asking::Asking;
+use crate::api_client::Asking;
 use crate::controls::{Draft, FRESH, case_link, forbidden};
 use crate::frame::{Frame, View, failed, said};
 use crate::language::say;

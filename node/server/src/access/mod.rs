@@ -9,19 +9,19 @@
 //! | `mod` | the decision |
 //! | `methods` | which role may call which method |
 //! | `guard` | puts the decision before every service |
-//! | `greeting` | who is at the other end of a connection |
-//! | `shares` | how much of a node one caller may take |
-//! | `first` | the first administrator, and the way back in |
+//! | `handshake` | who is at the other end of a connection |
+//! | `rate_limit` | how much of a node one caller may take |
+//! | `first_admin` | the first administrator, and the way back in |
 //! | `monitor` | security events and alarms |
 //! | `sessions` | people who show a session instead of a certificate |
 
-mod first;
-mod greeting;
+mod first_admin;
 mod guard;
+mod handshake;
 pub mod methods;
 mod monitor;
+mod rate_limit;
 mod sessions;
-mod shares;
 
 use std::time::Duration;
 
@@ -38,15 +38,15 @@ use portcullis_wire::status;
 use tokio::sync::watch;
 use tonic::{Code, Status};
 
-pub use self::first::grant_first_administrator;
-pub use self::greeting::greeted;
-pub(crate) use self::greeting::greeted_and_monitored;
+pub use self::first_admin::grant_first_administrator;
 pub use self::guard::{Guard, METRICS};
+pub use self::handshake::greeted;
+pub(crate) use self::handshake::greeted_and_monitored;
 use self::methods::Who;
 pub use self::monitor::Monitor;
+pub use self::rate_limit::{Calls, Connections};
 pub use self::sessions::SOURCE as LOGIN_SOURCE;
 use self::sessions::{Sessions, Shown};
-pub use self::shares::{Calls, Connections};
 use crate::clock::PortTime;
 use crate::log_throttle::LogThrottle;
 pub use crate::peer::{Peer, Proof};

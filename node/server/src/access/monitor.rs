@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::{Peer, Proof};
 use crate::actor_ports::unstamped;
-use crate::telemetry::figure::Figure;
+use crate::telemetry::metric::Figure;
 
 /// The target of the log events.
 const TARGET: &str = "portcullis::security";

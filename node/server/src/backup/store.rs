@@ -26,7 +26,7 @@ use object_store::{ObjectStore, ObjectStoreExt as _};
 use portcullis_config::ArchiveSection;
 use portcullis_consensus::{Disk as _, HistoryReader, StdDisk, StoredReadings};
 use portcullis_domain::id::{ClusterId, Digest, InspectionNo, NodeId};
-use portcullis_domain::keeping::Mention;
+use portcullis_domain::replica_placement::Mention;
 use portcullis_personal::Parts;
 use serde::{Deserialize, Serialize};
 

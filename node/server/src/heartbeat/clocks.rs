@@ -3,12 +3,12 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use portcullis_domain::condition::CLOCK_OFF_MS;
+use portcullis_domain::health_alarms::CLOCK_OFF_MS;
 use portcullis_domain::id::NodeId;
 use tokio::time::Instant;
 
 use super::Heartbeats;
-use crate::stamps::{Shown, Standing};
+use crate::clock_guard::{Shown, Standing};
 
 /// How long handing leadership over may take.
 const HAND_OVER: Duration = Duration::from_secs(2);

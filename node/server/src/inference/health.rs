@@ -6,7 +6,7 @@ use std::time::Duration;
 use portcullis_detectors::algorithm::{Cause, Failure};
 use tokio::time::Instant;
 
-use crate::telemetry::figure::Spread;
+use crate::telemetry::metric::Spread;
 
 /// Consecutive failures after which a model is out of order.
 const PROBES_FAILED: u32 = 2;

@@ -15,8 +15,8 @@ use portcullis_domain::placement::ActorKey;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
+use crate::applied_config::{Taken, configured};
 use crate::platform::Platform;
-use crate::taken::{Taken, configured};
 
 /// Before what could not be done is tried again.
 const AGAIN: Duration = Duration::from_millis(500);

@@ -9,8 +9,8 @@ use futures::future::join_all;
 use futures::stream;
 use portcullis_consensus::{Connector, Consensus};
 use portcullis_domain::id::{ClusterId, Digest, NodeId};
-use portcullis_domain::keeping::Layout;
 use portcullis_domain::mutant;
+use portcullis_domain::replica_placement::Layout;
 use portcullis_personal::{Lookup, Record};
 use portcullis_proto::internal::v1 as pb;
 use portcullis_proto::internal::v1::personal_records_client::PersonalRecordsClient;
@@ -19,8 +19,8 @@ use tokio::time::{Instant, timeout};
 use tonic::transport::Channel;
 use tonic::{Request, Status};
 
-use super::account::Holding;
 use super::pieces;
+use super::replica_status::Holding;
 use crate::heartbeat::Heartbeats;
 
 /// The metadata key with the sender's cluster id.

@@ -5,6 +5,7 @@ use std::sync::{Arc, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures::Stream;
+use portcullis_domain::backoff::Backoff;
 use portcullis_domain::id::{Digest, InspectionNo, Timestamp};
 use portcullis_domain::manifest::Personal;
 use portcullis_domain::mutant;
@@ -17,9 +18,8 @@ use super::peers::IDS_MAX;
 use super::{CATCH_UP_WITHIN, PersonalData, not_applied, pieces};
 use crate::tasks;
 
-/// The delay before fetching again doubles between these, while some record is on no node that responds.
-const REFILL_MIN: Duration = Duration::from_millis(200);
-const REFILL_MAX: Duration = Duration::from_secs(20);
+/// While some record is on no node that responds.
+const RETRY: Backoff = Backoff::new(Duration::from_millis(200), Duration::from_secs(20));
 /// Fetched and imported records are stored once they have this size.
 const BATCH_BYTES: usize = 16 << 20;
 /// A long pass updates the count of missing records this often.
@@ -52,7 +52,7 @@ impl PersonalData {
 
     /// Fetches missing records for as long as the node runs.
     pub(super) async fn keep_filled(&self) {
-        let mut delay = REFILL_MIN;
+        let mut backoff = RETRY;
         loop {
             let log_size = *self.0.consensus.changes().borrow();
             let caught_up = timeout(CATCH_UP_WITHIN, self.consumed(log_size)).await.is_ok();
@@ -69,18 +69,17 @@ impl PersonalData {
                 }
             }
             if pass.is_some_and(|pass| pass.missing == 0) {
-                delay = REFILL_MIN;
+                backoff.reset();
                 tokio::select! {
                     biased;
                     () = self.0.lacking.notified() => {}
                     () = self.0.hurry.notified() => {}
                 }
             } else {
-                let _ = timeout(delay - REFILL_MIN, self.0.hurry.notified()).await;
-                delay = REFILL_MAX.min(2 * delay);
+                let _ = timeout(backoff.next_delay() - RETRY.initial(), self.0.hurry.notified()).await;
             }
             // The record may be on its way here.
-            sleep(REFILL_MIN).await;
+            sleep(RETRY.initial()).await;
         }
     }
 

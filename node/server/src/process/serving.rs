@@ -57,7 +57,7 @@ use crate::link::LinkServer;
 use crate::personal::ReplicaService;
 use crate::platform::{Incoming, Pages, Platform};
 use crate::services::Gateway;
-use crate::telemetry::figure;
+use crate::telemetry::metric;
 
 pub(super) async fn listen(
     config: &NodeConfig,
@@ -172,8 +172,8 @@ fn health_pages(gateway: Gateway) -> axum::Router {
         }
     };
     let metrics = |State(gateway): State<Gateway>| async move {
-        let text = block_in_place(|| figure::text(&gateway.figures()));
-        ([(CONTENT_TYPE, figure::CONTENT_TYPE)], text)
+        let text = block_in_place(|| metric::text(&gateway.figures()));
+        ([(CONTENT_TYPE, metric::CONTENT_TYPE)], text)
     };
     axum::Router::new()
         .route("/healthz", get(|| async { "alive\n" }))

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use portcullis_actors::block_in_place;
-use portcullis_domain::condition::is_running_full;
+use portcullis_domain::health_alarms::is_running_full;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 

@@ -22,26 +22,26 @@ use super::identity::{applicant, cluster_id, configured, settle_identity};
 use super::serving::{listen, serve};
 use super::space;
 use crate::access::{Access, Calls, Guard, Monitor};
+use crate::access_log::Looks;
 use crate::actor_ports::{ByContract, Core, Majority};
 use crate::archive::Archive;
 use crate::clock::PortTime;
+use crate::clock_guard::{AgreedClock, Stamps};
 use crate::heartbeat::{Heartbeats, Sender};
 use crate::inference::Inference;
 use crate::last_hour::LastHour;
 use crate::link::{HostSlot, LinkServer, Links, Speaker};
 use crate::login::Logins;
-use crate::looks::Looks;
 use crate::members::{self, Taken};
 use crate::neighbours;
 use crate::platform::{Incoming, Platform};
 use crate::services::{Gateway, Parts};
-use crate::stamps::{AgreedClock, Stamps};
 use crate::tasks::{Tasks, supervise};
 use crate::telemetry::calls::Durations;
 use crate::telemetry::collector::Collector;
 use crate::telemetry::port::Port;
 use crate::telemetry::trace::Traces;
-use crate::telemetry::{journeys, lines};
+use crate::telemetry::{lines, trace_export};
 
 /// The least tolerance for a reading's timestamp, in real time. On an accelerated port clock, minutes pass while a lane fails over and
 /// a device resends its readings.
@@ -341,7 +341,7 @@ impl Startup {
             "traces",
             stop,
             [collector, consensus],
-            journeys::follow(traces, collector, consensus, stop)
+            trace_export::follow(traces, collector, consensus, stop)
         );
         Ok(Some(collector))
     }

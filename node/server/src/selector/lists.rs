@@ -9,6 +9,7 @@ use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use portcullis_actors::block_in_place;
 use portcullis_consensus::Consensus;
+use portcullis_domain::backoff::Backoff;
 use portcullis_domain::id::{Digest, ListName};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::manifest::PartyRole;
@@ -31,7 +32,7 @@ const UNREADABLE_AFTER: Duration = Duration::from_secs(5);
 /// How long selection waits for an index, so that a small list applies from its import on.
 const PAUSE: Duration = Duration::from_secs(1);
 /// The longest interval between two attempts at a list that does not fit.
-const RETRY_MAX: Duration = Duration::from_secs(300);
+const RETRY: Backoff = Backoff::new(Duration::from_secs(2), Duration::from_secs(300));
 /// The memory that an entry with three names takes while it is loaded.
 const BYTES_PER_ENTRY: u64 = 1500;
 /// The most names without a hit that are remembered for one list.
@@ -323,7 +324,7 @@ impl Lists {
                 fetch.await
             }
         };
-        let mut pause = INTERVAL;
+        let mut backoff = RETRY;
         while let Some(bytes) = content {
             let Some(shortage) = self.index(record, bytes).await else {
                 break;
@@ -331,8 +332,7 @@ impl Lists {
             tracing::error!(%record, %shortage, "a watch list is not indexed; remove a list, or raise the memory limit");
             self.set(record, ListState::TooLarge(shortage));
             // By then the previous version is freed.
-            pause = (2 * pause).min(RETRY_MAX);
-            sleep(pause).await;
+            sleep(backoff.next_delay()).await;
             content = self.fetch(record, personal).await;
         }
     }

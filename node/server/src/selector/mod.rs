@@ -2,7 +2,6 @@
 //! history. It runs on the leader and proposes them; the ledger decides.
 
 mod alarms;
-mod asides;
 mod departures;
 mod draw_key;
 mod hits;
@@ -10,6 +9,7 @@ mod inputs;
 mod lists;
 mod partners;
 mod queue;
+mod routine_text;
 mod worker;
 
 use portcullis_consensus::Consensus;
@@ -18,9 +18,9 @@ use portcullis_domain::outcome::Outcome;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-pub(crate) use self::asides::listed_asides;
 pub(crate) use self::hits::{HitRecord, Listed};
 pub(crate) use self::lists::{Files, ListState, Lists};
+pub(crate) use self::routine_text::listed_asides;
 use crate::actor_ports::unstamped;
 use crate::clock::PortTime;
 use crate::heartbeat::Heartbeats;

@@ -22,7 +22,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Status, Streaming};
 
 use super::Core;
-use super::homes::Homes;
+use super::lane_routing::Homes;
 use crate::access::Caller;
 use crate::link::HostSlot;
 use crate::link::Links;

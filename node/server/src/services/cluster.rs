@@ -19,7 +19,7 @@ use tonic::{Request, Response, Status};
 
 use super::{Asked, Core, Gateway};
 use crate::link::HostSlot;
-use crate::telemetry::{figure, recent};
+use crate::telemetry::{metric, recent};
 
 #[tonic::async_trait]
 impl ClusterService for Gateway {
@@ -142,7 +142,7 @@ impl ClusterService for Gateway {
         Ok(Response::new(pb::GetDiagnosticsResponse {
             status: Some(self.node.node_status()),
             configuration: recent::without_people(&configuration),
-            figures: block_in_place(|| figure::text(&self.metrics.collect())),
+            figures: block_in_place(|| metric::text(&self.metrics.collect())),
             log: recent::lines(),
         }))
     }

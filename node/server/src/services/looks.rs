@@ -14,8 +14,8 @@ use tonic::{Request, Status};
 
 use super::{AGAIN_AFTER, Core};
 use crate::access::Caller;
-use crate::looks::Looks;
-use crate::looks::{Look, Wanted};
+use crate::access_log::Looks;
+use crate::access_log::{Look, Wanted};
 
 /// How long another node may take to say who has looked there.
 const ANSWER: Duration = Duration::from_secs(3);

@@ -19,7 +19,7 @@ use crate::archive::Archive;
 use crate::backup;
 use crate::inference::Inference;
 use crate::telemetry::calls::Durations;
-use crate::telemetry::figure::Figure;
+use crate::telemetry::metric::Figure;
 use crate::telemetry::port::Port;
 
 /// The sources of this node's metrics.

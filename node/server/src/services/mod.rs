@@ -5,6 +5,7 @@ mod access;
 mod alarms;
 mod attach;
 mod audit;
+mod backpressure;
 mod cases;
 mod casework;
 mod checkpoints;
@@ -15,10 +16,9 @@ mod copies;
 mod documents;
 mod drills;
 mod examinations;
-mod forward;
 mod holds;
-mod homes;
 mod inspections;
+mod lane_routing;
 mod lanes;
 mod log;
 mod login;
@@ -27,6 +27,7 @@ mod membership;
 mod metrics;
 mod officer_statistics;
 mod policies;
+mod policy_dry_run;
 mod privacy;
 mod readings;
 mod reports;
@@ -40,7 +41,6 @@ mod similar;
 mod submit;
 mod targeting;
 mod traces;
-mod trying;
 mod visits;
 mod watch;
 mod watchlists;
@@ -58,20 +58,20 @@ use tokio_util::sync::CancellationToken;
 
 use self::request::{AGAIN_AFTER, Asked, Core, Viewed, absent, failed_read, failed_write, full};
 use crate::access::Access;
+use crate::access_log::Looks;
 use crate::archive::Archive;
 use crate::clock::PortTime;
 use crate::heartbeat::Heartbeats;
 use crate::last_hour::LastHour;
 use crate::link::{HostSlot, Links};
 use crate::login::Logins;
-use crate::looks::Looks;
 use crate::personal::PersonalData;
 use crate::platform::faults::Faults;
 use crate::search::SearchIndex;
 use crate::tasks::supervise;
 use crate::telemetry::calls::Durations;
 use crate::telemetry::collector::Collector;
-use crate::telemetry::figure::Figure;
+use crate::telemetry::metric::Figure;
 use crate::telemetry::port::Port;
 use crate::telemetry::trace::Traces;
 
@@ -231,7 +231,7 @@ impl Gateway {
                 boot: parts.boot,
                 host: parts.host.clone(),
                 links: parts.links,
-                homes: homes::follow(consensus.clone(), stop.clone()),
+                homes: lane_routing::follow(consensus.clone(), stop.clone()),
                 slots: Arc::new(Semaphore::new(config.limits.attached_devices)),
                 attached: parts.attached,
                 nonce: AtomicU64::new(1),

@@ -22,7 +22,7 @@ use tokio::sync::Semaphore;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
 
-use super::forward::forward;
+use super::backpressure::backpressure;
 use super::{AGAIN_AFTER, Asked, Core, Gateway, failed_read, full};
 use crate::access::Caller;
 use crate::archive::Archive;

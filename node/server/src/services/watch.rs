@@ -18,7 +18,7 @@ use tokio_stream::wrappers::IntervalStream;
 use tonic::Status;
 
 use super::Core;
-use super::forward::forward;
+use super::backpressure::backpressure;
 use crate::access::Caller;
 use crate::custody::CustodyTracker;
 

@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use tonic::Code;
 use tonic::codegen::http::Response;
 
-use super::figure::{Figure, Kind, Spread};
+use super::metric::{Figure, Kind, Spread};
 
 /// As the conventions have them, seconds.
 const BOUNDS: &[f64] = &[
@@ -110,7 +110,7 @@ pub fn word(code: Code) -> &'static str {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::telemetry::figure::text;
+    use crate::telemetry::metric::text;
 
     #[tokio::test(start_paused = true)]
     async fn calls_are_counted_by_method_and_status_and_strangers_make_no_labels() {

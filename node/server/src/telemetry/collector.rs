@@ -13,8 +13,8 @@ use tokio_util::task::TaskTracker;
 
 use super::environment::Signal;
 use super::exporter::{Export, Exporter};
-use super::figure::Figure;
 use super::line::Line;
+use super::metric::Figure;
 use super::otlp::{Process, Said};
 use super::trace::Span;
 use crate::clock::WallClock;

@@ -25,8 +25,8 @@ use opentelemetry_sdk::trace::{SpanData, SpanEvents, SpanLinks};
 use portcullis_domain::id::NodeId;
 use tracing::Level;
 
-use super::figure::{Figure, Kind, Point, Value};
 use super::line::Line;
+use super::metric::{Figure, Kind, Point, Value};
 use super::trace::Span;
 
 const NAME: &str = "portcullis";

@@ -12,7 +12,7 @@ use portcullis_domain::policy::Tier;
 use portcullis_domain::selection::Channel;
 use tokio_util::sync::CancellationToken;
 
-use super::figure::{Figure, Kind, Spread};
+use super::metric::{Figure, Kind, Spread};
 use super::trace::Traces;
 use crate::projection::{self, Projection};
 

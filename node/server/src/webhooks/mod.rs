@@ -29,7 +29,7 @@ use crate::access::reader_by_grants;
 use crate::clock::PortTime;
 use crate::personal::PersonalData;
 use crate::tasks::{Tasks, supervise, while_leader};
-use crate::telemetry::figure::Figure;
+use crate::telemetry::metric::Figure;
 
 /// Webhook delivery on one node. Clones share it.
 #[derive(Clone)]

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use portcullis_consensus::Consistency;
+use portcullis_domain::backoff::Backoff;
 use portcullis_domain::codec;
 use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::{EntryNo, InspectionNo, WebhookName};
@@ -20,9 +21,7 @@ use crate::closed;
 use crate::custody::CustodyTracker;
 use crate::log_throttle::LogThrottle;
 
-/// The delay before a retry doubles between these.
-const RETRY_MIN: Duration = Duration::from_millis(250);
-const RETRY_MAX: Duration = Duration::from_secs(30);
+const RETRY: Backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(30));
 /// The pause at the end of the log, so that a worker does not wake for every commit.
 const PAUSE: Duration = Duration::from_millis(20);
 /// The most entries that are read at once.
@@ -40,7 +39,7 @@ pub(super) struct Worker {
     next: u64,
     /// When the first attempt at the current event began.
     since: Instant,
-    delay: Duration,
+    backoff: Backoff,
     warning: LogThrottle,
 }
 
@@ -68,7 +67,7 @@ impl Worker {
             sender: Sender::new(node.clone()),
             next: webhook.cursor.0,
             since: Instant::now(),
-            delay: RETRY_MIN,
+            backoff: RETRY,
             warning: LogThrottle::every(Duration::from_secs(60)),
         }
     }
@@ -92,9 +91,8 @@ impl Worker {
                     if gone {
                         return;
                     }
-                    let jittered = self.delay.mul_f64(rand::random_range(0.8..1.0));
+                    let jittered = self.backoff.next_delay().mul_f64(rand::random_range(0.8..1.0));
                     sleep(jittered.max(failure.retry_after.unwrap_or_default())).await;
-                    self.delay = RETRY_MAX.min(2 * self.delay);
                 }
             }
         }
@@ -121,7 +119,8 @@ impl Worker {
             // No audience gets more than customs does.
             let delivered = may_be_wanted(&self.filter, &leaf.event, Audience::Customs)
                 && self.attempt(EntryNo(entry), &leaf).await?;
-            (self.next, self.delay) = (entry + 1, RETRY_MIN);
+            self.next = entry + 1;
+            self.backoff.reset();
             self.report(|run| {
                 (run.next, run.failing) = (entry + 1, None);
                 if delivered {

@@ -2,8 +2,8 @@
 
 use portcullis_proto::v1;
 
-use super::super::span::show_span;
 use super::super::words;
+use crate::duration::format_duration;
 use crate::layout::Layout;
 
 /// Empty if nothing is known.
@@ -53,7 +53,7 @@ fn permit(permit: &v1::Permit, layout: Layout) -> String {
         Some((left, due)) => format!("left {}, due {}", layout.time(left), layout.time(due)),
         None => format!("not used, valid until {}", layout.time(permit.expires_at_ms)),
     };
-    let within = show_span(permit.within_ms);
+    let within = format_duration(permit.within_ms);
     format!(
         "to {}{back} within {within}{by}{}; {state}",
         permit.destination, permit.by

@@ -20,8 +20,8 @@ use portcullis_proto::v1;
 use portcullis_wire::policy::decode_policy;
 use serde_json::json;
 
+use super::GlobalOptions;
 use super::files;
-use super::global::GlobalOptions;
 use super::learning::{Sensors, Shelf, read_policy, shipped_policy};
 use super::model_server::ModelServerArgs;
 use super::search::Period;

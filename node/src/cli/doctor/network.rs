@@ -8,7 +8,7 @@ use portcullis_client::call::call;
 use portcullis_client::channel::channel;
 use portcullis_client::identity::{Speaker, identify};
 use portcullis_config::{NodeConfig, PortClock};
-use portcullis_domain::condition::CLOCK_OFF_MS;
+use portcullis_domain::health_alarms::CLOCK_OFF_MS;
 use portcullis_domain::id::Timestamp;
 use portcullis_proto::v1;
 use portcullis_server::process;
@@ -17,7 +17,7 @@ use tokio::time::{Instant, timeout};
 use tonic::codegen::http::Uri;
 
 use super::Finding;
-use crate::cli::span::show_span;
+use crate::duration::format_duration;
 use crate::invitation::CONFIG_DIR;
 use crate::ownership::{Owner, SERVICE_USER};
 use crate::time;
@@ -76,7 +76,7 @@ pub(super) fn certificate(config: &mut NodeConfig, file: &Path) -> Finding {
 }
 
 fn span(time: Duration) -> String {
-    show_span(u64::try_from(time.as_millis()).unwrap_or(u64::MAX))
+    format_duration(u64::try_from(time.as_millis()).unwrap_or(u64::MAX))
 }
 
 pub(super) async fn look(config: &NodeConfig) -> Vec<Finding> {
@@ -183,7 +183,7 @@ fn clock(others: &[(String, i64)]) -> Finding {
             "cannot measure clock skew because no other node responds; keep NTP running",
         ),
         Some((name, ahead)) => {
-            let what = format!("{} from that of {name}", show_span(ahead.unsigned_abs()));
+            let what = format!("{} from that of {name}", format_duration(ahead.unsigned_abs()));
             match ahead.unsigned_abs() > CLOCK_OFF_MS {
                 true => Finding::bad(
                     about,

@@ -14,7 +14,7 @@ use std::path::PathBuf;
 use clap::Subcommand;
 use portcullis_domain::drift::ChartKey;
 
-use super::global::GlobalOptions;
+use super::GlobalOptions;
 use super::learning::{self, PolicyLearnArgs};
 use super::request::RequestOptions;
 use super::search::Period;

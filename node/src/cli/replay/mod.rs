@@ -23,9 +23,9 @@ use self::player::{Crew, Player, ReplayResult, duration_us};
 use self::port_clock::PortClock;
 use super::inspection::{equipment, get};
 use super::json::to_json;
-use super::span::parse_span;
 use super::{case_file, lane, recordings, words};
 use crate::client::Cluster;
+use crate::duration::parse_duration;
 use crate::failure::{Exit, Failure};
 use crate::layout::Layout;
 use crate::output::{Output, remark};
@@ -73,7 +73,7 @@ pub struct ReplayArgs {
     #[arg(long, value_name = "FILE", requires_all = ["n42", "image"])]
     pub image_key: Option<PathBuf>,
     /// Give up after this long without progress.
-    #[arg(long, visible_alias = "idle-timeout", value_name = "TIME", default_value = "60s", value_parser = parse_span)]
+    #[arg(long, visible_alias = "idle-timeout", value_name = "TIME", default_value = "60s", value_parser = parse_duration)]
     pub patience: Duration,
 }
 

@@ -2,7 +2,7 @@
 
 use portcullis_domain::codec::{Canonical, CodecError, Reader};
 
-use crate::radiography::look::{CONDITIONS, Condition, Look};
+use crate::radiography::features::{CONDITIONS, Condition, Look};
 
 /// The range of each condition among the training images of one view, thousandths.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -2,8 +2,8 @@
 
 use crate::auth::session::{LoginLink, Session};
 use crate::ledger::{Activation, Ledger};
-use crate::log::course::Spot;
 use crate::log::event::{Actor, Event, events_outside};
+use crate::log::transitions::Spot;
 
 impl Ledger {
     pub(super) fn evolve_access(&mut self, spot: Spot, actor: Actor, event: Event) {

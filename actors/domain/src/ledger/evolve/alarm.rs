@@ -4,8 +4,8 @@ use crate::base::id::Timestamp;
 use crate::base::version::Rule;
 use crate::cluster::alarm::{AlarmKey, Response};
 use crate::ledger::Ledger;
-use crate::log::course::Spot;
 use crate::log::event::{Actor, Event, events_outside};
+use crate::log::transitions::Spot;
 
 impl Ledger {
     pub(super) fn evolve_alarm(&mut self, spot: Spot, actor: Actor, event: Event) {

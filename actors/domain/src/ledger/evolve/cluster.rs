@@ -5,8 +5,8 @@ use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
 use crate::cluster::placement::{ActorKey, NodeRecord, Placement};
 use crate::ledger::{Activation, Ledger};
-use crate::log::course::Spot;
 use crate::log::event::{Actor, Event, events_outside};
+use crate::log::transitions::Spot;
 
 impl Ledger {
     pub(super) fn evolve_cluster(&mut self, spot: Spot, actor: Actor, event: Event) {

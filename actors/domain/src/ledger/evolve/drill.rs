@@ -2,8 +2,8 @@
 
 use crate::cluster::drill::{Approval, Drill};
 use crate::ledger::Ledger;
-use crate::log::course::Spot;
 use crate::log::event::{Actor, Event, events_outside};
+use crate::log::transitions::Spot;
 
 impl Ledger {
     pub(super) fn evolve_drill(&mut self, spot: Spot, actor: Actor, event: Event) {

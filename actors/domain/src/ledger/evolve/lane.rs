@@ -4,8 +4,8 @@ use crate::base::id::{InspectionNo, LaneId};
 use crate::base::version::Rule;
 use crate::cluster::placement::ActorKey;
 use crate::ledger::Ledger;
-use crate::log::course::Spot;
 use crate::log::event::{Event, events_outside};
+use crate::log::transitions::Spot;
 use crate::sensing::lane::Lane;
 
 impl Ledger {

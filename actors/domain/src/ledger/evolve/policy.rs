@@ -1,8 +1,8 @@
 //! Applies events about policies and models.
 
 use crate::ledger::Ledger;
-use crate::log::course::Spot;
 use crate::log::event::{Actor, Event, events_outside};
+use crate::log::transitions::Spot;
 
 impl Ledger {
     pub(super) fn evolve_policy(&mut self, spot: Spot, actor: Actor, event: Event) {

@@ -1,8 +1,8 @@
 //! Applies events about the retention and replication of raw readings.
 
 use crate::ledger::{Activation, Ledger};
-use crate::log::course::Spot;
 use crate::log::event::{Actor, Event, events_outside};
+use crate::log::transitions::Spot;
 
 impl Ledger {
     pub(super) fn evolve_retention(&mut self, spot: Spot, actor: Actor, event: Event) {

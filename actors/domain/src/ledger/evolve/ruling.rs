@@ -2,8 +2,8 @@
 
 use crate::base::id::InspectionNo;
 use crate::ledger::Ledger;
-use crate::log::course::Spot;
 use crate::log::event::{Actor, Event, events_outside};
+use crate::log::transitions::Spot;
 use crate::screening::gate::Blocker;
 use crate::screening::inspection::Ruling;
 

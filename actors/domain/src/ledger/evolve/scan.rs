@@ -1,8 +1,8 @@
 //! Applies events about call-ups, passes, evidence and conclusions.
 
 use crate::ledger::{DeviceMark, Ledger};
-use crate::log::course::Spot;
 use crate::log::event::{Actor, Event, events_outside};
+use crate::log::transitions::Spot;
 use crate::screening::drift::DriftAlarm;
 use crate::sensing::evidence::Evidence;
 

@@ -6,8 +6,8 @@ use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
 use crate::ledger::Ledger;
 use crate::ledger::visits::End;
-use crate::log::course::Spot;
 use crate::log::event::{Actor, Event, events_outside};
+use crate::log::transitions::Spot;
 use crate::screening::inspection::Inspection;
 
 impl Ledger {

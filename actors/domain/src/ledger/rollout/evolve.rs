@@ -6,8 +6,8 @@ use super::{Candidate, Ending, Run};
 use crate::base::id::{Digest, InspectionNo};
 use crate::cluster::alarm::{AlarmKey, RolloutAlarm};
 use crate::ledger::{Activation, Ledger};
-use crate::log::course::Spot;
 use crate::log::event::{Actor, Event, events_outside};
+use crate::log::transitions::Spot;
 use crate::screening::policy::{Policy, Tier};
 use crate::screening::rollout::{Comparison, Evaluation, Side};
 

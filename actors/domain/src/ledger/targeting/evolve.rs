@@ -8,8 +8,8 @@ use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
-use crate::log::course::Spot;
 use crate::log::event::{Actor, Event, events_outside};
+use crate::log::transitions::Spot;
 use crate::screening::selection::{Day, Ground, Hold, Selection};
 use crate::screening::targeting::{Action, DrawKey, Request, RuleRecord, WatchList};
 

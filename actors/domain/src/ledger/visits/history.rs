@@ -15,7 +15,7 @@ use crate::freight::routing::Routing;
 use crate::ledger::Ledger;
 use crate::ledger::announcements::reference;
 use crate::ledger::documents::is_revision_of;
-use crate::log::course::Spot;
+use crate::log::transitions::Spot;
 
 /// How long a record is kept, in milliseconds: 30 days.
 const KEPT_MS: u64 = 30 * 24 * 3600 * 1000;

@@ -14,7 +14,7 @@ use crate::sensing::evidence::Evidence;
 const CONFIGURATION: [u8; 10] = [1, 5, 10, 13, 14, 15, 81, 82, 90, 96];
 
 impl Event {
-    /// The tags of the events that say something about readings: see [`mentioned`](crate::keeping::mentioned).
+    /// The tags of the events that say something about readings: see [`mentioned`](crate::replica_placement::mentioned).
     pub(crate) const MENTION_READINGS: [u8; 6] = [26, 29, 31, 33, 61, 145];
 
     /// The inspection that it closes, if any.

@@ -9,10 +9,10 @@ use openraft::storage::{RaftLogReader, RaftLogStorage, RaftLogStorageExt};
 
 use super::{append, entry, files, open, read_contents};
 use crate::errors::OpenError;
-use crate::model::{Call, ModelDisk};
 use crate::raft_log::settings::LogSettings;
 use crate::raft_log::types::{Vote, log_id};
 use crate::raft_log::{LogStore, READ_BYTES};
+use crate::simulated_storage::{Call, ModelDisk};
 use crate::storage::blocking::Blocking;
 use crate::storage::disk::{Disk, StdDisk};
 

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use openraft::storage::{RaftLogReader, RaftLogStorage};
 
 use super::{LogContents, append, entry, files, open, open_begun, read_contents};
-use crate::model::ModelDisk;
 use crate::raft_log::types::{Vote, log_id};
+use crate::simulated_storage::ModelDisk;
 use crate::storage::disk::Disk;
 
 /// Three segments with everything that a log can hold, closed. The state it is in.

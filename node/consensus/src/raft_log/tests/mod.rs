@@ -14,11 +14,11 @@ use openraft::entry::RaftEntry;
 use openraft::storage::{IOFlushed, RaftLogReader, RaftLogStorage};
 use openraft::type_config::TypeConfigExt;
 
-use crate::model::ModelDisk;
 use crate::raft_log::LogStore;
 use crate::raft_log::record::Record;
 use crate::raft_log::settings::LogSettings;
 use crate::raft_log::types::{Entry, LogId, Proposal, TypeConfig, Vote, log_id};
+use crate::simulated_storage::ModelDisk;
 use crate::storage::blocking::Blocking;
 use crate::storage::disk::Disk;
 

@@ -8,10 +8,10 @@ use openraft::storage::RaftLogStorage;
 use proptest::prelude::*;
 
 use super::{Appended, LogContents, append, entry, open, read_contents};
-use crate::model::{Call, ModelDisk};
 use crate::raft_log::LogStore;
 use crate::raft_log::record::Record;
 use crate::raft_log::types::{Vote, log_id};
+use crate::simulated_storage::{Call, ModelDisk};
 
 #[derive(Debug, Clone)]
 enum Step {

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use portcullis_actors::block_in_place;
 use portcullis_config::PartnerSection;
+use portcullis_domain::backoff::Backoff;
 use portcullis_domain::id::Digest;
 use portcullis_domain::outcome::RefusalReason;
 use portcullis_proto::v1 as pb;
@@ -21,8 +22,7 @@ use crate::selector::Lists;
 
 /// The interval of asking for a new edition, and of checking unchecked inspections again.
 const POLL: Duration = Duration::from_secs(3);
-/// The pause after a failure doubles from the first value to the second.
-const BACKOFF: [Duration; 2] = [Duration::from_millis(500), Duration::from_secs(10)];
+const RETRY: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(10));
 
 const UNREACHABLE: &str = "it is unreachable";
 const QUOTA: &str = "today's quota is spent; ask the partner to raise it";
@@ -49,7 +49,7 @@ pub(super) async fn run(link: Arc<Link>, section: Option<PartnerSection>, lists:
         edition: None,
         failures: 0,
     };
-    let (nodes, mut pause) = (section.addresses.len(), BACKOFF[0]);
+    let (nodes, mut backoff) = (section.addresses.len(), RETRY);
     for address in section.addresses.iter().cycle() {
         let Err(mut problem) = match remote::connect(&section, address, &data_dir).await {
             Ok(client) => session.serve(client).await,
@@ -62,15 +62,14 @@ pub(super) async fn run(link: Arc<Link>, section: Option<PartnerSection>, lists:
         session.failures += 1;
         if session.failures == 1 {
             tracing::warn!(partner = %session.link.name, cause = problem.cause, detail = ?problem.detail, "a partner check failed");
-            pause = BACKOFF[0];
+            backoff.reset();
         }
         // One node that is down says nothing about the others, and must not hide the cause that they report.
         let round_over = session.failures.is_multiple_of(nodes);
         if problem.cause != UNREACHABLE || round_over {
             session.link.failed(problem);
             session.failures = session.failures.next_multiple_of(nodes);
-            sleep(pause).await;
-            pause = BACKOFF[1].min(2 * pause);
+            sleep(backoff.next_delay()).await;
         }
     }
 }

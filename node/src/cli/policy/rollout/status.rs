@@ -4,9 +4,9 @@ use portcullis_domain::rollout::Percent;
 use portcullis_proto::v1;
 
 use crate::cli::json::to_json;
-use crate::cli::span::show_span;
 use crate::cli::words;
 use crate::client::Cluster;
+use crate::duration::format_duration;
 use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout, or_dash, short};
 use crate::output::Output;
@@ -66,7 +66,7 @@ pub(super) fn checkpoints(required: v1::RolloutRequirements) -> String {
 
 fn period(ms: u64) -> String {
     match (ms / 86_400_000, ms % 86_400_000 / 3_600_000) {
-        (0, _) => show_span(ms),
+        (0, _) => format_duration(ms),
         (days, 0) => format!("{days} d"),
         (days, hours) => format!("{days} d {hours} h"),
     }

@@ -1,0 +1,346 @@
+//! Stops of several agencies on containers and bills, and finds that stop the other containers of a bill.
+//!
+//! A command changes the registry here. The ledger then writes an entry for each container that this affects, before it takes the
+//! next command, so that an inspection's own entries say everything about it.
+
+use std::sync::Arc;
+
+use imbl::{OrdMap, OrdSet};
+
+use crate::auth::access::{Name, Role};
+use crate::base::codec::canonical;
+use crate::base::finding::FindingCode;
+use crate::base::id::{Digest, EntryNo, InspectionNo, Principal, Timestamp};
+use crate::base::refusal::{Refusal, RefusalReason};
+use crate::base::version::Rule;
+use crate::freight::equipment::EquipmentId;
+use crate::freight::routing::{Bill, BillNo};
+use crate::ledger::validation::{check_reason, refuse};
+use crate::ledger::{CARRIED_MS, Decision, HOLDS_MAX, Ledger};
+use crate::log::event::{Actor, Event, events_outside};
+use crate::log::outcome::Answer;
+use crate::log::transitions::Spot;
+use crate::screening::gate::Blocker;
+use crate::screening::inspection::{Inspection, Ruling, Stage};
+use crate::screening::policy::Tier;
+use crate::screening::ruling::WAITS_MS;
+use crate::screening::visit::{Agency, Stop, StopKey, StopTarget};
+
+/// A first person's request to lift a stop.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LiftRequest {
+    /// Who asked.
+    pub by: Principal,
+    /// Why.
+    pub reason: String,
+    /// When it expires.
+    pub ends: Timestamp,
+}
+
+canonical!(struct LiftRequest { by, reason, ends });
+
+/// A stop in force.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct StopRecord {
+    /// The stop.
+    pub stop: Arc<Stop>,
+    /// The latest request to lift it, which may have expired.
+    pub lift: Option<LiftRequest>,
+}
+
+canonical!(struct StopRecord { stop, lift });
+
+/// The latest find on a bill.
+#[derive(Debug, Clone, Copy, PartialEq)]
+struct BillFind {
+    inspection: InspectionNo,
+    entry: EntryNo,
+    at: Timestamp,
+}
+
+canonical!(struct BillFind { inspection, entry, at });
+
+/// Empty before cluster version 4. Cloning is O(1).
+#[derive(Debug, Clone, PartialEq, Default)]
+pub(in crate::ledger) struct Stops {
+    records: OrdMap<StopKey, StopRecord>,
+    /// A container keeps the stop of a bill even if it is announced again without that bill.
+    by_container: OrdMap<EquipmentId, Vec<StopKey>>,
+    finds: OrdMap<BillNo, BillFind>,
+    /// Inspections that may lack an entry. Empty between commands.
+    unsettled: OrdSet<InspectionNo>,
+}
+
+canonical!(struct Stops { records, by_container, finds } besides { unsettled });
+
+impl Stops {
+    fn attach(&mut self, equipment: &EquipmentId, key: &StopKey) {
+        let keys = self.by_container.entry(equipment.clone()).or_default();
+        if !keys.contains(key) {
+            keys.push(key.clone());
+        }
+    }
+}
+
+impl Ledger {
+    /// The stops in force: those on containers by number, then those on bills.
+    pub fn stops(&self) -> impl Iterator<Item = &StopRecord> {
+        self.stops.records.values()
+    }
+
+    pub(in crate::ledger) fn is_stopped(&self, equipment: &EquipmentId) -> bool {
+        self.stops.by_container.contains_key(equipment)
+    }
+
+    /// Refuses a caller who works for another agency. One without any role is in a cluster without access control.
+    pub(in crate::ledger) fn check_agency(&self, by: &Principal, agency: Agency) -> Result<(), Refusal> {
+        let Ok(name) = by.as_str().parse::<Name>() else {
+            return Ok(());
+        };
+        let has = |roles: &[Role]| self.grant_for(&name, roles, None).is_some();
+        let (own, foreign): (&[Role], &[Role]) = match agency {
+            Agency::Customs => (&[Role::Officer, Role::SeniorOfficer], &[Role::FoodSafety, Role::Police]),
+            Agency::FoodSafety => (&[Role::FoodSafety], Role::ALL),
+            Agency::Police => (&[Role::Police], Role::ALL),
+        };
+        if has(foreign) && !has(own) {
+            let why = format!(
+                "a {agency} hold is placed and lifted with the role {}, which {by} does not have",
+                own[0]
+            );
+            return refuse(RefusalReason::OtherAgency, "agency", why);
+        }
+        Ok(())
+    }
+
+    pub(super) fn place_stop(&self, by: &Principal, key: StopKey, note: Digest) -> Result<Decision, Refusal> {
+        self.check_agency(by, key.agency)?;
+        if let (Agency::Customs, StopTarget::Container(equipment)) = (key.agency, &key.target) {
+            return self.place_hold(equipment.clone(), note);
+        } else if let Some(known) = self.stops.records.get(&key) {
+            let why = format!("{} has already placed the {key}; see `hold ls`", known.stop.by);
+            return refuse(RefusalReason::WrongStage, "agency", why);
+        } else if self.stops.records.len() >= HOLDS_MAX {
+            let why = format!("there are {HOLDS_MAX} holds; lift those that are obsolete");
+            return refuse(RefusalReason::TooMany, "", why);
+        }
+        let answer = match &key.target {
+            StopTarget::Container(equipment) => self.hold_answer(equipment),
+            StopTarget::Bill(_) => Answer::Done,
+        };
+        Decision::answered(Event::StopPlaced { key, note }, answer)
+    }
+
+    pub(super) fn lift_stop(&self, by: &Principal, key: StopKey, reason: String) -> Result<Decision, Refusal> {
+        check_reason(&reason)?;
+        self.check_agency(by, key.agency)?;
+        let Some(record) = self.stops.records.get(&key) else {
+            return refuse(
+                RefusalReason::UnknownContainer,
+                "agency",
+                format!("there is no {key}; see `hold ls`"),
+            );
+        };
+        let Some(request) = record.lift.as_ref().filter(|request| self.now < request.ends) else {
+            let ends = self.now.plus_millis(WAITS_MS);
+            return Decision::answered(Event::StopLiftRequested { key, reason, ends }, Answer::AwaitsOfficer);
+        };
+        if let Some(origin) = self.shared_origin(&request.by, by) {
+            let why = format!("{origin} made the request to lift the {key}; a colleague has to approve it");
+            return refuse(RefusalReason::OwnRuling, "context.principal", why);
+        }
+        let first = request.by.clone();
+        Decision::event(Event::StopLifted { key, first, reason })
+    }
+
+    /// Has an inspection checked against the registry before the next command, because its bills may have changed.
+    pub(in crate::ledger) fn recheck_stops(&mut self, no: InspectionNo) {
+        if !self.stops.records.is_empty() || !self.stops.finds.is_empty() {
+            self.stops.unsettled.insert(no);
+        }
+    }
+
+    /// Reads every open inspection: holds and finds are rare, and an index would slow every announcement down.
+    fn recheck_stops_where(&mut self, affected: impl Fn(&Inspection) -> bool) {
+        let cases = self.cases.from(InspectionNo(0)).filter(|case| affected(case));
+        self.stops.unsettled.extend(cases.map(|case| case.no));
+    }
+
+    /// Registers the first find or seizure of an inspection on its bills, or an earlier one on the bills that have none yet.
+    pub(in crate::ledger) fn note_find(&mut self, spot: Spot, case: &Inspection, is_new: bool) {
+        let mut bills = case.routing().bills;
+        bills.retain(|bill| is_new || !self.stops.finds.contains_key(&bill.number));
+        if self.holds(Rule::VisitsAreTracked) && !case.is_simulated() {
+            self.stop_bills(spot, case.no, bills);
+        }
+    }
+
+    /// Registers a find on these bills, which are sorted.
+    pub(super) fn stop_bills(&mut self, spot: Spot, inspection: InspectionNo, bills: Vec<Bill>) {
+        if bills.is_empty() {
+            return;
+        }
+        let find = BillFind {
+            inspection,
+            entry: spot.entry,
+            at: spot.at,
+        };
+        let current = std::mem::take(&mut self.stops.finds).into_iter();
+        let current = current.filter(|(_, one)| spot.at.millis_since(one.at) <= CARRIED_MS);
+        self.stops.finds = current
+            .chain(bills.iter().map(|bill| (bill.number.clone(), find)))
+            .collect();
+        self.recheck_stops_where(|other| {
+            let mut others = other.routing().bills.into_iter();
+            others.any(|one| bills.binary_search_by(|bill| bill.number.cmp(&one.number)).is_ok())
+        });
+    }
+
+    /// Ends the holds and stops on a container that has left with a clearance. Those on its bills stay.
+    pub(in crate::ledger) fn end_holds(&mut self, equipment: &EquipmentId) {
+        self.end_hold(equipment);
+        for key in self.stops.by_container.remove(equipment).unwrap_or_default() {
+            if matches!(key.target, StopTarget::Container(_)) {
+                self.stops.records.remove(&key);
+            }
+        }
+    }
+
+    /// The next entry that the registry requires. Applying it makes way for the one after it.
+    pub(in crate::ledger) fn stop_entry_due(&mut self) -> Option<Event> {
+        while let Some(no) = self.stops.unsettled.get_min().copied() {
+            let case = self.cases.get(no).filter(|case| !case.is_simulated());
+            if let due @ Some(_) = case.and_then(|case| self.stop_entry_for(case)) {
+                return due;
+            }
+            self.stops.unsettled.remove(&no);
+        }
+        None
+    }
+
+    fn stop_entry_for(&self, case: &Inspection) -> Option<Event> {
+        let (inspection, equipment, stops) = (case.no, case.equipment.clone(), &self.stops);
+        let bills = case.routing().bills;
+        let of_bills = bills.iter().flat_map(|bill| {
+            Agency::ALL.map(|agency| StopKey {
+                target: StopTarget::Bill(bill.number.clone()),
+                agency,
+            })
+        });
+        let own = stops.by_container.get(&equipment).into_iter().flatten().cloned();
+        let mut wanted = own.chain(of_bills).filter_map(|key| stops.records.get(&key));
+        if let Some(record) = wanted.find(|record| !case.visit.stops.contains(&record.stop)) {
+            return Some(Event::StopApplied {
+                inspection,
+                equipment,
+                stop: Arc::clone(&record.stop),
+            });
+        }
+        if let Some(lifted) = case
+            .visit
+            .stops
+            .iter()
+            .find(|stop| !stops.records.contains_key(&stop.key))
+        {
+            return Some(Event::StopRemoved {
+                inspection,
+                equipment,
+                key: lifted.key.clone(),
+                released: self.is_held_by_one_stop(case),
+            });
+        }
+        let is_news = |find: &&BillFind| {
+            let related = case.visit.related_find.as_ref();
+            let unseen = related.is_none_or(|one| one.reviewed.is_some_and(|reviewed| reviewed < find.entry));
+            unseen && find.inspection != case.no && self.now.millis_since(find.at) <= CARRIED_MS
+        };
+        let mut bills = bills.into_iter().filter(|_| case.stage != Stage::Seized);
+        bills.find_map(|bill| {
+            Some(Event::RelatedFindNoted {
+                inspection,
+                equipment: equipment.clone(),
+                find: stops.finds.get(&bill.number).filter(is_news)?.inspection,
+                bill: bill.number,
+            })
+        })
+    }
+
+    /// Whether customs has no reason of its own to look at the container, so that lifting its last stop releases it.
+    pub(in crate::ledger) fn is_held_by_one_stop(&self, case: &Inspection) -> bool {
+        let approved = match (case.adjudications.last(), &case.conclusion) {
+            (Some(last), _) => last.ruling == Ruling::Release,
+            (None, Some(conclusion)) => conclusion.verdict.without_outstanding().tier == Tier::Release,
+            (None, None) => case.is_on_documents(),
+        };
+        let late_evidence = case
+            .findings
+            .iter()
+            .any(|one| one.code == FindingCode::EvidenceAfterConclusion);
+        let undisturbed = !late_evidence && !case.rollout.observed && case.awaited(self.now).is_none();
+        let only = case.visit.stops.len() == 1 && self.release_gate(case) == [Blocker::Stop];
+        case.stage == Stage::UnderReview && only && approved && undisturbed
+    }
+
+    pub(in crate::ledger) fn evolve_stop(&mut self, spot: Spot, actor: &Actor, event: Event) {
+        let by = match actor {
+            Actor::External { principal, .. } => Some(principal.clone()),
+            Actor::Placed { .. } | Actor::Cluster => None,
+        };
+        match (event, by) {
+            (Event::StopPlaced { key, note }, Some(by)) => {
+                match &key.target {
+                    StopTarget::Container(equipment) => {
+                        self.stops.attach(equipment, &key);
+                        self.stops
+                            .unsettled
+                            .extend(self.cases.of(equipment).map(|case| case.no));
+                    }
+                    StopTarget::Bill(number) => self.recheck_stops_where(|case| case.routing().has_bill(number)),
+                }
+                let stop = Arc::new(Stop {
+                    key: key.clone(),
+                    by,
+                    at: spot.at,
+                    note,
+                });
+                self.stops.records.insert(key, StopRecord { stop, lift: None });
+            }
+            (Event::StopLiftRequested { key, reason, ends }, Some(by)) => {
+                if let Some(record) = self.stops.records.get_mut(&key) {
+                    record.lift = Some(LiftRequest { by, reason, ends });
+                }
+            }
+            (Event::StopLifted { key, .. }, _) => self.remove_stop(&key),
+            (
+                ref event @ Event::StopApplied {
+                    inspection,
+                    ref equipment,
+                    ref stop,
+                },
+                _,
+            ) => {
+                self.stops.attach(equipment, &stop.key);
+                self.follow(spot, inspection, actor, event.clone());
+            }
+            (event @ (Event::StopRemoved { inspection, .. } | Event::RelatedFindNoted { inspection, .. }), _) => {
+                self.follow(spot, inspection, actor, event);
+            }
+            // Only a person's command produces these.
+            (Event::StopPlaced { .. } | Event::StopLiftRequested { .. }, None) | (events_outside!(Stop), _) => {}
+        }
+    }
+
+    fn remove_stop(&mut self, key: &StopKey) {
+        let stops = &mut self.stops;
+        stops.records.remove(key);
+        let stopped = stops.by_container.iter().filter(|(_, keys)| keys.contains(key));
+        for (equipment, mut keys) in Vec::from_iter(stopped.map(|(one, keys)| (one.clone(), keys.clone()))) {
+            stops.unsettled.extend(self.cases.of(&equipment).map(|case| case.no));
+            keys.retain(|one| one != key);
+            match keys.is_empty() {
+                true => stops.by_container.remove(&equipment),
+                false => stops.by_container.insert(equipment, keys),
+            };
+        }
+    }
+}

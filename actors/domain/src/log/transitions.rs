@@ -1,0 +1,399 @@
+//! What each event does to the inspection that it is about. The ledger follows it as it happens, [`crate::rebuilding`] again
+//! long after; both call this, so they cannot differ.
+
+mod targeting;
+mod visit;
+
+use std::sync::Arc;
+
+use crate::base::finding::{Finding, FindingCode};
+use crate::base::id::{CommandNo, Digest, EntryNo, Epoch, InspectionNo, PassNo, SourceId, Timestamp};
+use crate::freight::declarations::{is_relabelled, revised, together};
+use crate::freight::manifest::Announcement;
+use crate::freight::manifest::packed::PackedManifest;
+use crate::log::command::AbortCause;
+use crate::log::event::{Actor, Amendment, Event, events_in};
+use crate::screening::casework::Note;
+use crate::screening::fusion::Verdict;
+use crate::screening::inspection::{Adjudication, Conclusion, Inspection, RecordedEvidence, Ruling, Stage};
+use crate::screening::policy::Tier;
+use crate::screening::rescan::SecondLook;
+use crate::screening::rollout::{Assessment, CaseRollout};
+use crate::screening::ruling::{Attention, Awaited, Reservation};
+use crate::screening::selection::Targeting;
+use crate::screening::visit::Visit;
+use crate::sensing::evidence::Evidence;
+
+/// A container that was called up and never came is called up again no sooner than this, milliseconds of log time.
+pub const NO_SHOW_AGAIN_MS: u64 = 15 * 60 * 1000;
+
+/// Where and when an event stands in the log.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Spot {
+    pub(crate) entry: EntryNo,
+    pub(crate) number: CommandNo,
+    pub(crate) at: Timestamp,
+}
+
+impl Inspection {
+    /// The inspection that an announcement opens.
+    pub(crate) fn opened(
+        spot: Spot,
+        no: InspectionNo,
+        source: SourceId,
+        announcement: Announcement,
+        findings: Vec<Finding>,
+    ) -> Self {
+        Self {
+            no,
+            version: spot.number,
+            equipment: announcement.equipment,
+            terminal: announcement.terminal,
+            source,
+            other_sources: Vec::new(),
+            announced_at: spot.at,
+            ready_at: announcement.ready_at.unwrap_or(spot.at),
+            due_at: announcement.due_at,
+            priority: announcement.priority,
+            manifest: announcement.manifest,
+            findings,
+            stage: Stage::Announced,
+            passes: PassNo(0),
+            pass_epoch: Epoch::NONE,
+            pass_complete: false,
+            evidence: Vec::new(),
+            conclusion: None,
+            adjudications: Vec::new(),
+            departed_at: None,
+            declarations: Vec::new(),
+            attention: Attention::default(),
+            second_look: None,
+            targeting: Targeting::default(),
+            rollout: CaseRollout::default(),
+            visit: Visit::default(),
+        }
+    }
+
+    /// Its call-up or pass broke off: it waits for a lane again.
+    pub(crate) fn broke_off(&mut self, spot: Spot) {
+        self.version = spot.number;
+        self.stage = Stage::Queued;
+        self.pass_epoch = Epoch::NONE;
+        self.pass_complete = false;
+        self.rollout.assessment = None;
+    }
+
+    /// Takes in an event that is about this inspection alone; others change nothing but the version.
+    pub(crate) fn follow(&mut self, spot: Spot, by: &Actor, event: Event) {
+        let facts = self.facts();
+        self.version = spot.number;
+        if self.attend(spot, by, &event) {
+            // What was signed was signed about the same.
+            self.attention.facts = Some(facts);
+            return;
+        }
+        if visit::is_routine(&event) {
+            self.attention.facts = Some(facts);
+            return self.follow_visit(spot, by, event);
+        }
+        self.attention.facts = None;
+        let awaited = self.attention.awaited.take().filter(|one| spot.at < one.ends());
+        match event {
+            Event::AnnouncedAgain { findings, .. } => self.announced_again(by, findings),
+            Event::Disputed { findings, .. } => {
+                self.announced_again(by, findings);
+                self.stage = Stage::UnderReview;
+            }
+            Event::Amended {
+                amendment,
+                declaration,
+                replaces,
+                findings,
+                reopened,
+                ..
+            } => {
+                self.announced_again(by, findings);
+                self.amend(spot, amendment);
+                if declaration.is_some() || replaces.is_some() {
+                    let relabelled = is_relabelled(self.each_declaration(), declaration.as_ref(), replaces);
+                    self.declare(declaration, replaces);
+                    if !relabelled && (self.is_waiting() || self.is_on_documents()) {
+                        // The manifest has to be weighed again.
+                        self.stage = Stage::Announced;
+                    }
+                }
+                if reopened && self.stage != Stage::Announced {
+                    self.stage = Stage::UnderReview;
+                }
+            }
+            Event::LeftUnreleased { gate, .. } => self.findings.push(Finding::new(
+                FindingCode::LeftUnreleased,
+                "gate",
+                match gate.as_str() {
+                    "" => format!("it was {} and left at entry {}", self.stage, spot.entry),
+                    gate => format!("it was {} and left through {gate} at entry {}", self.stage, spot.entry),
+                },
+            )),
+            Event::Profiled { evidence, queued, .. } => {
+                self.record(spot, PassNo(0), [evidence]);
+                self.targeting.stale = self.targeting.selection.is_some();
+                self.stage = if queued { Stage::Queued } else { Stage::Profiled };
+            }
+            Event::Enqueued { .. } => self.stage = Stage::Queued,
+            Event::Assigned { lane, .. } => self.stage = Stage::Assigned { lane },
+            Event::PassStarted { lane, pass, .. } => {
+                self.stage = Stage::InPass { lane };
+                self.passes = pass;
+                self.pass_epoch = match by {
+                    Actor::Placed { epoch, .. } => *epoch,
+                    _ => Epoch::NONE,
+                };
+                self.pass_complete = false;
+            }
+            Event::EvidenceRecorded {
+                pass,
+                evidence,
+                completes_pass,
+                ..
+            } => {
+                self.record(spot, pass, evidence);
+                self.pass_complete = completes_pass;
+            }
+            Event::Aborted { cause, .. } => {
+                let called_up = matches!(self.stage, Stage::Assigned { .. });
+                self.broke_off(spot);
+                if called_up && cause == AbortCause::TimedOut {
+                    // It never came. As the oldest in the queue it would be called up again at once, and hold the lanes
+                    // up for ever; so others go first for a while, and it may still be claimed when it comes.
+                    self.stage = Stage::Profiled;
+                    self.ready_at = spot.at.plus_millis(NO_SHOW_AGAIN_MS);
+                }
+            }
+            Event::SecondLookGranted {
+                with, verdict, ends, ..
+            } => {
+                self.second_look = Some(SecondLook {
+                    with,
+                    after: self.passes,
+                    verdict,
+                    at: spot.at,
+                    ends,
+                    entry: spot.entry,
+                });
+                self.stage = Stage::Queued;
+                self.pass_epoch = Epoch::NONE;
+            }
+            Event::Concluded {
+                policy,
+                evidence,
+                verdict,
+                ..
+            } => {
+                self.stage = match verdict.tier {
+                    Tier::Release => Stage::Released,
+                    Tier::Review => Stage::UnderReview,
+                    Tier::Exam => Stage::Held,
+                };
+                self.conclude(spot, policy, evidence, verdict);
+            }
+            Event::Observed {
+                policy,
+                evidence,
+                verdict,
+                ..
+            } => {
+                (self.stage, self.rollout.observed) = (Stage::Observed, true);
+                self.conclude(spot, policy, evidence, verdict);
+            }
+            Event::CanaryAssessed {
+                run, policy, evidence, ..
+            } => {
+                self.rollout.assessment = Some(Arc::new(Assessment {
+                    run,
+                    policy,
+                    entry: spot.entry,
+                    at: spot.at,
+                    evidence,
+                }));
+            }
+            Event::EvidenceAfterConclusion { evidence, reopened, .. } => {
+                self.findings.push(Finding::new(
+                    FindingCode::EvidenceAfterConclusion,
+                    "evidence",
+                    format!("{} pieces came at entry {}", evidence.len(), spot.entry),
+                ));
+                self.record(spot, self.passes, evidence);
+                if reopened {
+                    self.stage = Stage::UnderReview;
+                }
+            }
+            Event::Adjudicated { ruling, reason, .. } => {
+                if let Some(Awaited::Third { first, second, .. }) = awaited {
+                    self.adjudications.extend([first, second]);
+                }
+                self.ruled(spot, by, ruling, reason);
+            }
+            Event::Ruled {
+                ruling, reason, first, ..
+            } => {
+                self.adjudications.extend(first.map(|first| first.adjudication));
+                self.ruled(spot, by, ruling, reason);
+            }
+            Event::Departed { .. } => {
+                self.stage = Stage::Departed;
+                self.departed_at = Some(spot.at);
+            }
+            Event::Withdrawn { .. } => self.stage = Stage::Withdrawn,
+            events_in!(Movement) | events_in!(Stop) => self.follow_visit(spot, by, event),
+            other => self.follow_targeting(spot, by, other),
+        }
+    }
+
+    /// From here on the inspection has the evidence that was judged, so that it explains and re-derives under its own policy.
+    fn conclude(&mut self, spot: Spot, policy: Digest, evidence: Vec<u32>, verdict: Verdict) {
+        if let Some(assessed) = self.rollout.assessment.take().filter(|one| one.policy == policy) {
+            *self = self.with_evidence(&assessed.evidence, assessed.entry, assessed.at);
+        }
+        self.targeting.note_conclusion();
+        self.conclusion = Some(Arc::new(Conclusion {
+            verdict,
+            policy,
+            evidence,
+            at: spot.at,
+            entry: spot.entry,
+        }));
+    }
+
+    /// Takes in what officers do about it before anything is decided. False for every other event.
+    fn attend(&mut self, spot: Spot, by: &Actor, event: &Event) -> bool {
+        let Actor::External { principal, .. } = by else {
+            return false;
+        };
+        let by = principal.clone();
+        match event {
+            Event::Reserved { ends, .. } => {
+                let lasts = *ends > spot.at;
+                self.attention.reservation = lasts.then_some(Reservation { by, ends: *ends });
+            }
+            Event::Reassigned { to, ends, .. } => {
+                self.attention.reservation = to.clone().map(|by| Reservation { by, ends: *ends });
+            }
+            &Event::NoteAdded { text, mark, .. } => self.targeting.notes.push(Note {
+                entry: spot.entry,
+                by,
+                at: spot.at,
+                text,
+                mark,
+                retracted: false,
+            }),
+            Event::NoteRetracted { note, .. } => {
+                for one in &mut self.targeting.notes {
+                    one.retracted |= one.entry == *note;
+                }
+            }
+            Event::RulingSealed { seal, ends, .. } => {
+                self.attention.reservation = None;
+                self.attention.awaited = Some(Awaited::Second {
+                    by,
+                    seal: *seal,
+                    at: spot.at,
+                    ends: *ends,
+                });
+            }
+            Event::RulingsDiffer {
+                first,
+                ruling,
+                reason,
+                ends,
+                ..
+            } => {
+                self.attention.reservation = None;
+                self.attention.awaited = Some(Awaited::Third {
+                    first: first.adjudication.clone(),
+                    second: Adjudication {
+                        ruling: *ruling,
+                        by,
+                        reason: reason.clone(),
+                        at: spot.at,
+                    },
+                    ends: *ends,
+                });
+            }
+            Event::ApprovalRequested { .. } => {}
+            _ => return false,
+        }
+        true
+    }
+
+    fn ruled(&mut self, spot: Spot, by: &Actor, ruling: Ruling, reason: String) {
+        let Actor::External { principal, .. } = by else {
+            return;
+        };
+        self.attention.reservation = None;
+        self.targeting.review_due &= ruling != Ruling::Release;
+        match (ruling, &mut self.visit.related_find) {
+            (Ruling::Release, Some(related)) => Arc::make_mut(related).reviewed = Some(spot.entry),
+            (Ruling::Release, None) => {}
+            (Ruling::Hold | Ruling::Seize, _) => self.cancel_unused_permit(),
+        }
+        self.stage = match ruling {
+            Ruling::Release => Stage::Released,
+            Ruling::Hold => Stage::Held,
+            Ruling::Seize => Stage::Seized,
+        };
+        self.adjudications.push(Adjudication {
+            ruling,
+            by: principal.clone(),
+            reason,
+            at: spot.at,
+        });
+    }
+
+    fn announced_again(&mut self, by: &Actor, findings: Vec<Finding>) {
+        self.findings.extend(findings);
+        if let Actor::External { source, .. } = by
+            && *source != self.source
+            && !self.other_sources.contains(source)
+        {
+            self.other_sources.push(source.clone());
+        }
+    }
+
+    fn amend(&mut self, spot: Spot, amendment: Amendment) {
+        let Amendment {
+            terminal,
+            ready_at,
+            due_at,
+            priority,
+        } = amendment;
+        self.terminal = terminal.unwrap_or_else(|| self.terminal.clone());
+        self.due_at = due_at.or(self.due_at);
+        self.priority = priority.unwrap_or(self.priority);
+        if let Some(ready_at) = ready_at {
+            self.ready_at = ready_at;
+            if self.stage == Stage::Queued && ready_at > spot.at {
+                self.stage = Stage::Profiled;
+            }
+        }
+    }
+
+    /// Adds, replaces or removes a declaration.
+    fn declare(&mut self, declaration: Option<PackedManifest>, replaces: Option<u32>) {
+        let declarations = revised(self.each_declaration(), declaration, replaces);
+        self.manifest = together(&declarations);
+        self.declarations = match declarations.len() {
+            1 => Vec::new(),
+            _ => declarations,
+        };
+    }
+
+    fn record(&mut self, spot: Spot, pass: PassNo, evidence: impl IntoIterator<Item = Evidence>) {
+        self.evidence
+            .extend(evidence.into_iter().map(|evidence| RecordedEvidence {
+                entry: spot.entry,
+                pass,
+                at: spot.at,
+                evidence: Arc::new(evidence),
+            }));
+    }
+}

@@ -1,0 +1,461 @@
+//! `portcullis bench` as it is typed.
+
+use std::ffi::OsString;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::{Args, Subcommand, ValueEnum};
+use portcullis_command::duration::parse_duration;
+
+/// `portcullis bench`.
+#[derive(Debug, Clone, Subcommand)]
+pub enum BenchCommand {
+    /// Measure writes: clients announce containers one at a time, each waiting for its response.
+    #[command(after_help = "\
+Examples:
+  portcullis bench commit --clients 1,64 --seconds 4
+  portcullis bench commit --beside etcd")]
+    Commit(CommitArgs),
+    /// Measure writes over a stream, with several batches in flight.
+    Stream(StreamArgs),
+    /// Measure reads of single inspections, at the leader and at a follower.
+    Read(ReadArgs),
+    /// Kill the leader under load: measure the time until the next write succeeds, and check that none is lost.
+    Failover(FailoverArgs),
+    /// Transfer leadership under load: measure the longest pause between writes, and check that no request fails.
+    Handover(HandoverArgs),
+    /// Measure whole inspections with simulated devices, from complete evidence to the conclusion.
+    Inspect(InspectArgs),
+    /// Measure a vessel's document from the file to the last selection, while lanes keep working.
+    Document(DocumentBenchArgs),
+    /// Measure startup with a long history: time until ready, catch-up time and memory.
+    Restart(RestartArgs),
+    /// Measure search over a long history, and writes while the search index is rebuilt.
+    Search(SearchBenchArgs),
+    /// Measure the time and memory of the reports on a simulated month.
+    Report(ReportBenchArgs),
+    /// Measure the speed and memory of `audit verify` on a long log.
+    Audit(AuditBenchArgs),
+    /// Soak test: run a node through weeks of port traffic in minutes, and check that memory and disk use level off.
+    #[command(visible_alias = "soak")]
+    Month(MonthArgs),
+    /// Measure this machine's raw gRPC and disk limits.
+    Ceiling(CeilingArgs),
+    /// Echo server; started by the benchmark itself.
+    #[command(hide = true)]
+    EchoServer {
+        /// Address to listen on.
+        #[arg(long)]
+        listen: SocketAddr,
+    },
+    /// Run a command that exits when the given process does; started by the benchmark itself.
+    #[command(hide = true)]
+    Tied {
+        /// ID of the process to watch.
+        #[arg(long)]
+        to: u32,
+        /// The command.
+        #[arg(required = true, trailing_var_arg = true, allow_hyphen_values = true)]
+        command: Vec<OsString>,
+    },
+}
+
+/// A system to compare with, measured in the same run and by the same client code.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum OtherSystem {
+    /// etcd 3.4 or later, if installed (Debian: apt-get install etcd-server).
+    Etcd,
+}
+
+/// The nodes to measure.
+#[derive(Debug, Clone, Args)]
+pub struct NodesArgs {
+    /// Number of nodes to start, each a process on this machine.
+    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..=9))]
+    pub nodes: u32,
+    /// Directory for the nodes' data, kept afterwards; by default a temporary one that is removed.
+    #[arg(long, value_name = "DIR")]
+    pub dir: Option<PathBuf>,
+    /// Override a configuration key of every node, such as raft.heartbeat_ms=40. Repeatable.
+    #[arg(long, value_name = "KEY=VALUE")]
+    pub set: Vec<String>,
+    /// Use mTLS on all connections. Another system cannot be measured in the same run.
+    #[arg(long)]
+    pub tls: bool,
+}
+
+/// The system to compare with, if any.
+#[derive(Debug, Clone, Args)]
+pub struct ComparisonArgs {
+    /// Also measure another system, alternating with Portcullis.
+    #[arg(long, visible_alias = "compare", value_enum, conflicts_with = "tls")]
+    pub beside: Option<OtherSystem>,
+    /// Path of the etcd binary.
+    #[arg(long, value_name = "FILE", default_value = "etcd")]
+    pub etcd: PathBuf,
+}
+
+impl ComparisonArgs {
+    /// How many systems are measured.
+    pub fn systems(&self) -> u64 {
+        1 + u64::from(self.beside.is_some())
+    }
+}
+
+/// How clients reach the nodes.
+#[derive(Debug, Clone, Args)]
+pub struct ClientArgs {
+    /// HTTP/2 connections that the clients share evenly (at most one per client).
+    #[arg(long, default_value_t = 4, value_parser = clap::value_parser!(u32).range(1..=1024))]
+    pub connections: u32,
+    /// Nodes to connect to.
+    #[arg(long, value_enum, default_value_t = Target::Leader)]
+    pub target: Target,
+}
+
+/// Nodes that clients connect to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum Target {
+    /// Only the leader.
+    Leader,
+    /// All nodes in turn; followers forward requests to the leader.
+    All,
+}
+
+/// How long and how often.
+#[derive(Debug, Clone, Args)]
+pub struct PaceArgs {
+    /// Seconds to measure for each row and system, without warm-up.
+    #[arg(long, default_value_t = 8.0, value_name = "S", value_parser = parse_seconds)]
+    pub seconds: f64,
+    /// Rounds to split that time into; results are medians of the rounds.
+    #[arg(long, default_value_t = 4, value_parser = clap::value_parser!(u32).range(1..=100))]
+    pub rounds: u32,
+    /// Warm-up before each round, not measured.
+    #[arg(long, default_value = "500ms", value_name = "TIME", value_parser = parse_duration)]
+    pub warm_up: Duration,
+}
+
+/// `portcullis bench commit`.
+#[derive(Debug, Clone, Args)]
+pub struct CommitArgs {
+    /// Where it runs.
+    #[command(flatten)]
+    pub bed: NodesArgs,
+    /// What is measured beside it.
+    #[command(flatten)]
+    pub other: ComparisonArgs,
+    /// How clients reach the nodes.
+    #[command(flatten)]
+    pub client: ClientArgs,
+    /// How long.
+    #[command(flatten)]
+    pub pace: PaceArgs,
+    /// Numbers of clients; each number gives a row.
+    #[arg(long, value_delimiter = ',', default_values_t = [1, 16, 64, 256], value_parser = clap::value_parser!(u32).range(1..=65536))]
+    pub clients: Vec<u32>,
+    /// Send this many requests per second in total, without waiting for responses (open loop). Latency then counts from
+    /// when a request was due. By default each client waits for its response.
+    #[arg(long, value_name = "PER_S", value_parser = parse_rate)]
+    pub rate: Option<f64>,
+    /// Let the nodes process announcements too, which takes a second commit for each. By default they only record them.
+    #[arg(long)]
+    pub actors: bool,
+    /// Name two parties in each announcement, which the nodes write to the personal data store before the commit.
+    #[arg(long)]
+    pub parties: bool,
+    /// Also measure plain gRPC between two processes, as an upper limit.
+    #[arg(long)]
+    pub ceilings: bool,
+}
+
+/// `portcullis bench stream`.
+#[derive(Debug, Clone, Args)]
+pub struct StreamArgs {
+    /// Where it runs.
+    #[command(flatten)]
+    pub bed: NodesArgs,
+    /// What is measured beside it.
+    #[command(flatten)]
+    pub other: ComparisonArgs,
+    /// How long.
+    #[command(flatten)]
+    pub pace: PaceArgs,
+    /// Batches in flight at once.
+    #[arg(long, default_value_t = 256, value_parser = clap::value_parser!(u32).range(1..=65536))]
+    pub window: u32,
+    /// Commands per batch.
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=1024))]
+    pub batch: u32,
+    /// Streams, each on its own connection; they share the window.
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=64))]
+    pub streams: u32,
+    /// Let the nodes process announcements too, which takes a second commit for each.
+    #[arg(long)]
+    pub actors: bool,
+    /// Also measure plain gRPC between two processes, as an upper limit.
+    #[arg(long)]
+    pub ceilings: bool,
+}
+
+/// What a read must reflect.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum ReadConsistency {
+    /// The state of the responding node, which may be stale.
+    Local,
+    /// Every acknowledged write, guaranteed by the leader's lease.
+    Lease,
+    /// Every acknowledged write, confirmed by a quorum.
+    Quorum,
+}
+
+impl ReadConsistency {
+    /// The word for it.
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Local => "local",
+            Self::Lease => "lease",
+            Self::Quorum => "quorum",
+        }
+    }
+}
+
+/// `portcullis bench read`.
+#[derive(Debug, Clone, Args)]
+pub struct ReadArgs {
+    /// Where it runs.
+    #[command(flatten)]
+    pub bed: NodesArgs,
+    /// What is measured beside it.
+    #[command(flatten)]
+    pub other: ComparisonArgs,
+    /// How long.
+    #[command(flatten)]
+    pub pace: PaceArgs,
+    /// Consistency levels; each gives a row for the leader and one for a follower.
+    #[arg(long, value_enum, value_delimiter = ',', default_values_t = [ReadConsistency::Local, ReadConsistency::Lease, ReadConsistency::Quorum])]
+    pub consistency: Vec<ReadConsistency>,
+    /// Numbers of clients; each number gives a row.
+    #[arg(long, value_delimiter = ',', default_values_t = [1, 64], value_parser = clap::value_parser!(u32).range(1..=65536))]
+    pub clients: Vec<u32>,
+    /// HTTP/2 connections that the clients share evenly (at most one per client).
+    #[arg(long, default_value_t = 4, value_parser = clap::value_parser!(u32).range(1..=1024))]
+    pub connections: u32,
+    /// Send this many requests per second in total, without waiting for responses (open loop). By default each client
+    /// waits for its response.
+    #[arg(long, value_name = "PER_S", value_parser = parse_rate)]
+    pub rate: Option<f64>,
+    /// Number of inspections to read from.
+    #[arg(long, default_value_t = 1000, value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
+    pub known: u32,
+}
+
+/// `portcullis bench failover`.
+///
+/// Measured is the time from the SIGKILL of the leader's process to the first acknowledged write whose answered try began
+/// after the kill; the request itself may be older. Writers repeat a request, under the same id and at the next node, when a
+/// try fails or is not answered in time. The killed node is started again and has to catch up before the next kill.
+#[derive(Debug, Clone, Args)]
+pub struct FailoverArgs {
+    /// Where it runs.
+    #[command(flatten)]
+    pub bed: NodesArgs,
+    /// What is measured beside it.
+    #[command(flatten)]
+    pub other: ComparisonArgs,
+    /// Number of times to kill the leader.
+    #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=10_000))]
+    pub kills: u32,
+    /// Clients that write continuously, spread over all nodes.
+    #[arg(long, default_value_t = 16, value_parser = clap::value_parser!(u32).range(1..=1024))]
+    pub writers: u32,
+    /// Pause of each client after a successful write.
+    #[arg(long, value_name = "TIME", default_value = "10ms", value_parser = parse_duration)]
+    pub pause: Duration,
+    /// Try the next node after this long without a response.
+    #[arg(long, visible_alias = "attempt-timeout", value_name = "TIME", default_value = "100ms", value_parser = parse_duration)]
+    pub try_within: Duration,
+    /// Give etcd the same heartbeat and election timeouts as Portcullis, as far as it allows. By default it keeps its own, 100
+    /// and 1000 ms.
+    #[arg(long, requires = "beside")]
+    pub same_timing: bool,
+}
+
+/// `portcullis bench handover`.
+#[derive(Debug, Clone, Args)]
+pub struct HandoverArgs {
+    /// Where it runs.
+    #[command(flatten)]
+    pub bed: NodesArgs,
+    /// What is measured beside it.
+    #[command(flatten)]
+    pub other: ComparisonArgs,
+    /// Number of leadership transfers.
+    #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..=10_000))]
+    pub rounds: u32,
+    /// Clients that write continuously, spread over all nodes.
+    #[arg(long, default_value_t = 16, value_parser = clap::value_parser!(u32).range(1..=1024))]
+    pub writers: u32,
+}
+
+/// `portcullis bench inspect`.
+#[derive(Debug, Clone, Args)]
+pub struct InspectArgs {
+    /// Where it runs.
+    #[command(flatten)]
+    pub bed: NodesArgs,
+    /// Containers to announce per second.
+    #[arg(long, default_value_t = 100.0, value_name = "PER_S", value_parser = parse_rate)]
+    pub rate: f64,
+    /// Seconds to measure.
+    #[arg(long, default_value_t = 30.0, value_name = "S", value_parser = parse_seconds)]
+    pub seconds: f64,
+    /// Kill a follower halfway, and compare the time from 10 s after that with the time before.
+    #[arg(long)]
+    pub node_down: bool,
+    /// Number of lanes with simulated devices.
+    #[arg(long, default_value_t = 32, value_parser = clap::value_parser!(u32).range(1..=256))]
+    pub lanes: u32,
+    /// Simulated seconds per real second; by default chosen to keep the lanes busy two thirds of the time.
+    #[arg(long, value_name = "FACTOR", value_parser = parse_rate)]
+    pub speed: Option<f64>,
+    /// Random seed.
+    #[arg(long, default_value_t = 7)]
+    pub seed: u64,
+}
+
+/// `portcullis bench document`.
+#[derive(Debug, Clone, Args)]
+pub struct DocumentBenchArgs {
+    /// Where it runs.
+    #[command(flatten)]
+    pub bed: NodesArgs,
+    /// The document to send; by default a generated stowage plan, and a manifest with goods and parties.
+    #[arg(long, value_name = "FILE")]
+    pub file: Option<PathBuf>,
+    /// Containers in the generated documents.
+    #[arg(long, default_value_t = 10_000, conflicts_with = "file", value_parser = clap::value_parser!(u32).range(1..=250_000))]
+    pub containers: u32,
+    /// Containers per second that pass the lanes meanwhile.
+    #[arg(long, default_value_t = 4.0, value_name = "PER_S", value_parser = parse_rate)]
+    pub rate: f64,
+}
+
+/// `portcullis bench restart`.
+#[derive(Debug, Clone, Args)]
+pub struct RestartArgs {
+    /// Where it runs.
+    #[command(flatten)]
+    pub bed: NodesArgs,
+    /// Number of closed inspections in the history.
+    #[arg(long, default_value_t = 1_000_000, value_parser = clap::value_parser!(u64).range(1..=20_000_000))]
+    pub closed: u64,
+    /// Give up after this many seconds.
+    #[arg(long, default_value_t = 300, value_name = "S")]
+    pub within_s: u64,
+}
+
+/// `portcullis bench search`.
+#[derive(Debug, Clone, Args)]
+pub struct SearchBenchArgs {
+    /// Number of closed inspections in the history.
+    #[arg(long, default_value_t = 1_000_000, value_parser = clap::value_parser!(u64).range(100..=20_000_000))]
+    pub closed: u64,
+    /// CSV file with the columns hscode and description to draw goods from; by default a few built-in ones.
+    #[arg(long, value_name = "FILE")]
+    pub goods: Option<PathBuf>,
+    /// Directory for the node's data, kept afterwards; by default a temporary one that is removed.
+    #[arg(long, value_name = "DIR")]
+    pub dir: Option<PathBuf>,
+    /// Give up after waiting this many seconds for an index.
+    #[arg(long, default_value_t = 1800, value_name = "S", value_parser = clap::value_parser!(u64).range(1..=86_400))]
+    pub within_s: u64,
+}
+
+/// `portcullis bench audit`.
+#[derive(Debug, Clone, Args)]
+pub struct AuditBenchArgs {
+    /// Number of inspections in the log.
+    #[arg(long, default_value_t = 1_000_000, value_parser = clap::value_parser!(u64).range(1..=20_000_000))]
+    pub inspections: u64,
+    /// How the port selects containers.
+    #[arg(long, value_enum, default_value_t = BenchSelection::Portal)]
+    pub selection: BenchSelection,
+    /// Directory for the pack, kept afterwards; by default a temporary one that is removed.
+    #[arg(long, value_name = "DIR")]
+    pub dir: Option<PathBuf>,
+}
+
+/// The policy of `portcullis bench audit`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+pub enum BenchSelection {
+    /// A scan budget of 5 %, and every container passes a radiation portal.
+    Portal,
+    /// A scan budget of 5 %, and the rest is released on its documents.
+    Documents,
+    /// Every container is scanned, so there are no draws.
+    None,
+}
+
+/// `portcullis bench report`.
+#[derive(Debug, Clone, Args)]
+pub struct ReportBenchArgs {
+    /// Number of inspections in the month.
+    #[arg(long, default_value_t = 1_000_000, value_parser = clap::value_parser!(u64).range(100..=2_000_000))]
+    pub inspections: u64,
+    /// Directory for the node's data, kept afterwards; by default a temporary one that is removed.
+    #[arg(long, value_name = "DIR")]
+    pub dir: Option<PathBuf>,
+    /// Give up after waiting this many seconds for an index.
+    #[arg(long, default_value_t = 1800, value_name = "S", value_parser = clap::value_parser!(u64).range(1..=86_400))]
+    pub within_s: u64,
+}
+
+/// `portcullis bench month`.
+#[derive(Debug, Clone, Args)]
+pub struct MonthArgs {
+    /// Number of days to simulate.
+    #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u32).range(1..=3650))]
+    pub days: u32,
+    /// Containers per day.
+    #[arg(long, default_value_t = 5000, value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
+    pub per_day: u64,
+    /// Retention period of raw readings, in days.
+    #[arg(long, default_value_t = 7, value_parser = clap::value_parser!(u32).range(1..=3650))]
+    pub keep_days: u32,
+    /// Directory for the node's data, kept afterwards; by default a temporary one that is removed.
+    #[arg(long, value_name = "DIR")]
+    pub dir: Option<PathBuf>,
+}
+
+/// `portcullis bench ceiling`.
+#[derive(Debug, Clone, Args)]
+pub struct CeilingArgs {
+    /// Directory for temporary files, kept afterwards; by default one that is removed.
+    #[arg(long, value_name = "DIR")]
+    pub dir: Option<PathBuf>,
+    /// How long.
+    #[command(flatten)]
+    pub pace: PaceArgs,
+    /// Numbers of clients; each number gives a row.
+    #[arg(long, value_delimiter = ',', default_values_t = [1, 64, 256], value_parser = clap::value_parser!(u32).range(1..=65536))]
+    pub clients: Vec<u32>,
+    /// HTTP/2 connections that the clients share evenly (at most one per client).
+    #[arg(long, default_value_t = 4, value_parser = clap::value_parser!(u32).range(1..=1024))]
+    pub connections: u32,
+}
+
+fn parse_seconds(text: &str) -> Result<f64, String> {
+    match text.parse::<f64>() {
+        Ok(seconds) if (0.1..=3600.0).contains(&seconds) => Ok(seconds),
+        _ => Err("expected seconds, from 0.1 to 3600".to_owned()),
+    }
+}
+
+fn parse_rate(text: &str) -> Result<f64, String> {
+    match text.parse::<f64>() {
+        Ok(rate) if (0.1..=10_000_000.0).contains(&rate) => Ok(rate),
+        _ => Err("expected a number per second, from 0.1 to 10000000".to_owned()),
+    }
+}

@@ -1,0 +1,294 @@
+//! `bench audit`: how fast `audit verify` checks a long log, and how much memory it needs. The ledger writes the log, and the
+//! verification runs in a process of its own.
+
+use std::path::Path;
+use std::pin::pin;
+use std::process::{ExitCode, Stdio};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, bail, ensure};
+use portcullis_audit::{FORMAT, Manifest, Scope, Writer};
+use portcullis_command::failure::Exit;
+use portcullis_command::global::{GlobalOptions, print_document};
+use portcullis_domain::command::{ClusterCommand, Command, CommandBody, ExternalBody, TargetingCommand};
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::evidence::Modality;
+use portcullis_domain::examination::{Examination, Method};
+use portcullis_domain::id::{ClusterId, Digest, InspectionNo, LaneId, Timestamp};
+use portcullis_domain::ledger::Ledger;
+use portcullis_domain::policy::Policy;
+use portcullis_domain::selection::draw::{self, SecretKey};
+use portcullis_domain::selection::{Inputs, SelectionPolicy};
+use portcullis_domain::version::Version;
+use portcullis_tlog::{Checkpoint, KeyChain, Signer, origin};
+use serde_json::{Value, json};
+use tokio::process::Command as Process;
+use tokio::time::timeout;
+
+use super::cpu;
+use super::harness::{Bed, Interrupt};
+use super::visits::{BOOT, NODE, Visits};
+use crate::args::{AuditBenchArgs, BenchSelection};
+
+/// Log time between two containers: about 1,000,000 in a month.
+const CONTAINER_MS: u64 = 2_600;
+/// So many containers wait in the port, so that the verification holds open cases.
+const OPEN: usize = 5_000;
+const BUDGET_PPM: u32 = 50_000;
+const LANE: LaneId = LaneId(1);
+
+struct Port {
+    ledger: Ledger,
+    visits: Visits,
+    secret: SecretKey,
+    now: u64,
+    writer: Writer,
+    leaves: Vec<Vec<u8>>,
+}
+
+struct Measured {
+    /// What `audit verify` printed.
+    report: Value,
+    elapsed: Duration,
+    cpu_s: f64,
+    /// The peak of resident memory.
+    memory_mb: f64,
+    pack_mb: u64,
+}
+
+pub(super) async fn run(global: &GlobalOptions, args: &AuditBenchArgs) -> anyhow::Result<ExitCode> {
+    ensure!(
+        !global.endpoints_given,
+        "bench audit needs no cluster: leave out --endpoint"
+    );
+    let measured = Bed::run(args.dir.as_deref(), async |bed| measure(bed, args).await);
+    let Some(Measured {
+        report,
+        elapsed,
+        cpu_s,
+        memory_mb,
+        pack_mb,
+    }) = measured.await?
+    else {
+        return Ok(Exit::Interrupted.into());
+    };
+    let count = |name: &str| report["checked"][name].as_u64().unwrap_or(0);
+    let seconds = elapsed.as_secs_f64();
+    let entries_per_s = (count("entries") as f64 / seconds).round();
+    let proof_us = proof_us();
+    let document = json!({
+        "inspections": count("inspections"), "entries": count("entries"), "draws": count("draws"),
+        "conclusions": count("conclusions"), "seconds": seconds, "cpu_s": cpu_s, "entries_per_s": entries_per_s,
+        "memory_mb": memory_mb, "pack_mb": pack_mb, "proof_us": proof_us,
+    });
+    let facts = [
+        ("Inspections", count("inspections").to_string()),
+        ("Entries", format!("{}, {pack_mb} MB", count("entries"))),
+        ("Random draws", count("draws").to_string()),
+        ("Conclusions", count("conclusions").to_string()),
+        ("Time", format!("{seconds:.1} s, {cpu_s:.1} s of processor time")),
+        ("Entries a second", entries_per_s.to_string()),
+        ("Peak memory", format!("{memory_mb} MB")),
+        ("Anchor", format!("{proof_us:.0} µs to verify the proof of one draw")),
+    ];
+    print_document(global, || document, |layout| layout.facts(&facts))?;
+    Ok(Exit::Ok.into())
+}
+
+async fn measure(bed: &mut Bed, args: &AuditBenchArgs) -> anyhow::Result<Measured> {
+    bed.expect(2);
+    bed.say(&format!("writing a log of {} inspections", args.inspections));
+    let pack = bed.dir().join("pack");
+    let (target, args) = (pack.clone(), args.clone());
+    let key = bed.blocking(move |interrupt| write(&target, &args, interrupt)).await?;
+    bed.step();
+    bed.say("verifying");
+    verify(&pack, &key).await
+}
+
+/// Writes the pack, and returns the verifier key of its log.
+fn write(pack: &Path, args: &AuditBenchArgs, interrupt: &Interrupt) -> anyhow::Result<String> {
+    let mut port = Port {
+        ledger: Ledger::new(),
+        visits: Visits::new(|number| number.to_le_bytes().to_vec().into())?,
+        secret: SecretKey(rand::random()),
+        now: portcullis_command::time::now().saturating_sub(args.inspections * CONTAINER_MS),
+        writer: Writer::create(pack)?,
+        leaves: Vec::new(),
+    };
+    let cluster = ClusterId(rand::random());
+    port.found(cluster, args.selection)?;
+    let mut waiting = std::collections::VecDeque::new();
+    for number in 0..args.inspections {
+        interrupt.check()?;
+        port.now += CONTAINER_MS;
+        let equipment = port.visits.container(number)?;
+        let announcement = port.visits.announce(equipment.clone())?;
+        port.apply(announcement)?;
+        waiting.push_back(equipment);
+        let keep = if number + 1 < args.inspections { OPEN } else { 0 };
+        for equipment in waiting.drain(..waiting.len().saturating_sub(keep)) {
+            port.lead_out(&equipment)?;
+        }
+    }
+    port.flush()?;
+    let signer = Signer::new(origin(cluster), rand::random());
+    let (size, root) = (port.ledger.log().size(), port.ledger.log().root());
+    let manifest = Manifest {
+        format: FORMAT.to_owned(),
+        scope: Scope::Period {
+            first_entry: 0,
+            entries: size,
+        },
+        readings: false,
+        personal_data: false,
+    };
+    let origin = origin(cluster);
+    let signed = Checkpoint { origin, size, root }.sign(&signer);
+    port.writer.seal(&manifest, &signed, &KeyChain::default())?;
+    port.writer.publish("")?;
+    Ok(signer.verifier().to_string())
+}
+
+impl Port {
+    fn found(&mut self, cluster: ClusterId, kind: BenchSelection) -> anyhow::Result<()> {
+        let (policy, version) = (Policy::first(), Version::NEWEST);
+        let selection = SelectionPolicy {
+            passive: Vec::from_iter((kind == BenchSelection::Portal).then_some(Modality::Radiation)),
+            ..SelectionPolicy::with_budget(BUDGET_PPM)
+        };
+        let mut commands = vec![
+            CommandBody::Cluster(ClusterCommand::Found {
+                cluster,
+                policy: policy.clone().into(),
+            }),
+            CommandBody::Cluster(ClusterCommand::NodeUp {
+                node: NODE,
+                boot: BOOT,
+                expect: None,
+                capacity: 100,
+                version: version.number(),
+            }),
+            self.visits.external(ExternalBody::FinishUpgrade { version })?,
+            CommandBody::Cluster(ClusterCommand::SetDrawKey {
+                public: self.secret.public(),
+                secret: Digest::of(&self.secret.0),
+                replaces: None,
+            }),
+        ];
+        commands.extend(self.visits.equip(LANE.0)?);
+        if kind != BenchSelection::None {
+            let selection = Some(selection);
+            commands.push(self.visits.external(ExternalBody::AdoptPolicy {
+                policy: Policy { selection, ..policy }.into(),
+                reason: "scan budget".to_owned(),
+            })?);
+        }
+        commands.into_iter().try_for_each(|command| self.apply(command))
+    }
+
+    /// Takes an announced container to its departure.
+    fn lead_out(&mut self, equipment: &EquipmentId) -> anyhow::Result<()> {
+        while let Some(case) = self.ledger.open_inspection(equipment).cloned() {
+            let command = if self.ledger.awaits_selection(&case) {
+                let proof = self.ledger.draw_input(&case).map(|input| self.secret.prove(&input));
+                CommandBody::Cluster(ClusterCommand::Select {
+                    inspection: case.no,
+                    expect: case.version,
+                    inputs: Inputs {
+                        proof,
+                        ..Inputs::default()
+                    },
+                })
+            } else if case.targeting.examination_due && case.conclusion.is_some() {
+                self.visits.external(examination(case.no))?
+            } else {
+                self.visits.next(&self.ledger, &case, LANE, Timestamp(self.now))?.0
+            };
+            self.apply(command)?;
+        }
+        Ok(())
+    }
+
+    fn apply(&mut self, body: CommandBody) -> anyhow::Result<()> {
+        let application = self.ledger.apply(Command {
+            at: Timestamp(self.now),
+            traceparent: String::new(),
+            body,
+        });
+        if application.entry.is_none() {
+            bail!("the ledger refused a step: {:?}", application.outcome);
+        }
+        self.leaves.extend(application.into_entries().map(|entry| entry.bytes));
+        if self.leaves.len() >= 4096 {
+            self.flush()?;
+        }
+        Ok(())
+    }
+
+    fn flush(&mut self) -> anyhow::Result<()> {
+        let leaves = std::mem::take(&mut self.leaves);
+        Ok(self
+            .writer
+            .append(&leaves.iter().map(Vec::as_slice).collect::<Vec<_>>())?)
+    }
+}
+
+fn examination(inspection: InspectionNo) -> ExternalBody {
+    ExternalBody::Targeting(TargetingCommand::RecordExamination {
+        inspection,
+        examination: Examination {
+            method: Method::Partial,
+            examined_at: None,
+            minutes: Some(45),
+            finds: Vec::new(),
+            new_seal: String::new(),
+            notes: None,
+        },
+        correction: None,
+        closed: None,
+    })
+}
+
+async fn verify(pack: &Path, key: &str) -> anyhow::Result<Measured> {
+    let mut process = Process::new(std::env::current_exe().context("finding this program")?);
+    process.args(["audit", "verify", "-o", "json", "--key", key]).arg(pack);
+    process.stdout(Stdio::piped()).kill_on_drop(true);
+    let begun = Instant::now();
+    let child = process.spawn().context("starting audit verify")?;
+    let pid = child.id().context("audit verify has exited")?;
+    let mut exited = pin!(child.wait_with_output());
+    let (mut cpu_time, mut memory_mb) = (Duration::ZERO, 0.0);
+    let output = loop {
+        cpu_time = cpu::used(pid).unwrap_or(cpu_time);
+        memory_mb = cpu::peak_resident_mb(pid).unwrap_or(memory_mb);
+        if let Ok(output) = timeout(Duration::from_millis(10), &mut exited).await {
+            break output?;
+        }
+    };
+    let elapsed = begun.elapsed();
+    ensure!(
+        output.status.success(),
+        "audit verify rejects a log that the ledger wrote: {}",
+        String::from_utf8_lossy(&output.stdout)
+    );
+    Ok(Measured {
+        report: serde_json::from_slice(&output.stdout)?,
+        elapsed,
+        cpu_s: cpu_time.as_secs_f64(),
+        memory_mb,
+        pack_mb: super::restart::size_of(pack)? / 1_000_000,
+    })
+}
+
+/// Microseconds to verify one proof, which no audit of a draw can do without.
+fn proof_us() -> f64 {
+    const ROUNDS: u32 = 500;
+    let secret = SecretKey([1; 32]);
+    let (public, proof) = (secret.public(), secret.prove(b"anchor"));
+    let begun = Instant::now();
+    for _ in 0..ROUNDS {
+        std::hint::black_box(draw::verify(&public, b"anchor", std::hint::black_box(&proof)));
+    }
+    (begun.elapsed().as_secs_f64() * 1e6 / f64::from(ROUNDS)).round()
+}

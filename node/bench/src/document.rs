@@ -1,0 +1,407 @@
+//! `bench document`: the time from sending a vessel's stowage plan and manifest until its last container is selected, and what that
+//! costs the lanes.
+//!
+//! All times but the call's are read from the decision log, so a slow event stream does not count.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Write as _;
+use std::process::ExitCode;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context, bail, ensure};
+use portcullis_client::{call, channel};
+use portcullis_command::failure::Exit;
+use portcullis_command::global::{GlobalOptions, print_document};
+use portcullis_config::{PortClock, selective_policy, shipped_models};
+use portcullis_domain::evidence::Modality;
+use portcullis_domain::id::Timestamp;
+use portcullis_domain::policy::Policy;
+use portcullis_domain::selection::SelectionPolicy;
+use portcullis_edifact::{Action, ReadOptions};
+use portcullis_local::cluster::{Blueprint, Cluster};
+use portcullis_local::simulated_port::{CALL_WITHIN, Happened, Nodes, Port, demo_context, follow, start_devices};
+use portcullis_proto::v1 as pb;
+use portcullis_server::clock::unix_ms;
+use portcullis_simulator::Outfit;
+use serde::Serialize;
+use serde_json::json;
+use tokio::sync::mpsc;
+use tokio::time::{Instant, timeout};
+use tokio_util::sync::CancellationToken;
+
+use super::harness::Bed;
+use super::inspect::{CYCLE_S, ROOM, actors_have_homes, announce_all};
+use super::system::{Kind, System};
+use crate::args::DocumentBenchArgs;
+
+const LANES: u32 = 8;
+/// Passes that are measured before the document is sent.
+const ANCHOR_PASSES: usize = 12;
+/// The longest wait for the call, and for the next event.
+const WITHIN: Duration = Duration::from_secs(120);
+/// The lanes have traffic for this long.
+const TRAFFIC_S: f64 = 600.0;
+/// The vessel's containers are still on board: no lane calls them up.
+const ARRIVES_IN_MS: u64 = 365 * 24 * 3600 * 1000;
+/// Generated documents are screened against a generated watch list: 50,000 entries for 10,000 containers.
+const LIST_ENTRIES_PER_CONTAINER: u32 = 5;
+
+#[derive(Debug, Serialize)]
+struct Measured {
+    bytes: usize,
+    containers: usize,
+    /// Entries of the watch list that every party is screened against.
+    list_entries: u32,
+    /// Until the response to the last file.
+    call_s: f64,
+    /// Until the last container is selected.
+    selected_s: f64,
+    /// Processor time of all nodes meanwhile, lanes included.
+    server_cpu_s: Option<f64>,
+    /// Sending the same files again.
+    repeat_s: f64,
+    lanes_before: Passes,
+    lanes_during: Passes,
+}
+
+/// From the start of a pass to its conclusion.
+#[derive(Debug, Default, Serialize)]
+struct Passes {
+    count: usize,
+    p50_ms: f64,
+    max_ms: f64,
+}
+
+/// Port times of the log, by inspection.
+#[derive(Default)]
+struct Timings {
+    started: BTreeMap<u64, u64>,
+    /// The end and the duration of each pass.
+    passes: Vec<(u64, u64)>,
+    selected: BTreeMap<u64, u64>,
+}
+
+impl Timings {
+    async fn next(&mut self, events: &mut mpsc::Receiver<Happened>) -> anyhow::Result<()> {
+        let event = timeout(WITHIN, events.recv())
+            .await
+            .ok()
+            .flatten()
+            .context("the event stream ended")?;
+        let Some(no) = event.inspections.first().copied() else {
+            return Ok(());
+        };
+        match event.kind.as_str() {
+            "pass_started" => drop(self.started.entry(no).or_insert(event.at_ms)),
+            "concluded" => self.passes.extend(
+                self.started
+                    .remove(&no)
+                    .map(|at| (event.at_ms, event.at_ms.saturating_sub(at))),
+            ),
+            "selected" => drop(self.selected.entry(no).or_insert(event.at_ms)),
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// The passes that ended in this period.
+    fn passes(&self, period: std::ops::RangeInclusive<u64>, speed: f64) -> Passes {
+        let within = self.passes.iter().filter(|(ended, _)| period.contains(ended));
+        let mut took: Vec<f64> = within.map(|(_, ms)| (*ms as f64 / speed).round()).collect();
+        took.sort_by(f64::total_cmp);
+        took.last().map_or_else(Passes::default, |longest| Passes {
+            count: took.len(),
+            p50_ms: took[took.len() / 2],
+            max_ms: *longest,
+        })
+    }
+}
+
+pub(super) async fn run(global: &GlobalOptions, args: &DocumentBenchArgs) -> anyhow::Result<ExitCode> {
+    ensure!(
+        !global.endpoints_given,
+        "bench document starts its own nodes, lanes and devices: omit --endpoint"
+    );
+    ensure!(!args.bed.tls, "bench document does not support --tls");
+    ensure!(args.rate <= 100.0, "--rate: at most 100 containers per second");
+    let content = match &args.file {
+        Some(file) => std::fs::read(file).with_context(|| format!("--file: reading {}", file.display()))?,
+        None => generated_plan(args.containers).into_bytes(),
+    };
+    let manifest = manifest_for(&content).map(String::into_bytes);
+    let files: Vec<Vec<u8>> = [content].into_iter().chain(manifest).collect();
+    let measured = Bed::run(args.bed.dir.as_deref(), async |bed| {
+        Ok((measure(bed, args, &files).await?, bed.machine.clone()))
+    });
+    let Some((measured, machine)) = measured.await? else {
+        return Ok(Exit::Interrupted.into());
+    };
+    let passes = |of: &Passes| format!("{} passes, median {} ms, longest {} ms", of.count, of.p50_ms, of.max_ms);
+    let mut facts = vec![
+        (
+            "document",
+            format!("{} containers, {} bytes", measured.containers, measured.bytes),
+        ),
+        ("watch list", format!("{} entries", measured.list_entries)),
+        ("response after", format!("{:.2} s", measured.call_s)),
+        ("all selected after", format!("{:.2} s", measured.selected_s)),
+        (
+            "nodes' CPU time",
+            measured
+                .server_cpu_s
+                .map(|cpu| format!("{cpu:.1} s"))
+                .unwrap_or_default(),
+        ),
+        ("sent again", format!("{:.2} s", measured.repeat_s)),
+        ("lanes before", passes(&measured.lanes_before)),
+        ("lanes meanwhile", passes(&measured.lanes_during)),
+    ];
+    facts.extend(machine.facts());
+    print_document(
+        global,
+        || json!({ "results": [&measured], "machine": &machine }),
+        |layout| layout.facts(&facts),
+    )?;
+    Ok(Exit::Ok.into())
+}
+
+async fn measure(bed: &mut Bed, args: &DocumentBenchArgs, files: &[Vec<u8>]) -> anyhow::Result<Measured> {
+    let speed = args.rate * CYCLE_S * ROOM / f64::from(LANES);
+    let clock = PortClock {
+        origin: Timestamp(unix_ms()),
+        epoch_ms: unix_ms(),
+        speed,
+    };
+    let Cluster { nodes, lanes, keys, .. } = Cluster::lay_out(&Blueprint {
+        tls: false,
+        dir: bed.dir().to_owned(),
+        nodes: args.bed.nodes,
+        lanes: LANES,
+        outfit: Outfit::Basic,
+        port: 0,
+        clock,
+        hasty: false,
+        set: args.bed.set.clone(),
+    })?;
+    bed.systems.push(System::of(Kind::Portcullis, nodes));
+    let system = &mut bed.systems[0];
+    system.start().await?;
+    let addresses: Vec<String> = system.addresses.values().cloned().collect();
+    let nodes = Nodes::new(&addresses);
+    actors_have_homes(&nodes, lanes.len()).await?;
+    activate_selection(&nodes).await?;
+
+    let client =
+        portcullis_command::client::Cluster::new(&addresses, WITHIN).map_err(|failure| anyhow::anyhow!("{failure}"))?;
+    let list_entries = match args.file {
+        Some(_) => 0,
+        None => LIST_ENTRIES_PER_CONTAINER * args.containers,
+    };
+    if list_entries > 0 {
+        import_list(&client, &addresses, list_entries).await?;
+    }
+
+    let stop = CancellationToken::new();
+    let _ended = stop.clone().drop_guard();
+    let count = (args.rate * TRAFFIC_S).ceil() as u32;
+    let port = Arc::new(Port::new(
+        7,
+        count,
+        (LANES, Outfit::Basic),
+        clock,
+        nodes.clone(),
+        stop.clone(),
+    ));
+    start_devices(&lanes, &keys, &port);
+    let mut events = follow(nodes, 0, stop);
+    let traffic = tokio::task::spawn_local(announce_all(Arc::clone(&port), Instant::now(), args.rate));
+    let (mut timings, deadline) = (Timings::default(), Instant::now() + WITHIN);
+    while timings.passes.len() < ANCHOR_PASSES {
+        ensure!(Instant::now() < deadline, "the lanes conclude no containers");
+        timings.next(&mut events).await?;
+    }
+
+    let bytes = files.iter().map(Vec::len).sum();
+    let request = pb::SubmitDocumentRequest {
+        terminal: lanes.first().context("there is no lane")?.terminal.to_string(),
+        ready_at_ms: Some(port.clock.now().0 + ARRIVES_IN_MS),
+        ..pb::SubmitDocumentRequest::default()
+    };
+    let send = async |round: &str| {
+        let (started, mut responses) = (Instant::now(), Vec::new());
+        for (number, file) in files.iter().enumerate() {
+            let request = pb::SubmitDocumentRequest {
+                context: Some(demo_context(&format!("{round}-{number}"))),
+                content: file.clone().into(),
+                ..request.clone()
+            };
+            let response = client.ask(&request).await;
+            responses.push(response.map_err(|failure| anyhow::anyhow!("{}", failure.what))?);
+        }
+        anyhow::Ok((responses, started.elapsed().as_secs_f64()))
+    };
+    let (cpu, sent) = (system.cpu(), port.clock.now().0);
+    let (responses, call_s) = send("document").await?;
+    let messages = responses.iter().flat_map(|response| &response.messages);
+    let results = messages.flat_map(|message| &message.containers);
+    let announced = results.filter(|result| result.outcome() == pb::ContainerOutcome::Announced);
+    let mut waiting: BTreeSet<u64> = announced.filter_map(|result| result.inspection).collect();
+    let (containers, mut last, deadline) = (waiting.len(), sent, Instant::now() + WITHIN);
+    ensure!(containers > 0, "the document announces no container");
+    while let Some(no) = waiting.first() {
+        if let Some(at) = timings.selected.get(no) {
+            last = last.max(*at);
+            waiting.pop_first();
+        } else if Instant::now() > deadline {
+            bail!(
+                "up to {} of {containers} containers are not selected after {} s; a laden container needs declared goods",
+                waiting.len(),
+                WITHIN.as_secs()
+            );
+        } else {
+            timings.next(&mut events).await?;
+        }
+    }
+    let server_cpu_s = system
+        .cpu()
+        .zip(cpu)
+        .map(|(after, before)| after.saturating_sub(before).as_secs_f64());
+    let (again, repeat_s) = send("document-again").await?;
+    traffic.abort();
+    let mut again = again.iter().filter_map(|response| response.counts);
+    ensure!(
+        again.all(|counts| counts.announced + counts.amended + counts.withdrawn == 0),
+        "sending the document again changed something"
+    );
+    Ok(Measured {
+        bytes,
+        containers,
+        list_entries,
+        call_s,
+        selected_s: (last - sent) as f64 / speed / 1000.0,
+        server_cpu_s,
+        repeat_s,
+        lanes_before: timings.passes(0..=sent, speed),
+        lanes_during: timings.passes(sent + 1..=last, speed),
+    })
+}
+
+/// A 5 % budget with the shipped manifest models. Every container passes a radiation portal, which keeps the lanes busy.
+async fn activate_selection(nodes: &Nodes) -> anyhow::Result<()> {
+    for model in shipped_models() {
+        nodes.add_model(model).await.context("adding a model")?;
+    }
+    let policy = Policy {
+        manifest_models: selective_policy()?.manifest_models,
+        selection: Some(SelectionPolicy {
+            passive: vec![Modality::Radiation],
+            ..SelectionPolicy::with_budget(50_000)
+        }),
+        ..Policy::first()
+    };
+    nodes
+        .activate(&policy, "benchmark")
+        .await
+        .context("activating the selective policy")
+}
+
+/// Imports a list of invented companies, and waits until every node has indexed it.
+async fn import_list(
+    client: &portcullis_command::client::Cluster,
+    addresses: &[String],
+    entries: u32,
+) -> anyhow::Result<()> {
+    let rows = (0..entries).map(|number| format!("{},company\n", company(number)));
+    let request = pb::ImportWatchlistRequest {
+        context: Some(demo_context("watch-list")),
+        name: "generated".to_owned(),
+        files: vec![pb::WatchlistFile {
+            name: "generated.csv".to_owned(),
+            content: format!("Name,Type\n{}", String::from_iter(rows)).into(),
+        }],
+        ..pb::ImportWatchlistRequest::default()
+    };
+    let imported = client.ask(&request).await;
+    imported.map_err(|failure| anyhow::anyhow!("importing the watch list: {}", failure.what))?;
+    let (deadline, request) = (Instant::now() + WITHIN, pb::ListWatchlistsRequest::default());
+    let is_ready = |list: &pb::Watchlist| list.state() == pb::WatchlistState::Ready;
+    for channel in addresses.iter().map(channel) {
+        while !(call(&channel, &request, CALL_WITHIN).await).is_ok_and(|listed| listed.lists.iter().any(is_ready)) {
+            ensure!(Instant::now() < deadline, "a node does not load the watch list");
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
+    }
+    Ok(())
+}
+
+/// An invented company name. Names share syllables and trade words, so that screening has candidates to compare.
+fn company(number: u32) -> String {
+    const SYLLABLES: [&str; 32] = [
+        "al", "bren", "cor", "dun", "el", "fen", "gra", "hal", "is", "jor", "kes", "lo", "mar", "nor", "os", "pel",
+        "quen", "rau", "sta", "tol", "ul", "varn", "wex", "yar", "zan", "vik", "holm", "dri", "mek", "sun", "tash",
+        "bo",
+    ];
+    const TRADES: [&str; 4] = ["Trading Ltd", "Shipping LLC", "Industries SA", "Logistics GmbH"];
+    // An odd factor permutes the numbers, so that neighbours differ in every syllable.
+    let bits = number.wrapping_mul(0x9E37_79B1);
+    let [a, b, c, d, e, f] = [0, 5, 10, 15, 20, 25].map(|shift| SYLLABLES[(bits >> shift) as usize % SYLLABLES.len()]);
+    format!("{a}{b}{c} {d}{e}{f} {}", TRADES[(bits >> 30) as usize])
+}
+
+/// A stowage plan of laden containers.
+fn generated_plan(containers: u32) -> String {
+    let mut plan = "UNB+UNOA:2+BENCH+PORT+260301:1200+1'UNH+1+BAPLIE:D:95B:UN:SMDG22'BGM++PLAN+9'".to_owned();
+    for number in 0..containers {
+        let mass = 12_000 + number % 14_000;
+        // Without a check digit, so that the simulated traffic has none of these numbers.
+        let _ = write!(
+            plan,
+            "LOC+147+{number:07}'MEA+WT++KGM:{mass}'EQD+CN+BNCU{number:06}+45G1+++5'"
+        );
+    }
+    let _ = write!(plan, "UNT+{}+1'UNZ+1+1'", 3 * containers + 3);
+    plan
+}
+
+/// A manifest for the laden containers that a file only plans, without which they are never selected. Each has goods and two parties,
+/// and one importer has every fourth container. None if the file has no such container.
+fn manifest_for(content: &[u8]) -> Option<String> {
+    const GOODS: [&str; 4] = [
+        "coffee,090111",
+        "toys,950300",
+        "ceramic tiles,690721",
+        "car tyres,401110",
+    ];
+    let read = portcullis_edifact::read(content, &ReadOptions::default(), rand::random).ok()?;
+    let (mut planned, mut declared) = (BTreeMap::new(), BTreeSet::new());
+    for item in read.messages.into_iter().flat_map(|message| message.items) {
+        match item.action {
+            Action::Plan(plan) | Action::Discharged(plan) if !plan.empty => drop(planned.insert(item.equipment, plan)),
+            Action::Declare(_) => drop(declared.insert(item.equipment)),
+            _ => {}
+        }
+    }
+    planned.retain(|container, _| !declared.contains(container));
+    let mut list = "Container,Goods,HS code,Gross mass (kg),UN number,Origin,Importer,Exporter\n".to_owned();
+    for (number, (container, plan)) in planned.iter().enumerate() {
+        let goods = GOODS[number % GOODS.len()];
+        let importer = if number % 4 == 0 { 0 } else { number % 1_999 };
+        // It repeats the plan's mass and dangerous goods, because a contradiction leads to review.
+        let mut dangerous: Vec<String> = plan
+            .goods
+            .iter()
+            .filter_map(|item| Some(format!("{:04}", item.dangerous_goods?)))
+            .collect();
+        dangerous.resize(dangerous.len().max(1), String::new());
+        let share = plan
+            .declared_mass_g()
+            .map(|grams| grams / 1_000 / dangerous.len() as u64);
+        let mass = share.map(|kg| kg.to_string()).unwrap_or_default();
+        for un in dangerous {
+            let [importer, exporter] = [importer, 2_000 + number % 499].map(|party| company(u32::MAX - party as u32));
+            let _ = writeln!(list, "{container},{goods},{mass},{un},BR,{importer},{exporter}");
+        }
+    }
+    (!planned.is_empty()).then_some(list)
+}

@@ -1,0 +1,327 @@
+//! `bench month`: does a node that runs for a month need more and more? A real node alone is led through weeks of a port within
+//! minutes, by a clock that is set ahead. Its readings are stand-ins of a thousandth of the size that is drawn for them.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::process::ExitCode;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use anyhow::{Context, ensure};
+use bytes::Bytes;
+use portcullis_command::failure::Exit;
+use portcullis_command::global::{GlobalOptions, print_document};
+use portcullis_command::layout::{Column, Layout};
+use portcullis_consensus::{Consensus, Member, Settings, tcp_connector};
+use portcullis_domain::command::{ClusterCommand, CommandBody, ExternalBody};
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::id::{ClusterId, LaneId, Timestamp};
+use portcullis_domain::outcome::Outcome;
+use portcullis_domain::policy::Policy;
+use portcullis_domain::retention::Retention;
+use portcullis_domain::version::Version;
+use portcullis_server::actor_ports::unstamped;
+use portcullis_server::clock::unix_ms;
+use portcullis_server::platform::Platform;
+use portcullis_server::retention::Sweep;
+use serde_json::{Value, json};
+use tokio::time::sleep;
+
+use super::visits::{BOOT, NODE, Visits};
+use crate::args::MonthArgs;
+
+/// Containers that are on their way at the same time, each on a lane of its own.
+const LANES: u32 = 64;
+const DAY_MS: u64 = 24 * 3600 * 1000;
+/// Real readings are so many times larger than what stands for them.
+const SCALE: u64 = 1000;
+/// Nobody calls it: the node is alone.
+const ADDRESS: &str = "127.0.0.1:1";
+/// How long deleting a day's readings may take.
+const DELETED_WITHIN: Duration = Duration::from_secs(30);
+/// How much the last days may need above those before.
+const GROWTH: f64 = 1.1;
+
+/// A day's end.
+#[derive(Debug, Clone, Copy)]
+struct Day {
+    number: u32,
+    memory: u64,
+    /// The decision log and its index, which keep everything.
+    log: u64,
+    /// As large as real ones would be.
+    readings: u64,
+    /// Raft log and snapshots.
+    rest: u64,
+}
+
+pub(super) async fn run(global: &GlobalOptions, args: &MonthArgs) -> anyhow::Result<ExitCode> {
+    let temporary;
+    let folder = match &args.dir {
+        Some(folder) => folder.as_path(),
+        None => {
+            temporary = tempfile::tempdir().context("creating a temporary directory")?;
+            temporary.path()
+        }
+    };
+    let mut port = Port::found(&folder.join("data"), args).await?;
+    let mut days = Vec::new();
+    for number in 1..=args.days {
+        port.day().await?;
+        let day = port.look(number, &folder.join("data"))?;
+        eprintln!("{}", line(&day));
+        days.push(day);
+    }
+    port.consensus.shutdown().await;
+    let wrong = grows(&days, args.keep_days);
+    print_document(
+        global,
+        || json!({ "days": days.iter().map(to_json).collect::<Vec<_>>(), "grows": wrong }),
+        |layout| text(&days, layout),
+    )?;
+    for what in &wrong {
+        eprintln!("portcullis: {what}");
+    }
+    Ok(if wrong.is_empty() {
+        Exit::Ok
+    } else {
+        Exit::VerificationFailed
+    }
+    .into())
+}
+
+struct Port {
+    consensus: Consensus,
+    visits: Visits,
+    sweep: Sweep,
+    clock: Arc<AtomicU64>,
+    per_day: u64,
+    next: u64,
+}
+
+impl Port {
+    async fn found(folder: &Path, args: &MonthArgs) -> anyhow::Result<Self> {
+        let clock = Arc::new(AtomicU64::new(unix_ms()));
+        let cluster = ClusterId(rand::random());
+        let shown = Arc::clone(&clock);
+        let now = Arc::new(move || Some(Timestamp(shown.load(Ordering::Relaxed))));
+        let mut settings = Settings::new(folder, cluster, NODE.0, now);
+        // An entry of the Raft log holds what a whole group asks, and of a real port a command or two.
+        settings.snapshot_every /= u64::from(LANES);
+        settings.keep_entries /= u64::from(LANES);
+        let consensus = Consensus::open(settings, tcp_connector()).await?;
+        let alone = BTreeMap::from([(NODE.0, Member::new(ADDRESS))]);
+        consensus.initialize(alone).await.context("bootstrapping the cluster")?;
+        while !consensus.leads() {
+            sleep(Duration::from_millis(10)).await;
+        }
+        let mut port = Self {
+            sweep: Sweep::new(consensus.clone(), None, None),
+            consensus,
+            visits: Visits::new(stand_in)?,
+            clock,
+            per_day: args.per_day,
+            next: 0,
+        };
+        let policy = Policy::first().into();
+        let version = Version::NEWEST;
+        let keep = Some(args.keep_days);
+        let rules = Retention {
+            released: keep,
+            held: keep,
+            ..Retention::default()
+        };
+        let mut commands = vec![
+            CommandBody::Cluster(ClusterCommand::Found { cluster, policy }),
+            CommandBody::Cluster(ClusterCommand::NodeUp {
+                node: NODE,
+                boot: BOOT,
+                expect: None,
+                capacity: 100,
+                version: version.number(),
+            }),
+            CommandBody::Cluster(ClusterCommand::Enrol {
+                node: NODE,
+                incarnation: port.consensus.incarnation(),
+                address: ADDRESS.to_owned(),
+            }),
+            port.visits.external(ExternalBody::FinishUpgrade { version })?,
+            port.visits.external(ExternalBody::SetRetention {
+                rules,
+                replaces: None,
+                reason: "a month".to_owned(),
+            })?,
+        ];
+        commands.extend(port.visits.equip(LANES)?);
+        for command in commands {
+            port.propose(vec![command]).await?;
+        }
+        Ok(port)
+    }
+
+    /// A day's containers come and go.
+    async fn day(&mut self) -> anyhow::Result<()> {
+        let mut left = self.per_day;
+        while left > 0 {
+            let count = left.min(LANES.into());
+            self.group(count).await?;
+            left -= count;
+            self.clock.fetch_add(count * DAY_MS / self.per_day, Ordering::Relaxed);
+            self.sweep.by_age().await;
+        }
+        // What was deleted by the log is deleted from the disk soon after.
+        let size = self.consensus.peek(|ledger| ledger.log().size());
+        let deleted = async {
+            while self.consensus.copies().deleted < size {
+                sleep(Duration::from_millis(50)).await;
+            }
+        };
+        let deleted = tokio::time::timeout(DELETED_WITHIN, deleted).await;
+        deleted.context("readings are not deleted as the log says")?;
+        Ok(())
+    }
+
+    /// Containers that come at the same time, one to a lane.
+    async fn group(&mut self, count: u64) -> anyhow::Result<()> {
+        let mut there: Vec<(EquipmentId, LaneId)> = Vec::new();
+        let mut commands = Vec::new();
+        for lane in (1..=LANES).map(LaneId).take(usize::try_from(count)?) {
+            let equipment = self.visits.container(self.next)?;
+            self.next += 1;
+            commands.push(self.visits.announce(equipment.clone())?);
+            there.push((equipment, lane));
+        }
+        while !there.is_empty() {
+            self.propose(commands).await?;
+            commands = Vec::new();
+            let view = self.consensus.peek(Clone::clone);
+            there.retain(|(equipment, _)| view.open_inspection(equipment).is_some());
+            for (equipment, lane) in &there {
+                let Some(case) = view.open_inspection(equipment) else {
+                    continue;
+                };
+                let (command, readings) = self.visits.next(&view, case, *lane, view.now())?;
+                self.consensus.keep_readings(case.no, readings).await?;
+                commands.push(command);
+            }
+        }
+        Ok(())
+    }
+
+    async fn propose(&self, commands: Vec<CommandBody>) -> anyhow::Result<()> {
+        let commands = commands
+            .into_iter()
+            .map(|body| unstamped(body, String::new()))
+            .collect();
+        for outcome in self.consensus.propose(commands).await {
+            if let Outcome::Refused(refusal) = outcome? {
+                anyhow::bail!("the ledger refused a step: {refusal}");
+            }
+        }
+        Ok(())
+    }
+
+    fn look(&self, number: u32, data: &Path) -> anyhow::Result<Day> {
+        let memory = (Platform::real().memory)();
+        ensure!(memory > 0, "this system does not report the memory use of a process");
+        let size = |folder: &str| super::restart::size_of(&data.join(folder));
+        Ok(Day {
+            number,
+            memory,
+            log: size("tlog")? + size("sled")?,
+            readings: size("blobs")? * SCALE,
+            rest: size("raft")? + size("snap")?,
+        })
+    }
+}
+
+/// What stands for the readings of one sensor: 100 to 500 bytes that no other number gives.
+fn stand_in(number: u64) -> Bytes {
+    let length = 100 + number.wrapping_mul(0x9e37_79b9_7f4a_7c15) % 400;
+    number.to_le_bytes().into_iter().cycle().take(length as usize).collect()
+}
+
+type Size = fn(&Day) -> u64;
+
+/// What needs more in the last third of the days than in the one before, once the rule about readings has begun to delete.
+fn grows(days: &[Day], keep_days: u32) -> Vec<String> {
+    let third = days.len() / 3;
+    if third == 0 || third < keep_days as usize {
+        return vec![format!(
+            "{} days are too few to tell: readings are kept for {keep_days}, so {} are needed",
+            days.len(),
+            keep_days * 3
+        )];
+    }
+    let (before, last) = days[third..].split_at(days.len() - 2 * third);
+    let figures: [(&str, Size); 3] = [
+        ("memory", |day| day.memory),
+        ("readings", |day| day.readings),
+        ("Raft log and snapshots", |day| day.rest),
+    ];
+    let grown = figures.into_iter().filter_map(|(what, of)| {
+        let most = |days: &[Day]| days.iter().map(of).max().unwrap_or(0);
+        let (before, last) = (most(before), most(last));
+        let text = || format!("{what}: at most {} MB, then {} MB", megabytes(before), megabytes(last));
+        (last as f64 > before as f64 * GROWTH).then(text)
+    });
+    grown.collect()
+}
+
+fn megabytes(bytes: u64) -> u64 {
+    bytes / 1_000_000
+}
+
+fn line(day: &Day) -> String {
+    format!("day {}: {} MB of memory", day.number, megabytes(day.memory))
+}
+
+fn to_json(day: &Day) -> Value {
+    json!({
+        "day": day.number, "memory_mb": megabytes(day.memory), "decision_log_mb": megabytes(day.log),
+        "readings_mb": megabytes(day.readings), "rest_mb": megabytes(day.rest),
+    })
+}
+
+fn text(days: &[Day], layout: Layout) -> String {
+    const COLUMNS: [Column<'_>; 5] = [
+        Column::key("DAY").number(),
+        Column::main("MEMORY").number(),
+        Column::main("READINGS").number(),
+        Column::main("DECISION LOG").number(),
+        Column::main("REST").number(),
+    ];
+    let rows = days.iter().map(|day| {
+        let sizes = [day.memory, day.readings, day.log, day.rest].map(|bytes| format!("{} MB", megabytes(bytes)));
+        std::iter::once(day.number.to_string()).chain(sizes).collect()
+    });
+    layout.table(&COLUMNS, rows.collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn days(memory: fn(u32) -> u64, readings: fn(u32) -> u64) -> Vec<Day> {
+        let day = |number| Day {
+            number,
+            memory: memory(number) * 1_000_000,
+            log: u64::from(number),
+            readings: readings(number) * 1_000_000,
+            rest: 50,
+        };
+        (1..=20).map(day).collect()
+    }
+
+    #[test]
+    fn what_levels_off_passes_and_what_goes_on_growing_is_named() {
+        let level = |number: u32| u64::from(number.min(4)) * 10;
+        let grows_on = |number: u32| u64::from(number) * 10;
+        assert_eq!(grows(&days(level, level), 4), [""; 0]);
+        let found = grows(&days(grows_on, level), 4);
+        assert!(found.len() == 1 && found[0].starts_with("memory"), "{found:?}");
+        assert!(grows(&days(level, grows_on), 4)[0].starts_with("readings"));
+        assert!(grows(&days(level, level)[..3], 4)[0].contains("too few"));
+    }
+}

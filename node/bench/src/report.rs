@@ -1,0 +1,498 @@
+//! What a measurement prints: results, their ratios, and the machine. Field names are part of the command's interface.
+
+use std::time::Duration;
+
+use portcullis_command::layout::{Column, Layout};
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use super::machine::Machine;
+use super::stages::Stages;
+use super::tally::Tally;
+
+/// A system under one kind of load.
+#[derive(Debug, Clone, Serialize)]
+pub(super) struct LoadResult {
+    pub(super) system: String,
+    pub(super) mode: String,
+    /// Clients, or batches in flight.
+    pub(super) clients: u32,
+    /// Commands in one request.
+    pub(super) batch: u32,
+    /// Commands a second that were answered well.
+    pub(super) ops_per_s: f64,
+    /// Microseconds from when a request was due to its answer.
+    pub(super) p50_us: u64,
+    pub(super) p99_us: u64,
+    pub(super) max_us: u64,
+    /// Requests without the answer they should have had.
+    pub(super) failed: u64,
+    /// Why the first of them had none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) first_failure: Option<String>,
+    /// Processor time of all servers together for one command, microseconds.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) server_cpu_us: Option<f64>,
+    /// Processor time of the load for one command, microseconds.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) load_cpu_us: Option<f64>,
+}
+
+/// Our result over the other system's.
+#[derive(Debug, Clone, Serialize)]
+pub(super) struct Ratio {
+    pub(super) mode: String,
+    pub(super) clients: u32,
+    pub(super) ops_per_s: f64,
+    pub(super) p50: f64,
+    pub(super) p99: f64,
+}
+
+/// How long writes paused at the failovers or hand-overs of one system.
+#[derive(Debug, Clone, Serialize)]
+pub(super) struct PauseResult {
+    pub(super) system: String,
+    pub(super) mode: String,
+    pub(super) rounds: u64,
+    pub(super) p50_ms: f64,
+    pub(super) p99_ms: f64,
+    pub(super) max_ms: f64,
+    /// The longest that a write of 4 KiB with fdatasync took on the same disk meanwhile.
+    pub(super) disk_max_ms: f64,
+    /// Acknowledged writes.
+    pub(super) acked: u64,
+    /// Those of them that are not there at the end.
+    pub(super) acked_lost: u64,
+    /// Requests that took effect more than once.
+    pub(super) applied_twice: u64,
+    /// Requests that failed: at a hand-over those that had to be tried again, at a failover those that never succeeded.
+    pub(super) failed: u64,
+    pub(super) replicas_agree: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) first_failure: Option<String>,
+    #[serde(skip)]
+    all: Vec<Duration>,
+}
+
+/// How nodes started on a long history.
+#[derive(Debug, Clone, Serialize)]
+pub(super) struct RestartResult {
+    pub(super) system: String,
+    pub(super) mode: String,
+    pub(super) closed: u64,
+    pub(super) entries: u64,
+    /// Of the folder that a node starts on.
+    pub(super) folder_mb: f64,
+    /// From the start of the processes to a linearizable read and an acknowledged write.
+    pub(super) serve_s: f64,
+    /// From the start of a node without data until it has all that the others have.
+    pub(super) catch_up_s: f64,
+    /// Folder over that time, 10^6 bytes a second.
+    pub(super) catch_up_mb_per_s: f64,
+    /// The most memory that the process of any node had in RAM at any time.
+    pub(super) rss_mb: f64,
+    pub(super) replicas_agree: bool,
+}
+
+/// All results of a measurement, which are of one kind.
+#[derive(Debug, Clone, Serialize)]
+#[serde(untagged)]
+pub(super) enum Results {
+    /// Under load.
+    Load(Vec<LoadResult>),
+    /// Of failovers or hand-overs.
+    Pauses(Vec<PauseResult>),
+    /// Of starting.
+    Restarts(Vec<RestartResult>),
+}
+
+/// One round of a measurement: counts, and the processor time of servers and load.
+pub(super) struct Round {
+    pub(super) tally: Tally,
+    pub(super) server_cpu_us: Option<f64>,
+    pub(super) load_cpu_us: Option<f64>,
+}
+
+/// A measurement's result.
+#[derive(Debug, Clone)]
+pub(super) struct Report {
+    pub(super) rows: Results,
+    pub(super) ratios: Vec<Ratio>,
+    /// Where the time of a commit goes, for what counts it.
+    pub(super) stages: Vec<Stages>,
+    pub(super) machine: Machine,
+    /// What was measured and is not right; the command then fails.
+    pub(super) wrong: Vec<String>,
+}
+
+impl Round {
+    /// Without processor times.
+    pub(super) fn plain(tally: Tally) -> Self {
+        Self {
+            tally,
+            server_cpu_us: None,
+            load_cpu_us: None,
+        }
+    }
+}
+
+impl PauseResult {
+    /// Nothing measured yet.
+    pub(super) fn new(system: &str, mode: &str) -> Self {
+        Self {
+            system: system.to_owned(),
+            mode: mode.to_owned(),
+            rounds: 0,
+            p50_ms: 0.0,
+            p99_ms: 0.0,
+            max_ms: 0.0,
+            disk_max_ms: 0.0,
+            acked: 0,
+            acked_lost: 0,
+            applied_twice: 0,
+            failed: 0,
+            replicas_agree: false,
+            first_failure: None,
+            all: Vec::new(),
+        }
+    }
+
+    /// One more pause.
+    pub(super) fn add(&mut self, pause: Duration) {
+        self.all.push(pause);
+        self.all.sort_unstable();
+        self.rounds += 1;
+        // The nearest rank: a quantile of few pauses is one of them.
+        let at = |quantile: f64| {
+            let rank = ((self.all.len() as f64 * quantile).ceil() as usize).max(1);
+            to_ms(self.all[rank - 1])
+        };
+        (self.p50_ms, self.p99_ms, self.max_ms) = (at(0.5), at(0.99), at(1.0));
+    }
+
+    /// What the disk did meanwhile.
+    pub(super) fn beside_disk(&mut self, longest: Duration) {
+        self.disk_max_ms = to_ms(longest);
+    }
+
+    /// What is not as it must be.
+    pub(super) fn wrong(&self) -> Vec<String> {
+        let mut wrong = Vec::new();
+        let mut note = |bad: bool, what: String| {
+            if bad {
+                wrong.push(format!("{} {}: {what}", self.system, self.mode));
+            }
+        };
+        note(
+            self.acked_lost > 0,
+            format!("{} acknowledged writes are lost", self.acked_lost),
+        );
+        note(
+            self.applied_twice > 0,
+            format!("{} writes took effect twice", self.applied_twice),
+        );
+        note(!self.replicas_agree, "the replicas differ".to_owned());
+        let why = self.first_failure.as_deref().unwrap_or("no answer");
+        note(self.failed > 0, format!("{} requests failed: {why}", self.failed));
+        wrong
+    }
+}
+
+impl RestartResult {
+    /// Nothing measured yet.
+    pub(super) fn new(closed: u64, entries: u64, bytes: u64) -> Self {
+        Self {
+            system: "portcullis".to_owned(),
+            mode: "restart".to_owned(),
+            closed,
+            entries,
+            folder_mb: tenth(bytes as f64 / 1e6),
+            serve_s: 0.0,
+            catch_up_s: 0.0,
+            catch_up_mb_per_s: 0.0,
+            rss_mb: 0.0,
+            replicas_agree: false,
+        }
+    }
+}
+
+impl Results {
+    /// Results of a load after those that are there.
+    pub(super) fn push(&mut self, rows: impl IntoIterator<Item = LoadResult>) {
+        if let Self::Load(there) = self {
+            there.extend(rows);
+        }
+    }
+
+    fn text(&self, layout: Layout) -> String {
+        match self {
+            Self::Load(results) => load_table(results, layout),
+            Self::Pauses(results) => pause_table(results, layout),
+            Self::Restarts(results) => restart_table(results, layout),
+        }
+    }
+}
+
+impl LoadResult {
+    /// The medians of several rounds; the longest latency and the failures are of all.
+    pub(super) fn of(system: &str, mode: &str, clients: u32, batch: u32, rounds: &[Round]) -> Self {
+        let all = |value: &dyn Fn(&Round) -> Option<f64>| median(rounds.iter().filter_map(value).collect());
+        let whole = |value: Option<f64>| value.unwrap_or(0.0).round() as u64;
+        Self {
+            system: system.to_owned(),
+            mode: mode.to_owned(),
+            clients,
+            batch,
+            ops_per_s: tenth(all(&|round| Some(round.tally.per_second())).unwrap_or(0.0)),
+            p50_us: whole(all(&|round| Some(round.tally.latency_us(0.5) as f64))),
+            p99_us: whole(all(&|round| Some(round.tally.latency_us(0.99) as f64))),
+            max_us: rounds.iter().map(|round| round.tally.longest_us()).max().unwrap_or(0),
+            failed: rounds.iter().map(|round| round.tally.failures()).sum(),
+            first_failure: rounds
+                .iter()
+                .find(|round| round.tally.failures() > 0)
+                .map(|round| round.tally.first_failure().to_owned()),
+            server_cpu_us: all(&|round| round.server_cpu_us).map(tenth),
+            load_cpu_us: all(&|round| round.load_cpu_us).map(tenth),
+        }
+    }
+}
+
+impl Ratio {
+    /// `ours` over `other`.
+    pub(super) fn of(ours: &LoadResult, other: &LoadResult) -> Self {
+        let over = |a: f64, b: f64| (a / b.max(f64::MIN_POSITIVE) * 1000.0).round() / 1000.0;
+        Self {
+            mode: ours.mode.clone(),
+            clients: ours.clients,
+            ops_per_s: over(ours.ops_per_s, other.ops_per_s),
+            p50: over(ours.p50_us as f64, other.p50_us as f64),
+            p99: over(ours.p99_us as f64, other.p99_us as f64),
+        }
+    }
+}
+
+impl Report {
+    /// Without any result yet.
+    pub(super) fn new(machine: Machine) -> Self {
+        Self {
+            rows: Results::Load(Vec::new()),
+            ratios: Vec::new(),
+            stages: Vec::new(),
+            machine,
+            wrong: Vec::new(),
+        }
+    }
+
+    /// For programs.
+    pub(super) fn json(&self) -> Value {
+        json!({ "rows": self.rows, "ratios": self.ratios, "stages": self.stages, "machine": self.machine })
+    }
+
+    /// For people.
+    pub(super) fn text(&self, layout: Layout) -> String {
+        let mut parts = vec![self.rows.text(layout)];
+        if !self.ratios.is_empty() {
+            parts.push(ratio_table(&self.ratios, layout));
+        }
+        if !self.stages.is_empty() {
+            parts.push(stage_table(&self.stages, layout));
+        }
+        parts.push(layout.facts(&self.machine.facts()));
+        parts.join("\n\n")
+    }
+}
+
+fn ratio_table(ratios: &[Ratio], layout: Layout) -> String {
+    const COLUMNS: [Column<'_>; 5] = [
+        Column::key("PORTCULLIS / OTHER"),
+        Column::key("CLIENTS").number(),
+        Column::key("PER SECOND").number(),
+        Column::main("P50").number(),
+        Column::main("P99").number(),
+    ];
+    let rows = ratios.iter().map(|ratio| {
+        let [rate, p50, p99] = [ratio.ops_per_s, ratio.p50, ratio.p99].map(|value| format!("{value:.2}"));
+        vec![ratio.mode.clone(), ratio.clients.to_string(), rate, p50, p99]
+    });
+    layout.table(&COLUMNS, rows.collect())
+}
+
+/// Microseconds as milliseconds.
+fn ms(us: u64) -> String {
+    format!("{:.2}", us as f64 / 1000.0)
+}
+
+fn load_table(results: &[LoadResult], layout: Layout) -> String {
+    const COLUMNS: [Column<'_>; 11] = [
+        Column::key("SYSTEM"),
+        Column::key("MODE"),
+        Column::key("CLIENTS").number(),
+        Column::key("PER SECOND").number(),
+        Column::main("P50 MS").number(),
+        Column::main("P99 MS").number(),
+        Column::main("FAILED").number(),
+        Column::extra("MAX MS").number(),
+        Column::extra("BATCH").number(),
+        Column::extra("SERVER CPU US").number(),
+        Column::extra("CLIENT CPU US").number(),
+    ];
+    let maybe = |value: Option<f64>| value.map_or("-".to_owned(), |value| format!("{value:.1}"));
+    let rows = results.iter().map(|result| {
+        vec![
+            result.system.clone(),
+            result.mode.clone(),
+            result.clients.to_string(),
+            format!("{:.0}", result.ops_per_s),
+            ms(result.p50_us),
+            ms(result.p99_us),
+            result.failed.to_string(),
+            ms(result.max_us),
+            result.batch.to_string(),
+            maybe(result.server_cpu_us),
+            maybe(result.load_cpu_us),
+        ]
+    });
+    let mut lines = vec![layout.table(&COLUMNS, rows.collect())];
+    for result in results {
+        if let Some(why) = &result.first_failure {
+            let line = format!("First failure of {} {}: {why}", result.system, result.mode);
+            lines.push(layout.paragraph(&line));
+        }
+    }
+    lines.join("\n")
+}
+
+fn stage_table(stages: &[Stages], layout: Layout) -> String {
+    const COLUMNS: [Column<'_>; 6] = [
+        Column::key("TIME ON THE LEADER, US"),
+        Column::key("QUEUE").number(),
+        Column::key("AGREE").number(),
+        Column::key("APPLY").number(),
+        Column::key("ANSWER").number(),
+        Column::extra("COMMANDS PER ENTRY").number(),
+    ];
+    let rows = stages.iter().map(|one| {
+        let times = [
+            one.queue_us,
+            one.agree_us,
+            one.apply_us,
+            one.answer_us,
+            one.commands_per_entry,
+        ];
+        let clients = std::iter::once(format!("{} clients", one.clients));
+        clients.chain(times.map(|value| format!("{value:.1}"))).collect()
+    });
+    layout.table(&COLUMNS, rows.collect())
+}
+
+/// Milliseconds, to a hundredth.
+fn to_ms(time: Duration) -> f64 {
+    (time.as_secs_f64() * 100_000.0).round() / 100.0
+}
+
+fn pause_table(results: &[PauseResult], layout: Layout) -> String {
+    const COLUMNS: [Column<'_>; 12] = [
+        Column::key("SYSTEM"),
+        Column::key("MODE"),
+        Column::key("P50 MS").number(),
+        Column::key("MAX MS").number(),
+        Column::main("P99 MS").number(),
+        Column::main("LOST").number(),
+        Column::main("FAILED").number(),
+        Column::main("REPLICAS"),
+        Column::extra("ROUNDS").number(),
+        Column::extra("WRITES").number(),
+        Column::extra("APPLIED TWICE").number(),
+        Column::extra("DISK MAX MS").number(),
+    ];
+    let rows = results.iter().map(|result| {
+        vec![
+            result.system.clone(),
+            result.mode.clone(),
+            format!("{:.1}", result.p50_ms),
+            format!("{:.1}", result.max_ms),
+            format!("{:.1}", result.p99_ms),
+            result.acked_lost.to_string(),
+            result.failed.to_string(),
+            if result.replicas_agree { "agree" } else { "DIFFER" }.to_owned(),
+            result.rounds.to_string(),
+            result.acked.to_string(),
+            result.applied_twice.to_string(),
+            format!("{:.1}", result.disk_max_ms),
+        ]
+    });
+    layout.table(&COLUMNS, rows.collect())
+}
+
+fn restart_table(results: &[RestartResult], layout: Layout) -> String {
+    const COLUMNS: [Column<'_>; 7] = [
+        Column::key("INSPECTIONS").number(),
+        Column::key("READY AFTER S").number(),
+        Column::key("CAUGHT UP AFTER S").number(),
+        Column::main("MEMORY MB").number(),
+        Column::extra("FOLDER MB").number(),
+        Column::extra("CATCH-UP MB/S").number(),
+        Column::extra("LOG ENTRIES").number(),
+    ];
+    let rows = results.iter().map(|result| {
+        vec![
+            result.closed.to_string(),
+            format!("{:.2}", result.serve_s),
+            format!("{:.2}", result.catch_up_s),
+            format!("{:.1}", result.rss_mb),
+            format!("{:.1}", result.folder_mb),
+            format!("{:.1}", result.catch_up_mb_per_s),
+            result.entries.to_string(),
+        ]
+    });
+    layout.table(&COLUMNS, rows.collect())
+}
+
+/// The middle one; of an even count, the mean of the two in the middle.
+fn median(mut values: Vec<f64>) -> Option<f64> {
+    values.sort_by(f64::total_cmp);
+    let (upper, lower) = (values.len() / 2, values.len().checked_sub(1)? / 2);
+    Some((values[lower] + values[upper]) / 2.0)
+}
+
+fn tenth(value: f64) -> f64 {
+    (value * 10.0).round() / 10.0
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_load_is_shown_in_milliseconds_and_with_its_first_failure() {
+        let result = LoadResult {
+            system: "portcullis".to_owned(),
+            mode: "commit".to_owned(),
+            clients: 64,
+            batch: 1,
+            ops_per_s: 4688.2,
+            p50_us: 13_204,
+            p99_us: 31_000,
+            max_us: 90_000,
+            failed: 1,
+            first_failure: Some("no answer".to_owned()),
+            server_cpu_us: Some(65.2),
+            load_cpu_us: None,
+        };
+        let expected = "\
+SYSTEM      MODE    CLIENTS  PER SECOND  P50 MS  P99 MS  FAILED  MAX MS  BATCH
+portcullis  commit       64        4688   13.20   31.00       1   90.00      1
+(no room for SERVER CPU US; -o json has everything)
+First failure of portcullis commit: no answer";
+        assert_eq!(load_table(&[result], Layout::terminal(80)), expected);
+    }
+
+    #[test]
+    fn the_median_is_the_middle_or_between_the_two_middles() {
+        assert_eq!(median(vec![]), None);
+        assert_eq!(median(vec![3.0]), Some(3.0));
+        assert_eq!(median(vec![9.0, 1.0]), Some(5.0));
+        assert_eq!(median(vec![9.0, 1.0, 2.0]), Some(2.0));
+    }
+}

@@ -1,0 +1,349 @@
+//! `bench search`: one node with a long history. How long searches take, and what rebuilding the index costs in time, memory and
+//! write latency.
+
+use std::path::Path;
+use std::process::ExitCode;
+use std::time::Duration;
+
+use anyhow::{Context, ensure};
+use portcullis_command::failure::Exit;
+use portcullis_command::global::{GlobalOptions, print_document};
+use portcullis_command::layout::{Column, Layout};
+use portcullis_domain::id::Digest;
+use portcullis_domain::manifest::{GoodsItem, TEXT_MAX};
+use portcullis_domain::text_file;
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::inspection_service_client::InspectionServiceClient;
+use portcullis_proto::v1::search_service_client::SearchServiceClient;
+use prost::Message as _;
+use serde_json::json;
+use tokio::time::{Instant, sleep};
+use tonic::Code;
+use tonic::transport::Channel;
+
+use super::body::{Series, Template};
+use super::closed::Cargo;
+use super::grpc::connect;
+use super::harness::Bed;
+use super::restart::{size_of, write};
+use super::single_node::{MemoryGrowth, SingleNode};
+use crate::args::SearchBenchArgs;
+
+/// How often each search is timed.
+const REPEATS: usize = 9;
+/// Between two writes, which is some ten times the pace of the busiest port.
+const WRITE_EVERY: Duration = Duration::from_millis(10);
+/// Writes that are timed without a rebuild.
+const QUIET_WRITES: usize = 300;
+/// The first is the most common.
+const ORIGINS: [&str; 8] = ["CN", "US", "VN", "IN", "TR", "BR", "KR", "EC"];
+/// Without `--goods`.
+const GOODS: [(&str, &str); 4] = [
+    ("401110", "New tyres of rubber"),
+    ("090111", "Coffee, not roasted"),
+    ("847130", "Portable computers and parts"),
+    ("940360", "Other furniture of wood"),
+];
+
+/// HS codes with descriptions.
+type Catalogue = Vec<(String, String)>;
+
+/// The latencies of one kind of request.
+struct Row {
+    name: &'static str,
+    /// On the first page, if it is a search.
+    results: Option<usize>,
+    /// Ascending, never empty.
+    latencies: Vec<Duration>,
+}
+
+impl Row {
+    fn new(name: &'static str, results: Option<usize>, mut latencies: Vec<Duration>) -> Self {
+        latencies.sort_unstable();
+        Self {
+            name,
+            results,
+            latencies,
+        }
+    }
+
+    fn ms(&self, percentile: usize) -> f64 {
+        let at = (self.latencies.len() * percentile / 100).min(self.latencies.len() - 1);
+        (self.latencies[at].as_secs_f64() * 1e4).round() / 10.0
+    }
+}
+
+struct Measured {
+    rows: Vec<Row>,
+    rebuild_s: f64,
+    /// The peak of resident memory during the searches, less what the idle node had.
+    search_memory_mb: f64,
+    /// The same during the rebuild, with what the writes need.
+    rebuild_memory_mb: f64,
+    index_mb: u64,
+    /// The rebuilt index gave the same results.
+    same_results: bool,
+}
+
+pub(super) async fn run(global: &GlobalOptions, args: &SearchBenchArgs) -> anyhow::Result<ExitCode> {
+    ensure!(
+        !global.endpoints_given,
+        "bench search starts its own node: leave out --endpoint"
+    );
+    let catalogue = match &args.goods {
+        Some(path) => catalogue(path).with_context(|| format!("--goods {}", path.display()))?,
+        None => GOODS.map(|(code, text)| (code.to_owned(), text.to_owned())).to_vec(),
+    };
+    let measured = Bed::run(args.dir.as_deref(), async |bed| measure(bed, args, catalogue).await);
+    let Some(measured) = measured.await? else {
+        return Ok(Exit::Interrupted.into());
+    };
+    let rows = measured.rows.iter().map(|row| {
+        json!({ "request": row.name, "results": row.results, "p50_ms": row.ms(50), "p99_ms": row.ms(99), "max_ms": row.ms(100) })
+    });
+    let document = json!({
+        "closed": args.closed, "rows": rows.collect::<Vec<_>>(), "rebuild_s": measured.rebuild_s,
+        "search_memory_mb": measured.search_memory_mb, "rebuild_memory_mb": measured.rebuild_memory_mb,
+        "index_mb": measured.index_mb, "same_results": measured.same_results,
+    });
+    print_document(global, || document, |layout| text(&measured, layout))?;
+    if measured.same_results {
+        return Ok(Exit::Ok.into());
+    }
+    eprintln!("portcullis: the rebuilt index gives other results");
+    Ok(Exit::VerificationFailed.into())
+}
+
+async fn measure(bed: &mut Bed, args: &SearchBenchArgs, catalogue: Catalogue) -> anyhow::Result<Measured> {
+    bed.expect(4);
+    bed.say(&format!("writing a history of {} closed inspections", args.closed));
+    let (closed, within) = (args.closed, Duration::from_secs(args.within_s));
+    let node = SingleNode::configure(bed, Vec::new())?;
+    let (cluster, folders, members) = (node.cluster, [(1, node.data.clone())], node.members());
+    let cargo = move |number| Some(cargo(&catalogue, number));
+    let written = bed.blocking(move |interrupt| write(cluster, &folders, &members, closed, cargo, interrupt));
+    let entries = written.await?;
+    bed.step();
+
+    bed.say("the node builds its indexes");
+    node.start(bed, entries, within).await?;
+    let newest = search(
+        &connect(&node.address)?,
+        &pb::SearchInspectionsRequest::default(),
+        within,
+    )
+    .await?;
+    let searches = searches(newest.first().context("the history is empty")?)?;
+    bed.step();
+
+    // A new process, which holds no memory from the first build.
+    bed.say("searching");
+    let pid = node.start(bed, entries, within).await?;
+    let (memory, channel) = (MemoryGrowth::from_now(pid)?, connect(&node.address)?);
+    let (mut rows, mut before) = (Vec::new(), Vec::new());
+    for (name, request) in &searches {
+        let (mut latencies, mut results) = (Vec::new(), Vec::new());
+        for _ in 0..REPEATS {
+            let begun = Instant::now();
+            results = search(&channel, request, within).await?;
+            latencies.push(begun.elapsed());
+        }
+        rows.push(Row::new(name, Some(results.len()), latencies));
+        before.push(results);
+    }
+    let search_memory_mb = memory.mb()?;
+    let mut quiet = Vec::new();
+    let (series, mut number) = (Series::random(), 0);
+    let template = Template::new(&series.announce(), series);
+    let mut announce = async || -> anyhow::Result<Duration> {
+        sleep(WRITE_EVERY).await;
+        number += 1;
+        let (request, begun) = (pb::AnnounceRequest::decode(template.body(number))?, Instant::now());
+        InspectionServiceClient::new(channel.clone())
+            .announce(request)
+            .await
+            .context("a write failed")?;
+        Ok(begun.elapsed())
+    };
+    for _ in 0..QUIET_WRITES {
+        quiet.push(announce().await?);
+    }
+    rows.push(Row::new("write", None, quiet));
+    bed.step();
+
+    bed.say("rebuilding the search index under writes");
+    let memory = MemoryGrowth::from_now(pid)?;
+    let index = node.data.join("search");
+    let (index_mb, begun) = (size_of(&index)? / 1_000_000, Instant::now());
+    std::fs::remove_dir_all(&index).with_context(|| format!("deleting {}", index.display()))?;
+    let rebuilt = std::cell::Cell::new(None);
+    let searching = async {
+        let mut after = Vec::new();
+        for (_, request) in &searches {
+            after.push(search(&channel, request, within).await?);
+        }
+        rebuilt.set(Some(begun.elapsed()));
+        anyhow::Ok(after)
+    };
+    let writing = async {
+        let mut latencies = vec![announce().await?];
+        while rebuilt.get().is_none() {
+            latencies.push(announce().await?);
+        }
+        Ok(latencies)
+    };
+    let (after, during) = tokio::try_join!(searching, writing)?;
+    rows.push(Row::new("write during a rebuild", None, during));
+    bed.step();
+    Ok(Measured {
+        rows,
+        rebuild_s: (rebuilt.get().unwrap_or_default().as_secs_f64() * 10.0).round() / 10.0,
+        search_memory_mb,
+        rebuild_memory_mb: memory.mb()?,
+        index_mb,
+        same_results: before == after,
+    })
+}
+
+/// The first page, retried while the index is not ready.
+async fn search(
+    channel: &Channel,
+    request: &pb::SearchInspectionsRequest,
+    within: Duration,
+) -> anyhow::Result<Vec<pb::SearchResult>> {
+    let begun = Instant::now();
+    loop {
+        match SearchServiceClient::new(channel.clone())
+            .search_inspections(request.clone())
+            .await
+        {
+            Err(status) if status.code() == Code::Unavailable && begun.elapsed() < within => sleep(WRITE_EVERY).await,
+            page => return Ok(page.context("a search failed")?.into_inner().results),
+        }
+    }
+}
+
+/// Searches of the history that ends with `last`: selective ones, and the slowest kinds, with common terms and few results.
+fn searches(last: &pb::SearchResult) -> anyhow::Result<Vec<(&'static str, pb::SearchInspectionsRequest)>> {
+    let inspection = last.inspection.as_ref().context("a result has an inspection")?;
+    let (container, end) = (&inspection.equipment_id, inspection.announced_at_ms + 1);
+    let any = || pb::SearchInspectionsRequest {
+        until_ms: Some(end),
+        ..Default::default()
+    };
+    let words = last.goods.split(|sign: char| !sign.is_alphabetic());
+    let word = words.max_by_key(|word| word.len()).unwrap_or_default();
+    let list = |text: &str| vec![text.to_owned()];
+    let tiers = vec![pb::Tier::Release.into(), pb::Tier::Review.into()];
+    let seized = vec![pb::InspectionOutcome::Seized.into()];
+    let mut searches = Vec::new();
+    let mut add = |name, change: &dyn Fn(&mut pb::SearchInspectionsRequest)| {
+        let mut request = any();
+        change(&mut request);
+        searches.push((name, request));
+    };
+    add("container number", &|request| request.container.clone_from(container));
+    add("five of its digits", &|request| {
+        container[5..10].clone_into(&mut request.container)
+    });
+    add("goods word", &|request| word.clone_into(&mut request.goods));
+    add("five common words", &|request| {
+        "other not and parts of".clone_into(&mut request.goods)
+    });
+    add("HS chapter and origin", &|request| {
+        (request.hs_codes, request.origins) = (list("84"), list(ORIGINS[7]))
+    });
+    add("date range", &|request| {
+        (request.since_ms, request.until_ms) = (Some(end - 60_000), Some(end - 30_000))
+    });
+    add("tier and outcome", &|request| {
+        (request.tiers, request.outcomes) = (tiers.clone(), seized.clone())
+    });
+    add("48 common prefixes", &|request| {
+        "oth not and the than with for par hea whe inc exc pre con mac fre".clone_into(&mut request.goods);
+        request.hs_codes = (60..92).map(|chapter| chapter.to_string()).collect();
+    });
+    add("all conditions", &|request| {
+        (request.container, request.goods) = (container[..4].to_owned(), "other".to_owned());
+        (request.hs_codes, request.origins) = (list("84"), list(ORIGINS[0]));
+        (request.tiers, request.outcomes) = (tiers.clone(), seized.clone());
+        request.since_ms = Some(0);
+    });
+    Ok(searches)
+}
+
+/// One to three goods items; one container in a hundred is seized.
+fn cargo(catalogue: &Catalogue, number: u64) -> Cargo {
+    let random = Digest::of(&number.to_le_bytes()).0;
+    let item = |(sequence, bytes): (u32, &[u8])| {
+        let (code, description) = &catalogue[usize::from(u16::from_le_bytes([bytes[0], bytes[1]])) % catalogue.len()];
+        GoodsItem {
+            sequence,
+            commodity_code: code.as_str().into(),
+            description: description.as_str().into(),
+            origin: ORIGINS[bytes[2].leading_zeros().min(7) as usize].into(),
+            ..GoodsItem::default()
+        }
+    };
+    Cargo {
+        goods: (1..)
+            .zip(random.chunks(3))
+            .take(1 + usize::from(random[31] % 3))
+            .map(item)
+            .collect(),
+        seized: number % 100 == 50,
+    }
+}
+
+fn catalogue(path: &Path) -> anyhow::Result<Catalogue> {
+    let bytes = std::fs::read(path)?;
+    let text = text_file::decode(&bytes)?;
+    let mut reader = csv::Reader::from_reader(text.as_bytes());
+    let headers = reader.headers()?.clone();
+    let column = |name: &str| {
+        let found = headers
+            .iter()
+            .position(|header| header.trim().eq_ignore_ascii_case(name));
+        found.with_context(|| format!("the first line has no column {name}; columns are separated by commas"))
+    };
+    let (code, description) = (column("hscode")?, column("description")?);
+    let mut catalogue = Vec::new();
+    for record in reader.records() {
+        let record = record?;
+        if record[code].len() >= 6 && record[code].bytes().all(|digit| digit.is_ascii_digit()) {
+            catalogue.push((
+                record[code].to_owned(),
+                record[description].chars().take(TEXT_MAX).collect(),
+            ));
+        }
+    }
+    ensure!(!catalogue.is_empty(), "no row has an hscode of six digits or more");
+    Ok(catalogue)
+}
+
+fn text(measured: &Measured, layout: Layout) -> String {
+    const COLUMNS: [Column<'_>; 5] = [
+        Column::key("REQUEST"),
+        Column::main("RESULTS").number(),
+        Column::key("P50 MS").number(),
+        Column::main("P99 MS").number(),
+        Column::main("MAX MS").number(),
+    ];
+    let rows = measured.rows.iter().map(|row| {
+        let latencies = [50, 99, 100].map(|percentile| format!("{:.1}", row.ms(percentile)));
+        [row.name.to_owned(), portcullis_command::layout::or_dash(row.results)]
+            .into_iter()
+            .chain(latencies)
+            .collect()
+    });
+    let facts = layout.facts(&[
+        ("Rebuild", format!("{} s", measured.rebuild_s)),
+        ("Memory for searches", format!("{} MB", measured.search_memory_mb)),
+        (
+            "Memory for rebuild and writes",
+            format!("{} MB", measured.rebuild_memory_mb),
+        ),
+        ("Index on disk", format!("{} MB", measured.index_mb)),
+    ]);
+    format!("{}\n\n{facts}", layout.table(&COLUMNS, rows.collect()))
+}

@@ -1,0 +1,81 @@
+//! A cluster of one node whose history is written before it starts, for the benchmarks of its indexes.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::Context;
+use portcullis_consensus::Member;
+use portcullis_domain::id::ClusterId;
+
+use super::cpu;
+use super::harness::Bed;
+use super::restart::until;
+use super::system::System;
+use crate::args::NodesArgs;
+
+/// Node 1, the first system of a bed.
+#[derive(Clone)]
+pub(super) struct SingleNode {
+    pub(super) cluster: ClusterId,
+    pub(super) address: String,
+    pub(super) data: PathBuf,
+}
+
+/// How far the resident memory of a process has risen.
+pub(super) struct MemoryGrowth {
+    pid: u32,
+    baseline_mb: f64,
+}
+
+impl SingleNode {
+    /// Configures the node without starting it. `set` overrides settings.
+    pub(super) fn configure(bed: &mut Bed, set: Vec<String>) -> anyhow::Result<Self> {
+        let cluster = ClusterId(rand::random());
+        let nodes = NodesArgs {
+            nodes: 1,
+            dir: None,
+            set,
+            tls: false,
+        };
+        let system = System::portcullis_of(bed.dir(), &nodes, false, cluster)?;
+        let address = system.address(1)?.to_owned();
+        bed.systems.push(system);
+        Ok(Self {
+            cluster,
+            address,
+            data: bed.dir().join("node-1/data"),
+        })
+    }
+
+    pub(super) fn members(&self) -> BTreeMap<u64, Member> {
+        BTreeMap::from([(1, Member::new(self.address.clone()))])
+    }
+
+    /// Starts a new process in place of any earlier one, waits until it has indexed `entries`, and returns its id.
+    pub(super) async fn start(&self, bed: &mut Bed, entries: u64, timeout: Duration) -> anyhow::Result<u32> {
+        let system = &mut bed.systems[0];
+        system.stop().await;
+        system.start().await?;
+        until(system, &self.address, timeout, |status| status.indexed >= entries).await?;
+        system.server(1)?.pid().context("the node has exited")
+    }
+}
+
+impl MemoryGrowth {
+    /// Resets the peak of the process to what is resident now.
+    pub(super) fn from_now(pid: u32) -> anyhow::Result<Self> {
+        std::fs::write(format!("/proc/{pid}/clear_refs"), "5").context("resetting the peak memory of the node")?;
+        let baseline_mb = peak_mb(pid)?;
+        Ok(Self { pid, baseline_mb })
+    }
+
+    /// The peak since then, less the baseline.
+    pub(super) fn mb(&self) -> anyhow::Result<f64> {
+        Ok((peak_mb(self.pid)? - self.baseline_mb).round())
+    }
+}
+
+fn peak_mb(pid: u32) -> anyhow::Result<f64> {
+    cpu::peak_resident_mb(pid).context("this system does not report the memory of a process")
+}

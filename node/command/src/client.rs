@@ -1,0 +1,187 @@
+//! Calls to the cluster, and what people are told when it does not answer.
+
+use std::time::Duration;
+
+use portcullis_client::identity::is_encrypted;
+use portcullis_client::nodes::{Attempt, Nodes, Unanswered, read_again_after};
+use portcullis_identity::tls::UNNAMED_NODE;
+use portcullis_proto::{Call, v1};
+use tonic::transport::Channel;
+use tonic::{Code, Status};
+use tonic_types::StatusExt as _;
+
+use crate::failure::{CallKind, Exit, Failure, WriteAnswer, repeat_with};
+
+/// The cluster, as far as it can be asked.
+pub struct Cluster {
+    nodes: Nodes,
+}
+
+impl Cluster {
+    /// Prepares calls to `endpoints`, each limited to `timeout`. Blank endpoints are ignored.
+    pub fn new(endpoints: &[String], timeout: Duration) -> Result<Self, Failure> {
+        let endpoints = || {
+            let texts = endpoints.iter().map(|text| text.trim());
+            texts.filter(|text| !text.is_empty())
+        };
+        if endpoints().next().is_none() {
+            return Err(
+                Failure::usage("--endpoint", "no endpoint was specified").next("specify one, such as 127.0.0.1:7401")
+            );
+        }
+        let nodes = Nodes::new(endpoints(), timeout).map_err(|invalid| {
+            Failure::usage("--endpoint", invalid.to_string()).next("use HOST:PORT, such as 127.0.0.1:7401")
+        })?;
+        Ok(Self { nodes })
+    }
+
+    pub fn timeout(&self) -> Duration {
+        self.nodes.timeout()
+    }
+
+    /// How many nodes can be asked.
+    pub fn size(&self) -> usize {
+        self.nodes.addresses().len()
+    }
+
+    /// Where the nodes are that can be asked.
+    pub fn addresses(&self) -> Vec<String> {
+        self.nodes.addresses()
+    }
+
+    /// Where the first node is.
+    pub fn first_address(&self) -> String {
+        self.nodes.addresses().into_iter().next().unwrap_or_default()
+    }
+
+    /// Connects to the endpoint of this number, counted around.
+    pub async fn connect(&self, number: usize) -> Result<(Channel, String), Status> {
+        self.nodes.connect(number).await
+    }
+
+    /// Asks until there is an answer that asking again would not change, or the time is up.
+    pub async fn ask<R: Call>(&self, request: &R) -> Result<R::Answer, Failure> {
+        self.ask_with(request, Attempt::Share).await
+    }
+
+    /// The same for a method that older nodes lack, which then gives none.
+    pub async fn ask_if_supported<R: Call>(&self, request: &R) -> Result<Option<R::Answer>, Failure> {
+        match self.nodes.ask(request).await {
+            Ok(answer) => Ok(Some(answer)),
+            Err(unanswered) if unanswered.status.code() == tonic::Code::Unimplemented => Ok(None),
+            Err(unanswered) => Err(self.given_up(&unanswered, CallKind::Read)),
+        }
+    }
+
+    /// The same, with a choice of how long the first nodes have.
+    pub async fn ask_with<R: Call>(&self, request: &R, attempt: Attempt) -> Result<R::Answer, Failure> {
+        let call = request.request_id().map_or(CallKind::Read, CallKind::Write);
+        let answer = self.nodes.ask_with(request, attempt).await;
+        answer.map_err(|unanswered| self.given_up(&unanswered, call))
+    }
+
+    /// The cluster status, from the first node that responds.
+    pub async fn status(&self) -> Result<v1::GetStatusResponse, Failure> {
+        self.ask(&v1::GetStatusRequest {}).await
+    }
+
+    fn given_up(&self, unanswered: &Unanswered, call: CallKind<'_>) -> Failure {
+        let Unanswered {
+            status,
+            nobody,
+            unknown,
+        } = unanswered;
+        let mut failure = match nobody {
+            true if status.message().contains("invalid peer certificate: Expired") => {
+                Failure::new(Exit::Unreachable, format!("The node's certificate has expired: {}", status.message()))
+                    .next("renew it (portcullis pki renew), or connect to another node; if it is current, check this machine's clock")
+            }
+            true if status.message().contains(UNNAMED_NODE) => {
+                Failure::new(Exit::Denied, format!("The server's certificate does not identify a node: {}", status.message()))
+                    .next("specify the name in the nodes' certificates, as in their tls.names: --server-name PATTERN, or PORTCULLIS_SERVER_NAME")
+            }
+            true if status.message().contains("invalid peer certificate") => Failure::new(
+                Exit::Denied,
+                format!(
+                    "The nodes' certificates cannot be verified with the CA in your identity file: {}",
+                    status.message()
+                ),
+            )
+            .next("use a certificate issued by this cluster's CA: --identity FILE"),
+            true => Failure::new(
+                Exit::Unreachable,
+                match self.size() {
+                    1 => format!("The node does not respond. Check that it is running: {}", status.message()),
+                    nodes => format!("None of the {nodes} nodes responds. Check that they are running"),
+                },
+            )
+            .field(format!("--endpoint {}", self.nodes.addresses().join(" ")))
+            .next("connect to a running node with --endpoint HOST:PORT, or PORTCULLIS_ENDPOINT")
+            .next("or start a port on this machine: portcullis demo"),
+            false => Failure::of_status(status, call),
+        };
+        // Nodes with certificates end connections that begin in the clear.
+        if status.get_details_error_info().is_none() && !is_encrypted() {
+            failure = failure.next(
+                "if the cluster uses certificates, connect with one (--identity FILE), or log in: portcullis login",
+            );
+        }
+        if let CallKind::Write(id) = call {
+            if *unknown && failure.write != Some(WriteAnswer::Unknown) {
+                failure.exit = Exit::Unreachable;
+                failure.write = Some(WriteAnswer::Unknown);
+                failure.next.insert(0, repeat_with(id));
+            } else if *nobody && !unknown {
+                failure.write = Some(WriteAnswer::Refused);
+            }
+        }
+        failure
+    }
+}
+
+/// Statuses after which a stream is worth trying again, here or elsewhere.
+pub fn stream_may_go_on(status: &Status) -> bool {
+    read_again_after(status).is_some()
+        // A connection that breaks within a stream comes as one of these.
+        || (status.get_details_error_info().is_none()
+            && matches!(status.code(), Code::Unknown | Code::Internal | Code::Aborted))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn cluster(endpoints: &[&str]) -> Result<Cluster, Failure> {
+        let endpoints: Vec<_> = endpoints.iter().map(|text| (*text).to_owned()).collect();
+        Cluster::new(&endpoints, Duration::from_secs(5))
+    }
+
+    #[test]
+    fn an_endpoint_that_cannot_be_is_a_usage_error_that_says_how_to_write_it() {
+        assert_eq!(cluster(&["127.0.0.1:7401", "http://localhost:7402"]).unwrap().size(), 2);
+        for bad in ["https://127.0.0.1:7401", "127.0.0.1", "a b:1", "", "http://"] {
+            let failure = cluster(&[bad]).err().unwrap_or_else(|| panic!("{bad:?} is taken"));
+            assert_eq!(failure.exit, Exit::Usage, "{bad:?}");
+            assert!(failure.to_string().contains("127.0.0.1:7401"), "{failure}");
+        }
+    }
+
+    #[test]
+    fn whoever_reached_nobody_is_told_where_to_find_a_node_and_what_became_of_the_write() {
+        let cluster = cluster(&["127.0.0.1:1"]).unwrap();
+        let unanswered = |unknown| Unanswered {
+            status: Status::unavailable("connection refused"),
+            nobody: true,
+            unknown,
+        };
+        let failure = cluster.given_up(&unanswered(false), CallKind::Write("id-1"));
+        assert_eq!(
+            (failure.exit, failure.write),
+            (Exit::Unreachable, Some(WriteAnswer::Refused))
+        );
+        assert!(failure.to_string().contains("portcullis demo"), "{failure}");
+        let failure = cluster.given_up(&unanswered(true), CallKind::Write("id-1"));
+        assert_eq!(failure.write, Some(WriteAnswer::Unknown));
+        assert!(failure.to_string().contains("--request-id id-1"), "{failure}");
+    }
+}

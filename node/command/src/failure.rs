@@ -1,0 +1,343 @@
+//! Why a command did not do what it was asked: what happened, where, what to do next, and how it ends.
+
+use std::fmt;
+use std::process::ExitCode;
+use std::time::Duration;
+
+use portcullis_wire::status::{self as wire, DOMAIN};
+use tonic::{Code, Status};
+use tonic_types::StatusExt as _;
+
+/// How the process ends.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[repr(u8)]
+pub enum Exit {
+    /// Done.
+    Ok = 0,
+    /// An error of no other kind.
+    Error = 1,
+    /// The command line cannot be understood.
+    Usage = 2,
+    /// Nobody answered, or not in time, or nobody knows whether a write took effect.
+    Unreachable = 3,
+    /// Not allowed.
+    Denied = 4,
+    /// It does not exist.
+    NotFound = 5,
+    /// A precondition failed.
+    Precondition = 6,
+    /// The cluster cannot decide anything.
+    Unhealthy = 10,
+    /// The cluster works, and a member is down.
+    Degraded = 11,
+    /// What was checked is not what was claimed.
+    VerificationFailed = 12,
+    /// Something did not hold in a drill.
+    DrillFailed = 13,
+    /// A drill has not shown anything.
+    DrillInconclusive = 14,
+    /// A drill was stopped.
+    DrillAborted = 15,
+    /// No drill may begin.
+    DrillRefused = 16,
+    /// Ctrl-C.
+    Interrupted = 130,
+}
+
+impl From<Exit> for ExitCode {
+    fn from(exit: Exit) -> Self {
+        Self::from(exit as u8)
+    }
+}
+
+/// Which of the answers a write got, apart from "applied".
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum WriteAnswer {
+    /// Certainly no effect.
+    Refused,
+    /// May still take effect.
+    Unknown,
+}
+
+/// What a call does, as far as errors depend on it.
+#[derive(Debug, Clone, Copy)]
+pub enum CallKind<'a> {
+    /// Changes nothing.
+    Read,
+    /// Changes something, under this request id.
+    Write(&'a str),
+}
+
+/// Why a command ends without having done what it was asked.
+#[derive(Debug, Clone)]
+pub struct Failure {
+    pub exit: Exit,
+    /// What happened, one sentence. Empty if there is nothing to say, as when the reader of a pipe has gone.
+    pub what: String,
+    /// UPPER_SNAKE, if the cluster gave one.
+    pub reason: Option<String>,
+    /// The field, file or option concerned.
+    pub field: Option<String>,
+    pub write: Option<WriteAnswer>,
+    /// What to do.
+    pub next: Vec<String>,
+}
+
+impl Failure {
+    pub fn new(exit: Exit, what: impl Into<String>) -> Self {
+        Self {
+            exit,
+            what: what.into(),
+            reason: None,
+            field: None,
+            write: None,
+            next: Vec::new(),
+        }
+    }
+
+    /// Ends the command without a word.
+    pub fn silent(exit: Exit) -> Self {
+        Self::new(exit, "")
+    }
+
+    /// A value on the command line that cannot be.
+    pub fn usage(option: &str, what: impl Into<String>) -> Self {
+        Self::new(Exit::Usage, what).field(option)
+    }
+
+    pub fn field(mut self, field: impl Into<String>) -> Self {
+        self.field = Some(field.into());
+        self
+    }
+
+    pub fn next(mut self, next: impl Into<String>) -> Self {
+        self.next.push(next.into());
+        self
+    }
+
+    /// What a node answered instead of a response.
+    pub fn of_status(status: &Status, call: CallKind<'_>) -> Self {
+        let refusal = Refusal::of(status, call);
+        let mut failure = Self::new(
+            exit_of(status.code(), refusal.write),
+            message_of(status, refusal.reason.as_deref()),
+        );
+        failure.next = advice(&refusal, status.code(), call);
+        failure.reason = refusal.reason;
+        failure.field = refusal.field;
+        failure.write = refusal.write;
+        failure
+    }
+}
+
+/// Several lines: what happened; then, indented, where, what became of a write, and what to do.
+impl fmt::Display for Failure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "error: {}", plain(&self.what))?;
+        if let Some(reason) = &self.reason {
+            write!(f, " [{}]", plain(reason))?;
+        }
+        if let Some(field) = &self.field {
+            write!(f, "\n  where: {}", plain(field))?;
+        }
+        match self.write {
+            Some(WriteAnswer::Refused) => f.write_str("\n  write: refused, without any effect")?,
+            Some(WriteAnswer::Unknown) => f.write_str("\n  write: outcome unknown, it may still take effect")?,
+            None => {}
+        }
+        self.next
+            .iter()
+            .try_for_each(|next| write!(f, "\n  next:  {}", plain(next)))
+    }
+}
+
+/// Text from elsewhere must not steer the terminal.
+pub fn plain(text: &str) -> String {
+    text.chars()
+        .map(|c| match c {
+            '\n' | '\t' => ' ',
+            // Bidirectional overrides make text look like another text.
+            '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' => '\u{fffd}',
+            c if c.is_control() => '\u{fffd}',
+            c => c,
+        })
+        .collect()
+}
+
+/// What the details of a status say.
+#[derive(Debug, Clone)]
+pub struct Refusal {
+    pub reason: Option<String>,
+    pub field: Option<String>,
+    pub write: Option<WriteAnswer>,
+    /// The same may be asked again after this time.
+    pub retry_after: Option<Duration>,
+}
+
+impl Refusal {
+    pub fn of(status: &Status, call: CallKind<'_>) -> Self {
+        let details = status.get_error_details();
+        let info = details.error_info().filter(|info| info.domain == DOMAIN);
+        let write = match call {
+            CallKind::Read => None,
+            CallKind::Write(_) => Some(match wire::WriteAnswer::from_status(status) {
+                wire::WriteAnswer::Refused { .. } => WriteAnswer::Refused,
+                // Too large to be taken in: gRPC itself says so, before anybody looks at the request.
+                wire::WriteAnswer::Unknown { .. } if status.code() == Code::OutOfRange => WriteAnswer::Refused,
+                wire::WriteAnswer::Unknown { .. } => WriteAnswer::Unknown,
+            }),
+        };
+        Self {
+            reason: info.map(|info| info.reason.clone()).filter(|reason| !reason.is_empty()),
+            field: info.and_then(|info| info.metadata.get("field").cloned()),
+            write,
+            retry_after: details.retry_info().map(|retry| retry.retry_delay.unwrap_or_default()),
+        }
+    }
+}
+
+fn exit_of(code: Code, write: Option<WriteAnswer>) -> Exit {
+    match code {
+        _ if write == Some(WriteAnswer::Unknown) => Exit::Unreachable,
+        Code::NotFound | Code::OutOfRange => Exit::NotFound,
+        Code::FailedPrecondition | Code::AlreadyExists | Code::Aborted => Exit::Precondition,
+        Code::PermissionDenied | Code::Unauthenticated => Exit::Denied,
+        Code::Unavailable | Code::DeadlineExceeded | Code::Cancelled => Exit::Unreachable,
+        _ => Exit::Error,
+    }
+}
+
+/// The message without the reason and field in front of it, which have places of their own.
+fn message_of(status: &Status, reason: Option<&str>) -> String {
+    let message = status.message();
+    let shorter = reason
+        .and_then(|reason| message.strip_prefix(reason))
+        .and_then(|rest| rest.split_once(": "))
+        .filter(|(field, _)| field.is_empty() || (field.starts_with(" (") && field.ends_with(')')));
+    match (status.code(), shorter.map_or(message, |(_, detail)| detail)) {
+        (Code::DeadlineExceeded | Code::Cancelled, "" | "Timeout expired") => {
+            "timed out waiting for a response".to_owned()
+        }
+        (code, "") => code.description().to_owned(),
+        (_, message) => message.to_owned(),
+    }
+}
+
+/// What to do where nobody knows whether a write took effect.
+pub fn repeat_with(request_id: &str) -> String {
+    format!("retry with --request-id {request_id}; the request takes effect only once")
+}
+
+fn advice(refusal: &Refusal, code: Code, call: CallKind<'_>) -> Vec<String> {
+    let mut next = Vec::new();
+    match (refusal.write, call) {
+        (Some(WriteAnswer::Unknown), CallKind::Write(id)) => {
+            next.push(repeat_with(id));
+        }
+        (Some(WriteAnswer::Refused), _) if refusal.retry_after.is_some() => {
+            next.push("retry the command shortly".to_owned());
+        }
+        _ => {}
+    }
+    let hint = match refusal.reason.as_deref().unwrap_or_default() {
+        "UNKNOWN_INSPECTION" | "UNKNOWN_CONTAINER" => "list the open inspections: portcullis inspection ls",
+        "UNKNOWN_LANE" => "list the lanes: portcullis lane ls",
+        "LANE_CLOSED" => "open the lane: portcullis lane open LANE",
+        "REQUEST_ID_REUSED" => "use another --request-id, or omit it; an ID belongs to one request",
+        "REQUEST_EXPIRED" => "check whether the request took effect, then use another --request-id",
+        "WRONG_STAGE" | "NOT_RELEASED" | "ALREADY_CONCLUDED" => {
+            "check the container's stage: portcullis inspection show CONTAINER"
+        }
+        "INVALID_ARGUMENT" => "correct the value and retry",
+        "ENTRY_BEYOND_HEAD" => "check the size of the log: portcullis log head",
+        reason if reason.starts_with("TOKEN_") || reason.starts_with("RESUME_TOKEN_") => {
+            "start without the token: portcullis inspection ls, then portcullis events tail"
+        }
+        "" if code == Code::Unimplemented => "the node runs an older version; try another one with --endpoint",
+        "" if matches!(code, Code::Unavailable | Code::DeadlineExceeded | Code::Cancelled) => {
+            "see which nodes are up: portcullis cluster status; or wait longer with --timeout"
+        }
+        "" => "",
+        reason => return [next, vec![format!("look up the reason: portcullis errors {reason}")]].concat(),
+    };
+    if !hint.is_empty() && refusal.write != Some(WriteAnswer::Unknown) {
+        next.push(hint.to_owned());
+    }
+    next
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::HashMap;
+
+    use tonic_types::ErrorDetails;
+
+    use super::*;
+
+    fn status(code: Code, reason: &str, metadata: &[(&str, &str)], retry: bool) -> Status {
+        let metadata: HashMap<String, String> = metadata
+            .iter()
+            .map(|(key, value)| ((*key).to_owned(), (*value).to_owned()))
+            .collect();
+        let mut details = ErrorDetails::with_error_info(reason, "portcullis", metadata);
+        if retry {
+            details.set_retry_info(Some(Duration::from_millis(50)));
+        }
+        Status::with_error_details(code, format!("{reason} (some.field): it cannot be"), details)
+    }
+
+    #[test]
+    fn a_refused_write_says_so_with_field_and_next_step() {
+        let status = status(
+            Code::FailedPrecondition,
+            "WRONG_STAGE",
+            &[("write", "refused"), ("field", "inspection")],
+            false,
+        );
+        let failure = Failure::of_status(&status, CallKind::Write("id-1"));
+        assert_eq!(failure.exit, Exit::Precondition);
+        assert_eq!(
+            failure.to_string(),
+            "error: it cannot be [WRONG_STAGE]\n  where: inspection\n  write: refused, without any effect\n  \
+             next:  check the container's stage: portcullis inspection show CONTAINER"
+        );
+    }
+
+    #[test]
+    fn an_unknown_write_names_the_request_id_to_ask_again_with() {
+        for status in [
+            status(Code::Unknown, "OUTCOME_UNKNOWN", &[("write", "unknown")], false),
+            Status::deadline_exceeded("Timeout expired"),
+            Status::cancelled(""),
+            Status::unavailable("tcp connect error"),
+        ] {
+            let failure = Failure::of_status(&status, CallKind::Write("id-1"));
+            assert_eq!(
+                (failure.exit, failure.write),
+                (Exit::Unreachable, Some(WriteAnswer::Unknown)),
+                "{status}"
+            );
+            assert!(failure.to_string().contains("--request-id id-1"), "{failure}");
+        }
+    }
+
+    #[test]
+    fn every_code_has_its_exit() {
+        let exit = |code| Failure::of_status(&Status::new(code, "x"), CallKind::Read).exit as u8;
+        assert_eq!(exit(Code::NotFound), 5);
+        assert_eq!(exit(Code::OutOfRange), 5);
+        assert_eq!(exit(Code::FailedPrecondition), 6);
+        assert_eq!(exit(Code::AlreadyExists), 6);
+        assert_eq!(exit(Code::PermissionDenied), 4);
+        assert_eq!(exit(Code::Unauthenticated), 4);
+        assert_eq!(exit(Code::DeadlineExceeded), 3);
+        assert_eq!(exit(Code::Unavailable), 3);
+        assert_eq!(exit(Code::InvalidArgument), 1);
+        assert_eq!(exit(Code::Internal), 1);
+    }
+
+    #[test]
+    fn text_from_elsewhere_cannot_steer_the_terminal() {
+        assert_eq!(plain("a\x1b[2Jb\nc\u{202e}d"), "a\u{fffd}[2Jb c\u{fffd}d");
+    }
+}

@@ -1,0 +1,21 @@
+//! The parts that all commands of the `portcullis` binary share. Internal to that binary: not a stable API.
+//!
+//! | module | purpose |
+//! |---|---|
+//! | [`global`] | the options that every command takes |
+//! | [`client`] | calls to a cluster, and the errors when it is unreachable |
+//! | [`output`] | writes text or JSON to stdout, and messages to stderr |
+//! | [`layout`], [`json`] | tables and paragraphs for a terminal; API messages as JSON |
+//! | [`files`] | reads and writes files, with errors that name them |
+//! | [`failure`] | error messages and exit codes |
+//! | [`time`], [`duration`] | formats and parses UTC timestamps and durations |
+
+pub mod client;
+pub mod duration;
+pub mod failure;
+pub mod files;
+pub mod global;
+pub mod json;
+pub mod layout;
+pub mod output;
+pub mod time;

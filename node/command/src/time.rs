@@ -1,0 +1,107 @@
+//! Moments of UTC, as programs write them and as people type them.
+
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use chrono::{DateTime, NaiveDateTime, SecondsFormat};
+
+/// What a day has of milliseconds.
+pub const DAY_MS: u64 = 86_400_000;
+
+/// The machine's clock, milliseconds since 1970.
+pub fn now() -> u64 {
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    u64::try_from(now.as_millis()).unwrap_or(u64::MAX)
+}
+
+/// A moment to the millisecond, given in milliseconds since 1970: `2026-03-01T12:00:00.000Z`.
+pub fn exact(ms: u64) -> String {
+    moment(ms).to_rfc3339_opts(SecondsFormat::Millis, true)
+}
+
+/// A moment to the second, with its day: `2026-03-01 12:00:00Z`.
+pub fn with_day(ms: u64) -> String {
+    moment(ms).format("%Y-%m-%d %H:%M:%SZ").to_string()
+}
+
+/// The day alone: `2026-03-01`.
+pub fn day(ms: u64) -> String {
+    moment(ms).format("%Y-%m-%d").to_string()
+}
+
+/// The time of day to the second: `12:00:00Z`.
+pub fn of_day(ms: u64) -> String {
+    moment(ms).format("%H:%M:%SZ").to_string()
+}
+
+fn moment(ms: u64) -> DateTime<chrono::Utc> {
+    let known = i64::try_from(ms).ok().and_then(DateTime::from_timestamp_millis);
+    known.unwrap_or(DateTime::<chrono::Utc>::MAX_UTC)
+}
+
+/// Reads a day and a time to the minute, second or millisecond. An offset is `+02:00`, `+0200` or `+02`; without one it is UTC.
+pub fn parse(text: &str) -> Option<u64> {
+    let text = text.trim().replacen(' ', "T", 1).to_ascii_uppercase();
+    let formats = ["%Y-%m-%dT%H:%M:%S%.f", "%Y-%m-%dT%H:%M"];
+    let ms = formats.into_iter().find_map(|format| {
+        // `%#z` reads `Z` and every form of an offset.
+        let with_offset = DateTime::parse_from_str(&text, &format!("{format}%#z")).map(|moment| moment.to_utc());
+        let in_utc = |_| NaiveDateTime::parse_from_str(&text, format).map(|moment| moment.and_utc());
+        Some(with_offset.or_else(in_utc).ok()?.timestamp_millis())
+    })?;
+    u64::try_from(ms).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn moments_read_back_from_what_is_written() {
+        for (ms, text) in [
+            (0, "1970-01-01T00:00:00.000Z"),
+            (1_709_210_096_789, "2024-02-29T12:34:56.789Z"),
+        ] {
+            assert_eq!(exact(ms), text);
+            assert_eq!(parse(text), Some(ms));
+            assert_eq!(parse(&with_day(ms)), Some(ms / 1000 * 1000));
+        }
+        assert_eq!(of_day(1_709_210_096_789), "12:34:56Z");
+        assert!(!exact(u64::MAX).is_empty());
+    }
+
+    #[test]
+    fn people_may_leave_out_seconds_and_the_letters_or_give_an_offset() {
+        for text in [
+            "2026-03-01T12:00",
+            "2026-03-01 12:00",
+            "2026-03-01 12:00Z",
+            "2026-03-01t12:00:00z",
+            "2026-03-01T13:00:00+01:00",
+            "2026-03-01T14:00+02:00",
+            "2026-03-01T14:00:00+0200",
+            "2026-03-01T14:00+02",
+            "2026-03-01 08:30 -03:30",
+        ] {
+            assert_eq!(parse(text), Some(1_772_366_400_000), "{text}");
+        }
+        assert_eq!(parse("2026-03-29T02:30+02:00"), parse("2026-03-29T00:30Z"));
+        assert_eq!(parse("2026-03-01 12:00:00.5"), Some(1_772_366_400_500));
+    }
+
+    #[test]
+    fn what_is_no_moment_is_refused() {
+        for text in [
+            "",
+            "2026-03-01",
+            "2026-02-30T00:00:00Z",
+            "2026-13-01T00:00",
+            "2026-03-01T24:00",
+            "1969-12-31T23:59:59Z",
+            "2026-03-01T12:00+25:00",
+            "2026-03-01T12:00+2",
+            "soon",
+        ] {
+            assert_eq!(parse(text), None, "{text}");
+        }
+    }
+}

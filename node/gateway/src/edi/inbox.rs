@@ -1,0 +1,413 @@
+//! A partner's inbox: submits each complete file, acknowledges it, and removes it or puts it aside.
+
+use std::cell::RefCell;
+use std::fs::{self, File, Metadata};
+use std::io::{self, Read as _};
+use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use portcullis_command::client::Cluster;
+use portcullis_command::failure::{Exit, Failure, plain};
+use portcullis_command::json::to_json;
+use portcullis_command::time;
+use portcullis_domain::id::Digest;
+use portcullis_edifact::{
+    self as edifact, BYTES_MAX, Envelope, Outgoing, ReadError, ReadOptions, SyntaxFault, Verdict,
+};
+use portcullis_proto::v1;
+use rustix::fs::OFlags;
+use serde_json::json;
+
+use super::Gateway;
+use super::answer::Answer;
+use super::outbox::{Outbox, at, create_private, sync, write_durably};
+use super::partners::Partner;
+
+const PROCESSED: &str = "processed";
+const REJECTED: &str = "rejected";
+/// Endings under which gateways and SFTP clients upload a file before they rename it.
+const UPLOADING: [&str; 5] = [".tmp", ".temp", ".part", ".partial", ".filepart"];
+/// A submission gets one second more than `--timeout` for so many bytes.
+const BYTES_PER_SECOND: u64 = 20_000;
+
+/// A file in an inbox, as it was when the directory was listed.
+struct Arrival {
+    path: PathBuf,
+    metadata: Metadata,
+}
+
+/// Whether a file can be submitted.
+enum Check {
+    Submit,
+    /// Its end is missing and may still come.
+    Wait(ReadError),
+    Reject(SyntaxFault, String),
+}
+
+/// What a pass over an inbox left for later.
+#[derive(Debug, Default, Clone, Copy)]
+pub(super) struct Left {
+    /// A file has changed too recently.
+    pub(super) unsettled: bool,
+}
+
+impl Arrival {
+    fn name(&self) -> String {
+        self.path.file_name().unwrap_or_default().to_string_lossy().into_owned()
+    }
+
+    /// Differs for every delivery, even of the same bytes under the same name.
+    fn identity(&self) -> String {
+        let file = &self.metadata;
+        let facts = format!(
+            "{:?} {} {} {} {}",
+            self.path.file_name(),
+            file.ino(),
+            file.len(),
+            file.ctime(),
+            file.ctime_nsec()
+        );
+        format!("edi-{:.40}", Digest::of(facts.as_bytes()).to_string())
+    }
+
+    fn is_unchanged(&self) -> bool {
+        let facts = |file: &Metadata| (file.ino(), file.len(), file.ctime(), file.ctime_nsec());
+        fs::symlink_metadata(&self.path).is_ok_and(|now| facts(&now) == facts(&self.metadata))
+    }
+
+    /// At most one byte more than the reader takes. A partner's link must not get another file submitted.
+    fn read(&self) -> io::Result<Vec<u8>> {
+        let flags = (OFlags::NOFOLLOW | OFlags::NONBLOCK).bits().cast_signed();
+        let mut bytes = Vec::new();
+        let file = File::options().read(true).custom_flags(flags).open(&self.path)?;
+        file.take(BYTES_MAX as u64 + 1).read_to_end(&mut bytes)?;
+        Ok(bytes)
+    }
+}
+
+/// Since the last change, by the time of the inode: uploads often keep the sender's modification time.
+fn age(file: &Metadata) -> Duration {
+    let changed_ms = file
+        .ctime()
+        .saturating_mul(1_000)
+        .saturating_add(file.ctime_nsec() / 1_000_000);
+    Duration::from_millis(time::now().saturating_sub(u64::try_from(changed_ms).unwrap_or(0)))
+}
+
+/// The regular files of a directory, oldest first, without hidden ones.
+fn list(directory: &Path) -> Result<Vec<Arrival>, Failure> {
+    let mut files = Vec::new();
+    for entry in at(directory, "list the directory", fs::read_dir(directory))? {
+        let entry = at(directory, "list the directory", entry)?;
+        // It may have been renamed meanwhile.
+        if let Some(metadata) = entry.metadata().ok().filter(Metadata::is_file) {
+            files.push(Arrival {
+                path: entry.path(),
+                metadata,
+            });
+        }
+    }
+    files.retain(|file| !file.name().starts_with('.'));
+    files.sort_by_cached_key(|file| (file.metadata.mtime(), file.metadata.mtime_nsec(), file.path.clone()));
+    Ok(files)
+}
+
+/// Deletes the copies whose time is up, since they hold names.
+pub(super) fn prune(gateway: &Gateway<'_>, home: &Path) -> Result<(), Failure> {
+    for (name, keep) in [
+        (PROCESSED, gateway.settings.keep_processed),
+        (REJECTED, gateway.settings.keep_rejected),
+    ] {
+        let directory = home.join(name);
+        create_private(&directory)?;
+        for file in list(&directory)?.iter().filter(|file| age(&file.metadata) >= keep) {
+            at(&file.path, "remove the file", fs::remove_file(&file.path))?;
+        }
+    }
+    Ok(())
+}
+
+/// Takes the files in order. It stops at one that cannot be taken now, so that no cancellation overtakes its original; only a
+/// file without its end is passed over.
+pub(super) async fn round(gateway: &Gateway<'_>, outbox: &RefCell<Outbox>) -> Result<Left, Failure> {
+    let partner = outbox.borrow().partner.clone();
+    let Some(inbox) = &partner.inbox else {
+        return Ok(Left::default());
+    };
+    at(inbox, "create the directory", fs::create_dir_all(inbox))?;
+    for file in list(inbox)? {
+        let name = file.name().to_ascii_lowercase();
+        if UPLOADING.iter().any(|ending| name.ends_with(ending)) {
+            continue;
+        }
+        if age(&file.metadata) < gateway.settings.settle {
+            return Ok(Left { unsettled: true });
+        }
+        let may_grow = age(&file.metadata) < gateway.settings.incomplete;
+        if may_grow && gateway.incomplete.borrow().contains(&file.identity()) {
+            continue;
+        }
+        let bytes = file.read();
+        if !file.is_unchanged() {
+            return Ok(Left { unsettled: true });
+        }
+        let bytes = at(&file.path, "read the file", bytes)?;
+        outbox.borrow_mut().recover()?;
+        let answered = outbox.borrow().has_answered(&file.identity());
+        if !answered && !take(gateway, outbox, &partner, &file, &bytes, may_grow).await? {
+            continue;
+        }
+        // A new file of the same name waits for the next round.
+        if file.is_unchanged() {
+            at(&file.path, "remove the file", fs::remove_file(&file.path))?;
+            sync(inbox)?;
+        }
+        gateway.incomplete.borrow_mut().remove(&file.identity());
+    }
+    Ok(Left::default())
+}
+
+fn check(partner: &Partner, bytes: &[u8], may_grow: bool) -> Check {
+    let interchange = match edifact::read(bytes, &ReadOptions::default(), || [0; 16]) {
+        Ok(interchange) => interchange,
+        // An upload can stop before the first tag, or inside a character.
+        Err(error @ (ReadError::Truncated { .. } | ReadError::Encoding(_))) if may_grow => return Check::Wait(error),
+        Err(error @ ReadError::NotEdifact { .. }) if may_grow && bytes.len() < 20 => return Check::Wait(error),
+        Err(error) => return Check::Reject((&error).into(), error.to_string()),
+    };
+    let is_known =
+        |sender: &String| sender.is_empty() || *sender == partner.address.id || partner.other_senders.contains(sender);
+    if let Some(sender) = interchange
+        .messages
+        .iter()
+        .map(|message| &message.sender)
+        .find(|sender| !is_known(sender))
+    {
+        let reason = format!(
+            "the sender in UNB is {sender}, not {}; correct it, or have it added to other_senders",
+            partner.address.id
+        );
+        return Check::Reject(SyntaxFault::UnknownSender, reason);
+    }
+    let is_ours = |id: &&String| {
+        id.is_empty()
+            || [&partner.ours.id]
+                .into_iter()
+                .chain(&partner.other_ids)
+                .any(|ours| ours.eq_ignore_ascii_case(id))
+    };
+    if let Some(recipient) = interchange
+        .messages
+        .iter()
+        .map(|message| &message.recipient)
+        .find(|id| !is_ours(id))
+    {
+        let reason = format!(
+            "the recipient in UNB is {recipient}, not {}; correct it, or have it added to other_ids",
+            partner.ours.id
+        );
+        return Check::Reject(SyntaxFault::OtherRecipient, reason);
+    }
+    if interchange.envelope.is_some_and(|envelope| envelope.test) && !partner.test {
+        let reason = "UNB marks the interchange as a test; send it without the test indicator".to_owned();
+        return Check::Reject(SyntaxFault::Test, reason);
+    }
+    Check::Submit
+}
+
+/// Returns whether the file is done with.
+async fn take(
+    gateway: &Gateway<'_>,
+    outbox: &RefCell<Outbox>,
+    partner: &Partner,
+    file: &Arrival,
+    bytes: &[u8],
+    may_grow: bool,
+) -> Result<bool, Failure> {
+    let (name, home) = (file.name(), outbox.borrow().home.clone());
+    // Acknowledging an acknowledgement would never end.
+    if let Some(receipt) = edifact::receipt(bytes) {
+        let (result, detail) = match receipt.rejected {
+            true => (
+                "partner_error",
+                "the partner reports an error in a file that it was sent",
+            ),
+            false => ("acknowledgement", "the partner acknowledges a file that it was sent"),
+        };
+        let reasons = Vec::from_iter(receipt.rejected.then(|| detail.to_owned()));
+        keep(gateway, &home, file, bytes, &reasons)?;
+        gateway.report(&partner.name, &name, result, detail, json!({}))?;
+        return Ok(true);
+    }
+    let envelope = edifact::envelope(bytes);
+    let reference = envelope.as_ref().map_or("", |envelope| envelope.reference.as_str());
+    let answer = match check(partner, bytes, may_grow) {
+        Check::Wait(error) => {
+            gateway.incomplete.borrow_mut().insert(file.identity());
+            let detail = format!(
+                "waiting up to {} s for the rest: {error}",
+                gateway.settings.incomplete.as_secs()
+            );
+            gateway.report(&partner.name, &name, "incomplete", &detail, json!({}))?;
+            return Ok(false);
+        }
+        Check::Reject(fault, reason) => Answer::rejection(reference, fault, reason),
+        Check::Submit => match submit(gateway, partner, file, bytes).await {
+            Ok(response) => Answer::of(&response),
+            Err(failure) if failure.exit == Exit::Error && failure.field.as_deref() == Some("content") => {
+                Answer::rejection(reference, SyntaxFault::Unspecified, failure.what)
+            }
+            Err(mut failure) => {
+                failure.what = format!("{} stays in the inbox: {}", file.path.display(), failure.what);
+                failure.next.retain(|next| !next.contains("--request-id"));
+                return Err(failure);
+            }
+        },
+    };
+    let reasons = answer.reasons();
+    keep(gateway, &home, file, bytes, &reasons)?;
+    acknowledge(&mut outbox.borrow_mut(), file, envelope.as_ref(), &answer)?;
+    let (result, detail) = match (answer.verdict(), reasons.first()) {
+        (Verdict::Rejected, Some(reason)) => ("rejected", reason.clone()),
+        (Verdict::Accepted, _) => ("accepted", answer.summary()),
+        _ => ("partly_accepted", answer.summary()),
+    };
+    let more = json!({ "counts": to_json("DocumentCounts", &answer.counts) });
+    gateway.report(&partner.name, &name, result, &detail, more)?;
+    Ok(true)
+}
+
+async fn submit(
+    gateway: &Gateway<'_>,
+    partner: &Partner,
+    file: &Arrival,
+    bytes: &[u8],
+) -> Result<v1::SubmitDocumentResponse, Failure> {
+    let request = v1::SubmitDocumentRequest {
+        context: Some(v1::RequestContext {
+            source: partner.source.clone(),
+            request_id: file.identity(),
+            principal: partner.source.clone(),
+        }),
+        content: bytes.to_vec().into(),
+        terminal: partner.terminal.clone(),
+        ..Default::default()
+    };
+    let timeout = gateway.cluster.timeout() + Duration::from_secs(bytes.len() as u64 / BYTES_PER_SECOND);
+    Cluster::new(gateway.endpoints, timeout)?.ask(&request).await
+}
+
+/// Puts a file with `reasons` aside, and keeps one without if that is configured.
+fn keep(gateway: &Gateway<'_>, home: &Path, file: &Arrival, bytes: &[u8], reasons: &[String]) -> Result<(), Failure> {
+    if reasons.is_empty() && gateway.settings.keep_processed.is_zero() {
+        return Ok(());
+    }
+    let directory = home.join(if reasons.is_empty() { PROCESSED } else { REJECTED });
+    create_private(&directory)?;
+    // The same name after a crash, and another one for the next file of this name.
+    let name = format!(
+        "{}.{:09}-{:.50}",
+        file.metadata.ctime(),
+        file.metadata.ctime_nsec(),
+        file.name()
+    );
+    write_durably(&directory.join(&name), bytes, 0o600)?;
+    if !reasons.is_empty() {
+        let text: String = reasons.iter().map(|reason| plain(reason) + "\n").collect();
+        write_durably(&directory.join(format!("{name}.reason.txt")), text.as_bytes(), 0o600)?;
+    }
+    sync(&directory)
+}
+
+/// The envelope of a response, which returns the routing addresses of the partner's own interchange.
+fn reply(envelope: &Outgoing, received: Option<&Envelope>) -> Outgoing {
+    let mut reply = envelope.clone();
+    if let Some(received) = received.filter(|received| received.sender.id == envelope.recipient.id) {
+        reply.recipient.routing.clone_from(&received.sender.routing);
+        reply.sender.routing.clone_from(&received.recipient.routing);
+    }
+    reply
+}
+
+fn acknowledge(
+    outbox: &mut Outbox,
+    file: &Arrival,
+    received: Option<&Envelope>,
+    answer: &Answer,
+) -> Result<(), Failure> {
+    outbox.recover()?;
+    let mut letters = Vec::new();
+    let always = outbox.partner.contrl;
+    if let Some(received) =
+        received.filter(|one| (always || one.acknowledgement_requested) && !one.reference.is_empty())
+    {
+        letters.push(outbox.letter("CONTRL", Vec::new(), |envelope, _| {
+            edifact::contrl(&reply(envelope, Some(received)), received, answer.fault)
+        }));
+    }
+    if outbox.partner.aperak {
+        for messages in answer.messages.chunks(outbox.partner.messages_per_file) {
+            letters.push(outbox.letter("APERAK", Vec::new(), |envelope, _| {
+                edifact::aperak(&reply(envelope, received), messages)
+            }));
+        }
+    }
+    outbox.send(letters, Vec::new(), Some(&file.identity()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::outbox::tests::started;
+    use super::*;
+
+    const FILE: &str =
+        "UNB+UNOA:2+NORTH+CUSTOMS+260301:1200+7'UNH+1+COPRAR:D:95B:UN'BGM+43+A+9'EQD+CN+CBHU6192031'UNT+4+1'UNZ+1+7'";
+
+    #[test]
+    fn every_beginning_of_a_file_waits_for_its_end_and_is_rejected_in_the_end() {
+        let base = tempfile::tempdir().unwrap();
+        let partner = started(base.path()).partner;
+        for length in 0..FILE.len() - 1 {
+            let bytes = &FILE.as_bytes()[..length];
+            assert!(matches!(check(&partner, bytes, true), Check::Wait(_)), "{length}");
+            assert!(matches!(check(&partner, bytes, false), Check::Reject(..)), "{length}");
+        }
+        assert!(matches!(check(&partner, FILE.as_bytes(), true), Check::Submit));
+    }
+
+    #[test]
+    fn a_file_for_another_recipient_is_rejected_unless_that_is_an_alias() {
+        let base = tempfile::tempdir().unwrap();
+        let mut partner = started(base.path()).partner;
+        let appended = format!("{FILE}{}", FILE.replace("CUSTOMS", "OTHERPORT"));
+        assert!(matches!(
+            check(&partner, appended.as_bytes(), true),
+            Check::Reject(SyntaxFault::OtherRecipient, _)
+        ));
+        partner.other_ids = vec!["OTHERPORT".to_owned()];
+        assert!(matches!(check(&partner, appended.as_bytes(), true), Check::Submit));
+    }
+
+    #[test]
+    fn a_partner_cannot_send_as_another_or_send_tests() {
+        let base = tempfile::tempdir().unwrap();
+        let mut partner = started(base.path()).partner;
+        let appended = format!("{FILE}{}", FILE.replace("NORTH", "SOUTH"));
+        let test = FILE.replace("1200+7'", "1200+7++++++1'");
+        assert!(matches!(
+            check(&partner, appended.as_bytes(), true),
+            Check::Reject(SyntaxFault::UnknownSender, _)
+        ));
+        assert!(matches!(
+            check(&partner, test.as_bytes(), true),
+            Check::Reject(SyntaxFault::Test, _)
+        ));
+        (partner.other_senders, partner.test) = (vec!["SOUTH".to_owned()], true);
+        assert!(
+            [appended, test]
+                .iter()
+                .all(|file| matches!(check(&partner, file.as_bytes(), true), Check::Submit))
+        );
+    }
+}

@@ -1,0 +1,202 @@
+//! `portcullis edi run`: exchanges EDIFACT files with partners through directories, as a client of the API.
+
+mod answer;
+mod inbox;
+mod outbox;
+mod partners;
+mod statuses;
+
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+use std::fs::File;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use clap::Subcommand;
+use fs4::fs_std::FileExt;
+use futures::future::try_join_all;
+use portcullis_client::signal::asked_to_stop;
+use portcullis_command::client::Cluster;
+use portcullis_command::failure::{Exit, Failure, plain};
+use portcullis_command::files;
+use portcullis_command::global::GlobalOptions;
+use portcullis_command::output::{Output, remark};
+use portcullis_command::time;
+use serde_json::{Value, json};
+use tokio::time::sleep;
+
+use self::outbox::{Outbox, at, create_private};
+use self::partners::Settings;
+use self::statuses::Follower;
+
+/// Between two looks at an inbox or at the decision log.
+const POLL: Duration = Duration::from_millis(500);
+/// After a failure.
+const RETRY: Duration = Duration::from_secs(3);
+/// Between two deletions of expired copies.
+const PRUNE: Duration = Duration::from_secs(3_600);
+
+/// `portcullis edi`.
+#[derive(Debug, Clone, Subcommand)]
+pub enum EdiCommand {
+    /// Submit the EDIFACT files in each partner's inbox, and write acknowledgements, holds and releases to its outbox.
+    Run {
+        /// Partner file (TOML): directories, addresses and code tables.
+        #[arg(long, value_name = "FILE")]
+        partners: PathBuf,
+        /// Make one pass and exit, as from cron.
+        #[arg(long)]
+        once: bool,
+    },
+}
+
+/// What the loops share. They run on one thread, and none holds a borrow while it waits.
+struct Gateway<'a> {
+    cluster: Cluster,
+    endpoints: &'a [String],
+    settings: Settings,
+    outboxes: Vec<RefCell<Outbox>>,
+    /// The inbox files that are known to lack their end.
+    incomplete: RefCell<BTreeSet<String>>,
+    output: RefCell<&'a mut Output>,
+}
+
+/// Runs `portcullis edi`.
+pub async fn run(global: &GlobalOptions, output: &mut Output, command: &EdiCommand) -> Result<Exit, Failure> {
+    let EdiCommand::Run { partners, once } = command;
+    let stop = asked_to_stop();
+    let settings = Settings::load(partners)?;
+    let _lock = lock(&settings.state_dir)?;
+    let outboxes = settings
+        .partners
+        .iter()
+        .map(|partner| RefCell::new(Outbox::new(partner.clone(), &settings.state_dir)));
+    let gateway = Gateway {
+        cluster: global.cluster()?,
+        endpoints: &global.endpoints,
+        outboxes: outboxes.collect(),
+        settings,
+        incomplete: RefCell::default(),
+        output: RefCell::new(output),
+    };
+    let work = async {
+        if *once {
+            gateway.once().await
+        } else {
+            gateway.serve().await
+        }
+    };
+    tokio::select! {
+        result = Box::pin(work) => result.map(|()| Exit::Ok),
+        () = stop => Ok(if *once { Exit::Interrupted } else { Exit::Ok }),
+    }
+}
+
+/// Two gateways on one state directory would send every status twice.
+fn lock(state_dir: &Path) -> Result<File, Failure> {
+    create_private(state_dir)?;
+    let path = state_dir.join(".lock");
+    let file = at(&path, "open the file", File::create(&path))?;
+    match at(&path, "lock the file", FileExt::try_lock_exclusive(&file))? {
+        true => Ok(file),
+        false => {
+            Err(files::failure(state_dir, "another portcullis edi run uses this state directory").next("stop it first"))
+        }
+    }
+}
+
+/// Repeats a round for ever. A failure is reported when it first occurs, and retried.
+async fn repeat(pause: Duration, mut round: impl AsyncFnMut() -> Result<(), Failure>) -> Result<(), Failure> {
+    let mut last = None;
+    loop {
+        match round().await {
+            Ok(()) => {
+                if last.take().is_some() {
+                    remark("Recovered.");
+                }
+                sleep(pause).await;
+            }
+            // Nobody reads the output any more.
+            Err(failure) if failure.what.is_empty() => return Err(failure),
+            Err(failure) => {
+                if last.as_ref() != Some(&failure.what) {
+                    remark(format!("{failure}\n  Retrying every {} s.", RETRY.as_secs()));
+                }
+                last = Some(failure.what);
+                sleep(RETRY).await;
+            }
+        }
+    }
+}
+
+impl Gateway<'_> {
+    /// Each inbox has a loop of its own, so that a large file delays neither other partners nor holds.
+    async fn serve(&self) -> Result<(), Failure> {
+        for outbox in &self.outboxes {
+            outbox.borrow_mut().recover()?;
+        }
+        let names: Vec<&str> = self
+            .settings
+            .partners
+            .iter()
+            .map(|partner| partner.name.as_str())
+            .collect();
+        remark(format!("Exchanging files with {}. Ctrl-C stops.", names.join(", ")));
+        let inboxes = self
+            .outboxes
+            .iter()
+            .map(|outbox| repeat(POLL, async move || inbox::round(self, outbox).await.map(drop)));
+        let mut follower = Follower::default();
+        let statuses = repeat(POLL, async || follower.round(self).await);
+        let pruning = repeat(PRUNE, async || self.prune());
+        tokio::try_join!(try_join_all(inboxes), Box::pin(statuses), pruning).map(drop)
+    }
+
+    /// Does all that it can, and returns the first failure.
+    async fn once(&self) -> Result<(), Failure> {
+        let mut first = self.prune().err();
+        for outbox in &self.outboxes {
+            let recovered = outbox.borrow_mut().recover();
+            let pass = async {
+                recovered?;
+                if inbox::round(self, outbox).await?.unsettled {
+                    sleep(self.settings.settle + Duration::from_millis(10)).await;
+                    inbox::round(self, outbox).await?;
+                }
+                Ok::<(), Failure>(())
+            };
+            first = first.or(Box::pin(pass).await.err());
+        }
+        first
+            .or(Box::pin(Follower::default().round(self)).await.err())
+            .map_or(Ok(()), Err)
+    }
+
+    fn prune(&self) -> Result<(), Failure> {
+        self.outboxes
+            .iter()
+            .try_for_each(|outbox| inbox::prune(self, &outbox.borrow().home))
+    }
+
+    /// One line about one file. `more` has further fields for programs.
+    fn report(&self, partner: &str, file: &str, result: &str, detail: &str, more: Value) -> Result<(), Failure> {
+        let at_ms = time::now();
+        self.output.borrow_mut().element(
+            || {
+                let mut line =
+                    json!({ "at_ms": at_ms, "partner": partner, "file": file, "result": result, "detail": detail });
+                if let (Value::Object(line), Value::Object(more)) = (&mut line, more) {
+                    line.extend(more);
+                }
+                line
+            },
+            |_| {
+                plain(&format!(
+                    "{}  {partner}  {file}  {}: {detail}",
+                    time::with_day(at_ms),
+                    result.replace('_', " ")
+                ))
+            },
+        )
+    }
+}

@@ -1,0 +1,323 @@
+//! A partner's outbox, and the durable record of what was put into it.
+//!
+//! Files are written to a staging directory, then the record is saved, then they are renamed into the outbox. So after a crash a
+//! recorded file that is still staged is exactly one that the partner has not seen.
+
+use std::collections::BTreeMap;
+use std::fs::{self, DirBuilder, File};
+use std::io::{self, Write as _};
+use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
+use std::path::{Path, PathBuf};
+
+use portcullis_command::failure::Failure;
+use portcullis_command::files;
+use portcullis_command::time;
+use portcullis_edifact::Outgoing;
+use serde::{Deserialize, Serialize};
+
+use super::partners::Partner;
+
+/// Inside the outbox, because only a rename within one file system is atomic.
+const STAGING: &str = ".staging";
+const RECORD: &str = "state.json";
+
+/// The last status that a partner was sent for a container.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Sent {
+    pub(super) inspection: u64,
+    pub(super) code: String,
+}
+
+/// New values for containers; none forgets one.
+pub(super) type Changes = Vec<(String, Option<Sent>)>;
+
+/// A file to send.
+pub(super) struct Letter {
+    pub(super) name: String,
+    pub(super) bytes: Vec<u8>,
+    /// The statuses in it; none in an acknowledgement.
+    pub(super) changes: Changes,
+}
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+struct Record {
+    /// The last interchange control reference.
+    reference: u64,
+    sent: BTreeMap<String, Sent>,
+    /// The inbox file that was acknowledged last, which a crash may have left in the inbox.
+    answered: Option<String>,
+    /// The files of the last batch in order, each with what undoes its statuses.
+    staged: Vec<(String, Changes)>,
+}
+
+pub(super) struct Outbox {
+    pub(super) partner: Partner,
+    /// The partner's directory in the state directory.
+    pub(super) home: PathBuf,
+    record: Record,
+    /// The record in memory matches the files.
+    recovered: bool,
+}
+
+/// Names the file in an error.
+pub(super) fn at<T>(path: &Path, action: &str, result: io::Result<T>) -> Result<T, Failure> {
+    result.map_err(|error| files::failure(path, format!("cannot {action}: {error}")))
+}
+
+/// Creates a directory that only this user can enter.
+pub(super) fn create_private(directory: &Path) -> Result<(), Failure> {
+    at(
+        directory,
+        "create the directory",
+        DirBuilder::new().recursive(true).mode(0o700).create(directory),
+    )
+}
+
+pub(super) fn write_durably(path: &Path, bytes: &[u8], mode: u32) -> Result<(), Failure> {
+    let file = File::options()
+        .write(true)
+        .create(true)
+        .truncate(true)
+        .mode(mode)
+        .open(path);
+    at(
+        path,
+        "write the file",
+        file.and_then(|mut file| file.write_all(bytes).and_then(|()| file.sync_all())),
+    )
+}
+
+pub(super) fn sync(directory: &Path) -> Result<(), Failure> {
+    at(
+        directory,
+        "sync the directory",
+        File::open(directory).and_then(|directory| directory.sync_all()),
+    )
+}
+
+impl Record {
+    /// Returns what undoes them.
+    fn apply(&mut self, changes: Changes) -> Changes {
+        let apply = |(container, sent): (String, Option<Sent>)| {
+            let before = match sent {
+                Some(sent) => self.sent.insert(container.clone(), sent),
+                None => self.sent.remove(&container),
+            };
+            (container, before)
+        };
+        changes.into_iter().map(apply).collect()
+    }
+}
+
+impl Outbox {
+    pub(super) fn new(partner: Partner, state_dir: &Path) -> Self {
+        Self {
+            home: state_dir.join(&partner.name),
+            partner,
+            record: Record::default(),
+            recovered: false,
+        }
+    }
+
+    /// Loads the record at the start and after a failure. Staged acknowledgements are sent. Staged statuses are dropped, since a
+    /// release may have been revoked meanwhile; the next comparison with the cluster sends what holds now.
+    pub(super) fn recover(&mut self) -> Result<(), Failure> {
+        if self.recovered {
+            return Ok(());
+        }
+        let (staging, path) = (self.staging(), self.home.join(RECORD));
+        create_private(&self.home)?;
+        at(
+            &self.partner.outbox,
+            "create the directory",
+            fs::create_dir_all(&self.partner.outbox),
+        )?;
+        create_private(&staging)?;
+        self.record = match fs::read(&path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Record::default(),
+            read => serde_json::from_slice(&at(&path, "read the file", read)?).map_err(|error| {
+                files::failure(&path, format!("the record of sent statuses is damaged: {error}"))
+                    .next("delete the file; the status of every open container is then sent again")
+            })?,
+        };
+        for (name, undo) in std::mem::take(&mut self.record.staged) {
+            let staged = staging.join(&name);
+            match (at(&staged, "look for the file", staged.try_exists())?, undo.is_empty()) {
+                (false, _) => {}
+                (true, true) => self.deliver(&name)?,
+                (true, false) => drop(self.record.apply(undo)),
+            }
+        }
+        self.save()?;
+        for entry in at(&staging, "list the directory", fs::read_dir(&staging))? {
+            let path = at(&staging, "list the directory", entry)?.path();
+            at(&path, "remove the file", fs::remove_file(&path))?;
+        }
+        self.recovered = true;
+        Ok(())
+    }
+
+    pub(super) fn sent(&self) -> &BTreeMap<String, Sent> {
+        &self.record.sent
+    }
+
+    pub(super) fn has_answered(&self, file: &str) -> bool {
+        self.record.answered.as_deref() == Some(file)
+    }
+
+    /// A file with the next reference. References follow the clock, so that they do not repeat even if the record is lost.
+    pub(super) fn letter(
+        &mut self,
+        message_type: &str,
+        changes: Changes,
+        write: impl FnOnce(&Outgoing, &Partner) -> Vec<u8>,
+    ) -> Letter {
+        let at_ms = time::now();
+        self.record.reference = at_ms.max(self.record.reference + 1);
+        let envelope = Outgoing {
+            syntax: self.partner.syntax,
+            sender: self.partner.ours.clone(),
+            recipient: self.partner.address.clone(),
+            reference: self.record.reference,
+            at_ms,
+            test: self.partner.test,
+        };
+        Letter {
+            name: format!("{:014}-{message_type}.edi", envelope.reference),
+            bytes: write(&envelope, &self.partner),
+            changes,
+        }
+    }
+
+    /// Sends files in order. `unsent` are changes that need no message, and `answered` the inbox file that is acknowledged.
+    pub(super) fn send(
+        &mut self,
+        letters: Vec<Letter>,
+        unsent: Changes,
+        answered: Option<&str>,
+    ) -> Result<(), Failure> {
+        self.stage(letters, unsent, answered)?;
+        for (name, _) in &self.record.staged {
+            self.deliver(name)?;
+        }
+        self.recovered = true;
+        Ok(())
+    }
+
+    fn stage(&mut self, letters: Vec<Letter>, unsent: Changes, answered: Option<&str>) -> Result<(), Failure> {
+        self.recovered = false;
+        self.record.staged.clear();
+        for letter in letters {
+            write_durably(&self.staging().join(&letter.name), &letter.bytes, 0o666)?;
+            let undo = self.record.apply(letter.changes);
+            self.record.staged.push((letter.name, undo));
+        }
+        sync(&self.staging())?;
+        self.record.apply(unsent);
+        if let Some(file) = answered {
+            self.record.answered = Some(file.to_owned());
+        }
+        self.save()
+    }
+
+    fn staging(&self) -> PathBuf {
+        self.partner.outbox.join(STAGING)
+    }
+
+    fn deliver(&self, name: &str) -> Result<(), Failure> {
+        let path = self.partner.outbox.join(name);
+        at(
+            &path,
+            "move the file into the outbox",
+            fs::rename(self.staging().join(name), &path),
+        )?;
+        sync(&self.partner.outbox)
+    }
+
+    fn save(&self) -> Result<(), Failure> {
+        let (next, path) = (self.home.join("state.next"), self.home.join(RECORD));
+        let bytes = at(
+            &path,
+            "encode the record",
+            serde_json::to_vec(&self.record).map_err(io::Error::other),
+        )?;
+        write_durably(&next, &bytes, 0o600)?;
+        at(&path, "replace the file", fs::rename(&next, &path))?;
+        sync(&self.home)
+    }
+}
+
+#[cfg(test)]
+pub(super) mod tests {
+    use super::super::partners::{Settings, tests::FILE};
+    use super::*;
+
+    pub(in crate::edi) fn started(base: &Path) -> Outbox {
+        let mut settings = Settings::parse(FILE, base).unwrap();
+        let mut outbox = Outbox::new(settings.partners.remove(0), &settings.state_dir);
+        outbox.recover().unwrap();
+        outbox
+    }
+
+    fn status(outbox: &mut Outbox, container: &str, code: &str) -> Letter {
+        let sent = Sent {
+            inspection: 1,
+            code: code.to_owned(),
+        };
+        outbox.letter("CUSRES", vec![(container.to_owned(), Some(sent))], |_, _| {
+            format!("{container} {code}").into()
+        })
+    }
+
+    fn delivered(outbox: &Outbox) -> Vec<String> {
+        let entries = fs::read_dir(&outbox.partner.outbox)
+            .unwrap()
+            .map(|entry| entry.unwrap().path());
+        let mut paths: Vec<PathBuf> = entries.filter(|path| path.is_file()).collect();
+        paths.sort();
+        paths.iter().map(|path| fs::read_to_string(path).unwrap()).collect()
+    }
+
+    #[test]
+    fn after_a_crash_the_record_has_exactly_the_statuses_that_reached_the_outbox() {
+        let base = tempfile::tempdir().unwrap();
+        let mut outbox = started(base.path());
+        let holds = vec![status(&mut outbox, "A", "5"), status(&mut outbox, "B", "5")];
+        outbox.send(holds, Vec::new(), None).unwrap();
+        let releases = vec![
+            status(&mut outbox, "A", "4"),
+            status(&mut outbox, "B", "4"),
+            status(&mut outbox, "C", "4"),
+        ];
+        let (first, last) = (releases[0].name.clone(), releases[2].name.clone());
+        outbox.stage(releases, Vec::new(), None).unwrap();
+        outbox.deliver(&first).unwrap();
+
+        for _ in 0..2 {
+            outbox = started(base.path());
+            let codes: Vec<_> = outbox
+                .sent()
+                .iter()
+                .map(|(container, sent)| format!("{container} {}", sent.code))
+                .collect();
+            assert_eq!(codes, ["A 4", "B 5"]);
+            assert_eq!(delivered(&outbox), ["A 5", "B 5", "A 4"]);
+            assert_eq!(fs::read_dir(outbox.staging()).unwrap().count(), 0);
+        }
+        assert!(status(&mut outbox, "B", "7").name > last, "references do not repeat");
+    }
+
+    #[test]
+    fn a_recorded_acknowledgement_is_sent_once_after_a_crash_and_an_unrecorded_one_never() {
+        let base = tempfile::tempdir().unwrap();
+        let mut outbox = started(base.path());
+        let letter = outbox.letter("APERAK", Vec::new(), |_, _| b"accepted".to_vec());
+        outbox.stage(vec![letter], Vec::new(), Some("file-1")).unwrap();
+        fs::write(outbox.staging().join("9-APERAK.edi"), "half").unwrap();
+        for _ in 0..2 {
+            outbox = started(base.path());
+            assert_eq!(delivered(&outbox), ["accepted"]);
+            assert!(outbox.has_answered("file-1"));
+        }
+    }
+}

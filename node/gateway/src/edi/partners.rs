@@ -1,0 +1,286 @@
+//! The partner file: who exchanges files with this port, through which directories, and in which dialect.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use portcullis_command::failure::Failure;
+use portcullis_command::files;
+use portcullis_domain::id::{SourceId, TerminalId};
+use portcullis_edifact::{Address, CodeTable, CusresProfile, Status, Syntax};
+use serde::Deserialize;
+
+const DAY: Duration = Duration::from_secs(86_400);
+
+/// A partner file, checked.
+#[derive(Debug)]
+pub(super) struct Settings {
+    pub(super) state_dir: PathBuf,
+    /// A file is read once it has not changed for this long.
+    pub(super) settle: Duration,
+    /// A file without its end is rejected once it has not changed for this long.
+    pub(super) incomplete: Duration,
+    pub(super) keep_processed: Duration,
+    pub(super) keep_rejected: Duration,
+    pub(super) partners: Vec<Partner>,
+}
+
+#[derive(Debug, Clone)]
+pub(super) struct Partner {
+    pub(super) name: String,
+    /// The source of its announcements.
+    pub(super) source: String,
+    /// This port's address in interchanges with it.
+    pub(super) ours: Address,
+    /// Further ids under which files are addressed to this port.
+    pub(super) other_ids: Vec<String>,
+    pub(super) address: Address,
+    pub(super) other_senders: Vec<String>,
+    pub(super) terminal: String,
+    pub(super) inbox: Option<PathBuf>,
+    pub(super) outbox: PathBuf,
+    pub(super) statuses: Scope,
+    pub(super) contrl: bool,
+    pub(super) aperak: bool,
+    pub(super) syntax: Syntax,
+    pub(super) test: bool,
+    pub(super) messages_per_file: usize,
+    pub(super) profile: CusresProfile,
+    pub(super) codes: CodeTable,
+}
+
+/// The containers whose holds and releases a partner gets.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum Scope {
+    /// All at its terminal.
+    Terminal,
+    /// Those that its own files announced.
+    Announced,
+    None,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct WrittenFile {
+    id: String,
+    #[serde(default)]
+    qualifier: String,
+    #[serde(default)]
+    other_ids: Vec<String>,
+    state_dir: PathBuf,
+    settle_ms: Option<u32>,
+    incomplete_timeout_s: Option<u32>,
+    keep_processed_days: Option<u16>,
+    keep_rejected_days: Option<u16>,
+    partners: BTreeMap<String, WrittenPartner>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct WrittenPartner {
+    id: String,
+    #[serde(default)]
+    qualifier: String,
+    #[serde(default)]
+    other_senders: Vec<String>,
+    terminal: String,
+    inbox: Option<PathBuf>,
+    outbox: PathBuf,
+    statuses: Scope,
+    contrl: Option<bool>,
+    aperak: Option<bool>,
+    syntax: Option<String>,
+    #[serde(default)]
+    test: bool,
+    messages_per_file: Option<usize>,
+    document_code: Option<String>,
+    association_code: Option<String>,
+    container_qualifier: Option<String>,
+    #[serde(default)]
+    codes: BTreeMap<String, String>,
+}
+
+impl Settings {
+    pub(super) fn load(file: &Path) -> Result<Self, Failure> {
+        let text = files::read_text(file)?;
+        let base = file.parent().unwrap_or(Path::new(""));
+        Self::parse(&text, base)
+            .map_err(|why| files::failure(file, why).next("correct the partner file; see docs/edifact.md"))
+    }
+
+    /// Relative paths start at `base`.
+    pub(super) fn parse(text: &str, base: &Path) -> Result<Self, String> {
+        let file: WrittenFile = toml::from_str(text).map_err(|error| {
+            let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
+            format!("line {}: {}", before.matches('\n').count() + 1, error.message())
+        })?;
+        let ours = Address {
+            id: file.id,
+            qualifier: file.qualifier,
+            routing: String::new(),
+        };
+        let mut partners = Vec::new();
+        for (name, written) in file.partners {
+            partners.push(
+                written
+                    .check(&name, &ours, &file.other_ids, base)
+                    .map_err(|why| format!("partners.{name}: {why}"))?,
+            );
+        }
+        if partners.is_empty() {
+            return Err("partners: there is none".to_owned());
+        }
+        let state_dir = base.join(file.state_dir);
+        let mut directories = BTreeSet::from([&state_dir]);
+        for directory in partners
+            .iter()
+            .flat_map(|partner| partner.inbox.iter().chain([&partner.outbox]))
+        {
+            if !directories.insert(directory) {
+                return Err(format!(
+                    "{} is used twice; every inbox and outbox needs its own directory",
+                    directory.display()
+                ));
+            }
+        }
+        Ok(Self {
+            settle: Duration::from_millis(file.settle_ms.unwrap_or(2_000).into()),
+            incomplete: Duration::from_secs(file.incomplete_timeout_s.unwrap_or(300).into()),
+            keep_processed: DAY * u32::from(file.keep_processed_days.unwrap_or(0)),
+            keep_rejected: match file.keep_rejected_days.unwrap_or(14) {
+                0 => return Err("keep_rejected_days must be at least 1".to_owned()),
+                days => DAY * u32::from(days),
+            },
+            state_dir,
+            partners,
+        })
+    }
+}
+
+impl WrittenPartner {
+    fn check(self, name: &str, ours: &Address, other_ids: &[String], base: &Path) -> Result<Partner, String> {
+        let source = format!("edi-{name}");
+        let is_plain = name
+            .bytes()
+            .all(|c| c.is_ascii_alphanumeric() || matches!(c, b'-' | b'_'));
+        if name.is_empty() || !is_plain || SourceId::new(&source).is_err() {
+            return Err("a name has 1 to 60 letters, digits, dashes and underscores".to_owned());
+        }
+        TerminalId::new(&self.terminal).map_err(|error| format!("terminal: {error}"))?;
+        let syntax = self
+            .syntax
+            .as_deref()
+            .map_or(Ok(Syntax::default()), str::parse::<Syntax>);
+        let syntax = syntax.map_err(|why| format!("syntax: {why}"))?;
+        let usual = CusresProfile::default();
+        let profile = CusresProfile {
+            document_code: self.document_code.unwrap_or(usual.document_code),
+            association_code: self.association_code.unwrap_or(usual.association_code),
+            container_qualifier: self.container_qualifier.unwrap_or(usual.container_qualifier),
+        };
+        for (key, value, lengths) in [
+            ("this port's id", &ours.id, 1..=35),
+            ("this port's qualifier", &ours.qualifier, 0..=4),
+            ("id", &self.id, 1..=35),
+            ("qualifier", &self.qualifier, 0..=4),
+            ("document_code", &profile.document_code, 1..=3),
+            ("association_code", &profile.association_code, 0..=6),
+            ("container_qualifier", &profile.container_qualifier, 1..=3),
+        ] {
+            if !lengths.contains(&value.chars().count()) {
+                return Err(format!(
+                    "{key} must have {} to {} characters",
+                    lengths.start(),
+                    lengths.end()
+                ));
+            }
+            if !syntax.permits(value) {
+                return Err(format!(
+                    "{key} {value:?} has characters that the partner's syntax lacks"
+                ));
+            }
+        }
+        let mut codes = BTreeMap::new();
+        for (key, code) in &self.codes {
+            let status = Status::ALL.into_iter().find(|status| status.as_str() == key);
+            let status = status
+                .ok_or_else(|| format!("codes.{key} is none of {}", Status::ALL.map(Status::as_str).join(", ")))?;
+            codes.insert(status, code.parse().map_err(|why| format!("codes.{key}: {why}"))?);
+        }
+        let messages_per_file = self.messages_per_file.unwrap_or(500);
+        if !(1..=9_999).contains(&messages_per_file) {
+            return Err("messages_per_file must be from 1 to 9999".to_owned());
+        }
+        if self.inbox.is_none() && self.statuses != Scope::Terminal {
+            return Err("without an inbox, statuses must be \"terminal\"; otherwise nothing is exchanged".to_owned());
+        }
+        Ok(Partner {
+            name: name.to_owned(),
+            source,
+            ours: ours.clone(),
+            other_ids: other_ids.to_vec(),
+            address: Address {
+                id: self.id,
+                qualifier: self.qualifier,
+                routing: String::new(),
+            },
+            other_senders: self.other_senders,
+            terminal: self.terminal,
+            inbox: self.inbox.map(|inbox| base.join(inbox)),
+            outbox: base.join(self.outbox),
+            statuses: self.statuses,
+            contrl: self.contrl.unwrap_or(false),
+            aperak: self.aperak.unwrap_or(true),
+            syntax,
+            test: self.test,
+            messages_per_file,
+            profile,
+            codes: CodeTable::new(codes).map_err(|why| format!("codes: {why}"))?,
+        })
+    }
+}
+
+#[cfg(test)]
+pub(super) mod tests {
+    use super::*;
+
+    pub(in crate::edi) const FILE: &str = r#"
+id = "CUSTOMS"
+state_dir = "state"
+[partners.north]
+id = "NORTH"
+terminal = "T1"
+inbox = "in"
+outbox = "out"
+statuses = "terminal"
+"#;
+
+    #[test]
+    fn the_sample_is_valid_and_its_paths_start_beside_it() {
+        let samples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/samples");
+        let settings = Settings::load(&samples.join("partners.toml")).unwrap();
+        assert!(settings.partners[0].outbox.starts_with(&samples));
+    }
+
+    #[test]
+    fn a_mistake_is_named_with_its_key_or_line() {
+        for (more, expected) in [
+            ("outbocks = \"x\"", "line 10: unknown field `outbocks`"),
+            ("syntax = \"UNOY\"", "partners.north: syntax:"),
+            ("messages_per_file = 0", "messages_per_file must be"),
+            ("codes.freed = \"4\"", "codes.freed is none of pending, scan"),
+            ("codes.scan = \"5'\"", "codes.scan: \"5'\" is not a code"),
+            ("codes.detained = \"4\"", "detained and released have the same code"),
+            (
+                "syntax = \"UNOA\"\nqualifier = \"zz\"",
+                "qualifier \"zz\" has characters",
+            ),
+        ] {
+            let why = Settings::parse(&format!("{FILE}{more}"), Path::new("")).unwrap_err();
+            assert!(why.contains(expected), "{more}: {why}");
+        }
+        let shared = Settings::parse(&FILE.replace("\"out\"", "\"in\""), Path::new("")).unwrap_err();
+        assert!(shared.contains("in is used twice"), "{shared}");
+    }
+}

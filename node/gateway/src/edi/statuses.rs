@@ -1,0 +1,411 @@
+//! Holds and releases: compares the status of containers with what each partner was last sent, and sends the difference.
+//!
+//! Events only say which containers to look at. The status always comes from a linearizable read, so neither a lagging node nor
+//! a backlog after a restart can produce a release that a hold has revoked.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use portcullis_client::identity;
+use portcullis_command::client::Cluster;
+use portcullis_command::failure::{CallKind, Exit, Failure};
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_edifact::{Status, StatusReport, cusres};
+use portcullis_proto::v1::get_inspection_request::Target;
+use portcullis_proto::v1::inspection_service_client::InspectionServiceClient;
+use portcullis_proto::v1::watch_response::Item;
+use portcullis_proto::v1::{self, Stage};
+use serde_json::json;
+use tokio::time::timeout;
+
+use super::Gateway;
+use super::outbox::{Changes, Outbox, Sent};
+use super::partners::Scope;
+
+/// Beyond so many new log entries, listing all open inspections is cheaper than following them.
+const BACKLOG_MAX: u64 = 5_000;
+/// The same for so many changed containers.
+const READS_MAX: usize = 500;
+const CONCURRENT_READS: usize = 8;
+/// Events that change the status or the terminal without setting `may_leave`.
+const ALSO_RELEVANT: [&str; 10] = [
+    "observed",
+    "selected",
+    "amended",
+    "announced_again",
+    "agency_hold_applied",
+    "agency_hold_removed",
+    "related_find",
+    "visit_closed",
+    "arrived",
+    "routing_changed",
+];
+
+/// The latest inspection of containers; none for one that the cluster does not know, as after a restore.
+type Latest = BTreeMap<String, Option<v1::Inspection>>;
+
+/// How far the decision log is reflected in the outboxes.
+#[derive(Default)]
+pub(super) struct Follower {
+    /// The cluster id and log size; none if everything has to be compared.
+    position: Option<(String, u64)>,
+    /// The endpoint that serves the events.
+    node: usize,
+}
+
+impl Follower {
+    /// Sends every status that has changed.
+    pub(super) async fn round(&mut self, gateway: &Gateway<'_>) -> Result<(), Failure> {
+        let informed = |outbox: &&RefCell<Outbox>| outbox.borrow().partner.statuses != Scope::None;
+        let outboxes: Vec<_> = gateway.outboxes.iter().filter(informed).collect();
+        if outboxes.is_empty() {
+            return Ok(());
+        }
+        // After any failure the next round compares everything.
+        let position = self.position.take();
+        let cluster = &gateway.cluster;
+        let consistency = v1::Consistency::Lease.into();
+        let head = cluster.ask(&v1::GetHeadRequest { consistency }).await?;
+        let continues = |(id, size): &(String, u64)| {
+            *id == head.cluster_id && head.size.checked_sub(*size).is_some_and(|new| new <= BACKLOG_MAX)
+        };
+        let mut named = None;
+        if let Some((_, from)) = position.filter(continues) {
+            let events = timeout(
+                cluster.timeout(),
+                containers_in_events(cluster, self.node, from, head.size),
+            )
+            .await;
+            named = events.ok().and_then(Result::ok);
+            self.node += usize::from(named.is_none());
+        }
+        let (mut latest, mut failure) = (Latest::new(), None);
+        let wanted = match named.filter(|named| named.len() <= READS_MAX) {
+            Some(named) => named,
+            None => {
+                latest = open_inspections(cluster).await?;
+                let mut closed = BTreeSet::new();
+                for outbox in &outboxes {
+                    let mut outbox = outbox.borrow_mut();
+                    failure = outbox.recover().err().or(failure);
+                    closed.extend(outbox.sent().keys().filter(|id| !latest.contains_key(*id)).cloned());
+                }
+                closed
+            }
+        };
+        let reads = stream::iter(wanted).map(|container| async move {
+            let found = inspection(cluster, Target::EquipmentId(container.clone())).await?;
+            Ok::<_, Failure>((container, found))
+        });
+        latest.extend(reads.buffer_unordered(CONCURRENT_READS).try_collect::<Vec<_>>().await?);
+        // One partner's full disk does not keep holds from the others.
+        for outbox in outboxes {
+            failure = send(gateway, &mut outbox.borrow_mut(), &latest).err().or(failure);
+        }
+        if let Some(failure) = failure {
+            return Err(failure);
+        }
+        self.position = Some((head.cluster_id, head.size));
+        Ok(())
+    }
+}
+
+async fn inspection(cluster: &Cluster, target: Target) -> Result<Option<v1::Inspection>, Failure> {
+    let request = v1::GetInspectionRequest {
+        target: Some(target),
+        consistency: v1::Consistency::Lease.into(),
+        view: v1::InspectionView::Basic.into(),
+    };
+    match cluster.ask(&request).await {
+        Ok(response) => Ok(response.inspection),
+        Err(failure) if failure.exit == Exit::NotFound => Ok(None),
+        Err(failure) => Err(failure),
+    }
+}
+
+async fn open_inspections(cluster: &Cluster) -> Result<Latest, Failure> {
+    let mut request = v1::ListInspectionsRequest {
+        page_size: 500,
+        consistency: v1::Consistency::Lease.into(),
+        view: v1::InspectionView::Basic.into(),
+        ..Default::default()
+    };
+    let mut open = Latest::new();
+    loop {
+        let page = cluster.ask(&request).await?;
+        open.extend(
+            page.inspections
+                .into_iter()
+                .map(|one| (one.equipment_id.clone(), Some(one))),
+        );
+        if page.next_page_token.is_empty() {
+            return Ok(open);
+        }
+        request.page_token = page.next_page_token;
+    }
+}
+
+/// The containers whose status the log entries `from..to` may have changed.
+async fn containers_in_events(cluster: &Cluster, node: usize, from: u64, to: u64) -> Result<BTreeSet<String>, Failure> {
+    let (mut containers, mut unnamed) = (BTreeSet::new(), BTreeSet::new());
+    if from == to {
+        return Ok(containers);
+    }
+    let failed = |status: tonic::Status| Failure::of_status(&status, CallKind::Read);
+    let request = v1::WatchRequest {
+        from_entry: Some(from),
+        ..Default::default()
+    };
+    let (channel, _) = cluster.connect(node).await.map_err(failed)?;
+    let mut client = InspectionServiceClient::new(channel);
+    let mut events = client
+        .watch(identity::request(request))
+        .await
+        .map_err(failed)?
+        .into_inner();
+    let mut seen = from;
+    while seen < to {
+        let response = events.message().await.map_err(failed)?;
+        match response
+            .ok_or_else(|| Failure::new(Exit::Unreachable, "the event stream ended"))?
+            .item
+        {
+            Some(Item::Event(event)) => {
+                seen = event.entry + 1;
+                if event.may_leave.is_some() || ALSO_RELEVANT.contains(&event.kind.as_str()) {
+                    match event.equipment_id.is_empty() {
+                        true => unnamed.extend(event.inspections),
+                        false => drop(containers.insert(event.equipment_id)),
+                    }
+                }
+            }
+            Some(Item::Bookmark(bookmark)) => seen = seen.max(bookmark.log_size),
+            None => {}
+        }
+    }
+    for number in unnamed {
+        containers.extend(
+            inspection(cluster, Target::Inspection(number))
+                .await?
+                .map(|found| found.equipment_id),
+        );
+    }
+    Ok(containers)
+}
+
+/// It depends only on what terminal systems may know, whatever role the gateway has.
+fn status_of(inspection: &v1::Inspection) -> Status {
+    let seized = inspection
+        .adjudications
+        .last()
+        .is_some_and(|last| last.ruling() == v1::Ruling::Seize);
+    match (inspection.stage(), inspection.channel()) {
+        (Stage::Closed, _) if seized || inspection.on_hold => Status::Detained,
+        (Stage::Withdrawn | Stage::Closed, _) => Status::Withdrawn,
+        (Stage::Departed, _) if !seized && !inspection.on_hold => Status::Released,
+        (Stage::Seized | Stage::Departed, _) => Status::Detained,
+        _ if inspection.on_hold => Status::Detained,
+        (Stage::Released, _) => Status::Released,
+        (Stage::Observed, _) => Status::Observed,
+        (Stage::Held, v1::Channel::Examination) => Status::Examination,
+        (Stage::Held, _) => Status::Detained,
+        (Stage::UnderReview, _) => Status::Review,
+        (Stage::Announced | Stage::Unspecified, _) => Status::Pending,
+        (Stage::Profiled | Stage::Queued | Stage::Assigned | Stage::InPass, _) => Status::Scan,
+    }
+}
+
+/// The reports that a partner lacks, each with its new record; and the records to drop without a message.
+fn differences(outbox: &Outbox, latest: &Latest) -> (Vec<(StatusReport, Option<Sent>)>, Changes) {
+    let partner = &outbox.partner;
+    let (mut reports, mut unsent) = (Vec::new(), Changes::new());
+    for (container, inspection) in latest {
+        let Ok(equipment) = EquipmentId::new(container) else {
+            continue;
+        };
+        let before = outbox.sent().get(container);
+        let is_theirs = |one: &v1::Inspection| match partner.statuses {
+            Scope::Terminal => one.terminal == partner.terminal,
+            Scope::Announced => one.source == partner.source || one.other_sources.contains(&partner.source),
+            Scope::None => false,
+        };
+        let is_open = |one: &v1::Inspection| !matches!(one.stage(), Stage::Departed | Stage::Withdrawn | Stage::Closed);
+        // Who was told about a visit hears how it ends. A terminal hears no more of a container that has moved to another.
+        let concerns = |one: &&v1::Inspection| {
+            let known = before.is_some_and(|sent| sent.inspection == one.number);
+            let follows = known && (partner.statuses != Scope::Terminal || is_theirs(one));
+            one.exercise.is_none() && (follows || (is_theirs(one) && is_open(one)))
+        };
+        let (number, status, open) = match (inspection.as_ref().filter(concerns), before) {
+            (Some(one), _) => (one.number, status_of(one), is_open(one)),
+            // The visit that the partner knows is over, and no release of it may stand.
+            (None, Some(sent)) => (sent.inspection, Status::Withdrawn, false),
+            (None, None) => continue,
+        };
+        let code = partner.codes.code(status);
+        let now = Sent {
+            inspection: number,
+            code: code.to_string(),
+        };
+        if before != Some(&now) {
+            let report = StatusReport {
+                equipment,
+                inspection: number,
+                code,
+            };
+            reports.push((report, open.then_some(now)));
+        } else if !open {
+            unsent.push((container.clone(), None));
+        }
+    }
+    (reports, unsent)
+}
+
+fn send(gateway: &Gateway<'_>, outbox: &mut Outbox, latest: &Latest) -> Result<(), Failure> {
+    outbox.recover()?;
+    let (reports, unsent) = differences(outbox, latest);
+    if reports.is_empty() && unsent.is_empty() {
+        return Ok(());
+    }
+    let (mut letters, mut sent) = (Vec::new(), Vec::new());
+    for chunk in reports.chunks(outbox.partner.messages_per_file) {
+        let changes = chunk
+            .iter()
+            .map(|(report, sent)| (report.equipment.to_string(), sent.clone()))
+            .collect();
+        let reports: Vec<StatusReport> = chunk.iter().map(|(report, _)| report.clone()).collect();
+        let letter = outbox.letter("CUSRES", changes, |envelope, partner| {
+            cusres(envelope, &partner.profile, &reports)
+        });
+        sent.push((letter.name.clone(), reports.len()));
+        letters.push(letter);
+    }
+    outbox.send(letters, unsent, None)?;
+    for (file, statuses) in sent {
+        let detail = format!("{statuses} {}", if statuses == 1 { "status" } else { "statuses" });
+        gateway.report(
+            &outbox.partner.name,
+            &file,
+            "sent",
+            &detail,
+            json!({ "statuses": statuses }),
+        )?;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::outbox::tests::started;
+    use super::*;
+
+    const BOX: &str = "CBHU6192031";
+
+    fn at(number: u64, stage: Stage) -> v1::Inspection {
+        v1::Inspection {
+            number,
+            equipment_id: BOX.to_owned(),
+            terminal: "T1".to_owned(),
+            stage: stage.into(),
+            ..Default::default()
+        }
+    }
+
+    /// The code that is sent, if any, when the container is seen in each of these states.
+    fn codes(scope: Scope, states: Vec<Option<v1::Inspection>>) -> Vec<String> {
+        let base = tempfile::tempdir().unwrap();
+        let mut outbox = started(base.path());
+        outbox.partner.statuses = scope;
+        let step = |state| {
+            let (reports, mut changes) = differences(&outbox, &Latest::from([(BOX.to_owned(), state)]));
+            changes.extend(reports.iter().map(|(_, sent)| (BOX.to_owned(), sent.clone())));
+            outbox.send(Vec::new(), changes, None).unwrap();
+            reports
+                .first()
+                .map(|(report, _)| report.code.to_string())
+                .unwrap_or_default()
+        };
+        states.into_iter().map(step).collect()
+    }
+
+    #[test]
+    fn each_change_is_sent_once_and_a_new_visit_starts_with_a_hold() {
+        use Stage::{Announced, Departed, Held, Queued, Released, Withdrawn};
+        let visits = [
+            (1, Announced),
+            (1, Queued),
+            (1, Released),
+            (1, Held),
+            (1, Departed),
+            (1, Departed),
+        ];
+        let next = [(2, Announced), (2, Released), (2, Withdrawn), (2, Withdrawn)];
+        let states = visits
+            .into_iter()
+            .chain(next)
+            .map(|(number, stage)| Some(at(number, stage)));
+        assert_eq!(
+            codes(Scope::Terminal, states.collect()),
+            ["5", "", "4", "7", "4", "", "5", "4", "5", ""]
+        );
+    }
+
+    #[test]
+    fn a_release_is_revoked_when_the_cluster_no_longer_knows_the_container() {
+        assert_eq!(
+            codes(Scope::Terminal, vec![Some(at(1, Stage::Released)), None, None]),
+            ["4", "5", ""]
+        );
+    }
+
+    #[test]
+    fn a_partner_hears_nothing_of_exercises_or_of_containers_of_others() {
+        let changed = |change: fn(&mut v1::Inspection)| {
+            let mut inspection = at(1, Stage::Released);
+            change(&mut inspection);
+            Some(inspection)
+        };
+        let (elsewhere, exercise) = (
+            changed(|one| one.terminal = "T2".to_owned()),
+            changed(|one| one.exercise = Some(Default::default())),
+        );
+        assert_eq!(codes(Scope::Terminal, vec![elsewhere, exercise]), ["", ""]);
+        let theirs = changed(|one| one.other_sources = vec!["edi-north".to_owned()]);
+        assert_eq!(codes(Scope::Announced, vec![changed(|_| ()), theirs]), ["", "4"]);
+    }
+
+    #[test]
+    fn a_closed_visit_revokes_its_release_and_ends() {
+        let states = [Stage::Released, Stage::Closed, Stage::Closed].map(|stage| Some(at(1, stage)));
+        assert_eq!(codes(Scope::Terminal, states.to_vec()), ["4", "5", ""]);
+    }
+
+    #[test]
+    fn a_terminal_loses_the_release_of_a_container_that_moves_and_hears_no_more() {
+        let moved = |stage| {
+            Some(v1::Inspection {
+                terminal: "T2".to_owned(),
+                ..at(1, stage)
+            })
+        };
+        let states = vec![
+            Some(at(1, Stage::Released)),
+            moved(Stage::Released),
+            moved(Stage::Seized),
+            Some(at(1, Stage::Released)),
+        ];
+        assert_eq!(codes(Scope::Terminal, states), ["4", "5", "", "4"]);
+    }
+
+    #[test]
+    fn an_officers_hold_outranks_every_open_stage() {
+        for stage in [Stage::Queued, Stage::Released, Stage::Observed] {
+            let held = v1::Inspection {
+                on_hold: true,
+                ..at(1, stage)
+            };
+            assert_eq!(status_of(&held), Status::Detained);
+        }
+    }
+}

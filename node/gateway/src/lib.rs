@@ -1,0 +1,4 @@
+//! Gateways between a cluster and systems that exchange files. Each is a client of the public API. Internal to the
+//! `portcullis` binary: not a stable API.
+
+pub mod edi;

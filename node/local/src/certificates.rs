@@ -1,0 +1,165 @@
+//! Certificates for clusters that this program starts itself: for each node, for this process, and for people who want to look.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::Context;
+use portcullis_client::call::call;
+use portcullis_client::channel::endpoint;
+use portcullis_client::identity::{Speaker, connect_as};
+use portcullis_client::nodes::Nodes;
+use portcullis_config::{NodeConfig, TlsSection};
+use portcullis_domain::access::{Name, Role};
+use portcullis_identity::authority::{Authority, replace};
+use portcullis_identity::{Files, Identity};
+use portcullis_proto::v1 as pb;
+use portcullis_wire::access::encode_role;
+use portcullis_wire::login::encode_secret;
+use tokio::time::{Instant, sleep};
+
+/// Who this process is.
+const OWN: &str = "system/demo";
+/// Everything that this process does: announce, measure, judge, choose policies.
+const OWN_ROLES: [Role; 5] = [Role::System, Role::Device, Role::Officer, Role::Operator, Role::Analyst];
+/// People who may look and act, each with a file of their own.
+const PEOPLE: [(&str, Role); 7] = [
+    ("operator", Role::Operator),
+    ("officer-1", Role::Officer),
+    ("officer-2", Role::SeniorOfficer),
+    // Settles what the other two see differently.
+    ("officer-3", Role::Officer),
+    ("analyst-1", Role::Analyst),
+    ("auditor-1", Role::Auditor),
+    ("administrator-1", Role::Administrator),
+];
+/// Long enough for whoever leaves the demo open.
+const LINK_MINUTES: u32 = 24 * 60;
+const LIVE: Duration = Duration::from_secs(30 * 24 * 3600);
+/// How long a new cluster may take to give out roles.
+const GRANTED_WITHIN: Duration = Duration::from_secs(20);
+
+/// The certificates of one cluster.
+#[derive(Debug, Clone)]
+pub struct Certificates(PathBuf);
+
+impl Certificates {
+    /// Makes them in a folder, over older ones. From then on this process connects by its own.
+    pub fn make(folder: &Path, nodes: impl IntoIterator<Item = u64>) -> anyhow::Result<Self> {
+        if folder.exists() {
+            std::fs::remove_dir_all(folder).with_context(|| format!("removing {}", folder.display()))?;
+        }
+        let authority = Authority::found(&folder.join("authority"), "demo")?;
+        let certificates = Self(folder.to_owned());
+        let nodes = nodes.into_iter().map(|node| format!("node/{node}"));
+        let people = PEOPLE
+            .iter()
+            .flat_map(|(id, _)| [format!("person/{id}"), link_maker(id)]);
+        for name in nodes.chain(people).chain([OWN.to_owned()]) {
+            let name: Name = name.parse()?;
+            let issued = authority.issue(&name, &["127.0.0.1".to_owned(), "localhost".to_owned()], LIVE)?;
+            replace(&certificates.file(&name), &issued.pem)?;
+        }
+        let own = certificates.file(&OWN.parse()?);
+        portcullis_client::identity::identify(Speaker::read(&own)?);
+        Ok(certificates)
+    }
+
+    fn file(&self, name: &Name) -> PathBuf {
+        self.0.join(format!("{}-{}.pem", name.kind.as_str(), name.id))
+    }
+
+    /// Has a node show its certificate, and take this process for an administrator.
+    pub fn configure(&self, config: &mut NodeConfig) {
+        config.tls = Some(TlsSection {
+            certificate: self.0.join(format!("node-{}.pem", config.node.id.0)),
+            key: None,
+            authorities: None,
+            revoked: None,
+            plain_on_loopback: false,
+            names: Vec::new(),
+        });
+        config.administrator = OWN.parse().ok();
+        // One name for a whole port, or for the clients of a measurement.
+        config.limits.calls_per_second = 1_000_000;
+        config.limits.connections_each = 16_384;
+    }
+
+    /// Gives everybody their roles, as soon as the cluster has any.
+    pub async fn grant(&self, addresses: &[String]) -> anyhow::Result<()> {
+        let nodes = Nodes::new(addresses.iter().map(String::as_str), Duration::from_secs(3))?;
+        let people = PEOPLE
+            .iter()
+            .flat_map(|(id, role)| [(format!("person/{id}"), *role), (link_maker(id), Role::Administrator)]);
+        let own = OWN_ROLES.iter().map(|role| (OWN.to_owned(), *role));
+        let end = Instant::now() + GRANTED_WITHIN;
+        for (name, role) in own.chain(people) {
+            let request = pb::GrantRoleRequest {
+                context: Some(context(&format!("grant-{}-{role}", name.replace('/', "-")))),
+                grant: Some(pb::Grant {
+                    name: name.clone(),
+                    role: encode_role(role).into(),
+                    terminal: String::new(),
+                }),
+                reason: "part of the demo".to_owned(),
+            };
+            while let Err(unanswered) = nodes.ask(&request).await {
+                if Instant::now() > end {
+                    return Err(unanswered.status).with_context(|| format!("granting {name} the role {role}"));
+                }
+                sleep(Duration::from_millis(50)).await;
+            }
+        }
+        Ok(())
+    }
+
+    /// Who may look at everything that runs.
+    pub fn operator(&self) -> PathBuf {
+        self.0.join(format!("person-{}.pem", PEOPLE[0].0))
+    }
+
+    /// How people come in, a line each: a link for a browser on this machine, and a certificate for commands.
+    pub async fn people(&self, address: &str) -> anyhow::Result<Vec<String>> {
+        let mut lines = Vec::new();
+        for (id, role) in PEOPLE {
+            let secret = encode_secret(rand::random());
+            let request = pb::CreateLoginLinkRequest {
+                context: Some(context(&format!("link-{id}"))),
+                name: format!("person/{id}"),
+                minutes: LINK_MINUTES,
+                reason: "part of the demo".to_owned(),
+                secret: secret.clone(),
+            };
+            let maker = Identity::read(Files::one(self.file(&link_maker(id).parse()?)), Vec::new())?;
+            let node = connect_as(&endpoint(address)?, maker).await?;
+            // This node may not have applied the maker's grant yet.
+            let end = Instant::now() + GRANTED_WITHIN;
+            while let Err(status) = call(&node, &request, Duration::from_secs(3)).await {
+                if Instant::now() > end {
+                    return Err(status).with_context(|| format!("creating a login link for {id}"));
+                }
+                sleep(Duration::from_millis(200)).await;
+            }
+            let file = self.0.join(format!("person-{id}.pem"));
+            // Without encryption, which nobody needs on this machine and whose authority no browser knows.
+            lines.push(format!(
+                "{role}: http://{address}/login?link={secret} or --identity {}",
+                file.display()
+            ));
+        }
+        Ok(lines)
+    }
+}
+
+/// The administrator who creates a person's login link. Each person has their own, because people whose links have one maker count
+/// as one person in a four-eyes approval.
+fn link_maker(person: &str) -> String {
+    format!("system/admin-of-{person}")
+}
+
+fn context(request: &str) -> pb::RequestContext {
+    pb::RequestContext {
+        source: "demo".to_owned(),
+        request_id: request.to_owned(),
+        principal: "demo".to_owned(),
+    }
+}

@@ -1,0 +1,168 @@
+//! The nodes of a demo: configuration, keys and folders of each, and their processes.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::{Context, bail};
+use ed25519_dalek::SigningKey;
+use fs4::fs_std::FileExt;
+use portcullis_client::loopback::addresses;
+use portcullis_config::PortClock;
+use portcullis_domain::id::{ClusterId, DeviceId, LaneId};
+use portcullis_domain::lane::LaneSpec;
+use portcullis_simulator::Outfit;
+
+use crate::certificates::Certificates;
+use crate::process::{Server, stop_all};
+use crate::simulated_port::demo_lanes;
+
+/// A node that ends sooner after its start has something wrong with it.
+const SHORT_LIFE: Duration = Duration::from_secs(3);
+
+/// What a demo is made of.
+pub struct Blueprint {
+    pub dir: PathBuf,
+    pub nodes: u32,
+    pub lanes: u32,
+    /// Which devices the lanes have.
+    pub outfit: Outfit,
+    /// First port; 0 takes free ones.
+    pub port: u16,
+    pub clock: PortClock,
+    /// Nodes are declared down sooner than in a real port.
+    pub hasty: bool,
+    /// `KEY=VALUE` over all that.
+    pub set: Vec<String>,
+    /// Everybody has a certificate, and everything is encrypted.
+    pub tls: bool,
+}
+
+/// The nodes of a demo, as processes.
+pub struct Cluster {
+    pub id: ClusterId,
+    pub dir: PathBuf,
+    pub nodes: BTreeMap<u64, Server>,
+    pub lanes: Vec<LaneSpec>,
+    pub keys: BTreeMap<DeviceId, SigningKey>,
+    pub spare_lane: LaneId,
+    pub certificates: Option<Certificates>,
+    // Held as long as the demo runs, so that two demos do not share a folder.
+    _lock: File,
+}
+
+impl Cluster {
+    /// Lays out folder, keys and configuration. What an earlier demo left there is removed.
+    pub fn lay_out(blueprint: &Blueprint) -> anyhow::Result<Self> {
+        let dir = &blueprint.dir;
+        std::fs::create_dir_all(dir).with_context(|| format!("--dir: creating {}", dir.display()))?;
+        let lock = File::create(dir.join("lock")).with_context(|| format!("--dir: writing to {}", dir.display()))?;
+        if !lock.try_lock_exclusive().unwrap_or(false) {
+            bail!(
+                "another demo is running in {}; stop it, or choose another directory with --dir",
+                dir.display()
+            );
+        }
+        for old in std::fs::read_dir(dir)?.flatten() {
+            let name = old.file_name();
+            let ours = name
+                .to_str()
+                .is_some_and(|name| name == "keys" || name.starts_with("node-"));
+            if ours && old.path().is_dir() {
+                std::fs::remove_dir_all(old.path())
+                    .with_context(|| format!("--dir: removing {} of an earlier demo", old.path().display()))?;
+            }
+        }
+        let (lanes, keys) = demo_lanes(blueprint.lanes, blueprint.outfit)?;
+        let key_dir = dir.join("keys");
+        std::fs::create_dir_all(&key_dir)?;
+        for (device, key) in &keys {
+            std::fs::write(key_dir.join(format!("{device}.key")), hex::encode(key.to_bytes()))?;
+        }
+        let addresses = addresses(blueprint.nodes, blueprint.port)?;
+        let cluster = ClusterId(rand::random());
+        let certificates = blueprint
+            .tls
+            .then(|| Certificates::make(&dir.join("certificates"), addresses.keys().copied()));
+        let certificates = certificates.transpose()?;
+        let nodes = Server::nodes(dir, cluster, &addresses, &blueprint.set, |config| {
+            "demo".clone_into(&mut config.cluster.name);
+            config.clock = blueprint.clock;
+            config.lanes.clone_from(&lanes);
+            if let Some(certificates) = &certificates {
+                certificates.configure(config);
+            }
+            // A demo shares two cores with its port: nodes are declared down sooner than in a real port, and still late
+            // enough for a process that only waits for its turn.
+            // All nodes and the simulated port share one machine.
+            config.raft.heartbeat = Duration::from_millis(100);
+            config.raft.election_min = Duration::from_millis(400);
+            config.raft.election_max = Duration::from_millis(600);
+            if blueprint.hasty {
+                config.liveness.beat = Duration::from_millis(200);
+                config.liveness.suspect = Duration::from_millis(800);
+                config.liveness.suspend = Duration::from_millis(1500);
+                config.liveness.down = Duration::from_millis(2500);
+            }
+        })?;
+        Ok(Self {
+            id: cluster,
+            dir: dir.clone(),
+            nodes,
+            lanes,
+            keys,
+            spare_lane: LaneId(blueprint.lanes + 1),
+            certificates,
+            _lock: lock,
+        })
+    }
+
+    /// Starts every node's process.
+    pub fn start_all(&mut self) -> anyhow::Result<()> {
+        for node in self.nodes.values_mut() {
+            node.start()?;
+        }
+        Ok(())
+    }
+
+    /// The addresses of all nodes.
+    pub fn addresses(&self) -> Vec<String> {
+        self.nodes.values().map(|node| node.address.clone()).collect()
+    }
+
+    /// Nodes that should run and have ended by themselves, or by somebody else's hand; each is told once.
+    ///
+    /// # Errors
+    /// When one of them hardly ran: it would do so again, and its log says why.
+    pub fn ended(&mut self) -> anyhow::Result<Vec<u64>> {
+        let mut ended = Vec::new();
+        for node in self.nodes.values_mut() {
+            let Some(status) = node.ended()? else { continue };
+            if node.age() < SHORT_LIFE {
+                bail!(
+                    "node {} exited right after it started ({status}); see {}",
+                    node.id,
+                    node.log.display()
+                );
+            }
+            ended.push(node.id);
+        }
+        Ok(ended)
+    }
+
+    /// Asks every node to stop, and kills those that do not.
+    pub async fn stop_all(&mut self) {
+        stop_all(self.nodes.values_mut()).await;
+    }
+}
+
+/// Where a demo keeps its files unless it is told otherwise.
+pub fn default_dir() -> PathBuf {
+    std::env::temp_dir().join("portcullis-demo")
+}
+
+/// Where a demo keeps the key of a device.
+pub fn key_file(dir: &Path, device: &str) -> PathBuf {
+    dir.join("keys").join(format!("{device}.key"))
+}

@@ -1,0 +1,14 @@
+//! Nodes and a simulated port on this machine, for the demo, benchmarks, drills and the device check. Internal to the
+//! `portcullis` binary: not a stable API.
+//!
+//! | module | purpose |
+//! |---|---|
+//! | [`cluster`] | the configuration, keys and directories of a local cluster |
+//! | [`simulated_port`] | simulated devices and a terminal system that use the public API |
+//! | [`certificates`] | certificates for local nodes |
+//! | [`process`] | starts, kills, pauses and stops node processes |
+
+pub mod certificates;
+pub mod cluster;
+pub mod process;
+pub mod simulated_port;

@@ -1,0 +1,149 @@
+//! The simulated port's client of the cluster: calls with timeouts that fail over from node to node.
+
+use std::time::Duration;
+
+use portcullis_client::{call, channel};
+use portcullis_domain::id::Digest;
+use portcullis_domain::policy::Policy;
+use portcullis_proto::{Call, v1 as pb};
+use portcullis_wire::policy::encode_policy;
+use tonic::Status;
+use tonic::transport::Channel;
+
+/// Timeout of one call.
+pub const CALL_WITHIN: Duration = Duration::from_secs(3);
+/// Timeout of a status request.
+const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
+/// Attempts of a write on each node.
+const WRITE_ATTEMPTS: usize = 3;
+
+/// The nodes, in failover order.
+#[derive(Debug, Clone)]
+pub struct Nodes {
+    channels: Vec<(String, Channel)>,
+}
+
+impl Nodes {
+    pub fn new(addresses: &[String]) -> Self {
+        Self {
+            channels: addresses
+                .iter()
+                .map(|address| (address.clone(), channel(address)))
+                .collect(),
+        }
+    }
+
+    /// The n-th node's channel, wrapping around.
+    pub fn nth(&self, n: usize) -> Channel {
+        self.channels[n % self.channels.len()].1.clone()
+    }
+
+    /// The channel to the node at this address, which may have joined since.
+    pub fn at(&self, address: &str) -> Channel {
+        let known = self.channels.iter().find(|(known, _)| known == address);
+        known.map_or_else(|| channel(address), |(_, channel)| channel.clone())
+    }
+
+    /// The status of the cluster as the first node that answers sees it.
+    pub async fn status(&self) -> Result<pb::GetStatusResponse, Status> {
+        self.first(&pb::GetStatusRequest {}, 1, STATUS_TIMEOUT).await
+    }
+
+    /// Each node's own status.
+    pub async fn each(&self) -> Vec<Result<pb::GetNodeStatusResponse, Status>> {
+        let mut all = Vec::new();
+        for (_, channel) in &self.channels {
+            all.push(call(channel, &pb::GetNodeStatusRequest {}, CALL_WITHIN).await);
+        }
+        all
+    }
+
+    /// The first successful response in `tries` rounds over the nodes, or the last error.
+    async fn first<R: Call>(&self, request: &R, tries: usize, limit: Duration) -> Result<R::Answer, Status> {
+        let mut last = Status::unavailable("there are no nodes");
+        for (_, channel) in std::iter::repeat_n(&self.channels, tries).flatten() {
+            match call(channel, request, limit).await {
+                Ok(answer) => return Ok(answer),
+                Err(status) => last = status,
+            }
+        }
+        Err(last)
+    }
+
+    /// Sends a write to the first node that accepts it.
+    pub async fn write<R: Call>(&self, request: &R) -> Result<(), Status> {
+        self.first(request, WRITE_ATTEMPTS, CALL_WITHIN).await.map(drop)
+    }
+
+    /// Uploads a manifest risk model.
+    pub async fn add_model(&self, model: &'static [u8]) -> Result<(), Status> {
+        let digest = Digest::of(model).to_string();
+        let request = pb::AddModelRequest {
+            context: Some(demo_context(&format!("model-{}", digest.get(..16).unwrap_or(&digest)))),
+            model: model.into(),
+        };
+        self.write(&request).await
+    }
+
+    /// Activates a policy.
+    pub async fn activate(&self, policy: &Policy, reason: &str) -> Result<(), Status> {
+        let request = pb::ActivatePolicyRequest {
+            context: Some(demo_context("policy")),
+            policy: Some(encode_policy(policy)),
+            reason: reason.to_owned(),
+        };
+        self.write(&request).await
+    }
+
+    /// All inspections, without details.
+    pub async fn inspections(&self) -> Result<Vec<pb::Inspection>, Status> {
+        let mut last = Status::unavailable("there are no nodes");
+        for (_, channel) in &self.channels {
+            match list(channel).await {
+                Ok(all) => return Ok(all),
+                Err(status) => last = status,
+            }
+        }
+        Err(last)
+    }
+}
+
+pub fn demo_context(request_id: &str) -> pb::RequestContext {
+    pb::RequestContext {
+        source: "simulated-terminal".to_owned(),
+        request_id: request_id.to_owned(),
+        principal: "demo".to_owned(),
+    }
+}
+
+/// The node that runs a lane.
+pub fn host_of(lane: u32, status: &pb::GetStatusResponse) -> Option<u64> {
+    let key = Some(pb::ActorKey {
+        key: Some(pb::actor_key::Key::Lane(lane)),
+    });
+    status
+        .placements
+        .iter()
+        .find(|placed| placed.live && placed.key == key)
+        .map(|placed| placed.node)
+}
+
+async fn list(channel: &Channel) -> Result<Vec<pb::Inspection>, Status> {
+    let mut all = Vec::new();
+    let mut page_token = String::new();
+    loop {
+        let request = pb::ListInspectionsRequest {
+            page_size: 500,
+            page_token,
+            consistency: pb::Consistency::Quorum.into(),
+            view: pb::InspectionView::Basic.into(),
+            ..pb::ListInspectionsRequest::default()
+        };
+        let page = call(channel, &request, CALL_WITHIN).await?;
+        all.extend(page.inspections);
+        if page.next_page_token.is_empty() {
+            return Ok(all);
+        }
+        page_token = page.next_page_token;
+    }
+}

@@ -1,0 +1,68 @@
+//! Definitions of simulated lanes, and the signing keys of their devices.
+
+use std::collections::BTreeMap;
+
+use ed25519_dalek::SigningKey;
+use portcullis_domain::evidence::Modality;
+use portcullis_domain::id::{DeviceId, LaneId, TerminalId};
+use portcullis_domain::lane::{DeviceKind, DeviceSpec, LaneSpec};
+use portcullis_simulator::Outfit;
+
+use super::TERMINAL;
+
+/// One lane that looks from above is enough for the second looks of so many others.
+const LANES_TO_ONE_ABOVE: u32 = 3;
+
+/// Lanes with a controller and a sensor of each modality of the outfit, and one spare lane whose radiation portal is left to
+/// recorded passes. Where there is every detector, more lanes look from above at what the others leave doubtful.
+pub fn demo_lanes(count: u32, outfit: Outfit) -> anyhow::Result<(Vec<LaneSpec>, BTreeMap<DeviceId, SigningKey>)> {
+    let mut keys = BTreeMap::new();
+    let lanes = (1..=count).map(|lane| simulated_lane(TERMINAL, lane, outfit, &mut keys));
+    let mut lanes: Vec<_> = lanes.collect::<Result<_, _>>()?;
+    let spare =
+        [Modality::Radiation, Modality::Radiography].map(|one| device(count + 1, DeviceKind::Sensor(one), &mut keys));
+    lanes.push(lane_spec(
+        TERMINAL,
+        count + 1,
+        spare.into_iter().collect::<Result<_, _>>()?,
+        false,
+    )?);
+    if outfit == Outfit::Full {
+        for lane in 1..=count.div_ceil(LANES_TO_ONE_ABOVE) {
+            lanes.push(simulated_lane(TERMINAL, count + 1 + lane, Outfit::Above, &mut keys)?);
+        }
+    }
+    Ok((lanes, keys))
+}
+
+/// A lane with a controller and a sensor of each modality of the outfit. Their keys come to the others.
+pub fn simulated_lane(
+    terminal: &str,
+    lane: u32,
+    outfit: Outfit,
+    keys: &mut BTreeMap<DeviceId, SigningKey>,
+) -> anyhow::Result<LaneSpec> {
+    let sensors = outfit.modalities().iter().copied().map(DeviceKind::Sensor);
+    let kinds = std::iter::once(DeviceKind::Controller).chain(sensors);
+    let devices = kinds.map(|kind| device(lane, kind, keys)).collect::<Result<_, _>>()?;
+    lane_spec(terminal, lane, devices, true)
+}
+
+fn device(lane: u32, kind: DeviceKind, keys: &mut BTreeMap<DeviceId, SigningKey>) -> anyhow::Result<DeviceSpec> {
+    let id = DeviceId::new(format!("lane-{lane}-{}", kind.as_str()))?;
+    let key = SigningKey::from_bytes(&rand::random());
+    let public_key = key.verifying_key().to_bytes();
+    keys.insert(id.clone(), key);
+    Ok(DeviceSpec { id, kind, public_key })
+}
+
+fn lane_spec(terminal: &str, lane: u32, devices: Vec<DeviceSpec>, scheduled: bool) -> anyhow::Result<LaneSpec> {
+    Ok(LaneSpec {
+        id: LaneId(lane),
+        terminal: TerminalId::new(terminal)?,
+        devices,
+        nodes: Vec::new(),
+        usual_pass_s: 90,
+        scheduled,
+    })
+}

@@ -1,0 +1,33 @@
+//! Drives a simulated port against real nodes over the public API. The demo, exercises, drills and benchmarks share it.
+//!
+//! | file | purpose |
+//! |---|---|
+//! | `lanes` | lane definitions and device keys |
+//! | `device` | lane controllers and detectors that attach over gRPC and sign their readings |
+//! | `terminal` | the terminal operating system, which announces containers |
+//! | `parties` | fictional names for importers, declarants and carriers |
+//! | `officer` | records examinations from the ground truth |
+//! | `scene` | synchronises the lanes with the faults of a drill |
+//! | `rpc` | calls with deadlines and failover between nodes |
+//! | `watch` | follows the decision log without gaps |
+
+mod cluster_client;
+mod device;
+mod lanes;
+mod officer;
+mod parties;
+mod scene;
+mod terminal;
+mod watch;
+
+pub use cluster_client::{CALL_WITHIN, Nodes, demo_context, host_of};
+pub use device::{Port, start_devices};
+pub use lanes::{demo_lanes, simulated_lane};
+pub use officer::examine;
+pub use parties::with_names;
+pub use scene::Scene;
+pub use terminal::{announce, announce_all, announcement};
+pub use watch::{Happened, follow};
+
+/// The terminal of the demo and of benchmarks.
+pub const TERMINAL: &str = "T1";

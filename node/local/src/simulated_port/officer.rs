@@ -1,0 +1,67 @@
+//! The simulated officer, who opens a held container and records what is really in it.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use portcullis_client::call;
+use portcullis_client::nodes::write_again_after;
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::evidence::ThreatFamily;
+use portcullis_proto::v1 as pb;
+use portcullis_simulator::Truth;
+use portcullis_wire::vocabulary::encode_family;
+use tonic::Status;
+
+use super::cluster_client::CALL_WITHIN;
+use super::device::Port;
+
+/// Records a full examination, retrying at one node after the other. Containers that others announced are left alone.
+///
+/// # Errors
+/// When the cluster refuses the record.
+pub async fn examine(port: Arc<Port>, inspection: u64, equipment: EquipmentId) -> Result<(), Status> {
+    let Some(visit) = port.plan.visit(&equipment) else {
+        return Ok(());
+    };
+    let truth = &visit.truth;
+    let request = pb::RecordExaminationRequest {
+        context: Some(pb::RequestContext {
+            source: "demo".to_owned(),
+            request_id: format!("examination-{inspection}"),
+            principal: "simulated-officer".to_owned(),
+        }),
+        inspection,
+        result: Some(pb::ExaminationResult {
+            method: pb::ExaminationMethod::Full.into(),
+            finds: truth.families.iter().map(|family| find(truth, *family)).collect(),
+            nothing_found: truth.is_honest(),
+            ..pb::ExaminationResult::default()
+        }),
+        correction: None,
+    };
+    let mut turn = visit.index as usize;
+    while !port.stop.is_cancelled() {
+        let Err(status) = call(&port.nodes.nth(turn), &request, CALL_WITHIN).await else {
+            break;
+        };
+        let again_after = write_again_after(&status).ok_or(status)?;
+        turn += 1;
+        tokio::time::sleep(again_after.max(Duration::from_millis(50))).await;
+    }
+    Ok(())
+}
+
+fn find(truth: &Truth, family: ThreatFamily) -> pb::ExaminationFind {
+    let concealed = truth.concealed.iter().filter(|one| one.family == family);
+    let grams = Some(concealed.map(|one| one.mass_g).sum::<u64>()).filter(|grams| *grams > 0);
+    pb::ExaminationFind {
+        family: encode_family(family).into(),
+        goods: match truth.exchanged_for.filter(|_| family == ThreatFamily::Undeclared) {
+            Some(code) => format!("goods of HS {code} (simulated)"),
+            None => format!("{family} (simulated)"),
+        },
+        quantity_thousandths: grams,
+        unit: grams.map(|_| "kg".to_owned()).unwrap_or_default(),
+        ..pb::ExaminationFind::default()
+    }
+}

@@ -1,0 +1,62 @@
+//! Fictional company names for the numbered parties of the simulator.
+
+use portcullis_domain::manifest::{Manifest, PartyRole, Personal};
+use portcullis_simulator::Visit;
+
+const FAMILIES: [&str; 24] = [
+    "Aldervik",
+    "Brenholm",
+    "Corvassa",
+    "Dunmarrow",
+    "Elstrand",
+    "Fennimark",
+    "Gravesund",
+    "Halvorne",
+    "Istravel",
+    "Jorvanta",
+    "Kestrand",
+    "Lowenmark",
+    "Marrowby",
+    "Norvelde",
+    "Ostermoor",
+    "Pellworth",
+    "Quenmore",
+    "Rauhfeld",
+    "Stavrholt",
+    "Tolvane",
+    "Ulmenried",
+    "Varnhoff",
+    "Wexcombe",
+    "Yarrowden",
+];
+const IMPORTERS: [&str; 5] = [
+    "Trading GmbH",
+    "Imports Ltd",
+    "Wholesale BV",
+    "Distribution SA",
+    "Supplies Oy",
+];
+
+/// The visit with names in place of its parties' numbers. The same number always gets the same name; `importer` overrides it.
+pub fn with_names(visit: &Visit, importer: Option<&str>) -> Visit {
+    let mut manifest = Manifest::clone(&visit.announcement.manifest);
+    for party in &mut manifest.parties {
+        if let Personal::Open { value, .. } = &mut party.identity {
+            let own = importer.filter(|_| party.role == PartyRole::Importer);
+            *value = own.map_or_else(|| name(party.role, value), str::to_owned);
+        }
+    }
+    let mut visit = visit.clone();
+    visit.announcement.manifest = manifest.into();
+    visit
+}
+
+fn name(role: PartyRole, code: &str) -> String {
+    let number: usize = code.trim_start_matches(char::is_alphabetic).parse().unwrap_or(0);
+    let trade = match role {
+        PartyRole::Carrier => "Container Line",
+        PartyRole::Declarant | PartyRole::Agent => "Customs Brokers",
+        _ => IMPORTERS[number / FAMILIES.len() % IMPORTERS.len()],
+    };
+    format!("{} {trade}", FAMILIES[number % FAMILIES.len()])
+}

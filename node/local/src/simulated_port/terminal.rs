@@ -1,0 +1,67 @@
+//! The simulated terminal operating system, which announces containers.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use portcullis_client::call;
+use portcullis_client::nodes::write_again_after;
+use portcullis_domain::id::Timestamp;
+use portcullis_proto::v1 as pb;
+use portcullis_simulator::Visit;
+use tokio::sync::Semaphore;
+
+use super::device::Port;
+
+/// The terminal system of the simulated port: announces each container when it is due, and again until it has an answer.
+pub async fn announce_all(port: Arc<Port>, visits: impl Iterator<Item = Visit>) {
+    let begin = port.clock.now();
+    let at_once = Arc::new(Semaphore::new(16));
+    for visit in visits {
+        let due = begin.plus_millis(visit.ready_after_ms);
+        let wait = due.millis_since(port.clock.now());
+        tokio::select! {
+            () = port.stop.cancelled() => return,
+            () = tokio::time::sleep(port.clock.rate.real_wait(wait)) => {}
+        }
+        let Ok(permit) = at_once.clone().acquire_owned().await else {
+            return;
+        };
+        let request = announcement(&visit, begin);
+        let (port, index) = (port.clone(), visit.index as usize);
+        tokio::spawn(async move {
+            let _permit = permit;
+            announce(&port, request, index).await;
+        });
+    }
+}
+
+/// What the terminal system says about a visit, if the plan starts at `begin`.
+pub fn announcement(visit: &Visit, begin: Timestamp) -> pb::AnnounceRequest {
+    pb::AnnounceRequest {
+        context: Some(pb::RequestContext {
+            source: "simulated-terminal".to_owned(),
+            request_id: format!("visit-{}", visit.index),
+            principal: "simulated-terminal".to_owned(),
+        }),
+        announcement: Some(portcullis_wire::announcement::encode_announcement(
+            &visit.announcement_from(begin),
+        )),
+    }
+}
+
+/// Announces until there is an answer, at one node after the other.
+pub async fn announce(port: &Port, request: pb::AnnounceRequest, index: usize) {
+    let limit = Duration::from_secs(3);
+    let mut turn = index;
+    while !port.stop.is_cancelled() {
+        let Err(status) = call(&port.nodes.nth(turn), &request, limit).await else {
+            return;
+        };
+        let Some(again_after) = write_again_after(&status) else {
+            tracing::error!(%status, "an announcement was refused");
+            return;
+        };
+        turn += 1;
+        tokio::time::sleep(again_after.max(Duration::from_millis(50))).await;
+    }
+}
