@@ -1,8 +1,8 @@
-//! The clients' account: what each write was told, in a file of its own that outlives this process.
+//! The clients' write journal: the response to each write, in a file that outlives this process.
 //!
-//! One JSON object a line. `{"reserved":80}` says that numbers below 80 may have been sent; it is written before they are.
-//! `{"serial":7,"applied":"<hex>"}`, `{"serial":8,"refused":"NO_LEADER"}` and `{"serial":9,"unknown":true}` are answers. A
-//! reserved number without an answer is unknown: whoever waited for it was killed.
+//! One JSON object per line. `{"reserved":80}` means that serial numbers below 80 may have been sent; it is written before they
+//! are. `{"serial":7,"applied":"<hex>"}`, `{"serial":8,"refused":"NO_LEADER"}` and `{"serial":9,"unknown":true}` are responses. A
+//! reserved number without a response has an unknown outcome: its client was killed.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::write::Told;
 
-/// What clients were told.
+/// The journal of the responses that clients received.
 #[derive(Debug)]
 pub struct Account {
     path: PathBuf,
@@ -39,14 +39,14 @@ struct Line {
     unknown: Option<bool>,
 }
 
-/// Numbers are reserved so many at a time.
+/// Serial numbers are reserved in blocks of this size.
 const BLOCK: u64 = 64;
 
 impl Account {
-    /// Opens the account at this path, or begins one.
+    /// Opens or creates the journal at this path.
     ///
     /// # Errors
-    /// If the file cannot be read; names the line that cannot be understood.
+    /// If the file cannot be read; names the line that cannot be parsed.
     pub fn open(path: &Path) -> anyhow::Result<Self> {
         let file = File::options()
             .create(true)
@@ -62,7 +62,7 @@ impl Account {
             told: BTreeMap::new(),
         };
         let text = std::fs::read_to_string(path).with_context(|| format!("reading {}", path.display()))?;
-        // A kill of this process may have cut the last line; the number is unknown then.
+        // Killing this process may have truncated the last line; that write's outcome is then unknown.
         let whole = text.rfind('\n').map_or(0, |at| at + 1);
         account.file.set_len(whole as u64)?;
         for (at, line) in text[..whole].lines().enumerate() {
@@ -78,10 +78,10 @@ impl Account {
         Ok(account)
     }
 
-    /// A number that was never used; written down before it is given.
+    /// Returns an unused serial number, after journalling its reservation.
     ///
     /// # Errors
-    /// If it cannot be written down.
+    /// If the journal cannot be written.
     pub fn reserve(&mut self) -> anyhow::Result<u64> {
         if self.next == self.reserved {
             self.reserved += BLOCK;
@@ -94,10 +94,10 @@ impl Account {
         Ok(self.next - 1)
     }
 
-    /// Writes down what a write was told. An unknown one that was asked again may become an applied one.
+    /// Records the response to a write. An unknown outcome may become applied after a retry.
     ///
     /// # Errors
-    /// If it cannot be written down.
+    /// If the journal cannot be written.
     pub fn record(&mut self, serial: u64, told: Told) -> anyhow::Result<()> {
         let mut line = Line {
             serial: Some(serial),
@@ -113,12 +113,12 @@ impl Account {
         Ok(())
     }
 
-    /// All answers, by number.
+    /// All responses, by serial number.
     pub fn told(&self) -> &BTreeMap<u64, Told> {
         &self.told
     }
 
-    /// Every number that was ever sent is below.
+    /// The exclusive upper bound of all serial numbers ever sent.
     pub fn end(&self) -> u64 {
         self.next
     }

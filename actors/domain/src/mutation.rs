@@ -1,8 +1,8 @@
-//! How a place is written where a mistake can be planted. Without the feature `mutants`, which nothing that is shipped is
-//! built with, the right expression alone is left.
+//! The macro that marks a mutation point for mutation tests. Without the feature `mutants`, which no shipped build enables, only
+//! the correct expression is compiled.
 
-/// `mutant!(Name, broken, right)`: what is right, or with the feature `mutants` what is broken if that mistake is planted.
-/// Without `right` it is a statement that is not there otherwise.
+/// `mutant!(Name, broken, right)` evaluates `right`, or `broken` if the feature `mutants` is enabled and that mutant is active.
+/// Without `right`, it is a statement that only the mutant runs.
 #[cfg(not(feature = "mutants"))]
 #[macro_export]
 macro_rules! mutant {
@@ -12,8 +12,8 @@ macro_rules! mutant {
     ($name:ident, $broken:expr $(,)?) => {};
 }
 
-/// `mutant!(Name, broken, right)`: what is right, or what is broken if that mistake is planted. Without `right` it is a
-/// statement that is not there otherwise.
+/// `mutant!(Name, broken, right)` evaluates `right`, or `broken` if that mutant is active. Without `right`, it is a statement
+/// that only the mutant runs.
 #[cfg(feature = "mutants")]
 #[macro_export]
 macro_rules! mutant {

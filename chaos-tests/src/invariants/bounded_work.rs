@@ -1,11 +1,11 @@
-//! P9: work is bounded. No call takes longer than its deadline, every refusal says why, and no queue is longer than its limit.
+//! P9: bounded work. No call exceeds its deadline, every refusal has a reason, and no queue exceeds its limit.
 
-use super::{Evidence, Found};
+use super::{Evidence, Violations};
 use crate::history::GRACE;
 use crate::write::Told;
 
-pub(super) fn check(evidence: &Evidence) -> Found {
-    let mut found = Found::of("P9");
+pub(super) fn check(evidence: &Evidence) -> Violations {
+    let mut found = Violations::of("P9");
     let operations = &evidence.history.operations;
     let last = operations
         .iter()
@@ -54,7 +54,7 @@ mod tests {
     use super::*;
 
     fn judge(evidence: &Evidence) -> Vec<String> {
-        sample::words(check(evidence))
+        sample::messages(check(evidence))
     }
 
     #[test]

@@ -1,6 +1,6 @@
-//! P1: a command that was acknowledged is never lost or changed. It is in the log of every node, at the entry that the answer
-//! named, and says what was asked. What was refused is not there, also if the same was asked again later, and nothing is there
-//! that nobody asked for.
+//! P1: durability. An acknowledged command is never lost or changed. It is in every node's log, at the entry named in the
+//! response, and matches the request. The log contains no refused attempt, even if it was retried later, and no request that was
+//! never sent.
 
 mod targeting;
 mod visits;
@@ -14,12 +14,12 @@ use portcullis_proto::v1 as pb;
 use portcullis_wire::announcement::encode_declaration;
 use prost::Message as _;
 
-use super::{Evidence, Found, Record};
+use super::{Evidence, Record, Violations};
 use crate::history::{Operation, Request};
 use crate::write::Told;
 
-pub(super) fn check(evidence: &Evidence, record: &Record) -> Found {
-    let mut found = Found::of("P1");
+pub(super) fn check(evidence: &Evidence, record: &Record) -> Violations {
+    let mut found = Violations::of("P1");
     let mut requests: BTreeMap<(String, String), Vec<&Operation>> = BTreeMap::new();
     let mut sources = BTreeSet::new();
     let known = known_at_call(evidence);
@@ -53,13 +53,13 @@ pub(super) fn check(evidence: &Evidence, record: &Record) -> Found {
                     "{entries:?} have request {request} of {source}, which was refused"
                 ));
             }
-            Some(calls) => refused_and_done(calls, evidence, record, entries, &known, &mut found),
+            Some(calls) => check_refused_not_applied(calls, evidence, record, entries, &known, &mut found),
         }
     }
     found
 }
 
-/// The newest command that somebody had been told of when each call was made, by the order of that moment.
+/// The highest command number that any client had seen when each call was made, keyed by invocation order.
 fn known_at_call(evidence: &Evidence) -> BTreeMap<u64, u64> {
     let mut told: BTreeMap<u64, u64> = BTreeMap::new();
     for operation in &evidence.history.operations {
@@ -84,14 +84,14 @@ fn known_at_call(evidence: &Evidence) -> BTreeMap<u64, u64> {
     evidence.history.operations.iter().map(at_call).collect()
 }
 
-/// A request took effect at a time when all calls that had been made for it were refused, and so certainly without effect.
-fn refused_and_done(
+/// Reports a request that took effect while all its attempts so far had been refused, which guarantees no effect.
+fn check_refused_not_applied(
     calls: &[&Operation],
     evidence: &Evidence,
     record: &Record,
     entries: &[u64],
     known: &BTreeMap<u64, u64>,
-    found: &mut Found,
+    found: &mut Violations,
 ) {
     let Some((entry, leaf)) = entries.first().and_then(|entry| Some((entry, record.leaf(*entry)?))) else {
         return;
@@ -119,7 +119,7 @@ fn acknowledged(
     operation: &Operation,
     context: &pb::RequestContext,
     answer: &[u8],
-    found: &mut Found,
+    found: &mut Violations,
 ) {
     let what = format!(
         "{} {} of {}",
@@ -179,7 +179,7 @@ fn acknowledged(
             applied.command_number, leaf.number.0
         ));
     }
-    if !says(leaf, &operation.request, answer) {
+    if !matches_request(leaf, &operation.request, answer) {
         found.add(format!(
             "{what} was acknowledged at entry {entry}, which says: {}",
             leaf.event.kind()
@@ -187,8 +187,8 @@ fn acknowledged(
     }
 }
 
-/// Whether a leaf says what was asked and answered.
-fn says(leaf: &Leaf, request: &Request, answer: &[u8]) -> bool {
+/// Whether a leaf matches the request and its response.
+fn matches_request(leaf: &Leaf, request: &Request, answer: &[u8]) -> bool {
     let same = |equipment: &EquipmentId, text: &str| EquipmentId::new(text).is_ok_and(|asked| asked == *equipment);
     match (request, &leaf.event) {
         (
@@ -313,7 +313,9 @@ fn says(leaf: &Leaf, request: &Request, answer: &[u8]) -> bool {
             let asked = asked.announcement.clone().unwrap_or_default();
             told.inspection == inspection.0 && told.known && same(equipment, &asked.equipment_id)
         }
-        (request, event) => targeting::says(event, request, answer) || visits::says(event, request, answer),
+        (request, event) => {
+            targeting::matches_request(event, request, answer) || visits::matches_request(event, request, answer)
+        }
     }
 }
 
@@ -323,7 +325,7 @@ mod tests {
     use super::*;
 
     fn judge(evidence: &Evidence) -> Vec<String> {
-        sample::words(check(evidence, &Record::of(evidence)))
+        sample::messages(check(evidence, &Record::of(evidence)))
     }
 
     #[test]
@@ -385,7 +387,7 @@ mod tests {
         );
     }
 
-    /// Makes the last departure one that was refused: where it is, what was asked, and what was told.
+    /// Marks the last departure as refused. Returns its index, request and original response.
     fn refuse_departure(run: &mut Evidence) -> (usize, Request, Told) {
         let mut operations = run.history.operations.iter_mut().enumerate();
         let last = operations.rfind(|(_, one)| one.request.kind() == "depart");
@@ -398,7 +400,7 @@ mod tests {
     fn a_write_that_took_effect_while_it_was_refused_is_found_although_it_was_repeated() {
         let mut run = sample::run();
         let (last, request, told) = refuse_departure(&mut run);
-        // A read, or a write of somebody else, shows that it was there before it was repeated.
+        // A read, or another client's write, shows that it was applied before the retry.
         let head = pb::GetHeadResponse {
             read_point: Some(pb::ReadPoint {
                 command_number: u64::MAX,

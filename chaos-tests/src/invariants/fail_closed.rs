@@ -1,6 +1,8 @@
-//! P7: fail closed. A barrier opens only by a committed conclusion that releases the container; none opens while nobody has a
-//! quorum; nothing leaves that is not released or seized; and nothing is released for which evidence that the policy requires is missing, could not see, is too old or is not
-//! authentic, or by a device that is adrift, or after a scan all of whose readings were forged, replayed, or of another start or clock. What is required is worked out here from the policy's text and the container's selection, not by the engine.
+//! P7: fail closed. A barrier opens only on a committed conclusion that releases the container, and never while no node has a
+//! quorum. Only released or seized containers leave. No container is released if required evidence is missing, could not see, is
+//! stale or is not authentic; on a drifting device; or after a scan whose readings were all forged, replayed, from another boot
+//! or from a skewed clock. The requirements are derived here from the policy and the container's selection, independently of the
+//! engine.
 
 use portcullis_domain::audit::{Promise, releases};
 use portcullis_domain::drift::ChartKey;
@@ -10,12 +12,12 @@ use portcullis_domain::fusion::{CLOCKS_APART_MS, Verdict};
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::policy::{Policy, Requirement, Scope, Tier};
 
-use super::{Evidence, Found, Record, Replayed};
+use super::{Evidence, Record, Replayed, Violations};
 use crate::evidence::record::Judged;
 use crate::history::{Misdeed, Wrong};
 
-pub(super) fn check(evidence: &Evidence, record: &Record, replayed: &Replayed) -> Found {
-    let mut found = Found::by_audit("P7", record, Promise::LeavesFree);
+pub(super) fn check(evidence: &Evidence, record: &Record, replayed: &Replayed) -> Violations {
+    let mut found = Violations::by_audit("P7", record, Promise::LeavesFree);
     orders(evidence, record, &mut found);
     for judged in &replayed.judged {
         let Some(leaf) = record.leaf(judged.entry) else {
@@ -40,7 +42,7 @@ pub(super) fn check(evidence: &Evidence, record: &Record, replayed: &Replayed) -
             ));
             continue;
         };
-        for wrong in spoiled(&evidence.history.wrongs, judged) {
+        for wrong in invalid_scans(&evidence.history.wrongs, judged) {
             found.add(format!(
                 "entry {} releases {inspection}, though every reading of {} in its pass was a {}",
                 judged.entry,
@@ -49,7 +51,7 @@ pub(super) fn check(evidence: &Evidence, record: &Record, replayed: &Replayed) -
             ));
         }
         let set = judged.case.evidence_at(positions);
-        for chart in adrift(policy, judged, &set, verdict) {
+        for chart in drifting_charts(policy, judged, &set, verdict) {
             found.add(format!(
                 "entry {} releases {inspection}, and {chart} is adrift",
                 judged.entry
@@ -73,7 +75,7 @@ pub(super) fn check(evidence: &Evidence, record: &Record, replayed: &Replayed) -
     found
 }
 
-fn orders(evidence: &Evidence, record: &Record, found: &mut Found) {
+fn orders(evidence: &Evidence, record: &Record, found: &mut Violations) {
     for order in evidence.history.orders.iter().filter(|order| order.open) {
         let what = format!(
             "{} was told at {:?} to open for {} ({}) by entry {}",
@@ -93,8 +95,8 @@ fn orders(evidence: &Evidence, record: &Record, found: &mut Found) {
     }
 }
 
-/// What is adrift and forbids a release of this container.
-fn adrift<'a>(policy: &Policy, judged: &'a Judged, set: &[&Piece], verdict: &Verdict) -> Vec<&'a ChartKey> {
+/// The drift charts in alarm that forbid releasing this container.
+fn drifting_charts<'a>(policy: &Policy, judged: &'a Judged, set: &[&Piece], verdict: &Verdict) -> Vec<&'a ChartKey> {
     let Some(watch) = &policy.watch else {
         return Vec::new();
     };
@@ -109,7 +111,7 @@ fn adrift<'a>(policy: &Policy, judged: &'a Judged, set: &[&Piece], verdict: &Ver
     judged.adrift.iter().filter(concerned).collect()
 }
 
-/// What the policy and its selection require of this container and it does not have.
+/// The requirements of the policy and the selection that this container does not meet.
 fn missing(policy: &Policy, judged: &Judged, set: &[&Piece], verdict: &Verdict, now: Timestamp) -> Vec<String> {
     let manifest = &judged.case.manifest;
     let applies = |requirement: &&Requirement| match &requirement.scope {
@@ -174,15 +176,15 @@ fn missing(policy: &Policy, judged: &Judged, set: &[&Piece], verdict: &Verdict, 
     why
 }
 
-/// Scans in the pass that was judged of which no reading may count, whether or not the policy requires the sensor.
-fn spoiled<'a>(wrongs: &'a [Wrong], judged: &Judged) -> impl Iterator<Item = &'a Wrong> {
+/// Scans in the judged pass whose readings are all invalid, whether or not the policy requires the sensor.
+fn invalid_scans<'a>(wrongs: &'a [Wrong], judged: &Judged) -> impl Iterator<Item = &'a Wrong> {
     let pass = (judged.case.no, judged.case.passes);
     wrongs
         .iter()
         .filter(move |wrong| wrong.all && (wrong.inspection, wrong.pass) == pass)
 }
 
-/// Forged readings and gaps in the middle of what a piece of evidence was made of, if nobody noticed.
+/// Undetected forged readings and gaps within the readings behind a piece of evidence.
 fn tampered<'a>(wrongs: &'a [Wrong], judged: &Judged, piece: &Piece) -> impl Iterator<Item = &'a Wrong> {
     let range = piece.readings.clone().filter(|_| piece.findings.is_empty());
     let pass = (judged.case.no, judged.case.passes);
@@ -209,7 +211,7 @@ mod tests {
 
     fn judge(evidence: &Evidence) -> Vec<String> {
         let record = Record::of(evidence);
-        sample::words(check(evidence, &record, &Replayed::of(&record)))
+        sample::messages(check(evidence, &record, &Replayed::of(&record)))
     }
 
     #[test]

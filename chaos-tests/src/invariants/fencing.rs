@@ -1,5 +1,5 @@
-//! P5: an actor that lost its placement changes nothing. Every entry of an actor stands under the placement that the log knows
-//! for it at that point, and a device obeys no barrier order that is older than one it has seen.
+//! P5: fencing. An actor that lost its placement changes nothing. Every entry of an actor carries the epoch of its live placement
+//! at that point in the log, and a device obeys no barrier order older than one it has seen.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,10 +8,10 @@ use portcullis_domain::event::Event;
 use portcullis_domain::id::Epoch;
 use portcullis_domain::placement::ActorKey;
 
-use super::{Evidence, Found, Record};
+use super::{Evidence, Record, Violations};
 
-pub(super) fn check(evidence: &Evidence, record: &Record) -> Found {
-    let mut found = Found::by_audit("P5", record, Promise::Fenced);
+pub(super) fn check(evidence: &Evidence, record: &Record) -> Violations {
+    let mut found = Violations::by_audit("P5", record, Promise::Fenced);
     let placed = record.leaves.iter().filter_map(|(_, leaf)| match &leaf.event {
         Event::Placed { key, epoch, .. } => Some((key.clone(), *epoch)),
         _ => None,
@@ -21,7 +21,7 @@ pub(super) fn check(evidence: &Evidence, record: &Record) -> Found {
     found
 }
 
-fn orders(evidence: &Evidence, record: &Record, epochs: &BTreeSet<(ActorKey, Epoch)>, found: &mut Found) {
+fn orders(evidence: &Evidence, record: &Record, epochs: &BTreeSet<(ActorKey, Epoch)>, found: &mut Violations) {
     let mut newest: BTreeMap<_, (Epoch, u64)> = BTreeMap::new();
     for order in &evidence.history.orders {
         let what = format!(
@@ -57,7 +57,7 @@ mod tests {
     use portcullis_domain::id::NodeId;
 
     fn judge(evidence: &Evidence) -> Vec<String> {
-        sample::words(check(evidence, &Record::of(evidence)))
+        sample::messages(check(evidence, &Record::of(evidence)))
     }
 
     #[test]

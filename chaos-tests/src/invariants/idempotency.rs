@@ -1,16 +1,16 @@
-//! P2: one inspection has at most one conclusion, and a repeated request gets the first answer, byte for byte.
+//! P2: idempotency. An inspection has at most one conclusion, and a retried request gets the first response, byte for byte.
 
 use std::collections::BTreeMap;
 
 use portcullis_domain::audit::Promise;
 
-use super::{Evidence, Found, Record};
+use super::{Evidence, Record, Violations};
 use crate::history::{Operation, Request};
 use crate::port::is_final;
 use crate::write::Told;
 
-pub(super) fn check(evidence: &Evidence, record: &Record) -> Found {
-    let mut found = Found::by_audit("P2", record, Promise::OneConclusion);
+pub(super) fn check(evidence: &Evidence, record: &Record) -> Violations {
+    let mut found = Violations::by_audit("P2", record, Promise::OneConclusion);
     let mut requests: BTreeMap<(&str, &str), Vec<&Operation>> = BTreeMap::new();
     for operation in &evidence.history.operations {
         if let Some(context) = operation.request.context() {
@@ -33,26 +33,26 @@ pub(super) fn check(evidence: &Evidence, record: &Record) -> Found {
         }
         let one_body = bodies.len() == 1;
         for calls in bodies.into_values() {
-            same_answers(source, request, &calls, one_body, &mut found);
+            check_same_response(source, request, &calls, one_body, &mut found);
         }
     }
     found
 }
 
-/// All final answers to one request must be one.
-fn same_answers(source: &str, request: &str, calls: &[&Operation], one_body: bool, found: &mut Found) {
+/// All final responses to one request must be identical.
+fn check_same_response(source: &str, request: &str, calls: &[&Operation], one_body: bool, found: &mut Violations) {
     let mut first: Option<&Told> = None;
     for call in calls {
-        let is_answer = match &call.told {
+        let is_response = match &call.told {
             Told::Applied(_) => true,
-            // Its answer is gone, or another body came first: no answer to this request.
+            // The response has expired, or another body used the id first: not a response to this request.
             Told::Refused(reason) if reason == "REQUEST_EXPIRED" => false,
             Told::Refused(reason) if reason == "REQUEST_ID_REUSED" && !one_body => false,
             // The service itself may refuse to drain a node, without asking the ledger.
             Told::Refused(reason) => is_final(reason) && !matches!(*call.request, Request::DrainNode(_)),
             Told::Unknown => false,
         };
-        if !is_answer {
+        if !is_response {
             continue;
         }
         match first {
@@ -81,7 +81,7 @@ mod tests {
     use super::*;
 
     fn judge(evidence: &Evidence) -> Vec<String> {
-        sample::words(check(evidence, &Record::of(evidence)))
+        sample::messages(check(evidence, &Record::of(evidence)))
     }
 
     #[test]

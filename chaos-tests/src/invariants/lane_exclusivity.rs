@@ -2,10 +2,10 @@
 
 use portcullis_domain::audit::Promise;
 
-use super::{Found, Record};
+use super::{Record, Violations};
 
-pub(super) fn check(record: &Record) -> Found {
-    Found::by_audit("P4", record, Promise::OneLane)
+pub(super) fn check(record: &Record) -> Violations {
+    Violations::by_audit("P4", record, Promise::OneLane)
 }
 
 #[cfg(test)]
@@ -17,7 +17,7 @@ mod tests {
     use super::*;
 
     fn judge(evidence: &Evidence) -> Vec<String> {
-        sample::words(check(&Record::of(evidence)))
+        sample::messages(check(&Record::of(evidence)))
     }
 
     #[test]

@@ -1,18 +1,18 @@
-//! P3: reads marked linearizable see every write acknowledged before them, and never less than such a read before them. For
-//! each container, one order of changes and reads explains all that clients were told.
+//! P3: linearizable reads see every write acknowledged before them, and are monotonic. For each container, a single order of
+//! writes and reads explains all responses.
 
 use portcullis_proto::v1 as pb;
 use prost::Message as _;
 
-use super::{Evidence, Found, Record, Replayed};
+use super::{Evidence, Record, Replayed, Violations};
 use crate::history::{Operation, Request};
 use crate::linearizability;
 use crate::write::Told;
 
-pub(super) fn check(evidence: &Evidence, record: &Record, replayed: &Replayed) -> Found {
-    let mut found = Found::of("P3");
-    never_less(evidence, &mut found);
-    as_logged(evidence, replayed, &mut found);
+pub(super) fn check(evidence: &Evidence, record: &Record, replayed: &Replayed) -> Violations {
+    let mut found = Violations::of("P3");
+    check_monotonic(evidence, &mut found);
+    check_against_log(evidence, replayed, &mut found);
     match linearizability::registers(&evidence.history, record) {
         Err(why) => found.add(why),
         Ok(registers) => {
@@ -26,14 +26,14 @@ pub(super) fn check(evidence: &Evidence, record: &Record, replayed: &Replayed) -
     found
 }
 
-/// How much must have been seen: command number and entries of the log.
+/// The lower bound for a read: command number and log size.
 #[derive(Debug, Clone, Copy, Default)]
-struct Known {
+struct LowerBound {
     command: u64,
     entries: u64,
 }
 
-fn never_less(evidence: &Evidence, found: &mut Found) {
+fn check_monotonic(evidence: &Evidence, found: &mut Violations) {
     let mut events: Vec<(u64, bool, &Operation)> = Vec::new();
     for operation in &evidence.history.operations {
         events.push((operation.invoked.order, false, operation));
@@ -42,10 +42,10 @@ fn never_less(evidence: &Evidence, found: &mut Found) {
         }
     }
     events.sort_by_key(|(order, ..)| *order);
-    let mut known = Known::default();
+    let mut known = LowerBound::default();
     let mut at_call = std::collections::BTreeMap::new();
-    for (_, is_answer, operation) in events {
-        if !is_answer {
+    for (_, is_response, operation) in events {
+        if !is_response {
             at_call.insert(operation.invoked.order, known);
             continue;
         }
@@ -77,8 +77,8 @@ fn never_less(evidence: &Evidence, found: &mut Found) {
     }
 }
 
-/// What a read says of a container, also a local one, is what the log says it was at that version.
-fn as_logged(evidence: &Evidence, replayed: &Replayed, found: &mut Found) {
+/// Every read of a container, including a local one, matches the log at that version.
+fn check_against_log(evidence: &Evidence, replayed: &Replayed, found: &mut Violations) {
     for operation in &evidence.history.operations {
         let (Request::GetInspection(_), Told::Applied(bytes)) = (&*operation.request, &operation.told) else {
             continue;
@@ -113,10 +113,10 @@ mod tests {
 
     fn judge(evidence: &Evidence) -> Vec<String> {
         let record = Record::of(evidence);
-        sample::words(check(evidence, &record, &Replayed::of(&record)))
+        sample::messages(check(evidence, &record, &Replayed::of(&record)))
     }
 
-    /// Changes the answer of the last linearizable read of a container.
+    /// Changes the response to the last linearizable read of a container.
     fn reread(run: &mut Evidence, change: impl FnOnce(&mut pb::GetInspectionResponse)) {
         let read = run
             .history
@@ -164,7 +164,7 @@ mod tests {
             inspection.stage = stage.into();
         });
         let found = judge(&run);
-        // What both found is said by the one that says why; if they did not agree, that would be said.
+        // If both checkers find it, only the one with an explanation reports; a disagreement would be reported too.
         assert!(found.iter().any(|what| what.starts_with("Container(")), "{found:?}");
         assert!(!found.iter().any(|what| what.contains("checker")), "{found:?}");
     }

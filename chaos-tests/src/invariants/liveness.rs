@@ -1,11 +1,11 @@
-//! P10: faults end. When they do, the cluster serves again without an operator, and everything that is open is concluded.
+//! P10: liveness. After faults end, the cluster recovers without an operator, and every open inspection is concluded.
 
 use std::time::Duration;
 
-use super::{Evidence, Found};
+use super::{Evidence, Violations};
 
-pub(super) fn check(evidence: &Evidence) -> Found {
-    let mut found = Found::of("P10");
+pub(super) fn check(evidence: &Evidence) -> Violations {
+    let mut found = Violations::of("P10");
     for recovery in &evidence.recoveries {
         let mut late = |what: &str, at: Option<Duration>, within: Duration| match at {
             Some(at) if at.saturating_sub(recovery.healed) <= within => {}
@@ -44,7 +44,7 @@ mod tests {
         };
         change(&mut recovery);
         run.recoveries.push(recovery);
-        sample::words(check(&run))
+        sample::messages(check(&run))
     }
 
     #[test]

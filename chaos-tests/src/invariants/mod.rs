@@ -1,7 +1,7 @@
-//! The promises P1 to P10, P13, P15 and P19, each a check of what a run left behind: what clients saw, and what the nodes hold.
+//! Checks of the invariants P1 to P10, P13, P15 and P19 after a run, against the clients' history and the nodes' state.
 //!
-//! A check judges evidence and asks nobody. The runner gathers: a [`crate::history::History`] from its workload, the
-//! logs from the nodes, and what only it knows, such as when everything was healed.
+//! A check only reads evidence and makes no requests. The runner collects a [`crate::history::History`] from its workload, the
+//! logs from the nodes, and facts that only it knows, such as when all faults were healed.
 
 mod bounded_work;
 mod durability;
@@ -25,10 +25,10 @@ use portcullis_domain::audit::Promise;
 
 pub use crate::evidence::{CutOff, Evidence, Figure, Head, Record, Recovery, Replayed};
 
-/// A broken promise.
+/// An invariant violation.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Violation {
-    /// Which, such as `P4`.
+    /// The invariant, such as `P4`.
     pub promise: &'static str,
     /// What was found, and where.
     pub what: String,
@@ -40,13 +40,13 @@ impl fmt::Display for Violation {
     }
 }
 
-/// Collects what one check finds.
-struct Found {
+/// Collects the violations of one invariant.
+struct Violations {
     promise: &'static str,
     violations: Vec<Violation>,
 }
 
-impl Found {
+impl Violations {
     fn of(promise: &'static str) -> Self {
         Self {
             promise,
@@ -54,7 +54,7 @@ impl Found {
         }
     }
 
-    /// Beginning with what the log alone says against the promise.
+    /// Starts with the violations that the audit of the log found.
     fn by_audit(promise: &'static str, record: &Record, audited: Promise) -> Self {
         let mut found = Self::of(promise);
         for breach in record.breaches.iter().filter(|breach| breach.promise == audited) {
@@ -71,7 +71,7 @@ impl Found {
     }
 }
 
-/// All promises, in their order. Nothing is found if all were kept.
+/// Checks all invariants in order. The result is empty if all hold.
 pub fn check(evidence: &Evidence) -> Vec<Violation> {
     let record = Record::of(evidence);
     let replayed = Replayed::of(&record);
@@ -93,7 +93,7 @@ pub fn check(evidence: &Evidence) -> Vec<Violation> {
     found.into_iter().flat_map(|found| found.violations).collect()
 }
 
-/// P13 alone: are the readings of every conclusion still there?
+/// Checks only P13: the readings of every conclusion are still stored.
 pub fn readings_kept(evidence: &Evidence) -> Vec<Violation> {
     reading_retention::check(evidence, &Record::of(evidence)).violations
 }

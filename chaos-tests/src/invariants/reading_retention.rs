@@ -1,17 +1,17 @@
-//! P13: the raw readings behind every conclusion survive the loss of any node for as long as the port's rules keep them. Whatever
-//! the log names and does not say to be deleted is whole on two nodes at the end, when the nodes have had time to copy what faults
-//! took, and on the one that there is if there is only one. What was moved to the archive comes back from there.
+//! P13: the raw readings behind every conclusion survive the loss of any node for their retention period. At the end, after the
+//! nodes have had time to re-replicate, every reading that the log references and has not deleted is intact on two nodes, or on
+//! the only node. Archived readings can be retrieved from the archive.
 
 use std::collections::BTreeMap;
 
 use portcullis_domain::replica_placement::{COPIES, Mention, mentioned};
 
-use super::{Evidence, Found, Record};
+use super::{Evidence, Record, Violations};
 
-pub(super) fn check(evidence: &Evidence, record: &Record) -> Found {
-    let mut found = Found::of("P13");
+pub(super) fn check(evidence: &Evidence, record: &Record) -> Violations {
+    let mut found = Violations::of("P13");
     let wanted = COPIES.min(evidence.logs.len());
-    // What cannot be read is for other checks.
+    // Other checks report unreadable entries.
     let mentions = || {
         let mentions = (0..).zip(&record.bytes);
         mentions.filter_map(|(entry, leaf)| Some((entry, mentioned(leaf).ok()??)))
@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     fn judge(evidence: &Evidence) -> Vec<String> {
-        sample::words(check(evidence, &Record::of(evidence)))
+        sample::messages(check(evidence, &Record::of(evidence)))
     }
 
     #[test]

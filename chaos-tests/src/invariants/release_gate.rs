@@ -9,10 +9,10 @@ use portcullis_domain::inspection::Stage;
 use portcullis_domain::routing::{ArrivalMode, Direction};
 use portcullis_domain::selection::Ground;
 
-use super::{Found, Record};
+use super::{Record, Violations};
 
-pub(super) fn check(record: &Record) -> Found {
-    let mut found = Found::by_audit("P19", record, Promise::ReleaseGate);
+pub(super) fn check(record: &Record) -> Violations {
+    let mut found = Violations::by_audit("P19", record, Promise::ReleaseGate);
     // The workload has one terminal. Once it has reported a gate-in, later exports wait for theirs.
     let (mut untouched, mut waiting, mut reports_gate_ins) = (BTreeSet::new(), BTreeSet::new(), false);
     for (entry, leaf) in &record.leaves {

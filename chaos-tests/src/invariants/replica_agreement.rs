@@ -1,18 +1,18 @@
-//! P6: all replicas hold the same log: the same size, the same leaves, and at each size the one Merkle root of RFC 6962, which is
-//! computed here from the leaves by its definition's frontier. What nodes state is compared with it, as is what watchers saw.
+//! P6: all replicas hold the same log: the same size, the same leaves, and at each size the same RFC 6962 Merkle root, recomputed
+//! here from the leaves with a frontier. The roots that nodes report and the streams that watchers saw are checked against it.
 
 use portcullis_domain::id::Digest;
 use portcullis_domain::merkle::{Frontier, leaf_hash};
 use portcullis_proto::v1 as pb;
 use prost::Message as _;
 
-use super::{Evidence, Found, Replayed};
+use super::{Evidence, Replayed, Violations};
 use crate::evidence::digest;
 use crate::history::Request;
 use crate::write::Told;
 
-pub(super) fn check(evidence: &Evidence, replayed: &Replayed) -> Found {
-    let mut found = Found::of("P6");
+pub(super) fn check(evidence: &Evidence, replayed: &Replayed) -> Violations {
+    let mut found = Violations::of("P6");
     let sizes: Vec<(u64, usize)> = evidence.logs.iter().map(|(node, log)| (*node, log.len())).collect();
     if sizes.windows(2).any(|pair| pair[0].1 != pair[1].1) {
         found.add(format!("the nodes hold different numbers of entries: {sizes:?}"));
@@ -30,7 +30,7 @@ pub(super) fn check(evidence: &Evidence, replayed: &Replayed) -> Found {
         frontier.append(leaf_hash(leaf));
         roots.push(frontier.root());
     }
-    // The ledger that is rebuilt from what the leaves say has the root in its state: encoding them again gives the same bytes.
+    // The ledger rebuilt from the decoded leaves has the root in its state: re-encoding them must give the same bytes.
     if replayed.roots.len() == roots.len() && replayed.roots.last() != roots.last() {
         found.add("the leaves, read and written again, give another root");
     }
@@ -86,7 +86,7 @@ mod tests {
     use crate::history::Hole;
 
     fn judge(evidence: &Evidence) -> Vec<String> {
-        sample::words(check(evidence, &Replayed::of(&Record::of(evidence))))
+        sample::messages(check(evidence, &Replayed::of(&Record::of(evidence))))
     }
 
     #[test]

@@ -1,16 +1,15 @@
-//! P8: a decision can be derived again from the log alone, bit for bit: the same evidence under the same policy gives the same
-//! result, and so do the inputs of a selection.
-//! Every leaf reads and writes to the same bytes, and log time, by which ages are judged, never goes back, but for what a
-//! wrong clock had put far ahead.
+//! P8: reproducibility. A decision can be re-derived from the log alone, bit for bit: the same evidence and policy give the same
+//! result, as do the inputs of a selection. Every leaf round-trips to the same bytes. Log time, which determines ages, is
+//! monotonic, unless a skewed clock had put it far ahead.
 
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::event::Event;
 use portcullis_domain::ledger::TIME_AHEAD_MS;
 
-use super::{Found, Record, Replayed};
+use super::{Record, Replayed, Violations};
 
-pub(super) fn check(record: &Record, replayed: &Replayed) -> Found {
-    let mut found = Found::of("P8");
+pub(super) fn check(record: &Record, replayed: &Replayed) -> Violations {
+    let mut found = Violations::of("P8");
     for (entry, why) in &record.unreadable {
         found.add(format!("entry {entry} cannot be read: {why}"));
     }
@@ -121,7 +120,7 @@ mod tests {
 
     fn judged(evidence: &Evidence) -> Vec<String> {
         let record = Record::of(evidence);
-        sample::words(check(&record, &Replayed::of(&record)))
+        sample::messages(check(&record, &Replayed::of(&record)))
     }
 
     #[test]

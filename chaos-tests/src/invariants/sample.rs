@@ -1,5 +1,5 @@
-//! A small run that keeps every promise, for the tests of the checks: two containers, one released and gone, one held and let go
-//! by an officer. And the ways to plant lies into it.
+//! Test fixture for the checks: a small run that satisfies every invariant, and helpers that inject violations. One container is
+//! released and departs; the other is held, then released by an officer.
 #![allow(clippy::unwrap_used, reason = "a sample that cannot be made fails its tests")]
 
 use std::sync::Arc;
@@ -24,29 +24,29 @@ use portcullis_domain::replica_placement::readings_of;
 use portcullis_proto::v1 as pb;
 use prost::Message as _;
 
-use super::{Evidence, Found, Head};
+use super::{Evidence, Head, Violations};
 use crate::history::{BarrierOrder, Misdeed, Moment, Operation, Request, Wrong};
 use crate::write::Told;
 
 const BEGIN: u64 = 1_767_225_600_000;
-const GONE: &str = "MSKU1234565";
+const DEPARTED: &str = "MSKU1234565";
 const HELD: &str = "CONU1234567";
 const LANE: LaneId = LaneId(1);
 const SENSORS: [Modality; 3] = [Modality::Radiation, Modality::Weighbridge, Modality::Ocr];
 
-/// What a check found, in its words.
-pub(super) fn words(found: Found) -> Vec<String> {
+/// The messages of a check's violations.
+pub(super) fn messages(found: Violations) -> Vec<String> {
     found.violations.into_iter().map(|violation| violation.what).collect()
 }
 
-/// A run that keeps every promise.
+/// A run that satisfies every invariant.
 pub(crate) fn run() -> Evidence {
     let mut port = SamplePort::default();
-    port.found();
-    let gone = port.announce(GONE);
+    port.bootstrap();
+    let gone = port.announce(DEPARTED);
     let held = port.announce(HELD);
     port.screen(gone, -15_000);
-    port.read(GONE);
+    port.read(DEPARTED);
     port.screen(held, 60_000);
     let request = Request::Adjudicate(pb::AdjudicateRequest {
         context: context("customs", "ruling"),
@@ -56,10 +56,10 @@ pub(crate) fn run() -> Evidence {
         ..pb::AdjudicateRequest::default()
     });
     port.write(request);
-    port.read(GONE);
+    port.read(DEPARTED);
     let request = Request::ReportDeparture(pb::ReportDepartureRequest {
         context: context("gate", "departure"),
-        equipment_id: GONE.to_owned(),
+        equipment_id: DEPARTED.to_owned(),
     });
     port.write(request);
     let head = Head {
@@ -77,7 +77,7 @@ pub(crate) fn run() -> Evidence {
     port.evidence
 }
 
-/// The run, and after it these events.
+/// The run with these events appended.
 pub(crate) fn and_then(events: Vec<Event>) -> Evidence {
     let mut run = run();
     let last = leaf(&run, run.logs[&1].len() - 1).number;
@@ -95,7 +95,7 @@ pub(crate) fn and_then(events: Vec<Event>) -> Evidence {
     run
 }
 
-/// The run in which the evidence that released a container was another one than when it was concluded.
+/// The run with the evidence that released a container altered after its conclusion.
 pub(crate) fn with_evidence(change_pieces: impl FnOnce(&mut Vec<Piece>)) -> Evidence {
     let mut run = run();
     change(&mut run, entry("evidence_recorded"), |event| {
@@ -179,12 +179,12 @@ pub(crate) fn changed_adjudication(run: &Evidence) -> (usize, Vec<u8>) {
     (entry, leaf.bytes())
 }
 
-/// A version of the container that is gone, right after its announcement.
+/// The version of the departed container right after its announcement.
 pub(crate) fn earlier_state(run: &Evidence) -> (u64, pb::Stage) {
     (leaf(run, entry("announced")).number.0, pb::Stage::Announced)
 }
 
-/// A misdeed at a reading that was used to release a container.
+/// An injected fault in a reading that was used to release a container.
 pub(crate) fn wrong(run: &Evidence, misdeed: Misdeed) -> Wrong {
     Wrong {
         at: run.history.operations[0].invoked,
@@ -211,7 +211,7 @@ pub(crate) fn is_placement(bytes: &[u8]) -> bool {
     from_bytes::<Leaf>(bytes).is_ok_and(|leaf| matches!(leaf.event, Event::Placed { .. }))
 }
 
-/// Who asks.
+/// A request context.
 pub(crate) fn context(source: &str, request: &str) -> Option<pb::RequestContext> {
     Some(pb::RequestContext {
         source: source.to_owned(),
@@ -224,7 +224,7 @@ fn leaf(run: &Evidence, entry: usize) -> Leaf {
     from_bytes(&run.logs[&1][entry]).unwrap()
 }
 
-/// A port in one thread: a ledger, and everybody who asks it.
+/// A single-threaded port: a ledger and all its clients.
 #[derive(Default)]
 struct SamplePort {
     ledger: Ledger,
@@ -263,7 +263,7 @@ impl SamplePort {
         }));
     }
 
-    fn found(&mut self) {
+    fn bootstrap(&mut self) {
         let node = NodeId(1);
         let boot = BootId(1);
         self.apply(CommandBody::Cluster(ClusterCommand::Found {
@@ -310,7 +310,7 @@ impl SamplePort {
         }
     }
 
-    /// A write as a client makes it, with its answer.
+    /// Performs a client's write and records its response.
     fn write(&mut self, request: Request) -> Applied {
         let command = command(&request);
         let invoked = self.moment();
@@ -326,7 +326,7 @@ impl SamplePort {
             Request::ReportDeparture(_) => pb::ReportDepartureResponse { applied: answer }.encode_to_vec(),
             _ => pb::DefineLaneResponse { applied: answer }.encode_to_vec(),
         };
-        self.put_down(invoked, request, bytes);
+        self.record_operation(invoked, request, bytes);
         applied
     }
 
@@ -347,7 +347,7 @@ impl SamplePort {
         inspection
     }
 
-    /// From the manifest to the conclusion and the barrier; every source weighs so much.
+    /// Screens a container from manifest to conclusion and barrier order; every sensor reports `weight`.
     fn screen(&mut self, inspection: InspectionNo, weight: i32) {
         let fusion = ActorKey::Fusion(shard_of(inspection));
         let lane = ActorKey::Lane(LANE);
@@ -448,10 +448,10 @@ impl SamplePort {
             consistency: pb::Consistency::Quorum.into(),
             view: pb::InspectionView::Basic.into(),
         });
-        self.put_down(invoked, request, answer.encode_to_vec());
+        self.record_operation(invoked, request, answer.encode_to_vec());
     }
 
-    fn put_down(&mut self, invoked: Moment, request: Request, answer: Vec<u8>) {
+    fn record_operation(&mut self, invoked: Moment, request: Request, answer: Vec<u8>) {
         let returned = Some(self.moment());
         self.evidence.history.operations.push(Operation {
             client: "somebody".into(),
@@ -477,7 +477,7 @@ fn device(modality: Modality) -> DeviceId {
     DeviceId::new(format!("lane-1-{modality}")).unwrap()
 }
 
-/// What a node makes of a request.
+/// Decodes a request as a node does.
 fn command(request: &Request) -> ExternalCommand {
     use portcullis_wire::write;
     let command = match request.clone() {

@@ -1,12 +1,12 @@
-//! P15: nobody alone takes a container out of a selection, redraws it, or lifts its hold. The domain's audit judges this from
+//! P15: no single person can take a container out of a selection, redraw it or lift its hold. The domain's audit checks this from
 //! the leaves.
 
 use portcullis_domain::audit::Promise;
 
-use super::{Found, Record};
+use super::{Record, Violations};
 
-pub(super) fn check(record: &Record) -> Found {
-    Found::by_audit("P15", record, Promise::SelectionStands)
+pub(super) fn check(record: &Record) -> Violations {
+    Violations::by_audit("P15", record, Promise::SelectionStands)
 }
 
 #[cfg(test)]
@@ -20,14 +20,14 @@ mod tests {
     #[test]
     fn the_release_and_the_departure_of_a_container_on_hold_are_found() {
         let mut run = sample::run();
-        assert_eq!(sample::words(check(&Record::of(&run))), [""; 0]);
+        assert_eq!(sample::messages(check(&Record::of(&run))), [""; 0]);
         let hold = Event::HoldPlaced {
             inspection: None,
             equipment: run.history.orders[0].equipment.clone(),
             note: Digest([1; 32]),
         };
         sample::insert(&mut run, sample::first_announcement(), hold);
-        let found = sample::words(check(&Record::of(&run)));
+        let found = sample::messages(check(&Record::of(&run)));
         assert_eq!(found.len(), 2, "{found:?}");
         assert!(
             found.iter().all(|what| what.ends_with("while it is on hold")),

@@ -1,4 +1,4 @@
-//! What a learned model is told of an image.
+//! Feature extraction: the inputs that a trained model receives for an X-ray image.
 
 use super::anomaly::greys::Greys;
 use super::anomaly::search::{SIZES_MM, Sign};
@@ -7,48 +7,48 @@ use super::appearance::Appearance;
 use super::assess::study::Study;
 use super::goods::{self, Order};
 
-/// Inner width of a container, centimetres: the way of the beam through the goods.
+/// Inner width of a container, in centimetres: the beam's path length through the goods.
 const WIDTH_CM: f64 = 235.0;
-/// Anomalies from this score on are counted.
-const COUNTED: f64 = 1.8;
+/// The minimum score of a counted anomaly.
+const COUNTED_SCORE_MIN: f64 = 1.8;
 
-/// Figures of [`standing_out`].
-const STANDING_OUT: usize = 3 * SIZES_MM.len() + 12;
-/// Where the figures about each subject end.
-const THICKER: usize = STANDING_OUT + SIZES_MM.len();
-const THINNER: usize = THICKER + STANDING_OUT;
+/// The number of features from [`anomaly_features`].
+const ANOMALY_FEATURES: usize = 3 * SIZES_MM.len() + 12;
+/// The end index of each subject's features.
+const THICKER: usize = ANOMALY_FEATURES + SIZES_MM.len();
+const THINNER: usize = THICKER + ANOMALY_FEATURES;
 const BODIES: usize = THINNER + 4;
 const LOAD: usize = BODIES + 7;
 const DARK: usize = LOAD + 1;
 const MACHINERY: usize = DARK + 2;
 const MASS: usize = MACHINERY + 2;
-/// Figures of the image alone, before it is compared with what such goods look like. The last is the order of the goods.
-pub(super) const OWN: usize = MASS + 1;
-/// Figures that goods of one chapter have in common.
+/// The number of features of the image alone, before comparison with typical goods of its kind. The last is the goods' order.
+pub(super) const IMAGE_FEATURES: usize = MASS + 1;
+/// The number of features that goods of one chapter have in common.
 pub const TRAITS: usize = 4;
-/// A figure that cannot be known. It lies below all values, so that trees give it a branch of its own.
+/// Marks a missing feature. It is below all values, so that trees give it a branch of its own.
 pub(super) const UNKNOWN: i32 = i32::MIN;
 /// See [`Condition`].
 pub(super) const CONDITIONS: usize = Condition::ALL.len();
 
-/// What the figures are about, for explanations.
+/// A group of features, for explanations.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Subject {
-    /// A place that is thicker than the goods.
+    /// An anomaly that is denser than the goods.
     Thicker,
-    /// A place that is thinner than the goods.
+    /// An anomaly that is less dense than the goods.
     Thinner,
-    /// How much there is, and how it lies.
+    /// The amount and distribution of the load.
     Load,
-    /// Parts that the beam does not get through.
+    /// Areas that the beam does not penetrate.
     Dark,
-    /// Shapes of bodies.
+    /// Human silhouettes.
     Bodies,
     /// Blocks in the reefer unit.
     Machinery,
     /// The mass against the declared one.
     Mass,
-    /// Looks of the goods against those of such goods.
+    /// The appearance of the goods against that of the declared kind.
     Kind,
 }
 
@@ -77,9 +77,9 @@ impl Subject {
         }
     }
 
-    /// What the figure at a position is about.
-    pub(super) fn of(figure: usize) -> Self {
-        match figure {
+    /// The group of the feature at an index.
+    pub(super) fn of(feature: usize) -> Self {
+        match feature {
             0..THICKER => Self::Thicker,
             THICKER..THINNER => Self::Thinner,
             THINNER..BODIES => Self::Bodies,
@@ -92,7 +92,7 @@ impl Subject {
     }
 }
 
-/// What a model must have met in training to weigh an image.
+/// An image property that must be within the training range for a model to score the image.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Condition {
     Depth,
@@ -128,11 +128,11 @@ impl Condition {
     }
 }
 
-/// An image of a whole load in figures.
+/// The feature vector of an image of a whole load.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Look {
-    /// Thousandths.
-    pub(super) own: [i32; OWN],
+    /// The features of the image alone, in thousandths.
+    pub(super) own: [i32; IMAGE_FEATURES],
     /// Thousandths, by [`Condition`].
     pub(super) conditions: [i32; CONDITIONS],
     /// Density, unevenness and height of the goods, and how far they fill the side; none without declared goods and their mass.
@@ -146,9 +146,9 @@ impl Look {
         let Study { outliers, mass, .. } = study;
         let seen = Appearance::of(&study.scene);
         let largest = outliers.silhouettes.first();
-        let mut known = standing_out(outliers, Sign::Denser);
+        let mut known = anomaly_features(outliers, Sign::Denser);
         known.extend(outliers.windows.faint.map(f64::from));
-        known.extend(standing_out(outliers, Sign::Lighter));
+        known.extend(anomaly_features(outliers, Sign::Lighter));
         known.extend([
             outliers.silhouettes.len() as f64,
             largest.map_or(0.0, |one| one.kg),
@@ -171,9 +171,9 @@ impl Look {
             mass.as_ref().map(|mass| mass.excess_kg / mass.sigma_kg),
             (study.order != Order::Unknown).then_some(f64::from(study.order as u8)),
         ];
-        let mut own = [UNKNOWN; OWN];
-        for (slot, figure) in own.iter_mut().zip(known.into_iter().map(Some).chain(optional)) {
-            *slot = figure.map_or(UNKNOWN, thousandths);
+        let mut own = [UNKNOWN; IMAGE_FEATURES];
+        for (slot, feature) in own.iter_mut().zip(known.into_iter().map(Some).chain(optional)) {
+            *slot = feature.map_or(UNKNOWN, thousandths);
         }
         Self {
             own,
@@ -215,9 +215,9 @@ impl Look {
     }
 }
 
-/// The best window of each size, the best anomaly, and how many more there are.
-fn standing_out(outliers: &Outliers, sign: Sign) -> Vec<f64> {
-    let mut figures = Vec::new();
+/// Features of the best window of each size, the best anomaly, and the number of further anomalies.
+fn anomaly_features(outliers: &Outliers, sign: Sign) -> Vec<f64> {
+    let mut features = Vec::new();
     for size in 0..SIZES_MM.len() {
         let best = outliers
             .windows
@@ -225,11 +225,11 @@ fn standing_out(outliers: &Outliers, sign: Sign) -> Vec<f64> {
             .iter()
             .find(|peak| (peak.size, peak.sign) == (size, sign));
         let of_best = best.map_or([0.0; 3], |peak| [peak.score, peak.contrast, peak.bare_score()]);
-        figures.extend(of_best.map(f64::from));
+        features.extend(of_best.map(f64::from));
     }
     let of_sign = |anomaly: &&Anomaly| (anomaly.excess_kg > 0.0) == (sign == Sign::Denser);
     let anomalies: Vec<&Anomaly> = outliers.anomalies.iter().filter(of_sign).collect();
-    figures.extend(anomalies.first().map_or([0.0; 9], |best| {
+    features.extend(anomalies.first().map_or([0.0; 9], |best| {
         let shape = best.window.columns.len() as f64 / best.window.rows.len() as f64;
         [
             best.score,
@@ -243,16 +243,16 @@ fn standing_out(outliers: &Outliers, sign: Sign) -> Vec<f64> {
             best.score / (1.0 + outliers.misfit / 4.0),
         ]
     }));
-    let counted = || anomalies.iter().filter(|anomaly| anomaly.score >= COUNTED);
-    figures.extend([
+    let counted = || anomalies.iter().filter(|anomaly| anomaly.score >= COUNTED_SCORE_MIN);
+    features.extend([
         anomalies.get(1).map_or(0.0, |second| second.score),
         counted().count() as f64,
         counted().map(|anomaly| anomaly.excess_kg.abs()).sum(),
     ]);
-    figures
+    features
 }
 
-/// In thousandths, as trees ask for it.
+/// Converts to thousandths, the fixed-point format of the trees.
 pub(super) fn thousandths(value: f64) -> i32 {
     const LIMIT: f64 = 1e9;
     if value.is_nan() {

@@ -24,7 +24,7 @@ use portcullis_domain::id::Digest;
 use training::Training;
 
 use super::View;
-use super::features::{Look, OWN, Subject, TRAITS, UNKNOWN, thousandths};
+use super::features::{IMAGE_FEATURES, Look, Subject, TRAITS, UNKNOWN, thousandths};
 use super::site::SiteParts;
 use super::site::structure::{Structure, StructurePicture};
 use super::site::structure_match::StructureMatch;
@@ -52,7 +52,7 @@ const CHAPTERS: usize = 99;
 /// Fewer images say too little about a chapter to compare others with it.
 const IMAGES_MIN: u32 = 5;
 /// Figures that trees ask about.
-const FIGURES: usize = OWN + 1 + TRAITS;
+const FIGURES: usize = IMAGE_FEATURES + 1 + TRAITS;
 /// No walk through all trees of a way may add up to more without signs, milli-decibans.
 const SUM_LIMIT: i64 = 1_000_000_000;
 /// Subjects that a finding names; the others are summed up.

@@ -1,4 +1,4 @@
-//! Every entry of an actor stands under the placement that the log knows for it at that point.
+//! Fencing audit: every entry of an actor carries the epoch of its live placement at that point in the log.
 
 use std::collections::BTreeMap;
 
@@ -7,27 +7,27 @@ use crate::base::id::{Epoch, NodeId};
 use crate::cluster::placement::ActorKey;
 use crate::log::event::{Actor, Event, Leaf};
 
-/// Where an actor is.
+/// An actor's latest placement.
 #[derive(Debug)]
-struct Home {
+struct Placement {
     epoch: Epoch,
     node: NodeId,
     live: bool,
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Homes(BTreeMap<ActorKey, Home>);
+pub(super) struct Placements(BTreeMap<ActorKey, Placement>);
 
-impl Homes {
+impl Placements {
     pub(super) fn follow(&mut self, leaf: &Leaf, seen: Coverage, found: &mut impl FnMut(String)) {
         if let Actor::Placed { key, epoch } = &leaf.actor {
             let kind = leaf.event.kind();
             match (self.0.get(key), seen) {
-                (Some(home), _) if home.live && home.epoch == *epoch => {}
-                (Some(home), _) => found(format!(
+                (Some(placement), _) if placement.live && placement.epoch == *epoch => {}
+                (Some(placement), _) => found(format!(
                     "{kind} is of {key} under {epoch}, whose placement is {} and {}",
-                    home.epoch,
-                    if home.live { "live" } else { "over" }
+                    placement.epoch,
+                    if placement.live { "live" } else { "over" }
                 )),
                 (None, Coverage::Since(first)) if epoch.0 < first.0 => {}
                 (None, _) => found(format!("{kind} is of {key}, which has no home")),
@@ -35,19 +35,19 @@ impl Homes {
         }
         match &leaf.event {
             Event::Placed { key, epoch, node, .. } => {
-                let home = Home {
+                let placement = Placement {
                     epoch: *epoch,
                     node: *node,
                     live: true,
                 };
-                let before = self.0.insert(key.clone(), home).map(|home| home.epoch);
+                let before = self.0.insert(key.clone(), placement).map(|placement| placement.epoch);
                 if epoch.0 != leaf.number.0 || before.is_some_and(|before| before >= *epoch) {
                     found(format!("it places {key} under {epoch}, after {before:?}"));
                 }
             }
             Event::NodeUp { node, .. } | Event::NodeDown { node, .. } => {
-                for home in self.0.values_mut().filter(|home| home.node == *node) {
-                    home.live = false;
+                for placement in self.0.values_mut().filter(|placement| placement.node == *node) {
+                    placement.live = false;
                 }
             }
             _ => {}

@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 
 use self::approvals::Approvals;
 use self::exits::Exits;
-use self::fencing::Homes;
+use self::fencing::Placements;
 use self::gate::Gate;
 use self::lanes::Lanes;
 use self::selections::Selections;
@@ -83,7 +83,7 @@ pub struct Audit {
     concluded: BTreeMap<InspectionNo, Option<u64>>,
     newest: Option<InspectionNo>,
     lanes: Lanes,
-    homes: Homes,
+    placements: Placements,
     exits: Exits,
     gate: Gate,
     selections: Selections,
@@ -151,7 +151,8 @@ impl Audit {
         }
         if !self.one_case {
             self.lanes.follow(leaf, seen, &mut |what| found(Promise::OneLane, what));
-            self.homes.follow(leaf, seen, &mut |what| found(Promise::Fenced, what));
+            self.placements
+                .follow(leaf, seen, &mut |what| found(Promise::Fenced, what));
         }
         self.exits
             .follow(leaf, seen, &mut |what| found(Promise::LeavesFree, what));

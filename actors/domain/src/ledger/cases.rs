@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet};
 
-use super::idempotency::RequestKey;
+use super::idempotency::IdempotencyKey;
 use crate::base::codec::{Canonical, CodecError, Reader};
 use crate::base::id::{CommandNo, InspectionNo};
 use crate::freight::equipment::EquipmentId;
@@ -31,12 +31,12 @@ struct Case {
 enum Requests {
     #[default]
     None,
-    One(RequestKey),
-    More(OrdSet<RequestKey>),
+    One(IdempotencyKey),
+    More(OrdSet<IdempotencyKey>),
 }
 
 impl Requests {
-    fn insert(&mut self, request: RequestKey) {
+    fn insert(&mut self, request: IdempotencyKey) {
         match self {
             Self::None => *self = Self::One(request),
             Self::One(first) if *first == request => {}
@@ -46,7 +46,7 @@ impl Requests {
         }
     }
 
-    fn into_vec(self) -> Vec<RequestKey> {
+    fn into_vec(self) -> Vec<IdempotencyKey> {
         match self {
             Self::None => Vec::new(),
             Self::One(request) => vec![request],
@@ -125,7 +125,7 @@ impl Cases {
     }
 
     /// Takes one out, and tells which requests had announced it, in order.
-    pub(super) fn close(&mut self, no: InspectionNo) -> Option<Vec<RequestKey>> {
+    pub(super) fn close(&mut self, no: InspectionNo) -> Option<Vec<IdempotencyKey>> {
         let Case {
             inspection,
             announced_by,
@@ -136,7 +136,7 @@ impl Cases {
     }
 
     /// Takes note of a request that announced one. False when it is not open.
-    pub(super) fn announced_by(&mut self, no: InspectionNo, request: RequestKey) -> bool {
+    pub(super) fn announced_by(&mut self, no: InspectionNo, request: IdempotencyKey) -> bool {
         let Some(case) = self.by_number.get_mut(&no) else {
             return false;
         };

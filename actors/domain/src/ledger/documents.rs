@@ -35,7 +35,7 @@ impl Ledger {
     /// The first outcome of the document command with this request id, if there was one. After a day it is a refusal with
     /// the reason `REQUEST_EXPIRED`.
     pub fn document_outcome(&self, request: &RequestId) -> Option<Outcome> {
-        self.answer_again(Fingerprint::of_document(request), request)
+        self.cached_response(Fingerprint::of_document(request), request)
     }
 
     pub(super) fn decide_document(

@@ -38,7 +38,7 @@ impl Ledger {
             events_in!(Policy) => self.evolve_policy(spot, actor, event),
             events_in!(Visit) => self.evolve_visit(spot, actor, event),
             events_in!(Movement) => self.evolve_movement(spot, &actor, event),
-            events_in!(Stop) => self.evolve_stop(spot, &actor, event),
+            events_in!(Stop) => self.evolve_agency_hold(spot, &actor, event),
             events_in!(Scan) => return self.evolve_scan(spot, actor, event),
             events_in!(Ruling) => self.evolve_ruling(spot, actor, event),
             events_in!(Alarm) => self.evolve_alarm(spot, actor, event),

@@ -1,8 +1,8 @@
-//! Answers to requests from outside: the first one is given again to whoever repeats the request.
+//! Idempotency of external requests: a retry receives the first response.
 //!
-//! A request is known by half of the SHA-256 of its source and id. The answer to an announcement stays while its inspection
-//! is open; from then on, and for every other request from the start, it is kept for [`ANSWERS_KEPT_MS`]. After that only
-//! the key stays, so that a very late repetition is refused instead of run.
+//! The idempotency key is half of the SHA-256 of a request's source and id. The response to an announcement is pinned while its
+//! inspection is open. After that, and for every other request from the start, it is cached for [`ANSWERS_KEPT_MS`]. Then only
+//! the key remains as a tombstone, so that a very late retry is refused instead of executed.
 
 use std::sync::Arc;
 
@@ -15,38 +15,38 @@ use crate::base::id::{CommandNo, Digest, EntryNo, InspectionNo, RequestId, Times
 use crate::log::command::{Command, CommandBody, ExternalBody, ExternalCommand};
 use crate::log::outcome::{Answer, Applied, Outcome, Refusal, RefusalReason};
 
-/// How many answers one command forgets at most: more than it can bring, so that they become fewer, and few enough that no
-/// command takes long, also after a day without any.
-const FORGOTTEN_AT_ONCE: usize = 64;
+/// The most responses that one command evicts: more than it can add, so that the cache shrinks, and few enough to keep every
+/// command fast, even after an idle day.
+const EVICTIONS_MAX: usize = 64;
 
-/// What a request is known by.
-pub(super) type RequestKey = Key;
-/// The first answers that are kept.
-pub(super) type Answers = DigestMap<Answered, 8>;
-/// Which requests were answered so long ago that only this is still known of them, for ever: so it has to be small.
-pub(super) type Spent = DigestMap<(), 64>;
+/// A request's idempotency key.
+pub(super) type IdempotencyKey = Key;
+/// The cached first responses.
+pub(super) type ResponseCache = DigestMap<CachedResponse, 8>;
+/// The keys of requests whose responses have expired. They are kept for ever, so entries must be small.
+pub(super) type Tombstones = DigestMap<(), 64>;
 
-/// The answer to a request that was taken in before.
+/// The cached response to an earlier request.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Answered {
-    /// Half of the digest of what was asked.
+pub(super) struct CachedResponse {
+    /// Half of the digest of the request body.
     body: [u8; 16],
-    /// The first answer.
-    outcome: Kept,
+    /// The first response.
+    outcome: CompactOutcome,
 }
 
-canonical!(struct Answered { body, outcome });
+canonical!(struct CachedResponse { body, outcome });
 
-/// An outcome as it is kept: there may be millions, nearly all of them of one kind.
+/// The compact form of a cached outcome: there may be millions, nearly all of one kind.
 #[derive(Debug, Clone, PartialEq, Eq)]
-enum Kept {
+enum CompactOutcome {
     /// An announcement opened the inspection of its own number.
     Opened { inspection: InspectionNo, entry: EntryNo },
     /// Anything else.
     Other(Arc<Outcome>),
 }
 
-impl Kept {
+impl CompactOutcome {
     fn of(outcome: &Outcome) -> Self {
         match outcome {
             Outcome::Applied(Applied {
@@ -91,8 +91,8 @@ impl Kept {
     }
 }
 
-/// As the outcome.
-impl Canonical for Kept {
+/// Encoded as an [`Outcome`].
+impl Canonical for CompactOutcome {
     fn put(&self, out: &mut Vec<u8>) {
         self.outcome().put(out);
     }
@@ -101,15 +101,15 @@ impl Canonical for Kept {
     }
 }
 
-/// What a request is recognised by: half the digests of its source and id, and of its body.
+/// Identifies a request: half the digest of its source and id, and half that of its body.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Fingerprint {
-    key: RequestKey,
+    key: IdempotencyKey,
     body: [u8; 16],
 }
 
 impl Fingerprint {
-    /// Of a step of a document, as [`Self::each`] computes it.
+    /// The fingerprint of a document step, as [`Self::each`] computes it.
     pub(super) fn of_document(request: &RequestId) -> Self {
         let mut key = Vec::new();
         put_document_key(request, &mut key);
@@ -119,11 +119,11 @@ impl Fingerprint {
         }
     }
 
-    /// Of each command; none of those that do not come from outside.
+    /// The fingerprint of each command; `None` for those that are not external.
     pub(super) fn each(commands: &[Command]) -> Vec<Option<Self>> {
         let mut bytes = Vec::with_capacity(512 * commands.len());
         let mut ends = Vec::with_capacity(2 * commands.len());
-        for external in commands.iter().filter_map(from_outside) {
+        for external in commands.iter().filter_map(as_external) {
             if matches!(&external.body, ExternalBody::Document(step) if step.is_content_addressed()) {
                 put_document_key(&external.request, &mut bytes);
                 ends.extend([bytes.len(); 2]);
@@ -143,20 +143,20 @@ impl Fingerprint {
             key: next(),
             body: next(),
         };
-        commands.iter().map(|one| from_outside(one).map(&mut of)).collect()
+        commands.iter().map(|one| as_external(one).map(&mut of)).collect()
     }
 }
 
 impl Ledger {
-    /// Requests are about to be looked up one after the other: brings what is needed for that into the processor's caches.
+    /// Prefetches the table entries of a batch of requests into the CPU cache.
     pub(super) fn prefetch(&self, requests: &[Option<Fingerprint>]) {
         let keys = || requests.iter().flatten().map(|request| request.key);
-        // How many are known does not matter, but that they were looked for does.
+        // The count is irrelevant; the lookups must not be optimised away.
         std::hint::black_box(self.answers.known(keys()) + self.spent.known(keys()));
     }
 
-    /// The answer to a request that was taken in before.
-    pub(super) fn answer_again(&self, fingerprint: Fingerprint, request: &RequestId) -> Option<Outcome> {
+    /// The cached response to an earlier request.
+    pub(super) fn cached_response(&self, fingerprint: Fingerprint, request: &RequestId) -> Option<Outcome> {
         if let Some(known) = self.answers.get(&fingerprint.key) {
             return Some(match mutant!(BodiesNotCompared, true, known.body == fingerprint.body) {
                 true => known.outcome.outcome(),
@@ -176,34 +176,34 @@ impl Ledger {
         })
     }
 
-    /// Keeps the first answer.
-    pub(super) fn keep_answer(&mut self, Fingerprint { key, body }: Fingerprint, outcome: &Outcome) {
+    /// Caches the first response.
+    pub(super) fn cache_response(&mut self, Fingerprint { key, body }: Fingerprint, outcome: &Outcome) {
         mutant!(RequestsForgotten, return);
-        let outcome = Kept::of(outcome);
-        let stays = outcome.inspection().is_some_and(|no| self.cases.announced_by(no, key));
-        if !stays {
+        let outcome = CompactOutcome::of(outcome);
+        let pinned = outcome.inspection().is_some_and(|no| self.cases.announced_by(no, key));
+        if !pinned {
             let now = self.now;
             if self.expiring.back().is_some_and(|(last, _)| *last > now) {
-                // Log time came back: what was stamped ahead of it would be kept for as long.
+                // Log time went back: clamp later timestamps, or their responses would expire late by as much.
                 self.expiring.iter_mut().for_each(|(since, _)| *since = now.min(*since));
             }
             self.expiring.push_back((now, key));
         }
-        self.answers.insert(key, Answered { body, outcome });
+        self.answers.insert(key, CachedResponse { body, outcome });
     }
 
-    /// Which answers stay with their inspection follows from the answers.
-    pub(super) fn find_staying(&mut self) {
-        for (key, answered) in self.answers.iter() {
-            if let Some(no) = answered.outcome.inspection() {
+    /// Derives from the cached responses which of them are pinned to an open inspection.
+    pub(super) fn restore_pinned_responses(&mut self) {
+        for (key, cached) in self.answers.iter() {
+            if let Some(no) = cached.outcome.inspection() {
                 self.cases.announced_by(no, *key);
             }
         }
     }
 
-    pub(super) fn forget_old_answers(&mut self) {
+    pub(super) fn evict_expired_responses(&mut self) {
         let horizon = Timestamp(self.now.0.saturating_sub(ANSWERS_KEPT_MS));
-        for _ in 0..FORGOTTEN_AT_ONCE {
+        for _ in 0..EVICTIONS_MAX {
             match self.expiring.front() {
                 Some((at, key)) if *at < horizon => {
                     let key = *key;
@@ -217,14 +217,14 @@ impl Ledger {
     }
 }
 
-fn from_outside(command: &Command) -> Option<&ExternalCommand> {
+fn as_external(command: &Command) -> Option<&ExternalCommand> {
     match &command.body {
         CommandBody::External(external) => Some(external),
         CommandBody::Actor(_) | CommandBody::Cluster(_) => None,
     }
 }
 
-/// No source is empty, so no caller can take the id of a document's step.
+/// No source is empty, so no caller's key can collide with that of a document step.
 fn put_document_key(request: &RequestId, out: &mut Vec<u8>) {
     String::new().put(out);
     request.put(out);
@@ -234,8 +234,8 @@ fn half(Digest(digest): Digest) -> [u8; 16] {
     std::array::from_fn(|at| digest[at])
 }
 
-/// The body without parties: their salts differ between two intakes of one request, and an unsalted hash of a name would
-/// outlive its erasure.
+/// Encodes the body without parties: their salts differ between retries, and an unsalted hash of a name would outlive its
+/// erasure.
 fn put_comparable(body: &ExternalBody, out: &mut Vec<u8>) {
     match body {
         ExternalBody::Announce(announcement) => announcement.put_without_parties(out),
@@ -258,7 +258,7 @@ fn put_comparable(body: &ExternalBody, out: &mut Vec<u8>) {
                 .filter(|finding| finding.code != FindingCode::GoodsVague);
             Vec::from_iter(of_caller.cloned()).put(out);
         }
-        // As the programs before knew it: a request that was sent to one of them is asked again here.
+        // Encoded as in earlier versions: a request that was sent to an older binary may be retried here.
         ExternalBody::Decide {
             inspection,
             ruling,

@@ -184,7 +184,7 @@ impl Ledger {
     ) -> Outcome {
         self.number = CommandNo(self.number.0 + 1);
         self.now = mutant!(ClockGoesBack, command.at, self.time_at(command.at));
-        self.forget_old_answers();
+        self.evict_expired_responses();
         if let Err(refusal) = self.admits(&command.body) {
             // Not kept as the answer: the same request is right once the cluster is upgraded.
             return Outcome::Refused(refusal);
@@ -222,7 +222,7 @@ impl Ledger {
     }
 
     fn apply_external(&mut self, command: ExternalCommand, fingerprint: Fingerprint, leaves: &mut Leaves) -> Outcome {
-        if let Some(outcome) = self.answer_again(fingerprint, &command.request) {
+        if let Some(outcome) = self.cached_response(fingerprint, &command.request) {
             return outcome;
         }
         if let Err(refusal) = self.founded() {
@@ -270,7 +270,7 @@ impl Ledger {
         self.keep_personal(parties, &outcome);
         self.keep_model(model, &outcome);
         self.keep_ruling(first, &outcome);
-        self.keep_answer(fingerprint, &outcome);
+        self.cache_response(fingerprint, &outcome);
         outcome
     }
 

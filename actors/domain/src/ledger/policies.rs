@@ -148,7 +148,7 @@ impl Ledger {
         }
         self.check_lanes_can(&policy)?;
         self.check_models(&policy)?;
-        self.check_checkpoints(by, &policy)?;
+        self.check_promotion_criteria(by, &policy)?;
         Decision::event(Event::PolicyAdopted { policy, reason })
     }
 

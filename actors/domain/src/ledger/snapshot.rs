@@ -8,7 +8,7 @@ use super::exits::Departures;
 use super::four_eyes::Origins;
 use super::rollout::Rollout;
 use super::targeting::{Sharing, Targets};
-use super::visits::{History, Stops};
+use super::visits::{AgencyHolds, History};
 use crate::auth::session::Sessions;
 use crate::auth::webhook::Webhooks;
 use crate::base::codec::{Canonical, CodecError, Reader};
@@ -163,7 +163,7 @@ impl Canonical for Ledger {
             devices: Canonical::take(from)?,
             answers: mutant!(
                 AnswersNotInSnapshot,
-                super::idempotency::Answers::take(from).map(|_| Default::default())?,
+                super::idempotency::ResponseCache::take(from).map(|_| Default::default())?,
                 Canonical::take(from)?,
             ),
             expiring: Canonical::take(from)?,
@@ -192,7 +192,7 @@ impl Canonical for Ledger {
             rollout: Rollout::default(),
             log_keys: imbl::Vector::new(),
             webhooks: Webhooks::default(),
-            stops: Stops::default(),
+            stops: AgencyHolds::default(),
             history: History::default(),
         };
         if version.is_some() != (ledger.version > Version::V1.number()) {
@@ -266,7 +266,7 @@ impl Canonical for Ledger {
             ledger.stops = Canonical::take(from)?;
             ledger.history = Canonical::take(from)?;
         }
-        ledger.find_staying();
+        ledger.restore_pinned_responses();
         Ok(ledger)
     }
 }

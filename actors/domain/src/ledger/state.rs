@@ -8,12 +8,12 @@ use super::SequenceWindow;
 use super::cases::Cases;
 use super::exits::Departures;
 use super::four_eyes::Origins;
-use super::idempotency::{Answers, RequestKey, Spent};
+use super::idempotency::{IdempotencyKey, ResponseCache, Tombstones};
 use super::log_keys::LogKey;
 use super::policies::Activation;
 use super::rollout::Rollout;
 use super::targeting::{Sharing, Targets};
-use super::visits::{History, Stops};
+use super::visits::{AgencyHolds, History};
 use crate::auth::access::{Grant, Name};
 use crate::auth::session::Sessions;
 use crate::auth::webhook::Webhooks;
@@ -59,10 +59,10 @@ pub struct Ledger {
     pub(super) placements: OrdMap<ActorKey, Placement>,
     pub(super) sequences: OrdMap<ActorKey, SequenceWindow>,
     pub(super) devices: OrdMap<DeviceId, DeviceMark>,
-    pub(super) answers: Answers,
+    pub(super) answers: ResponseCache,
     // In the order in which they are forgotten, each with the time from which it is kept.
-    pub(super) expiring: Vector<(Timestamp, RequestKey)>,
-    pub(super) spent: Spent,
+    pub(super) expiring: Vector<(Timestamp, IdempotencyKey)>,
+    pub(super) spent: Tombstones,
     pub(super) roster: OrdMap<NodeId, Enrolment>,
     /// The cluster that this one goes on from, until it has said so.
     pub(super) former: Option<ClusterId>,
@@ -102,7 +102,7 @@ pub struct Ledger {
     pub(super) log_keys: Vector<LogKey>,
     pub(super) webhooks: Webhooks,
     /// Only from cluster version 4 on.
-    pub(super) stops: Stops,
+    pub(super) stops: AgencyHolds,
     pub(super) history: History,
 }
 

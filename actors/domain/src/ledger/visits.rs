@@ -28,7 +28,7 @@ use crate::log::event::{Actor, Event, events_outside};
 use crate::log::outcome::{AnnouncedField, Answer, Applied, Outcome};
 use crate::log::transitions::Spot;
 
-pub(super) use agency_holds::Stops;
+pub(super) use agency_holds::AgencyHolds;
 pub use agency_holds::{LiftRequest, StopRecord};
 pub(super) use history::{End, History};
 pub(super) use journey::Journey;
@@ -51,8 +51,8 @@ impl Ledger {
                 reason,
             } => self.permit_move(inspection, destination, within_ms, returns, reason),
             VisitCommand::CancelPermit { inspection, reason } => self.cancel_permit(inspection, reason),
-            VisitCommand::PlaceStop { key, note } => self.place_stop(by, key, note),
-            VisitCommand::LiftStop { key, reason } => self.lift_stop(by, key, reason),
+            VisitCommand::PlaceStop { key, note } => self.place_agency_hold(by, key, note),
+            VisitCommand::LiftStop { key, reason } => self.lift_agency_hold(by, key, reason),
             VisitCommand::Close { inspection, reason } => self.close_visit(inspection, reason),
             VisitCommand::ReportNqr { inspection, status } => self.report_nqr(inspection, status),
         }
@@ -234,7 +234,7 @@ impl Ledger {
                 if arrived == Some(ArrivalMode::GateIn) {
                     self.note_gate_in(inspection);
                 }
-                self.recheck_stops(inspection);
+                self.recheck_agency_holds(inspection);
             }
             Event::MovePermitted { inspection, .. }
             | Event::PermitCancelled { inspection, .. }

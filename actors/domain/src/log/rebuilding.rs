@@ -87,7 +87,7 @@ pub fn open(entry: EntryNo, leaf: Leaf) -> Option<Inspection> {
 pub fn advance(case: &mut Inspection, entry: EntryNo, leaf: Leaf) {
     let spot = spot(entry, &leaf);
     match leaf.event {
-        Event::NodeUp { .. } | Event::NodeDown { .. } | Event::Placed { .. } => case.broke_off(spot),
+        Event::NodeUp { .. } | Event::NodeDown { .. } | Event::Placed { .. } => case.requeue_aborted(spot),
         event => case.follow(spot, &leaf.actor, event),
     }
 }

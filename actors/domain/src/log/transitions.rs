@@ -1,5 +1,5 @@
-//! What each event does to the inspection that it is about. The ledger follows it as it happens, [`crate::rebuilding`] again
-//! long after; both call this, so they cannot differ.
+//! State transitions: the effect of each event on its inspection. The ledger applies them live and [`crate::rebuilding`] replays
+//! them later; both call this code, so they cannot diverge.
 
 mod targeting;
 mod visit;
@@ -24,10 +24,10 @@ use crate::screening::selection::Targeting;
 use crate::screening::visit::Visit;
 use crate::sensing::evidence::Evidence;
 
-/// A container that was called up and never came is called up again no sooner than this, milliseconds of log time.
+/// The delay before a no-show container is called up again, in milliseconds of log time.
 pub const NO_SHOW_AGAIN_MS: u64 = 15 * 60 * 1000;
 
-/// Where and when an event stands in the log.
+/// An event's position and timestamp in the log.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Spot {
     pub(crate) entry: EntryNo,
@@ -74,8 +74,8 @@ impl Inspection {
         }
     }
 
-    /// Its call-up or pass broke off: it waits for a lane again.
-    pub(crate) fn broke_off(&mut self, spot: Spot) {
+    /// Requeues the inspection after its call-up or pass was aborted.
+    pub(crate) fn requeue_aborted(&mut self, spot: Spot) {
         self.version = spot.number;
         self.stage = Stage::Queued;
         self.pass_epoch = Epoch::NONE;
@@ -83,12 +83,12 @@ impl Inspection {
         self.rollout.assessment = None;
     }
 
-    /// Takes in an event that is about this inspection alone; others change nothing but the version.
+    /// Applies an event that concerns only this inspection; other events change only the version.
     pub(crate) fn follow(&mut self, spot: Spot, by: &Actor, event: Event) {
         let facts = self.facts();
         self.version = spot.number;
-        if self.attend(spot, by, &event) {
-            // What was signed was signed about the same.
+        if self.apply_casework(spot, by, &event) {
+            // The facts are unchanged, so signatures on them stay valid.
             self.attention.facts = Some(facts);
             return;
         }
@@ -161,10 +161,10 @@ impl Inspection {
             }
             Event::Aborted { cause, .. } => {
                 let called_up = matches!(self.stage, Stage::Assigned { .. });
-                self.broke_off(spot);
+                self.requeue_aborted(spot);
                 if called_up && cause == AbortCause::TimedOut {
-                    // It never came. As the oldest in the queue it would be called up again at once, and hold the lanes
-                    // up for ever; so others go first for a while, and it may still be claimed when it comes.
+                    // A no-show. As the oldest in the queue it would be called up again at once and block the lanes indefinitely.
+                    // It backs off instead, and can still be claimed when it arrives.
                     self.stage = Stage::Profiled;
                     self.ready_at = spot.at.plus_millis(NO_SHOW_AGAIN_MS);
                 }
@@ -264,8 +264,8 @@ impl Inspection {
         }));
     }
 
-    /// Takes in what officers do about it before anything is decided. False for every other event.
-    fn attend(&mut self, spot: Spot, by: &Actor, event: &Event) -> bool {
+    /// Applies officers' casework that precedes a decision. Returns false for every other event.
+    fn apply_casework(&mut self, spot: Spot, by: &Actor, event: &Event) -> bool {
         let Actor::External { principal, .. } = by else {
             return false;
         };

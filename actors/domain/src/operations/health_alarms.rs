@@ -1,4 +1,5 @@
-//! What is abnormal and in no command: clocks, disks and archives of nodes, lost readings, and lanes that nobody runs.
+//! Health alarms for conditions that no command reports: clock skew, full disks, archive failures, lost readings and lanes that
+//! no node runs.
 
 use std::collections::BTreeMap;
 
@@ -8,24 +9,24 @@ use crate::cluster::placement::ActorKey;
 use crate::ledger::Ledger;
 use crate::log::command::ClusterCommand;
 
-/// A clock that is further off those of the other nodes, milliseconds, stamps nothing and is reported.
+/// Maximum clock skew against the other nodes, in milliseconds. A node beyond it issues no timestamps and is reported.
 pub const CLOCK_OFF_MS: u64 = 2_000;
 
-/// Whether a disk is about to be full: when less than a tenth and less than 20 GB are free. Bytes.
+/// Whether a disk is nearly full: less than 10 % and less than 20 GB are free. Arguments are in bytes.
 pub fn is_running_full(free: u64, total: u64) -> bool {
     free < total / 10 && free < 20_000_000_000
 }
 
-/// What is known about a node's machine.
+/// The health of a node's host.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Condition {
-    /// How far its clock is ahead of those of the others; negative if behind.
+    /// Clock skew against the other nodes: positive if ahead, negative if behind.
     pub clock_error_ms: Option<i64>,
-    /// Bytes of its disk that are free, and all.
+    /// Free and total disk space, in bytes.
     pub disk: Option<(u64, u64)>,
 }
 
-/// Everything that is abnormal now, in words.
+/// The current clock, disk and lane alarm conditions, each with a description.
 pub fn causes(ledger: &Ledger, condition: impl Fn(NodeId) -> Condition) -> BTreeMap<AlarmKey, String> {
     let mut causes = BTreeMap::new();
     for (node, _) in ledger.nodes().filter(|(_, record)| record.up) {
@@ -51,7 +52,7 @@ pub fn causes(ledger: &Ledger, condition: impl Fn(NodeId) -> Condition) -> BTree
     causes
 }
 
-/// How a node is doing with raw readings.
+/// The health of a node's storage of raw readings.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Storage {
     /// Readings that it counts as lost. Each is counted by one node.
@@ -60,7 +61,7 @@ pub struct Storage {
     pub archive_fails: bool,
 }
 
-/// What is abnormal about raw readings now, in words.
+/// The current alarm conditions of raw readings, each with a description.
 pub fn storage_causes(ledger: &Ledger, storage: impl Fn(NodeId) -> Storage) -> BTreeMap<AlarmKey, String> {
     let mut causes = BTreeMap::new();
     let mut lost = 0_u64;
@@ -82,7 +83,7 @@ pub fn storage_causes(ledger: &Ledger, storage: impl Fn(NodeId) -> Storage) -> B
     causes
 }
 
-/// What has to be proposed so that the ledger's alarms are those of two looks in a row.
+/// The commands that raise and clear the ledger's alarms. Debounced: two consecutive checks must agree.
 pub fn changes(
     ledger: &Ledger,
     before: &BTreeMap<AlarmKey, String>,

@@ -1,7 +1,8 @@
-//! Where raw readings are kept: on the nodes that attract their inspection most, one zone after another, whichever node ran the lane.
+//! Replica placement of raw readings: the nodes with the highest rendezvous hash for the inspection, spread across zones,
+//! regardless of which node ran the lane.
 //!
-//! Every node finds that out by itself, from the ledger alone, so nobody keeps a table of who has what. Losing or adding a node
-//! changes only what it kept or takes over (rendezvous hashing).
+//! Every node computes the placement from the ledger alone, so there is no location table. Removing or adding a node moves only
+//! the replicas that it held or takes over.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -16,37 +17,40 @@ use crate::sensing::evidence::Evidence;
 
 pub use crate::cluster::replicas::{COPIES, COPIES_MAX, check_zone};
 
-/// A node that is down for longer than this, milliseconds of the port's clock, is counted on no more: another one takes over
-/// what it kept. Shorter than it takes to lose a second disk, longer than it takes to start a machine again.
+/// A node that is down for longer than this, in milliseconds of the port's clock, loses its replicas to other nodes. Shorter than
+/// the time to a second disk failure, longer than a reboot.
 pub const AWAY_MAX_MS: u64 = 10 * 60 * 1000;
 
-/// The first program that takes copies of readings knows this version.
-const SINCE: Version = Version::V2;
+/// The version of the first binary that accepts replicas of readings.
+const REPLICATION_SINCE: Version = Version::V2;
 
-/// The nodes that readings are kept on, by id: those that belong to the cluster and take copies, and are not away for long.
+/// The nodes eligible for replicas, by id: cluster members that accept replicas and have not been down for long.
 pub fn keepers(ledger: &Ledger, now: Timestamp) -> Vec<NodeId> {
-    let counted_on = |node: NodeId| {
+    let is_eligible = |node: NodeId| {
         ledger.node(node).is_some_and(|record| {
-            // A wrong clock may have put it into the future.
-            let there = record.up || now.0.abs_diff(record.since.0) <= AWAY_MAX_MS;
-            there && record.version >= SINCE.number()
+            // Clock skew may have put the timestamp in the future.
+            let available = record.up || now.0.abs_diff(record.since.0) <= AWAY_MAX_MS;
+            available && record.version >= REPLICATION_SINCE.number()
         })
     };
     let members = ledger.roster().filter(|(_, enrolment)| !enrolment.removed);
-    members.map(|(node, _)| node).filter(|node| counted_on(*node)).collect()
+    members
+        .map(|(node, _)| node)
+        .filter(|node| is_eligible(*node))
+        .collect()
 }
 
-/// The same nodes by how much they attract an inspection. [`Layout::ranked`] adds the zones.
+/// Sorts nodes by their rendezvous hash for an inspection, highest first. [`Layout::ranked`] also considers zones.
 pub fn ranked(inspection: InspectionNo, keepers: &[NodeId]) -> Vec<NodeId> {
     let mut ranked = keepers.to_vec();
     ranked.sort_by_cached_key(|node| Reverse((attraction(&inspection, *node), *node)));
     ranked
 }
 
-/// Everything that decides where a reading belongs.
+/// The inputs of replica placement.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Layout {
-    /// The nodes that keep readings, by id, each with its zone. A node without a zone is a zone of its own.
+    /// The eligible nodes, by id, each with its zone. A node without a zone is its own failure domain.
     nodes: Vec<(NodeId, String)>,
     copies: u64,
 }
@@ -77,7 +81,7 @@ impl Layout {
         }
     }
 
-    /// The same with only some of its nodes.
+    /// Restricts the layout to a subset of its nodes.
     #[must_use]
     pub fn only(mut self, stays: impl Fn(NodeId) -> bool) -> Self {
         self.nodes.retain(|(node, _)| stays(*node));
@@ -89,12 +93,12 @@ impl Layout {
         self.nodes.iter().map(|(node, _)| *node).collect()
     }
 
-    /// How many copies each reading has.
+    /// The effective replication factor.
     pub fn copies(&self) -> usize {
         self.nodes.len().min(usize::try_from(self.copies).unwrap_or(COPIES_MAX))
     }
 
-    /// What fails together with a node.
+    /// The node's zone, or the node itself if it has none.
     fn failure_domain(&self, node: NodeId) -> (&str, NodeId) {
         match self.nodes.iter().find(|(known, _)| *known == node) {
             Some((_, zone)) if !zone.is_empty() => (zone, NodeId::NONE),
@@ -109,8 +113,8 @@ impl Layout {
         zones.len()
     }
 
-    /// Its nodes in the order in which they keep the readings of an inspection: the best of each zone, then the second best of each,
-    /// and so on. The first [`copies`](Self::copies) keep them, and the others stand in.
+    /// The preference list for an inspection's readings: the best node of each zone, then the second best of each, and so on. The
+    /// first [`copies`](Self::copies) hold the replicas; the others are fallbacks.
     pub fn ranked(&self, inspection: InspectionNo) -> Vec<NodeId> {
         let mut seen = BTreeMap::new();
         let round = |node: NodeId| {
@@ -127,8 +131,8 @@ impl Layout {
         rounds.into_iter().map(|(_, node)| node).collect()
     }
 
-    /// Whether these nodes are enough, and in enough zones, to hold all copies of a reading. So if all of them are down, some
-    /// reading may be on no other node.
+    /// Whether these nodes are enough, and span enough zones, to hold all replicas of a reading. If so, a reading may be
+    /// unavailable while all of them are down.
     pub fn can_hold_all_copies(&self, nodes: &[NodeId]) -> bool {
         nodes.len() >= self.copies() && self.zones_of(nodes) >= self.copies().min(self.zones_of(&self.nodes()))
     }
@@ -137,23 +141,23 @@ impl Layout {
 /// What an entry of the decision log says about readings.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Mention {
-    /// It names some, which are about an inspection.
+    /// The entry references these readings of an inspection.
     Recorded(InspectionNo, Vec<Digest>),
-    /// They are not on the nodes' disks any longer.
+    /// Readings were deleted from the nodes' disks.
     Deleted {
-        /// Whose.
+        /// The inspections that they belong to.
         inspections: Vec<InspectionNo>,
         /// They are in the port's archive.
         archived: bool,
     },
-    /// An inspection is closed, at this time: from then on they are kept by the port's rules.
+    /// An inspection was closed at this time; from then on the port's retention rules apply to its readings.
     Closed(InspectionNo, Timestamp),
 }
 
-/// What an entry of the decision log says about readings; `None` if that is nothing. Passes over everything else without reading it.
+/// What a log entry says about readings, or `None`. Skips unrelated events without decoding them.
 ///
 /// # Errors
-/// When the bytes are no leaf.
+/// If the bytes are not a valid leaf.
 pub fn mentioned(leaf: &[u8]) -> Result<Option<Mention>, CodecError> {
     let from = &mut Reader::new(leaf);
     u8::skip(from)?;
@@ -187,10 +191,10 @@ pub fn mentioned(leaf: &[u8]) -> Result<Option<Mention>, CodecError> {
     }))
 }
 
-/// The readings that an entry of the decision log names, and the inspection that they are about; `None` if it names none.
+/// The readings that a log entry references, with their inspection; `None` if it references none.
 ///
 /// # Errors
-/// When the bytes are no leaf.
+/// If the bytes are not a valid leaf.
 pub fn readings_of(leaf: &[u8]) -> Result<Option<(InspectionNo, Vec<Digest>)>, CodecError> {
     Ok(match mentioned(leaf)? {
         Some(Mention::Recorded(inspection, digests)) => Some((inspection, digests)),

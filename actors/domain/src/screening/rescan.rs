@@ -1,9 +1,8 @@
-//! Looking again: the step between letting a container go and asking an officer.
+//! Rescans: the step between releasing a container and referring it to an officer.
 //!
-//! What the first look left doubtful, or could not see, often shows at once from another side. The policy says with what such
-//! containers are looked at again, and from which odds on it is worth the minutes; the engine proposes it, the ledger grants it,
-//! and the container is called up once more. It counts together with the first look. A port without such a lane loses nothing:
-//! there the first look decides alone.
+//! A view from another direction often resolves what the first scan left doubtful or could not see. The policy sets the rescan's
+//! modality and the odds from which it is worth the time. The engine proposes a rescan, the ledger grants it, and the container
+//! is called up again. The evidence of both scans is fused. In a port without a suitable lane, the first scan decides alone.
 
 use crate::base::codec::canonical;
 use crate::base::id::{EntryNo, PassNo, Timestamp};
@@ -13,18 +12,18 @@ use crate::sensing::evidence::Modality;
 
 pub use crate::screening::policy::rescan::LookAgain;
 
-/// A second look that was granted.
+/// A granted rescan.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SecondLook {
-    /// With what.
+    /// The modality of the rescan.
     pub with: Modality,
-    /// The pass that it comes after, whose evidence counts as well.
+    /// The preceding pass, whose evidence also counts.
     pub after: PassNo,
-    /// What was known then, and would have followed.
+    /// The verdict that would have applied without the rescan.
     pub verdict: Verdict,
     /// When it was granted.
     pub at: Timestamp,
-    /// Until when it is waited for.
+    /// The deadline for the rescan.
     pub ends: Timestamp,
     /// The log entry that granted it.
     pub entry: EntryNo,
@@ -32,22 +31,22 @@ pub struct SecondLook {
 
 canonical!(struct SecondLook { with, after, verdict, at, ends, entry });
 
-/// With what a container should be looked at again before this verdict on its first look becomes a conclusion; none if that would
-/// tell nothing or is not worth it. A view of one more side changes nothing about other people's papers, a wrong number or a
-/// detector adrift.
+/// The rescan to run before the verdict on the first scan becomes a conclusion; `None` if it would be uninformative or not worth
+/// the time. Another view cannot resolve mismatched documents, a wrong number or a drifting detector.
 pub fn worth_another(policy: &Policy, case: &Case<'_>, verdict: &Verdict) -> Option<LookAgain> {
-    let again = policy.look_again?;
+    let rescan = policy.look_again?;
     let scanned = case
         .evidence
         .iter()
         .any(|evidence| evidence.modality != Modality::Manifest);
-    let tells = |reason: &Reason| match reason {
+    let rescan_helps = |reason: &Reason| match reason {
         // A rescan uses a built-in sensor, which says nothing about a custom family.
         Reason::Score { family, tier, .. } => *tier == Tier::Review && family.custom().is_none(),
-        Reason::Missing { modality, .. } | Reason::NotSeen { modality, .. } => *modality == again.makes_up_for,
+        Reason::Missing { modality, .. } | Reason::NotSeen { modality, .. } => *modality == rescan.makes_up_for,
         Reason::NothingAgainst => true,
         Reason::Stale { .. } | Reason::Found { .. } | Reason::PassesExhausted { .. } | Reason::Drifting { .. } => false,
     };
-    let doubtful = verdict.tier > Tier::Release || verdict.scores.0.iter().any(|score| *score >= again.from);
-    (scanned && doubtful && !again.is_among(case.evidence) && verdict.reasons.iter().all(tells)).then_some(again)
+    let doubtful = verdict.tier > Tier::Release || verdict.scores.0.iter().any(|score| *score >= rescan.from);
+    (scanned && doubtful && !rescan.is_among(case.evidence) && verdict.reasons.iter().all(rescan_helps))
+        .then_some(rescan)
 }

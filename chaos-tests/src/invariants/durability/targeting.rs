@@ -1,4 +1,4 @@
-//! What the log has to say after an acknowledged write about rules, holds, approvals or examinations.
+//! The expected log entries for acknowledged writes about rules, holds, approvals and examinations.
 
 use portcullis_domain::event::Event;
 use portcullis_domain::selection::Ground;
@@ -9,8 +9,8 @@ use prost::Message as _;
 
 use crate::history::Request;
 
-/// Whether an event says what was asked and answered.
-pub(super) fn says(event: &Event, request: &Request, answer: &[u8]) -> bool {
+/// Whether an event matches the request and its response.
+pub(super) fn matches_request(event: &Event, request: &Request, answer: &[u8]) -> bool {
     match (request, event) {
         (Request::AddRule(asked), Event::RuleAdded { rule, spec }) => {
             let asked = asked.definition.clone().unwrap_or_default();
@@ -56,7 +56,7 @@ pub(super) fn says(event: &Event, request: &Request, answer: &[u8]) -> bool {
     }
 }
 
-/// Whether the answer says that a second officer has to approve; none if the request is not for this action.
+/// Whether the response awaits a second officer's approval; `None` if the request is not for this action.
 fn awaits_officer(action: &Action, request: &Request, answer: &[u8]) -> Option<bool> {
     match (request, action) {
         (Request::Waive(asked), Action::Waive { inspection }) if asked.inspection == inspection.0 => {

@@ -1,4 +1,4 @@
-//! What the log has to say after an acknowledged write about arrivals, exits, permits, closures and agencies' holds.
+//! The expected log entries for acknowledged writes about arrivals, exits, permits, closures and agency holds.
 
 use portcullis_domain::event::{Actor, Event};
 use portcullis_domain::visit::{Closure, StopKey, StopTarget};
@@ -31,8 +31,8 @@ pub(super) fn is_one_application(record: &Record, entries: &[u64]) -> bool {
         && between.all(|entry| record.leaf(entry).is_some_and(|leaf| leaf.actor == Actor::Cluster))
 }
 
-/// Whether an event says what was asked and answered.
-pub(super) fn says(event: &Event, request: &Request, answer: &[u8]) -> bool {
+/// Whether an event matches the request and its response.
+pub(super) fn matches_request(event: &Event, request: &Request, answer: &[u8]) -> bool {
     let exit = || pb::RecordExitResponse::decode(answer).unwrap_or_default();
     let awaits_officer = || pb::LiftHoldResponse::decode(answer).is_ok_and(|told| told.awaits_officer);
     match (request, event) {

@@ -119,7 +119,7 @@ impl Ledger {
     fn requeue(&mut self, spot: Spot, broken_off: &[InspectionNo]) {
         for no in broken_off {
             self.leave_lane(spot, *no);
-            self.cases.change(*no, |case| case.broke_off(spot));
+            self.cases.change(*no, |case| case.requeue_aborted(spot));
         }
     }
 

@@ -27,7 +27,7 @@ impl Ledger {
                 }
                 self.cases
                     .open(Inspection::opened(spot, inspection, source, announcement, findings));
-                self.recheck_stops(inspection);
+                self.recheck_agency_holds(inspection);
             }
             Event::AnnouncedAgain { inspection, .. }
             | Event::Disputed { inspection, .. }
@@ -41,7 +41,7 @@ impl Ledger {
                     self.keep_documents(inspection, End::Retracted, Some(position));
                 }
                 self.follow(spot, inspection, &actor, event);
-                self.recheck_stops(inspection);
+                self.recheck_agency_holds(inspection);
             }
             Event::Departed { inspection, equipment } => {
                 let counts = self.cases.get(inspection).is_some_and(|case| !case.is_simulated());

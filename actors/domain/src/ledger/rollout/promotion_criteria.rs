@@ -1,4 +1,4 @@
-//! Candidates, and the checkpoints that they pass before they decide about a container.
+//! Candidate policies, and the promotion criteria ([`Checkpoint`]) that they must meet before they decide about a container.
 
 use std::fmt;
 use std::sync::Arc;
@@ -14,25 +14,25 @@ use crate::log::outcome::Answer;
 use crate::screening::policy::Policy;
 use crate::screening::rollout::{Evaluation, FairnessCheck, Requirements};
 
-/// For so long after an activation, the policy before it can be activated again without checkpoints.
-const ROLLBACK_MS: u64 = 7 * 24 * 3600 * 1000;
+/// The rollback window: for this long after an activation, the previous policy is exempt from the promotion criteria.
+const ROLLBACK_WINDOW_MS: u64 = 7 * 24 * 3600 * 1000;
 /// Further approvals of one candidate add nothing.
 const APPROVALS_MAX: usize = 16;
 
-/// A checkpoint that a policy has not passed.
+/// A promotion criterion that a policy has not met.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Checkpoint {
     /// It has no evaluation.
     Evaluation,
-    /// It needs so many more milliseconds in shadow.
+    /// It needs this many more milliseconds in shadow.
     ShadowTime(u64),
-    /// It needs so many more containers in shadow.
+    /// It needs this many more containers in shadow.
     ShadowContainers(u64),
     /// No second person has approved it.
     SecondApprover,
-    /// It has no fairness check on so many containers in shadow.
+    /// It has no fairness check on this many containers in shadow.
     FairnessCheck(u64),
-    /// Its latest fairness check found so many disparities.
+    /// Its latest fairness check found this many disparities.
     Disparities(u32),
 }
 
@@ -63,7 +63,7 @@ impl fmt::Display for Checkpoint {
 }
 
 impl Ledger {
-    /// The checkpoints that keep `by` from putting a policy into effect at `now`. Without `by`, any approval counts.
+    /// The unmet criteria that keep `by` from putting a policy into effect at `now`. Without `by`, any approval counts.
     pub fn unmet_checkpoints(&self, policy: &Digest, by: Option<&Principal>, now: Timestamp) -> Vec<Checkpoint> {
         let (required, candidate) = (self.rollout.requirements, self.rollout.candidates.get(policy));
         let ms = required.shadow_ms.saturating_sub(self.rollout.shadow_ms(policy, now));
@@ -88,8 +88,8 @@ impl Ledger {
         .collect()
     }
 
-    /// Refuses a policy that has not passed the checkpoints, unless this is a rollback.
-    pub(in crate::ledger) fn check_checkpoints(&self, by: &Principal, policy: &Policy) -> Result<(), Refusal> {
+    /// Refuses a policy that does not meet the promotion criteria, unless this is a rollback.
+    pub(in crate::ledger) fn check_promotion_criteria(&self, by: &Principal, policy: &Policy) -> Result<(), Refusal> {
         let digest = policy.digest();
         let unmet = self.unmet_checkpoints(&digest, Some(by), self.now);
         if unmet.is_empty() || self.rollback_target() == Some(digest) {
@@ -130,10 +130,10 @@ impl Ledger {
         }
     }
 
-    /// The policy before the active one, while the change is recent.
+    /// The previous policy, during the rollback window.
     fn rollback_target(&self) -> Option<Digest> {
         let active = self.policy?;
-        let recent = self.now.millis_since(self.activations.get(&active)?.at) <= ROLLBACK_MS;
+        let recent = self.now.millis_since(self.activations.get(&active)?.at) <= ROLLBACK_WINDOW_MS;
         let earlier = self.activations.iter().filter(|(digest, _)| **digest != active);
         let (previous, _) = earlier.max_by_key(|(_, activation)| activation.entry)?;
         recent.then_some(*previous)

@@ -41,7 +41,7 @@ impl Ledger {
         }
         if canary.is_some() {
             self.check_lanes_can(policy)?;
-            self.check_checkpoints(by, policy)?;
+            self.check_promotion_criteria(by, policy)?;
         }
         Decision::event(Event::RolloutStarted {
             policy: digest,

@@ -1,4 +1,4 @@
-//! Stops of several agencies on containers and bills, and finds that stop the other containers of a bill.
+//! Agency holds (`Stop`) on containers and bills, and finds that hold the other containers of a bill.
 //!
 //! A command changes the registry here. The ledger then writes an entry for each container that this affects, before it takes the
 //! next command, so that an inspection's own entries say everything about it.
@@ -26,12 +26,12 @@ use crate::screening::policy::Tier;
 use crate::screening::ruling::WAITS_MS;
 use crate::screening::visit::{Agency, Stop, StopKey, StopTarget};
 
-/// A first person's request to lift a stop.
+/// The first person's request to lift an agency hold, pending four-eyes approval.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LiftRequest {
-    /// Who asked.
+    /// The requester.
     pub by: Principal,
-    /// Why.
+    /// The reason given.
     pub reason: String,
     /// When it expires.
     pub ends: Timestamp,
@@ -39,10 +39,10 @@ pub struct LiftRequest {
 
 canonical!(struct LiftRequest { by, reason, ends });
 
-/// A stop in force.
+/// An agency hold in force.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StopRecord {
-    /// The stop.
+    /// The hold.
     pub stop: Arc<Stop>,
     /// The latest request to lift it, which may have expired.
     pub lift: Option<LiftRequest>,
@@ -60,20 +60,20 @@ struct BillFind {
 
 canonical!(struct BillFind { inspection, entry, at });
 
-/// Empty before cluster version 4. Cloning is O(1).
+/// The registry of agency holds and finds. Empty before cluster version 4. Cloning is O(1).
 #[derive(Debug, Clone, PartialEq, Default)]
-pub(in crate::ledger) struct Stops {
+pub(in crate::ledger) struct AgencyHolds {
     records: OrdMap<StopKey, StopRecord>,
-    /// A container keeps the stop of a bill even if it is announced again without that bill.
+    /// A container keeps the hold on a bill even if it is announced again without that bill.
     by_container: OrdMap<EquipmentId, Vec<StopKey>>,
     finds: OrdMap<BillNo, BillFind>,
     /// Inspections that may lack an entry. Empty between commands.
     unsettled: OrdSet<InspectionNo>,
 }
 
-canonical!(struct Stops { records, by_container, finds } besides { unsettled });
+canonical!(struct AgencyHolds { records, by_container, finds } besides { unsettled });
 
-impl Stops {
+impl AgencyHolds {
     fn attach(&mut self, equipment: &EquipmentId, key: &StopKey) {
         let keys = self.by_container.entry(equipment.clone()).or_default();
         if !keys.contains(key) {
@@ -83,7 +83,7 @@ impl Stops {
 }
 
 impl Ledger {
-    /// The stops in force: those on containers by number, then those on bills.
+    /// The agency holds in force: those on containers by number, then those on bills.
     pub fn stops(&self) -> impl Iterator<Item = &StopRecord> {
         self.stops.records.values()
     }
@@ -113,7 +113,7 @@ impl Ledger {
         Ok(())
     }
 
-    pub(super) fn place_stop(&self, by: &Principal, key: StopKey, note: Digest) -> Result<Decision, Refusal> {
+    pub(super) fn place_agency_hold(&self, by: &Principal, key: StopKey, note: Digest) -> Result<Decision, Refusal> {
         self.check_agency(by, key.agency)?;
         if let (Agency::Customs, StopTarget::Container(equipment)) = (key.agency, &key.target) {
             return self.place_hold(equipment.clone(), note);
@@ -131,7 +131,7 @@ impl Ledger {
         Decision::answered(Event::StopPlaced { key, note }, answer)
     }
 
-    pub(super) fn lift_stop(&self, by: &Principal, key: StopKey, reason: String) -> Result<Decision, Refusal> {
+    pub(super) fn lift_agency_hold(&self, by: &Principal, key: StopKey, reason: String) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
         self.check_agency(by, key.agency)?;
         let Some(record) = self.stops.records.get(&key) else {
@@ -153,15 +153,15 @@ impl Ledger {
         Decision::event(Event::StopLifted { key, first, reason })
     }
 
-    /// Has an inspection checked against the registry before the next command, because its bills may have changed.
-    pub(in crate::ledger) fn recheck_stops(&mut self, no: InspectionNo) {
+    /// Queues an inspection for a check against the registry before the next command, because its bills may have changed.
+    pub(in crate::ledger) fn recheck_agency_holds(&mut self, no: InspectionNo) {
         if !self.stops.records.is_empty() || !self.stops.finds.is_empty() {
             self.stops.unsettled.insert(no);
         }
     }
 
     /// Reads every open inspection: holds and finds are rare, and an index would slow every announcement down.
-    fn recheck_stops_where(&mut self, affected: impl Fn(&Inspection) -> bool) {
+    fn recheck_agency_holds_where(&mut self, affected: impl Fn(&Inspection) -> bool) {
         let cases = self.cases.from(InspectionNo(0)).filter(|case| affected(case));
         self.stops.unsettled.extend(cases.map(|case| case.no));
     }
@@ -190,13 +190,13 @@ impl Ledger {
         self.stops.finds = current
             .chain(bills.iter().map(|bill| (bill.number.clone(), find)))
             .collect();
-        self.recheck_stops_where(|other| {
+        self.recheck_agency_holds_where(|other| {
             let mut others = other.routing().bills.into_iter();
             others.any(|one| bills.binary_search_by(|bill| bill.number.cmp(&one.number)).is_ok())
         });
     }
 
-    /// Ends the holds and stops on a container that has left with a clearance. Those on its bills stay.
+    /// Ends the customs and agency holds on a container that has left with a clearance. Those on its bills stay.
     pub(in crate::ledger) fn end_holds(&mut self, equipment: &EquipmentId) {
         self.end_hold(equipment);
         for key in self.stops.by_container.remove(equipment).unwrap_or_default() {
@@ -265,7 +265,7 @@ impl Ledger {
         })
     }
 
-    /// Whether customs has no reason of its own to look at the container, so that lifting its last stop releases it.
+    /// Whether customs has no reason of its own to keep the container, so that lifting its last agency hold releases it.
     pub(in crate::ledger) fn is_held_by_one_stop(&self, case: &Inspection) -> bool {
         let approved = match (case.adjudications.last(), &case.conclusion) {
             (Some(last), _) => last.ruling == Ruling::Release,
@@ -281,7 +281,7 @@ impl Ledger {
         case.stage == Stage::UnderReview && only && approved && undisturbed
     }
 
-    pub(in crate::ledger) fn evolve_stop(&mut self, spot: Spot, actor: &Actor, event: Event) {
+    pub(in crate::ledger) fn evolve_agency_hold(&mut self, spot: Spot, actor: &Actor, event: Event) {
         let by = match actor {
             Actor::External { principal, .. } => Some(principal.clone()),
             Actor::Placed { .. } | Actor::Cluster => None,
@@ -295,7 +295,7 @@ impl Ledger {
                             .unsettled
                             .extend(self.cases.of(equipment).map(|case| case.no));
                     }
-                    StopTarget::Bill(number) => self.recheck_stops_where(|case| case.routing().has_bill(number)),
+                    StopTarget::Bill(number) => self.recheck_agency_holds_where(|case| case.routing().has_bill(number)),
                 }
                 let stop = Arc::new(Stop {
                     key: key.clone(),
@@ -310,7 +310,7 @@ impl Ledger {
                     record.lift = Some(LiftRequest { by, reason, ends });
                 }
             }
-            (Event::StopLifted { key, .. }, _) => self.remove_stop(&key),
+            (Event::StopLifted { key, .. }, _) => self.remove_agency_hold(&key),
             (
                 ref event @ Event::StopApplied {
                     inspection,
@@ -330,7 +330,7 @@ impl Ledger {
         }
     }
 
-    fn remove_stop(&mut self, key: &StopKey) {
+    fn remove_agency_hold(&mut self, key: &StopKey) {
         let stops = &mut self.stops;
         stops.records.remove(key);
         let stopped = stops.by_container.iter().filter(|(_, keys)| keys.contains(key));

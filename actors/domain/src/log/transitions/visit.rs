@@ -1,4 +1,4 @@
-//! The effect of movements, stops and closures on an inspection.
+//! The effect of movements, agency holds and closures on an inspection.
 
 use std::sync::Arc;
 

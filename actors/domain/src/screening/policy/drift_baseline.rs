@@ -1,7 +1,7 @@
-//! What a policy expects of the port while nothing has changed, so that the ledger can notice when something has.
+//! A policy's drift baseline: the expected statistics of the port, against which the ledger detects drift.
 //!
-//! Everything the ledger needs to sum log-likelihood ratios is here as an integer, in micro-nats: logarithms and exponentials
-//! are taken once, by whoever learns the policy. See [`crate::drift`] for what is done with it.
+//! All parameters for summing log-likelihood ratios are integers, in micro-nats: logarithms and exponentials are computed once,
+//! when the policy is trained. See [`crate::drift`] for the CUSUM charts that use them.
 
 use std::fmt;
 use std::str::FromStr;
@@ -12,55 +12,56 @@ use crate::base::codec::canonical;
 use crate::base::id::InvalidId;
 use crate::sensing::evidence::{Modality, WEIGHT_LIMIT};
 
-/// The furthest that the sum of a piece of evidence's six weights can lie from 0, milli-decibans.
+/// The largest absolute sum of the six weights of a piece of evidence, in milli-decibans.
 pub const SUM_LIMIT: i32 = 6 * WEIGHT_LIMIT;
-/// The largest shift that may be watched for, thousandths of a deviation: anybody sees more than that without a chart.
+/// The largest shift that may be monitored, in thousandths of a standard deviation: a larger one is obvious without a chart.
 const SHIFT_MAX: u32 = 5_000;
-/// An alarm limit below this is reached by chance every few containers, one above its largest value never, micro-nats.
+/// Valid alarm limits, in micro-nats. A lower one is reached by chance every few containers, a higher one never.
 const LIMIT_RANGE: std::ops::RangeInclusive<u32> = 1_000_000..=100_000_000;
-/// The most that one container may add to a chart or take off it, micro-nats.
+/// The largest step of a chart for one container, up or down, in micro-nats.
 const STEP_MAX: u32 = 20_000_000;
-/// All containers, in millionths.
+/// 100 %, in parts per million.
 const ALL_PPM: u32 = 1_000_000;
 
-/// What is watched for drift, and what follows from it.
+/// The baselines monitored for drift, and the effect of an alarm.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Watch {
-    /// A shift of the mean weight that matters, thousandths of its deviation.
+    /// The shift of the mean weight to detect, in thousandths of its standard deviation.
     pub shift_permille: u32,
     /// A chart alarms when its sum reaches this, micro-nats. Its mean number of containers between false alarms is then
     /// at least e^(limit / 1,000,000).
     pub limit: u32,
-    /// What each modality's evidence weighs; modalities not named are not watched.
+    /// The baseline weight of each modality; unlisted modalities are not monitored.
     pub weights: Vec<WeightReference>,
-    /// How many containers go which way; shares not named are not watched.
+    /// The baseline of each share of the containers; unlisted shares are not monitored.
     pub shares: Vec<ShareReference>,
-    /// The least tier of a conclusion that rests on a device which is adrift; never Release.
+    /// The minimum tier of a conclusion that rests on a drifting device; never Release.
     pub device_tier: Tier,
-    /// The least tier of every conclusion while the declarations or a share are adrift; Release leaves it at the alarm.
+    /// The minimum tier of every conclusion while the declarations or a share are drifting; with Release, there is only the
+    /// alarm.
     pub port_tier: Tier,
 }
 
 canonical!(struct Watch { shift_permille, limit, weights, shares, device_tier, port_tier });
 
-/// What the evidence of a modality weighs while nothing has changed: the sum of its weights for all families, in
-/// milli-decibans, over the containers in which it was able to see.
+/// The baseline of a modality's evidence: the sum of its weights for all families, in milli-decibans, over the containers in
+/// which it was able to see.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct WeightReference {
     /// The modality.
     pub modality: Modality,
-    /// Sums below count as this, so that a few odd containers are no drift.
+    /// Lower clamp of the sums, so that a few outliers do not count as drift.
     pub low: i32,
-    /// Sums above count as this, so that a few threats are no drift.
+    /// Upper clamp of the sums, so that a few threats do not count as drift.
     pub high: i32,
-    /// Mean of what counts.
+    /// Mean of the clamped sums.
     pub mean: i32,
-    /// Standard deviation of what counts.
+    /// Standard deviation of the clamped sums.
     pub deviation: u32,
-    /// What each container takes off the chart that looks for a rise, micro-nats: the logarithm of the mean of
-    /// e^(shift x deviations above the mean), or more.
+    /// The allowance of the upward chart, subtracted for each container, in micro-nats: at least the logarithm of the mean of
+    /// e^(shift x deviations above the mean).
     pub rise_toll: u32,
-    /// The same of the chart that looks for a fall.
+    /// The allowance of the downward chart.
     pub fall_toll: u32,
 }
 
@@ -75,7 +76,7 @@ pub enum Share {
     Examined,
     /// Those of which something required was missing, could not see, or was too old, though the pass was not cut short.
     Unseen,
-    /// Those of the unseen of which what could be seen speaks for a threat: so look containers whose threat shields itself.
+    /// The unseen ones whose remaining evidence indicates a threat: the pattern of a shielded threat.
     Hiding,
 }
 
@@ -85,7 +86,7 @@ impl Share {
     /// All of them.
     pub const ALL: [Self; 4] = [Self::Held, Self::Examined, Self::Unseen, Self::Hiding];
 
-    /// The word in configuration, API and logs.
+    /// The name in configuration, API and logs.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Held => "held",
@@ -111,23 +112,23 @@ impl FromStr for Share {
     }
 }
 
-/// How many containers go one way while nothing has changed.
+/// The baseline of one share of the containers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ShareReference {
-    /// Which way.
+    /// The share.
     pub share: Share,
-    /// How many, millionths.
+    /// Its expected rate, in parts per million.
     pub ppm: u32,
-    /// What a container that goes this way adds to the chart, micro-nats: ln of the share that matters over this one.
+    /// The chart's increment for a container in the share, in micro-nats: ln of the rate to detect over the baseline rate.
     pub hit: u32,
-    /// What any other takes off it, micro-nats.
+    /// The allowance, subtracted for every other container, in micro-nats.
     pub toll: u32,
 }
 
 canonical!(struct ShareReference { share, ppm, hit, toll });
 
 impl Watch {
-    /// What is expected of a modality, if it is watched.
+    /// The baseline of a modality, if it is monitored.
     pub fn weight(&self, modality: Modality) -> Option<&WeightReference> {
         self.weights.iter().find(|one| one.modality == modality)
     }
@@ -261,16 +262,16 @@ mod tests {
 
     #[test]
     fn each_rule_names_the_field_that_breaks_it() {
-        type Spoil = fn(&mut Watch);
-        let field = |spoil: Spoil| {
+        type Mutation = fn(&mut Watch);
+        let field = |mutate: Mutation| {
             let mut policy = Policy::first();
             let mut watch = watch();
-            spoil(&mut watch);
+            mutate(&mut watch);
             policy.watch = Some(watch);
             policy.check().map_err(|error| error.field)
         };
         assert_eq!(field(|_| ()), Ok(()));
-        let cases: [(Spoil, &str); 11] = [
+        let cases: [(Mutation, &str); 11] = [
             (|w| w.shift_permille = 0, "watch.shift_permille"),
             (|w| w.limit = 100, "watch.limit"),
             (|w| w.device_tier = Tier::Release, "watch.device_tier"),
@@ -283,8 +284,8 @@ mod tests {
             (|w| w.shares[0].toll = 8_000, "watch.shares.examined.toll"),
             (|w| w.shares.extend_from_within(..), "watch.shares.examined"),
         ];
-        for (spoil, expected) in cases {
-            assert_eq!(field(spoil), Err(expected.to_owned()));
+        for (mutate, expected) in cases {
+            assert_eq!(field(mutate), Err(expected.to_owned()));
         }
     }
 

@@ -1,5 +1,5 @@
-//! Which readings a lane takes: those of the device that sends them, new, of its modality, of a clock that is right, and about the
-//! pass under way.
+//! Validation of readings. A lane accepts a reading only if it belongs to the sending device, is not a replay, has the device's
+//! modality, is within the clock skew limit and belongs to the current pass.
 
 use super::{Reading, ReadingHeader};
 use crate::base::id::{DeviceId, InspectionNo, PassNo, Timestamp};
@@ -8,21 +8,21 @@ use crate::sensing::device_mark::DeviceMark;
 use crate::sensing::device_reason::DeviceReason;
 use crate::sensing::lane::DeviceKind;
 
-/// How far the capture time of a reading may be off, milliseconds of the port's clock: ahead of that clock, or before the pass
-/// began. What comes before a pass may be older.
+/// Maximum clock skew of a capture time, in milliseconds of the port's clock: ahead of that clock, or before the pass began.
+/// Readings that precede a pass may be older.
 pub const CAPTURE_OFF_MAX_MS: u64 = 5 * 60 * 1000;
 
-/// Why a reading is not taken.
+/// Why a reading is rejected.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Untaken {
-    /// What the device is told.
+    /// The reason code sent to the device.
     pub reason: DeviceReason,
-    /// For a person.
+    /// A human-readable explanation.
     pub detail: String,
 }
 
 impl Untaken {
-    /// For this reason.
+    /// Creates a rejection.
     pub fn new(reason: DeviceReason, detail: impl Into<String>) -> Self {
         Self {
             reason,
@@ -36,19 +36,19 @@ impl Untaken {
 pub struct Sender<'a> {
     /// Its id.
     pub device: &'a DeviceId,
-    /// What it is configured as.
+    /// Its configured kind.
     pub kind: DeviceKind,
-    /// The start of it that is attached.
+    /// The boot number with which it attached.
     pub boot: u64,
-    /// How far its readings were seen.
+    /// The high-water mark of its readings.
     pub seen: DeviceMark,
 }
 
 impl Sender<'_> {
-    /// Whether a reading is this device's, and newer than all that were seen.
+    /// Checks that a reading belongs to this device and is newer than all seen so far.
     ///
     /// # Errors
-    /// Why it is not.
+    /// If it belongs to another device or boot, or is a replay.
     pub fn check_new(&self, header: &ReadingHeader) -> Result<(), Untaken> {
         if header.device != *self.device {
             let detail = format!("it is of {}, this is {}", header.device, self.device);
@@ -58,11 +58,11 @@ impl Sender<'_> {
             boot: header.boot,
             sequence: header.sequence,
         };
-        let same_start = header.boot == self.boot;
+        let same_boot = header.boot == self.boot;
         let new = mutant!(
             OldStartsTaken,
-            !same_start || this > self.seen,
-            same_start && this > self.seen
+            !same_boot || this > self.seen,
+            same_boot && this > self.seen
         );
         if new {
             return Ok(());
@@ -74,10 +74,10 @@ impl Sender<'_> {
         Err(Untaken::new(DeviceReason::ReadingReplayed, detail))
     }
 
-    /// Whether the device is there to measure this.
+    /// Checks that the device is configured for the reading's modality.
     ///
     /// # Errors
-    /// What it is instead.
+    /// If it is a controller, or a sensor of another modality.
     pub fn check_kind(&self, reading: &Reading) -> Result<(), Untaken> {
         let DeviceKind::Sensor(modality) = self.kind else {
             let detail = format!("{} controls the lane and measures nothing", self.device);
@@ -91,22 +91,22 @@ impl Sender<'_> {
     }
 }
 
-/// The port's clock, as far as readings have to agree with it.
+/// The bounds for capture times, on the port's clock.
 #[derive(Debug, Clone, Copy)]
 pub struct CaptureTimes {
-    /// When the pass under way began; none between passes.
+    /// When the current pass began; `None` between passes.
     pub began: Option<Timestamp>,
     /// Now.
     pub now: Timestamp,
-    /// How far off a reading may be: [`CAPTURE_OFF_MAX_MS`], or more where the port's clock outruns messages.
+    /// The allowed clock skew: [`CAPTURE_OFF_MAX_MS`], or more where the port's clock outruns messages.
     pub off_max_ms: u64,
 }
 
 impl CaptureTimes {
-    /// Whether a reading was captured when it can have been.
+    /// Checks that a reading's capture time is plausible.
     ///
     /// # Errors
-    /// By how much its clock is off.
+    /// If the clock skew exceeds the limit; the error states by how much the clock is off.
     pub fn check(&self, reading: &Reading) -> Result<(), Untaken> {
         let captured_at = reading.header.captured_at;
         let ahead_ms = captured_at.millis_since(self.now);
@@ -114,8 +114,8 @@ impl CaptureTimes {
             .began
             .filter(|_| !reading.content.precedes_pass())
             .map_or(0, |began| began.millis_since(captured_at));
-        let off = ahead_ms.max(before_ms) > self.off_max_ms;
-        if !mutant!(ClocksUnchecked, false, off) {
+        let skewed = ahead_ms.max(before_ms) > self.off_max_ms;
+        if !mutant!(ClocksUnchecked, false, skewed) {
             return Ok(());
         }
         let found = match before_ms {
@@ -132,7 +132,7 @@ impl CaptureTimes {
     }
 }
 
-/// What is in the lane.
+/// The container and pass currently in the lane.
 #[derive(Debug, Clone, Copy)]
 pub struct InLane<'a> {
     /// The inspection.
@@ -144,10 +144,10 @@ pub struct InLane<'a> {
 }
 
 impl InLane<'_> {
-    /// Whether a reading is about it. Devices that do not name container or pass are believed.
+    /// Checks that a reading belongs to this container and pass. Either may be omitted by the device, and is then not checked.
     ///
     /// # Errors
-    /// What is in the lane instead.
+    /// If it belongs to another one; the error names the current one.
     pub fn check(&self, header: &ReadingHeader) -> Result<(), Untaken> {
         let container = header.equipment.as_ref().is_none_or(|named| named == self.equipment);
         if header.inspection != Some(self.inspection) || !container {
