@@ -1,5 +1,5 @@
-//! Who has looked at a case and what was measured of it: a log of its own, a file for each day in the folder of the node that was asked.
-//! Nothing is shown before it stands there.
+//! The access log: who was shown a case or its readings. It is a separate log, with one file per day in the data directory of the
+//! node that served the request. Nothing is shown before the access is recorded.
 
 use std::collections::HashMap;
 use std::io::{ErrorKind, Write as _};
@@ -13,40 +13,40 @@ use portcullis_domain::access::{Name, NameKind};
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
-/// Whoever looks again within this time at the same thing is on record already.
-const ONCE_IN: Duration = Duration::from_secs(600);
-/// So many looks are given at once.
+/// Repeated access by the same name to the same thing is recorded once within this window.
+const DEDUP_WINDOW: Duration = Duration::from_secs(600);
+/// The maximum number of entries that one query returns.
 pub const LOOKS_MAX: usize = 10_000;
 
-/// Somebody has looked at something.
+/// An access log entry.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Look {
-    /// Real time, milliseconds since 1970.
+    /// Wall-clock time, milliseconds since 1970.
     pub at_ms: u64,
-    /// Who.
+    /// The caller's name.
     pub name: String,
-    /// At what: `case`, `list` or `readings`.
+    /// What was accessed: `case`, `list` or `readings`.
     pub what: String,
-    /// Of which inspection; 0 for a list.
+    /// The inspection; 0 for a list.
     pub inspection: u64,
-    /// Of which container, or which part of it: the device whose readings they are.
+    /// The container, or for readings the device that took them.
     pub detail: String,
 }
 
-/// Which looks are wanted.
+/// A filter for access log queries.
 #[derive(Debug, Clone, Default)]
 pub struct Wanted {
-    /// Of this name; empty for all.
+    /// Only this name; empty for all.
     pub name: String,
-    /// At this inspection; 0 for all.
+    /// Only this inspection; 0 for all.
     pub inspection: u64,
-    /// From then on, milliseconds since 1970.
+    /// The earliest time, milliseconds since 1970.
     pub since_ms: u64,
     /// The digests of that inspection's readings, in hex. A download by digest names no inspection.
     pub digests: Vec<String>,
 }
 
-/// The looks of one node. Clones are the same.
+/// The access log of one node. Clones share state.
 #[derive(Debug, Clone)]
 pub struct Looks(Arc<Inner>);
 
@@ -54,25 +54,25 @@ pub struct Looks(Arc<Inner>);
 struct Inner {
     folder: PathBuf,
     blocking: Blocking,
-    lately: Mutex<HashMap<(String, String, u64, String), Instant>>,
+    recent: Mutex<HashMap<(String, String, u64, String), Instant>>,
     writing: Mutex<()>,
 }
 
 impl Looks {
-    /// In a data folder.
+    /// The access log in this data directory.
     pub fn new(data_dir: &Path, blocking: Blocking) -> Self {
         Self(Arc::new(Inner {
             folder: data_dir.join("looks"),
             blocking,
-            lately: Mutex::default(),
+            recent: Mutex::default(),
             writing: Mutex::default(),
         }))
     }
 
-    /// Puts on record that somebody looks. Nodes do it for nobody.
+    /// Records an access. Access by nodes is not recorded.
     ///
     /// # Errors
-    /// Why it cannot be written; then nothing must be shown.
+    /// If the entry cannot be written. The caller must then show nothing.
     pub async fn record(&self, name: &Name, look: Look) -> Result<(), String> {
         if name.kind == NameKind::Node {
             return Ok(());
@@ -84,24 +84,24 @@ impl Looks {
             look.detail.clone(),
         );
         {
-            let mut lately = self.0.lately.lock().unwrap_or_else(PoisonError::into_inner);
-            if lately.get(&key).is_some_and(|at| at.elapsed() < ONCE_IN) {
+            let mut recent = self.0.recent.lock().unwrap_or_else(PoisonError::into_inner);
+            if recent.get(&key).is_some_and(|at| at.elapsed() < DEDUP_WINDOW) {
                 return Ok(());
             }
-            lately.retain(|_, at| at.elapsed() < ONCE_IN);
+            recent.retain(|_, at| at.elapsed() < DEDUP_WINDOW);
         }
         let inner = Arc::clone(&self.0);
         let written = self.0.blocking.run(move || inner.write(&look)).await;
         written.map_err(|error| format!("{}: {error}", self.0.folder.display()))?;
-        let mut lately = self.0.lately.lock().unwrap_or_else(PoisonError::into_inner);
-        lately.insert(key, Instant::now());
+        let mut recent = self.0.recent.lock().unwrap_or_else(PoisonError::into_inner);
+        recent.insert(key, Instant::now());
         Ok(())
     }
 
-    /// The newest that are wanted, the newest first.
+    /// The newest matching entries, newest first.
     ///
     /// # Errors
-    /// Which file cannot be read.
+    /// If a file cannot be read.
     pub async fn list(&self, wanted: Wanted) -> Result<Vec<Look>, String> {
         let inner = Arc::clone(&self.0);
         let read = self.0.blocking.run(move || inner.read(&wanted)).await;
@@ -109,8 +109,8 @@ impl Looks {
     }
 }
 
-/// The file of a day.
-fn file_of(at_ms: u64) -> String {
+/// The name of that day's file.
+fn file_name_for(at_ms: u64) -> String {
     let at = i64::try_from(at_ms).ok().and_then(DateTime::from_timestamp_millis);
     at.unwrap_or_default().format("%Y-%m-%d.jsonl").to_string()
 }
@@ -119,16 +119,16 @@ impl Inner {
     fn write(&self, look: &Look) -> std::io::Result<()> {
         let mut line = serde_json::to_vec(look)?;
         line.push(b'\n');
-        let _one = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
+        let _guard = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
         std::fs::create_dir_all(&self.folder)?;
-        let path = self.folder.join(file_of(look.at_ms));
+        let path = self.folder.join(file_name_for(look.at_ms));
         let mut file = std::fs::File::options().create(true).append(true).open(path)?;
-        // In one piece, so that a line that a crash cut off is the last one.
+        // A single write, so that a crash can truncate only the last line.
         file.write_all(&line)
     }
 
     fn read(&self, wanted: &Wanted) -> std::io::Result<Vec<Look>> {
-        let first = file_of(wanted.since_ms);
+        let first = file_name_for(wanted.since_ms);
         let mut files: Vec<String> = match std::fs::read_dir(&self.folder) {
             Ok(entries) => entries
                 .filter_map(|entry| entry.ok()?.file_name().into_string().ok())
@@ -141,11 +141,11 @@ impl Inner {
         let mut looks = Vec::new();
         for name in files.iter().rev() {
             let text = std::fs::read_to_string(self.folder.join(name))?;
-            let of_day = text
+            let entries = text
                 .lines()
                 .rev()
                 .filter_map(|line| serde_json::from_str::<Look>(line).ok());
-            looks.extend(of_day.filter(|look| {
+            looks.extend(entries.filter(|look| {
                 (wanted.name.is_empty() || look.name == wanted.name)
                     && (wanted.inspection == 0
                         || look.inspection == wanted.inspection
@@ -216,7 +216,7 @@ mod tests {
         };
         assert_eq!(listed(of("", 7, 0)).await, [ben, ana(7)]);
         assert_eq!(listed(of("person/ana", 0, 2 * DAY)).await, [ana(8)]);
-        // What a crash cut off is passed over.
+        // A line truncated by a crash is skipped.
         std::fs::write(folder.path().join("looks/1970-01-05.jsonl"), "{\"at_ms\":3").unwrap();
         assert_eq!(listed(of("person/ana", 7, 0)).await, [ana(7)]);
     }

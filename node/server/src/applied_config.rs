@@ -1,5 +1,5 @@
-//! What a node's file asks of the cluster, and what of it was taken over already: each once, so that whatever is changed by command
-//! later holds.
+//! Settings that a node's configuration file applies to the cluster, and a record of those already applied. Each is applied once,
+//! so that later changes by command are not overwritten.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -11,21 +11,21 @@ use portcullis_domain::id::{Principal, RequestId, SourceId};
 use crate::actor_ports::unstamped;
 use crate::platform::Platform;
 
-/// Where such commands come from, as the log has it.
-const CONFIGURATION: &str = "configuration";
+/// The source of these commands in the decision log.
+const CONFIGURATION_SOURCE: &str = "configuration";
 
-/// A command that a configuration asks for. `None` for a request or principal that cannot stand in the log.
+/// A command that applies a configured setting. `None` if the request id or principal is not valid in the log.
 pub fn configured(request: String, principal: Option<String>, body: ExternalBody) -> Option<Command> {
     let command = ExternalCommand {
-        source: SourceId::new(CONFIGURATION).ok()?,
+        source: SourceId::new(CONFIGURATION_SOURCE).ok()?,
         request: RequestId::new(request).ok()?,
-        principal: Principal::new(principal.as_deref().unwrap_or(CONFIGURATION)).ok()?,
+        principal: Principal::new(principal.as_deref().unwrap_or(CONFIGURATION_SOURCE)).ok()?,
         body,
     };
     Some(unstamped(CommandBody::External(command), String::new()))
 }
 
-/// What was taken over last, in a small file of the data folder.
+/// The last applied value, stored in a small file in the data directory.
 pub struct Taken {
     disk: Arc<dyn Disk>,
     blocking: Blocking,
@@ -33,7 +33,7 @@ pub struct Taken {
 }
 
 impl Taken {
-    /// The file of this name.
+    /// Uses the file with this name.
     pub fn new(data_dir: &Path, name: &str, platform: &Platform) -> Self {
         Self {
             disk: Arc::clone(&platform.disk),
@@ -42,14 +42,14 @@ impl Taken {
         }
     }
 
-    /// What stands there, if anything was taken over.
+    /// The last applied value, if any.
     pub async fn read(&self) -> Option<String> {
         let (disk, path) = (Arc::clone(&self.disk), self.path.clone());
         let text = self.blocking.run(move || disk.read(&path)).await.ok()?;
         Some(std::str::from_utf8(&text).ok()?.trim().to_owned())
     }
 
-    /// Writes down what was taken over now.
+    /// Records the value that was just applied.
     pub async fn write(&self, what: &str) {
         let (disk, path, text) = (Arc::clone(&self.disk), self.path.clone(), format!("{what}\n"));
         let written = self.blocking.run(move || disk.publish(&path, text.as_bytes()));

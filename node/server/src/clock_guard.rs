@@ -1,5 +1,5 @@
-//! Whether this node's clock may stamp the log: it is compared with those of the other voters again and again, so that a new leader
-//! knows before its first command.
+//! Clock skew guard: decides whether this node's clock may timestamp the log. The clock is compared periodically with those of
+//! the other voters, so that a new leader knows the result before its first command.
 
 use std::cmp::Reverse;
 use std::iter::once;
@@ -11,45 +11,45 @@ use tokio::time::Instant;
 
 use crate::clock::PortTime;
 
-/// A clock that jumped by more than this since it was compared stamps nothing until it was compared again.
+/// A clock that jumped by more than this since the last comparison issues no timestamps until the next one.
 const JUMP_MS: u64 = 250;
 
-/// How this node's clock stands beside the others.
+/// The skew of this node's clock relative to the other voters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Standing {
-    /// The cluster goes by it.
+    /// The cluster trusts this clock.
     Right,
-    /// The cluster goes by clocks that are so many milliseconds ahead of it, or behind if negative.
+    /// Skewed: the trusted clocks are this many milliseconds ahead of it, or behind if negative.
     Off(i64),
-    /// Too few others have answered.
+    /// Too few voters have responded.
     Unknown,
 }
 
-/// A reading of a clock, and when it was taken.
+/// A wall-clock sample, and when it was taken.
 #[derive(Debug, Clone, Copy)]
 pub struct Shown {
-    /// When, by a clock that nobody can set.
+    /// When it was taken, by the monotonic clock.
     pub at: Instant,
     /// Milliseconds since 1970-01-01T00:00:00Z.
     pub unix_ms: u64,
 }
 
 impl Shown {
-    /// How far the clock is ahead of another one that shows `unix_ms` now, milliseconds, if nobody has set it since.
+    /// How many milliseconds the sampled clock is ahead of one that reads `unix_ms` now, assuming it has not been set since.
     pub fn ahead_of(&self, unix_ms: u64) -> i64 {
-        let passed = u64::try_from(self.at.elapsed().as_millis()).unwrap_or(u64::MAX);
-        let now = i64::try_from(self.unix_ms.saturating_add(passed)).unwrap_or(i64::MAX);
+        let elapsed = u64::try_from(self.at.elapsed().as_millis()).unwrap_or(u64::MAX);
+        let now = i64::try_from(self.unix_ms.saturating_add(elapsed)).unwrap_or(i64::MAX);
         now.saturating_sub(i64::try_from(unix_ms).unwrap_or(i64::MAX))
     }
 }
 
-/// The port's clock for stamping commands. Clones are the same.
+/// The port's clock for timestamping commands. Clones share state.
 #[derive(Debug, Clone)]
 pub struct Stamps {
     port_time: PortTime,
-    /// The clock when the cluster last went by it.
-    right: Arc<Mutex<Option<Shown>>>,
-    /// What the clocks showed that the cluster goes by, at the last comparison that told.
+    /// A sample of this clock from when it was last trusted.
+    trusted: Arc<Mutex<Option<Shown>>>,
+    /// A sample of the trusted clocks from the last conclusive comparison.
     agreed: Arc<Mutex<Option<Shown>>>,
 }
 
@@ -58,37 +58,37 @@ impl Stamps {
     pub fn new(port_time: PortTime) -> Self {
         Self {
             port_time,
-            right: Arc::default(),
+            trusted: Arc::default(),
             agreed: Arc::default(),
         }
     }
 
-    /// Now, in port time, if the cluster goes by this clock.
+    /// The current port time, if the cluster trusts this clock.
     pub fn now(&self) -> Option<Timestamp> {
         let unix_ms = self.port_time.unix_ms();
-        self.goes_on(unix_ms).then(|| self.port_time.rate.port_time(unix_ms))
+        self.is_trusted(unix_ms).then(|| self.port_time.rate.port_time(unix_ms))
     }
 
-    /// Whether the cluster went by this clock, and nobody has set it since.
-    fn goes_on(&self, unix_ms: u64) -> bool {
-        let right = *self.right.lock().unwrap_or_else(PoisonError::into_inner);
-        right.is_some_and(|right| right.ahead_of(unix_ms).unsigned_abs() <= JUMP_MS)
+    /// Whether this clock was trusted and has not jumped since.
+    fn is_trusted(&self, unix_ms: u64) -> bool {
+        let trusted = *self.trusted.lock().unwrap_or_else(PoisonError::into_inner);
+        trusted.is_some_and(|sample| sample.ahead_of(unix_ms).unsigned_abs() <= JUMP_MS)
     }
 
-    /// Compares this clock with those of other voters, of which there are `voters` in all, this one included. `log`: the log's last
-    /// time. `waited`: whoever has not answered by now will not do so soon.
+    /// Compares this clock with those of other voters. `voters`: their total, this node included. `log`: the log's last
+    /// timestamp. `waited`: the wait for further responses has timed out.
     pub fn compare(&self, voters: usize, others: &[Shown], log: Timestamp, waited: bool) -> Standing {
         let unix_ms = self.port_time.unix_ms();
         let others: Vec<i64> = others.iter().map(|other| other.ahead_of(unix_ms)).collect();
-        let from_log = |ahead: i64| {
+        let distance_from_log = |ahead: i64| {
             let there = self.port_time.rate.port_time(unix_ms.saturating_add_signed(ahead));
             there.0.abs_diff(log.0)
         };
         let mut standing = compare(voters, &others);
         if standing == Standing::Unknown && 2 * (others.len() + 1) > voters {
-            standing = match self.goes_on(unix_ms) {
+            standing = match self.is_trusted(unix_ms) {
                 true => Standing::Right,
-                false if waited => nearest(&others, from_log),
+                false if waited => nearest(&others, distance_from_log),
                 false => Standing::Unknown,
             };
         }
@@ -98,20 +98,20 @@ impl Stamps {
                 unix_ms: unix_ms.saturating_add_signed(ahead),
             })
         };
-        let mut right = self.right.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut trusted = self.trusted.lock().unwrap_or_else(PoisonError::into_inner);
         let mut agreed = self.agreed.lock().unwrap_or_else(PoisonError::into_inner);
         match standing {
-            Standing::Right => (*right, *agreed) = (shown(0), shown(0)),
-            Standing::Off(ahead) => (*right, *agreed) = (None, shown(ahead)),
-            // Time passes as it did.
+            Standing::Right => (*trusted, *agreed) = (shown(0), shown(0)),
+            Standing::Off(ahead) => (*trusted, *agreed) = (None, shown(ahead)),
+            // Inconclusive: keep the previous samples.
             Standing::Unknown => {}
         }
         standing
     }
 }
 
-/// The port's clock as the cluster has it, also on a machine whose own is off: what readings of devices are held against. Between
-/// comparisons it goes on by itself, so that no jump of the machine's clock shows.
+/// The port's clock as agreed by the cluster, even on a machine with clock skew. Device readings are checked against it. Between
+/// comparisons it advances monotonically, so jumps of the machine's clock do not affect it.
 #[derive(Debug, Clone)]
 pub struct AgreedClock(pub Stamps);
 
@@ -121,8 +121,8 @@ impl portcullis_actors::Clock for AgreedClock {
         let agreed = *stamps.agreed.lock().unwrap_or_else(PoisonError::into_inner);
         match agreed {
             Some(shown) => {
-                let passed = u64::try_from(shown.at.elapsed().as_millis()).unwrap_or(u64::MAX);
-                stamps.port_time.rate.port_time(shown.unix_ms.saturating_add(passed))
+                let elapsed = u64::try_from(shown.at.elapsed().as_millis()).unwrap_or(u64::MAX);
+                stamps.port_time.rate.port_time(shown.unix_ms.saturating_add(elapsed))
             }
             None => stamps.port_time.now(),
         }
@@ -133,22 +133,22 @@ fn agree(one: i64, other: i64) -> bool {
     one.abs_diff(other) <= CLOCK_OFF_MS
 }
 
-/// Judges by a majority of the voters that agree. `others`: how far their clocks are ahead of this one.
+/// Decides by a quorum of voters whose clocks agree. `others`: how far their clocks are ahead of this one.
 fn compare(voters: usize, others: &[i64]) -> Standing {
     let clocks = || once(0).chain(others.iter().copied());
-    let majority = |clock: &i64| 2 * clocks().filter(|other| agree(*clock, *other)).count() > voters;
-    match clocks().find(majority) {
+    let has_quorum = |clock: &i64| 2 * clocks().filter(|other| agree(*clock, *other)).count() > voters;
+    match clocks().find(has_quorum) {
         Some(0) => Standing::Right,
-        Some(right) => Standing::Off(right),
+        Some(skew) => Standing::Off(skew),
         None => Standing::Unknown,
     }
 }
 
-/// Where no majority agrees: most clocks count, and of as many the one that is nearest to the log's last time.
-fn nearest(others: &[i64], from_log: impl Fn(i64) -> u64) -> Standing {
+/// Fallback when no quorum agrees: the largest agreeing group wins, and a tie goes to the clock nearest the log's last timestamp.
+fn nearest(others: &[i64], distance_from_log: impl Fn(i64) -> u64) -> Standing {
     let clocks = || others.iter().copied().chain(once(0));
-    let beside = |clock: i64| clocks().filter(|other| agree(clock, *other)).count();
-    let best = clocks().max_by_key(|clock| (beside(*clock), Reverse(from_log(*clock))));
+    let agreeing = |clock: i64| clocks().filter(|other| agree(clock, *other)).count();
+    let best = clocks().max_by_key(|clock| (agreeing(*clock), Reverse(distance_from_log(*clock))));
     match best {
         Some(best) if !agree(best, 0) => Standing::Off(best),
         _ => Standing::Right,
@@ -166,12 +166,12 @@ mod tests {
     const NOW: u64 = 1_800_000_000_000;
     const HOUR: i64 = 3_600_000;
 
-    /// A clock that shows what is stored there.
+    /// A mock clock that reads the returned atomic.
     fn clock() -> (Arc<AtomicU64>, Stamps) {
-        let shows = Arc::new(AtomicU64::new(NOW));
-        let wall = Arc::clone(&shows);
+        let wall_ms = Arc::new(AtomicU64::new(NOW));
+        let wall = Arc::clone(&wall_ms);
         let wall = Arc::new(move || wall.load(Ordering::Relaxed));
-        (shows, Stamps::new(PortTime::by(PortClock::REAL, wall)))
+        (wall_ms, Stamps::new(PortTime::by(PortClock::REAL, wall)))
     }
 
     fn ahead(ms: i64) -> Shown {
@@ -196,11 +196,11 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_clock_that_jumps_stamps_nothing_from_that_moment_on_also_by_readings_from_before() {
-        let (shows, stamps) = clock();
+        let (wall_ms, stamps) = clock();
         let others = [ahead(0), ahead(1)];
         assert_eq!(stamps.compare(3, &others, Timestamp(NOW), false), Standing::Right);
         for jump in [HOUR, -HOUR] {
-            shows.store(NOW.saturating_add_signed(jump), Ordering::Relaxed);
+            wall_ms.store(NOW.saturating_add_signed(jump), Ordering::Relaxed);
             assert_eq!(stamps.now(), None, "{jump}");
         }
         assert_eq!(stamps.compare(3, &others, Timestamp(NOW), false), Standing::Off(HOUR));
@@ -209,11 +209,11 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn devices_are_held_against_the_clocks_that_the_cluster_goes_by() {
         use portcullis_actors::Clock as _;
-        let (shows, stamps) = clock();
+        let (wall_ms, stamps) = clock();
         let agreed = AgreedClock(stamps.clone());
         stamps.compare(3, &[ahead(HOUR), ahead(HOUR)], Timestamp(NOW), false);
         assert_eq!(agreed.now(), Timestamp(NOW.saturating_add_signed(HOUR)));
-        shows.store(0, Ordering::Relaxed);
+        wall_ms.store(0, Ordering::Relaxed);
         tokio::time::advance(std::time::Duration::from_secs(1)).await;
         assert_eq!(agreed.now(), Timestamp(NOW.saturating_add_signed(HOUR) + 1_000));
     }
@@ -225,8 +225,8 @@ mod tests {
             let (_, right) = clock();
             assert_eq!(right.compare(3, &[ahead(off)], log, false), Standing::Unknown);
             assert_eq!(right.compare(3, &[ahead(off)], log, true), Standing::Right);
-            let (shows, wrong) = clock();
-            shows.store(NOW.saturating_add_signed(off), Ordering::Relaxed);
+            let (wall_ms, wrong) = clock();
+            wall_ms.store(NOW.saturating_add_signed(off), Ordering::Relaxed);
             assert_eq!(wrong.compare(3, &[ahead(0)], log, true), Standing::Off(-off));
         }
         let (_, known) = clock();

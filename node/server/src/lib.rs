@@ -1,22 +1,22 @@
 //! What runs at a port: one node of a Portcullis cluster.
 //!
-//! | module | idea |
+//! | module | purpose |
 //! |---|---|
-//! | [`process`] | opens what is on disk, wires everything, serves, and stops in order |
-//! | [`platform`], [`clock`] | all that a node has of its machine |
-//! | [`peer`] | who is at the other end of a connection |
+//! | [`process`] | startup, wiring, serving and graceful shutdown |
+//! | [`platform`], [`clock`] | the node's interface to its machine |
+//! | [`peer`] | the identity of a connection's peer |
 //! | [`log_throttle`] | rate-limits repeated log messages |
-//! | [`applied_config`] | what a node's file asks of the cluster, once |
-//! | [`access`] | who speaks to this node, and what they may do |
-//! | [`login`] | how people log in |
-//! | [`access_log`] | who has looked at what |
-//! | [`services`] | answers clients and takes devices |
-//! | [`heartbeat`], [`link`], [`neighbours`] | speak with the other nodes, outside Raft |
-//! | [`clock_guard`] | whether this node's clock may stamp the log |
-//! | [`members`] | who belongs to the cluster |
-//! | [`alarms`] | what of the nodes and lanes wants an answer |
-//! | [`last_hour`] | what the lanes did lately |
-//! | [`closed`] | inspections that are in the decision log alone |
+//! | [`applied_config`] | settings that a node's configuration applies to the cluster, once |
+//! | [`access`] | authentication, authorization (RBAC) and rate limits |
+//! | [`login`] | user login |
+//! | [`access_log`] | the access log: who was shown what |
+//! | [`services`] | the gRPC services for clients and devices |
+//! | [`heartbeat`], [`link`], [`neighbours`] | node-to-node communication outside Raft |
+//! | [`clock_guard`] | clock skew: whether this node may timestamp the log |
+//! | [`members`] | cluster membership: bootstrap, discovery and reconciliation |
+//! | [`alarms`] | alarms about nodes and lanes |
+//! | [`last_hour`] | recent lane activity |
+//! | [`closed`] | closed inspections, which are only in the decision log |
 //! | `tasks`, `projection` | supervised background tasks; consumers of the decision log |
 //! | `search` | the search index, one of those consumers |
 //! | `personal` | the replicated, erasable personal data store |
@@ -24,12 +24,12 @@
 //! | `rollout` | runs a candidate policy in shadow or as a canary, on the leader |
 //! | `fairness` | checks for lasting disparities and checks candidate policies, on the leader |
 //! | `webhooks` | delivers events to HTTP endpoints, on the leader |
-//! | [`retention`] | which raw readings the port's rules no longer keep |
-//! | [`archive`] | the object store that they go to |
+//! | [`retention`] | which raw readings have expired under the port's retention rules |
+//! | [`archive`] | the object store that they are moved to |
 //! | [`inference`] | the model servers of external algorithms |
-//! | [`actor_ports`] | gives the actors what they need |
-//! | [`backup`] | copies a stopped node's folder, and makes such a copy a new cluster |
-//! | [`telemetry`] | what the process writes about itself |
+//! | [`actor_ports`] | implements the interfaces that the actors depend on |
+//! | [`backup`] | backs up a stopped node's data directory, and restores a backup as a new cluster |
+//! | [`telemetry`] | logs, metrics and traces |
 //!
 //! Consensus is beside it in `portcullis-consensus`, and the rules of screening in `portcullis-domain`.
 #![allow(clippy::missing_errors_doc)]

@@ -1,5 +1,6 @@
-//! The first administrator, and the way back in when the last one is lost: whom a node's file names gets the role, once for each time that
-//! the file names somebody else. Whoever can write that file has the node's key as well; the log keeps the trace.
+//! Bootstraps the first administrator, and recovers access when the last one is lost. The name in a node's configuration file is
+//! granted the role, once each time that name changes. Anyone who can write the file also has the node's key; the decision log
+//! records the grant.
 
 use std::time::Duration;
 
@@ -14,12 +15,12 @@ use tokio_util::sync::CancellationToken;
 use crate::applied_config::{Taken, configured};
 use crate::platform::Platform;
 
-/// Before it is tried again.
-const AGAIN: Duration = Duration::from_secs(1);
-/// How long a view of everything that was committed may take.
-const UP_TO_DATE: Duration = Duration::from_secs(5);
+/// The delay before a retry.
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+/// The timeout of a quorum read.
+const QUORUM_READ_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Gives the role to whom this node's file names, unless it has done so for this name, or until `stop`.
+/// Grants the role to the configured name, unless this node already did so for that name. Retries until `stop`.
 pub async fn grant_first_administrator(
     name: Name,
     node: NodeId,
@@ -28,16 +29,16 @@ pub async fn grant_first_administrator(
     platform: Platform,
     stop: CancellationToken,
 ) {
-    let taken = Taken::new(&data_dir, "administrator", &platform);
+    let applied = Taken::new(&data_dir, "administrator", &platform);
     let grant = async {
-        if taken.read().await.is_some_and(|before| before == name.to_string()) {
+        if applied.read().await.is_some_and(|before| before == name.to_string()) {
             return;
         }
         while !propose(&consensus, node, &name).await {
-            tokio::time::sleep(AGAIN).await;
+            tokio::time::sleep(RETRY_DELAY).await;
         }
         tracing::warn!(%name, "granted the administrator role as configured in access.administrator");
-        taken.write(&name.to_string()).await;
+        applied.write(&name.to_string()).await;
     };
     tokio::select! {
         () = grant => {}
@@ -45,9 +46,9 @@ pub async fn grant_first_administrator(
     }
 }
 
-/// False if it has to be asked again.
+/// Returns false if the proposal must be retried.
 async fn propose(consensus: &Consensus, node: NodeId, name: &Name) -> bool {
-    let Ok(view) = consensus.read_within(Consistency::Quorum, UP_TO_DATE).await else {
+    let Ok(view) = consensus.read_within(Consistency::Quorum, QUORUM_READ_TIMEOUT).await else {
         return false;
     };
     // A restored ledger has its version before it has its cluster, and refuses writes until then.

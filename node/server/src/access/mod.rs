@@ -1,19 +1,19 @@
-//! Who speaks to this node, and what they may do.
+//! Authentication and authorization (RBAC) of calls to this node.
 //!
-//! A connection says who is at its other end ([`Peer`]), by a certificate. Each call on it is looked up in one table
-//! ([`methods`]) and held against the roles that the ledger has for that name, so that all nodes agree and a revocation holds at once.
-//! Without certificates names are taken as they are claimed, and everybody may do everything: a node listens on loopback alone then.
+//! A connection authenticates its [`Peer`] by a certificate. Each call is looked up in one table ([`methods`]) and checked
+//! against the roles that the ledger grants that name, so all nodes agree and a revocation takes effect at once. Without
+//! certificates, claimed names are trusted and every call is allowed; the node then listens only on loopback.
 //!
-//! | file | idea |
+//! | file | purpose |
 //! |---|---|
-//! | `mod` | the decision |
+//! | `mod` | the authorization decision |
 //! | `methods` | which role may call which method |
-//! | `guard` | puts the decision before every service |
-//! | `handshake` | who is at the other end of a connection |
-//! | `rate_limit` | how much of a node one caller may take |
-//! | `first_admin` | the first administrator, and the way back in |
+//! | `guard` | middleware that authorizes calls to every service |
+//! | `handshake` | the TLS handshake and peer authentication |
+//! | `rate_limit` | per-caller rate limits and connection limits |
+//! | `first_admin` | bootstrap of the first administrator, and access recovery |
 //! | `monitor` | security events and alarms |
-//! | `sessions` | people who show a session instead of a certificate |
+//! | `sessions` | authentication by session instead of a certificate |
 
 mod first_admin;
 mod guard;
@@ -40,8 +40,8 @@ use tonic::{Code, Status};
 
 pub use self::first_admin::grant_first_administrator;
 pub use self::guard::{Guard, METRICS};
+pub(crate) use self::handshake::authenticate_incoming;
 pub use self::handshake::greeted;
-pub(crate) use self::handshake::greeted_and_monitored;
 use self::methods::Who;
 pub use self::monitor::Monitor;
 pub use self::rate_limit::{Calls, Connections};

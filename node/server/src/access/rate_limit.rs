@@ -1,5 +1,5 @@
-//! How much of a node one caller may take: a program that asks without end, or that never closes a connection, must leave the rest to the
-//! lanes. Nodes are not held to it, and neither is whoever needs no name.
+//! Per-caller rate limits and connection limits, so that a client that floods a node or leaks connections cannot starve the
+//! lanes. Nodes are exempt, and so are callers that need no authentication.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -12,21 +12,21 @@ use tokio::time::Instant;
 
 use super::{Peer, Proof};
 
-/// So many who take nothing any more are remembered before they are looked for.
-const REMEMBERED: usize = 1024;
-/// An address without a name has the connections of so many callers: an office of browsers shares one.
-const BEHIND_ONE_ADDRESS: usize = 8;
-/// So many refused calls a second empty what somebody may ask.
+/// Idle callers are evicted once this many are tracked.
+const EVICTION_THRESHOLD: usize = 1024;
+/// An unauthenticated address gets the connection limit of this many callers: the browsers of an office share one address.
+const CALLERS_PER_ADDRESS: usize = 8;
+/// This many refused calls a second use up a caller's rate limit.
 const REFUSED_PER_SECOND: f64 = 20.0;
 
-/// Who takes something.
+/// The key that a limit applies to: an authenticated name, or else an IP address.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-enum Taker {
+enum LimitKey {
     Named(Name),
     From(IpAddr),
 }
 
-impl Taker {
+impl LimitKey {
     fn of(peer: &Peer) -> Option<Self> {
         match &peer.proof {
             Proof::Claimed => None,
@@ -36,72 +36,72 @@ impl Taker {
     }
 }
 
-/// Calls that each may make: so many a second, and as many at once after a second of silence. A refused one counts as many.
+/// A token-bucket rate limiter for each caller, with a burst of one second's calls. A refused call costs extra tokens.
 #[derive(Debug, Clone)]
 pub struct Calls {
     per_second: f64,
-    left: Arc<Mutex<HashMap<Taker, (f64, Instant)>>>,
+    buckets: Arc<Mutex<HashMap<LimitKey, (f64, Instant)>>>,
 }
 
 impl Calls {
-    /// This many a second.
+    /// Allows each caller this many calls a second.
     pub fn new(per_second: u32) -> Self {
         Self {
             per_second: f64::from(per_second),
-            left: Arc::default(),
+            buckets: Arc::default(),
         }
     }
 
-    /// Takes one call, or says when there is one again.
+    /// Takes one token, or returns the retry delay.
     pub fn take(&self, peer: &Peer) -> Result<(), Duration> {
-        self.change(peer, |left| match left < 1.0 {
-            true => Err(Duration::from_secs_f64((1.0 - left) / self.per_second)),
-            false => Ok(left - 1.0),
+        self.update(peer, |tokens| match tokens < 1.0 {
+            true => Err(Duration::from_secs_f64((1.0 - tokens) / self.per_second)),
+            false => Ok(tokens - 1.0),
         })
     }
 
-    /// Takes for a call that was refused what makes its repetition slow.
+    /// Charges a penalty for a refused call, to slow down retries.
     pub fn refused(&self, peer: &Peer) {
-        let _ = self.change(peer, |left| Ok(left - self.per_second / REFUSED_PER_SECOND));
+        let _ = self.update(peer, |tokens| Ok(tokens - self.per_second / REFUSED_PER_SECOND));
     }
 
-    /// Changes how many calls somebody has left, unless there is a reason against it.
-    fn change(&self, peer: &Peer, change: impl FnOnce(f64) -> Result<f64, Duration>) -> Result<(), Duration> {
-        let Some(taker) = Taker::of(peer) else { return Ok(()) };
+    /// Refills the caller's bucket and applies `update` to its tokens. An error leaves the bucket unchanged.
+    fn update(&self, peer: &Peer, update: impl FnOnce(f64) -> Result<f64, Duration>) -> Result<(), Duration> {
+        let Some(key) = LimitKey::of(peer) else { return Ok(()) };
         let now = Instant::now();
-        let grown = |(left, at): (f64, Instant)| {
-            let grown = now.duration_since(at).as_secs_f64() * self.per_second;
-            (left + grown).min(self.per_second)
+        let refilled = |(tokens, at): (f64, Instant)| {
+            let added = now.duration_since(at).as_secs_f64() * self.per_second;
+            (tokens + added).min(self.per_second)
         };
-        let mut all = self.left.lock().unwrap_or_else(PoisonError::into_inner);
-        if all.len() >= REMEMBERED && !all.contains_key(&taker) {
-            all.retain(|_, before| grown(*before) < self.per_second);
+        let mut buckets = self.buckets.lock().unwrap_or_else(PoisonError::into_inner);
+        if buckets.len() >= EVICTION_THRESHOLD && !buckets.contains_key(&key) {
+            buckets.retain(|_, before| refilled(*before) < self.per_second);
         }
-        let left = all.get(&taker).map_or(self.per_second, |before| grown(*before));
-        all.insert(taker, (change(left)?, now));
+        let tokens = buckets.get(&key).map_or(self.per_second, |before| refilled(*before));
+        buckets.insert(key, (update(tokens)?, now));
         Ok(())
     }
 }
 
-/// Connections that each may have open.
+/// Limits the open connections of each caller.
 #[derive(Debug, Clone)]
 pub struct Connections {
-    each: usize,
+    per_caller: usize,
     proxies: Arc<[IpAddr]>,
-    open: Arc<Mutex<HashMap<Taker, Arc<Semaphore>>>>,
+    open: Arc<Mutex<HashMap<LimitKey, Arc<Semaphore>>>>,
 }
 
 impl Connections {
-    /// So many for each.
-    pub fn new(each: usize) -> Self {
+    /// Allows each caller this many connections.
+    pub fn new(per_caller: usize) -> Self {
         Self {
-            each,
+            per_caller,
             proxies: Arc::default(),
             open: Arc::default(),
         }
     }
 
-    /// Without a limit for these reverse proxies, which speak for many.
+    /// Exempts these reverse proxies, which carry many callers.
     #[must_use]
     pub fn behind(self, proxies: &[IpAddr]) -> Self {
         Self {
@@ -110,34 +110,34 @@ impl Connections {
         }
     }
 
-    fn places_of(&self, taker: &Taker) -> usize {
-        match taker {
-            Taker::Named(_) => self.each,
-            Taker::From(_) => self.each * BEHIND_ONE_ADDRESS,
+    fn limit_for(&self, key: &LimitKey) -> usize {
+        match key {
+            LimitKey::Named(_) => self.per_caller,
+            LimitKey::From(_) => self.per_caller * CALLERS_PER_ADDRESS,
         }
     }
 
-    /// A place that is free again when it is dropped.
+    /// Acquires a connection permit, which is released on drop.
     ///
     /// # Errors
-    /// When the caller has all of them.
+    /// If the caller has reached its limit.
     pub fn take(&self, peer: &Peer) -> Result<Option<OwnedSemaphorePermit>, TooMany> {
         let is_proxy =
-            |taker: &Taker| matches!(taker, Taker::From(address) if self.proxies.contains(&address.to_canonical()));
-        let Some(taker) = Taker::of(peer).filter(|taker| !is_proxy(taker)) else {
+            |key: &LimitKey| matches!(key, LimitKey::From(address) if self.proxies.contains(&address.to_canonical()));
+        let Some(key) = LimitKey::of(peer).filter(|key| !is_proxy(key)) else {
             return Ok(None);
         };
         let mut open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
-        if open.len() >= REMEMBERED && !open.contains_key(&taker) {
-            open.retain(|taker, places| places.available_permits() < self.places_of(taker));
+        if open.len() >= EVICTION_THRESHOLD && !open.contains_key(&key) {
+            open.retain(|key, permits| permits.available_permits() < self.limit_for(key));
         }
-        let count = self.places_of(&taker);
-        let places = open.entry(taker).or_insert_with(|| Arc::new(Semaphore::new(count)));
-        Arc::clone(places).try_acquire_owned().map(Some).map_err(|_| TooMany)
+        let count = self.limit_for(&key);
+        let permits = open.entry(key).or_insert_with(|| Arc::new(Semaphore::new(count)));
+        Arc::clone(permits).try_acquire_owned().map(Some).map_err(|_| TooMany)
     }
 }
 
-/// Somebody has all connections that one caller may have.
+/// The caller has reached its connection limit.
 #[derive(Debug, thiserror::Error)]
 #[error("the caller has reached its connection limit (limits.connections_each)")]
 pub struct TooMany;
@@ -201,11 +201,11 @@ mod tests {
     #[test]
     fn those_who_are_gone_are_forgotten() {
         let (calls, connections) = (Calls::new(1_000_000), Connections::new(1));
-        for number in 0..REMEMBERED * 3 {
+        for number in 0..EVICTION_THRESHOLD * 3 {
             let passing = peer(&format!("system/s{number}"));
             calls.take(&passing).unwrap();
             drop(connections.take(&passing).unwrap());
         }
-        assert!(connections.open.lock().unwrap().len() <= REMEMBERED);
+        assert!(connections.open.lock().unwrap().len() <= EVICTION_THRESHOLD);
     }
 }

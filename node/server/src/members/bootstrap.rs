@@ -1,4 +1,4 @@
-//! What a new cluster is told once, by whoever leads.
+//! Cluster bootstrap: the commands that the leader proposes once to initialise a new cluster.
 
 use std::time::Duration;
 
@@ -15,34 +15,34 @@ use crate::actor_ports::unstamped;
 use crate::applied_config::configured;
 use crate::heartbeat::Heartbeats;
 
-/// How soon something that failed is tried again.
-const AGAIN: Duration = Duration::from_millis(200);
-/// How long a new leader may take to have applied everything that was committed before.
-const UP_TO_DATE: Duration = Duration::from_secs(5);
+/// The delay before a retry.
+const RETRY_DELAY: Duration = Duration::from_millis(200);
+/// The timeout for a new leader to apply everything that was committed before.
+const QUORUM_READ_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Founds the cluster, as long as this node leads and that is missing.
+/// Bootstraps the cluster if that is still needed, whenever this node leads.
 pub async fn found(cluster: ClusterId, consensus: Consensus, heartbeats: Heartbeats, stop: CancellationToken) {
     let mut leadership = consensus.leadership();
     loop {
         leadership.borrow_and_update();
         if consensus.leads() {
-            // A node may lead before it has applied its own log, and would take an old cluster for a new one.
-            let view = consensus.read_within(Consistency::Quorum, UP_TO_DATE).await;
+            // A node may lead before it has applied its own log, and would mistake an existing cluster for a new one.
+            let view = consensus.read_within(Consistency::Quorum, QUORUM_READ_TIMEOUT).await;
             let commands = match &view {
-                Ok(view) => missing(cluster, &view.ledger, known_to_all(&consensus, &heartbeats)),
+                Ok(view) => bootstrap_commands(cluster, &view.ledger, common_version(&consensus, &heartbeats)),
                 Err(_) => Vec::new(),
             };
             if view.is_ok() && commands.is_empty() {
                 return;
             }
-            for answer in consensus.propose(commands).await {
-                match answer.as_ref().map(Outcome::refusal) {
+            for result in consensus.propose(commands).await {
+                match result.as_ref().map(Outcome::refusal) {
                     Ok(None) => {}
                     Ok(Some(refusal)) => tracing::warn!(%refusal, "cluster bootstrap was rejected"),
                     Err(error) => tracing::debug!(%error, "retrying the bootstrap proposal"),
                 }
             }
-            if tokio::time::timeout(AGAIN, stop.cancelled()).await.is_ok() {
+            if tokio::time::timeout(RETRY_DELAY, stop.cancelled()).await.is_ok() {
                 return;
             }
             continue;
@@ -54,16 +54,16 @@ pub async fn found(cluster: ClusterId, consensus: Consensus, heartbeats: Heartbe
     }
 }
 
-/// The newest cluster version that every founder knows, as far as they have been heard of.
-fn known_to_all(consensus: &Consensus, heartbeats: &Heartbeats) -> Version {
+/// The newest cluster version that all initial members support, among those whose heartbeat has arrived.
+fn common_version(consensus: &Consensus, heartbeats: &Heartbeats) -> Version {
     let members = consensus.members().into_keys();
     let heard = members.filter_map(|node| heartbeats.heard(NodeId(node)));
     let oldest = heard.map(|heard| heard.heartbeat.version).min();
     oldest.and_then(Version::of).unwrap_or(Version::NEWEST)
 }
 
-/// Commands that found a cluster; none if it is founded.
-fn missing(cluster: ClusterId, ledger: &Ledger, version: Version) -> Vec<Command> {
+/// The commands that bootstrap a cluster; none if that is already done.
+fn bootstrap_commands(cluster: ClusterId, ledger: &Ledger, version: Version) -> Vec<Command> {
     if let Some(former) = ledger.former() {
         let restore = ClusterCommand::Restore {
             cluster,
@@ -80,7 +80,7 @@ fn missing(cluster: ClusterId, ledger: &Ledger, version: Version) -> Vec<Command
         cluster,
         policy: Policy::first().into(),
     };
-    // A new cluster has nothing to upgrade. An old one, whatever programs it is started with, waits for its operator.
+    // A new cluster has nothing to upgrade. An existing one waits for its operator, whichever binaries it runs.
     let mut commands = vec![unstamped(CommandBody::Cluster(found), String::new())];
     if version > Version::V1 {
         let upgrade = ExternalBody::FinishUpgrade { version };

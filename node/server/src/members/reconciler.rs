@@ -1,9 +1,10 @@
-//! Brings the members of the Raft group in line with the ledger's roster, one step at a time, wherever the leader is.
+//! Membership reconciler: the leader changes the Raft membership to match the ledger's roster, one step at a time.
 //!
-//! What an operator asked for is ledger state; carrying it out needs nobody who waits for it. A new leader goes on where the
-//! last one was.
+//! The desired membership is ledger state, so no client has to wait for a change. A new leader resumes where the last one
+//! stopped.
 //!
-//! A node that leaves stays a member, and is asked for its raw readings and personal records, until the others have copied what belongs on them now.
+//! A leaving node stays a member, and serves its raw readings and personal records, until the other nodes have copied the
+//! replicas now assigned to them.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -17,20 +18,20 @@ use tokio_util::sync::CancellationToken;
 use crate::heartbeat::Heartbeats;
 use crate::personal::PersonalData;
 
-/// How often the leader looks.
-const LOOK: Duration = Duration::from_millis(200);
-/// How long one step may take.
-const STEP: Duration = Duration::from_secs(5);
-/// After a step that failed.
-const PAUSE: Duration = Duration::from_secs(1);
-/// How long another node may take to say how far it is with readings.
-const ANSWER: Duration = Duration::from_secs(1);
-/// A node that leaves and is silent for longer gives nothing any more. One that only starts again is heard sooner.
-const SILENT: Duration = Duration::from_secs(5);
-/// A learner that is at most so many Raft entries behind has caught up.
-const LEVEL: u64 = 1_000;
+/// How often the leader reconciles.
+const RECONCILE_INTERVAL: Duration = Duration::from_millis(200);
+/// The timeout of one step.
+const STEP_TIMEOUT: Duration = Duration::from_secs(5);
+/// The delay after a failed step.
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+/// The timeout for another node to report its replication progress.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
+/// A leaving node that is unreachable for longer is no longer waited for. A node that only restarts is back sooner.
+const UNREACHABLE_AFTER: Duration = Duration::from_secs(5);
+/// A learner that lags by at most this many Raft entries has caught up.
+const CAUGHT_UP_LAG_MAX: u64 = 1_000;
 
-/// One change of the members.
+/// One membership change.
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Step {
     Learn(NodeId, String),
@@ -38,16 +39,16 @@ enum Step {
     Readdress(NodeId, String),
     Demote(NodeId),
     Expel(NodeId),
-    /// This node is to lead no longer.
+    /// Transfers leadership away from this node.
     HandOver,
 }
 
-/// Works whenever this node leads, until `stop`. For a process without a personal data store.
+/// Reconciles whenever this node leads, until `stop`. For a process without a personal data store.
 pub async fn bring_in_line(me: NodeId, consensus: Consensus, heartbeats: Heartbeats, stop: CancellationToken) {
     reconcile(me, consensus, heartbeats, None, stop).await;
 }
 
-/// Works whenever this node leads, until `stop`.
+/// Reconciles whenever this node leads, until `stop`.
 pub(crate) async fn reconcile(
     me: NodeId,
     consensus: Consensus,
@@ -55,46 +56,46 @@ pub(crate) async fn reconcile(
     personal: Option<PersonalData>,
     stop: CancellationToken,
 ) {
-    let mut looks = tokio::time::interval(LOOK);
-    looks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    let mut ticker = tokio::time::interval(RECONCILE_INTERVAL);
+    ticker.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     let mut departures = Departures::default();
     loop {
         tokio::select! {
             () = stop.cancelled() => return,
-            _ = looks.tick() => {}
+            _ = ticker.tick() => {}
         }
         if !consensus.leads() {
             continue;
         }
-        departures.look(&consensus, &heartbeats, personal.as_ref()).await;
+        departures.refresh(&consensus, &heartbeats, personal.as_ref()).await;
         let Some(step) = next(me, &consensus, &heartbeats, &departures) else {
             continue;
         };
-        match carry_out(&step, &consensus, &heartbeats).await {
+        match execute(&step, &consensus, &heartbeats).await {
             Ok(()) => tracing::info!(?step, "the members of the cluster were changed"),
             Err(error) => {
                 tracing::warn!(?step, %error, "the members of the cluster could not be changed yet");
-                let _ = tokio::time::timeout(PAUSE, stop.cancelled()).await;
+                let _ = tokio::time::timeout(RETRY_DELAY, stop.cancelled()).await;
             }
         }
     }
 }
 
-/// Nodes that are to leave, and whether the others have what only they had.
+/// Leaving nodes, and whether the data that only they held has been replicated.
 #[derive(Debug, Default)]
 struct Departures(BTreeMap<NodeId, Departure>);
 
 #[derive(Debug)]
 struct Departure {
-    /// The others have to have the readings and personal records that so many entries of the decision log name.
+    /// The other nodes need the readings and personal records that this many decision log entries refer to.
     entries: u64,
-    heard: Instant,
-    /// Why it still stays; nothing once it may go.
+    last_seen: Instant,
+    /// Why it cannot be removed yet; `None` once it can.
     waits_for: Option<String>,
 }
 
 impl Departures {
-    async fn look(&mut self, consensus: &Consensus, heartbeats: &Heartbeats, personal: Option<&PersonalData>) {
+    async fn refresh(&mut self, consensus: &Consensus, heartbeats: &Heartbeats, personal: Option<&PersonalData>) {
         let view = consensus.view();
         let members = consensus.membership().borrow().clone();
         let removed = view.ledger.roster().filter(|(_, enrolment)| enrolment.removed);
@@ -106,24 +107,26 @@ impl Departures {
         for node in leaving {
             let departure = self.0.entry(node).or_insert_with(|| Departure {
                 entries: view.log_size,
-                heard: Instant::now(),
+                last_seen: Instant::now(),
                 waits_for: Some(String::new()),
             });
-            let Some(told) = &departure.waits_for else { continue };
+            let Some(logged) = &departure.waits_for else { continue };
             if heartbeats.is_up(node) {
-                departure.heard = Instant::now();
+                departure.last_seen = Instant::now();
             }
-            let mut moved = consensus.readings_moved_from(node, departure.entries, ANSWER).await;
+            let mut moved = consensus
+                .readings_moved_from(node, departure.entries, REQUEST_TIMEOUT)
+                .await;
             if let (Ok(()), Some(personal)) = (&moved, personal) {
-                moved = personal.moved_from(node, departure.entries, ANSWER).await;
+                moved = personal.moved_from(node, departure.entries, REQUEST_TIMEOUT).await;
             }
             match moved {
                 Ok(()) => departure.waits_for = None,
-                Err(why) if departure.heard.elapsed() > SILENT => {
+                Err(why) if departure.last_seen.elapsed() > UNREACHABLE_AFTER => {
                     tracing::warn!(%node, why, "removing a node that does not answer: readings and personal data stored only on it are lost");
                     departure.waits_for = None;
                 }
-                Err(why) if *told != why => {
+                Err(why) if *logged != why => {
                     tracing::info!(%node, why, "a leaving node is waiting until its data is copied to other nodes");
                     departure.waits_for = Some(why);
                 }
@@ -141,12 +144,19 @@ fn next(me: NodeId, consensus: &Consensus, heartbeats: &Heartbeats, departures: 
     let view = consensus.view();
     let members = consensus.membership().borrow().clone();
     let status = consensus.status();
-    let level = |node: NodeId| {
+    let caught_up = |node: NodeId| {
         let matched = status.matched.get(&node.0).copied().flatten();
-        matched.is_some_and(|matched| matched + LEVEL >= status.last_index.unwrap_or(0))
+        matched.is_some_and(|matched| matched + CAUGHT_UP_LAG_MAX >= status.last_index.unwrap_or(0))
     };
     let waits = |node: NodeId| departures.waits(node);
-    plan(me, &view.ledger, &members, |node| heartbeats.is_up(node), level, waits)
+    plan(
+        me,
+        &view.ledger,
+        &members,
+        |node| heartbeats.is_up(node),
+        caught_up,
+        waits,
+    )
 }
 
 /// The next step, if there is one.
@@ -155,7 +165,7 @@ fn plan(
     ledger: &Ledger,
     members: &Members,
     is_up: impl Fn(NodeId) -> bool,
-    is_level: impl Fn(NodeId) -> bool,
+    is_caught_up: impl Fn(NodeId) -> bool,
     waits: impl Fn(NodeId) -> bool,
 ) -> Option<Step> {
     for (node, enrolment) in ledger.roster() {
@@ -170,17 +180,17 @@ fn plan(
                 None => continue,
             }
         }
-        // A node whose folder is not known yet is a founder that is still starting.
+        // A node whose data directory is not known yet is an initial member that is still starting.
         if enrolment.incarnation.is_none() {
             continue;
         }
         match known {
-            // A node that never came to life would only be dialled in vain.
+            // Dialling a node that never started would be pointless.
             None if is_up(node) => return Some(Step::Learn(node, enrolment.address.clone())),
             Some(member) if member.address != enrolment.address => {
                 return Some(Step::Readdress(node, enrolment.address.clone()));
             }
-            Some(_) if !votes && is_up(node) && is_level(node) => return Some(Step::Promote(node)),
+            Some(_) if !votes && is_up(node) && is_caught_up(node) => return Some(Step::Promote(node)),
             _ => {}
         }
     }
@@ -192,18 +202,22 @@ fn plan(
     (ledger.carries_nothing(me) && better).then_some(Step::HandOver)
 }
 
-async fn carry_out(step: &Step, consensus: &Consensus, heartbeats: &Heartbeats) -> Result<(), ChangeError> {
+async fn execute(step: &Step, consensus: &Consensus, heartbeats: &Heartbeats) -> Result<(), ChangeError> {
     match step {
         Step::Learn(node, address) => {
             let member = Member::new(address.clone());
-            consensus.introduce(node.0, member, STEP).await
+            consensus.introduce(node.0, member, STEP_TIMEOUT).await
         }
-        Step::Promote(node) => consensus.promote(node.0, STEP).await,
-        Step::Readdress(node, address) => consensus.readdress(node.0, Member::new(address.clone()), STEP).await,
-        Step::Demote(node) => consensus.demote(node.0, STEP).await,
-        Step::Expel(node) => consensus.expel(node.0, STEP).await,
+        Step::Promote(node) => consensus.promote(node.0, STEP_TIMEOUT).await,
+        Step::Readdress(node, address) => {
+            consensus
+                .readdress(node.0, Member::new(address.clone()), STEP_TIMEOUT)
+                .await
+        }
+        Step::Demote(node) => consensus.demote(node.0, STEP_TIMEOUT).await,
+        Step::Expel(node) => consensus.expel(node.0, STEP_TIMEOUT).await,
         Step::HandOver => match heartbeats.freshest() {
-            Some(to) => consensus.transfer_leader(to.0, STEP).await.map(drop),
+            Some(to) => consensus.transfer_leader(to.0, STEP_TIMEOUT).await.map(drop),
             None => Err(ChangeError::Refused("no other voter has responded recently".to_owned())),
         },
     }
@@ -224,7 +238,7 @@ mod tests {
     }
 
     impl Case {
-        /// Three founders, enrolled.
+        /// Three initial members, enrolled.
         fn new() -> Self {
             let mut case = Self {
                 ledger: Ledger::new(),
@@ -291,7 +305,7 @@ mod tests {
         assert_eq!(case.next(), None);
         case.join();
         let planned =
-            |case: &Case, up, level| plan(NodeId(1), &case.ledger, &case.members, |_| up, |_| level, |_| false);
+            |case: &Case, up, caught_up| plan(NodeId(1), &case.ledger, &case.members, |_| up, |_| caught_up, |_| false);
         assert_eq!(planned(&case, false, true), None);
         assert_eq!(planned(&case, true, false), Some(Step::Learn(NodeId(4), address(4))));
         case.members.learners.insert(4, Member::new(address(4)));

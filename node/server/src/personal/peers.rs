@@ -20,7 +20,7 @@ use tonic::transport::Channel;
 use tonic::{Request, Status};
 
 use super::pieces;
-use super::replica_status::Holding;
+use super::replica_status::ReplicaReport;
 use crate::heartbeat::Heartbeats;
 
 /// The metadata key with the sender's cluster id.
@@ -246,7 +246,7 @@ impl Peers {
         log_size: u64,
         wait: Duration,
         within: Duration,
-    ) -> Vec<(NodeId, Option<Holding>)> {
+    ) -> Vec<(NodeId, Option<ReplicaReport>)> {
         let wait_ms = Some(u32::try_from(wait.as_millis()).unwrap_or(u32::MAX));
         let asked = self.all().into_iter().map(|mut peer| async move {
             if !self.is_up(peer.node) {
@@ -256,7 +256,7 @@ impl Peers {
                 .client
                 .refill(request(self.cluster, pb::RefillRequest { log_size, wait_ms }));
             let response = timeout(within, call).await.ok().and_then(Result::ok);
-            let holding = response.map(tonic::Response::into_inner).map(|response| Holding {
+            let holding = response.map(tonic::Response::into_inner).map(|response| ReplicaReport {
                 checked: response.checked.unwrap_or(log_size),
                 missing: response.missing,
                 lost: response.lost,

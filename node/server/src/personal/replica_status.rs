@@ -1,4 +1,5 @@
-//! The account of copies (P21): which records each member lacks, which are lost, and what that forbids.
+//! Replica status of the personal data store (invariant P21): which records each member lacks, which are lost, and which
+//! operations that blocks.
 
 use std::time::Duration;
 
@@ -18,20 +19,20 @@ use super::{PersonalData, UNAVAILABLE, is_enabled, not_stored, unavailable};
 use crate::actor_ports::unstamped;
 use crate::tasks::while_leader;
 
-/// The longest wait for the members' counts.
-const COUNT_WITHIN: Duration = Duration::from_secs(3);
-/// How long a query waits for records that are on their way.
-const QUERY_WAIT: Duration = Duration::from_millis(500);
-/// Between two counts while records are on their way.
-const RECOUNT: Duration = Duration::from_millis(50);
+/// The timeout for the members' counts.
+const COUNT_TIMEOUT: Duration = Duration::from_secs(3);
+/// How long a query waits for records in flight.
+const QUERY_TIMEOUT: Duration = Duration::from_millis(500);
+/// The interval between counts while records are in flight.
+const RECOUNT_INTERVAL: Duration = Duration::from_millis(50);
 /// A loss raises an alarm once two checks this far apart agree.
-const ALARM_CHECK: Duration = Duration::from_secs(2);
+const ALARM_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// A drill deletes a store only if this many others remain.
 const WIPE_OTHERS_MIN: usize = 2;
 
-/// What one member reports.
+/// One member's report about its replica.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Holding {
+pub(crate) struct ReplicaReport {
     /// Log entries whose records it has counted.
     pub(crate) checked: u64,
     /// Records that it lacks, including the lost ones.
@@ -42,27 +43,27 @@ pub(crate) struct Holding {
 
 /// The members' reports about the first `log_size` entries.
 #[derive(Debug)]
-pub(crate) struct Account {
+pub(crate) struct ReplicaStatus {
     pub(crate) log_size: u64,
     /// By id. None for a member that is down, cannot read its store, or did not respond in time.
-    pub(crate) members: Vec<(NodeId, Option<Holding>)>,
-    /// The loss that a standing alarm names. It outlasts a restart of all nodes.
+    pub(crate) members: Vec<(NodeId, Option<ReplicaReport>)>,
+    /// The loss that an active alarm reports. It survives a restart of all nodes.
     alarmed: u64,
 }
 
-impl Account {
-    /// Records that are known to be on no member. Every member lacks those, so the best store limits their number.
+impl ReplicaStatus {
+    /// Records that are known to be on no member. Every member lacks those, so the most complete replica bounds their number.
     pub(crate) fn lost(&self) -> u64 {
-        let holdings = || self.members.iter().filter_map(|(_, holding)| *holding);
-        let known = holdings().map(|one| one.lost).fold(self.alarmed, u64::max);
-        let counted = holdings().filter(|one| one.checked >= self.log_size);
+        let reports = || self.members.iter().filter_map(|(_, report)| *report);
+        let known = reports().map(|one| one.lost).fold(self.alarmed, u64::max);
+        let counted = reports().filter(|one| one.checked >= self.log_size);
         counted.map(|one| one.missing).fold(known, u64::min)
     }
 
     /// Checks that these members have every record that is not lost.
     fn check(&self, among: impl Fn(NodeId) -> bool) -> Result<(), String> {
         let lost = self.lost();
-        let gap = |(node, holding): &(NodeId, Option<Holding>)| match holding {
+        let gap = |(node, report): &(NodeId, Option<ReplicaReport>)| match report {
             None => Some(format!("{node} has not reported its personal records")),
             Some(one) if one.missing > lost => Some(format!("{node} lacks {} personal records", one.missing - lost)),
             Some(one) if one.checked < self.log_size => Some(format!("{node} is still counting its personal records")),
@@ -74,12 +75,12 @@ impl Account {
 }
 
 impl PersonalData {
-    /// This node's report. It waits up to `within` for the log and for records that are on their way.
-    pub(crate) async fn holding(&self, log_size: u64, within: Duration) -> Result<Holding, Error> {
+    /// This node's report. It waits up to `within` for the log and for records in flight.
+    pub(crate) async fn replica_report(&self, log_size: u64, within: Duration) -> Result<ReplicaReport, Error> {
         let (shared, deadline) = (&self.0, Instant::now() + within);
         let _ = timeout_at(deadline, self.consumed(log_size)).await;
         let checked = *shared.consumed.borrow();
-        // Later entries do not count: a busy node always has some of their records on the way.
+        // Later entries do not count: a busy node always has some of their records in flight.
         let horizon = shared.replica.with(|store| store.last_position()).await?;
         loop {
             let wanted = shared.replica.with(move |store| store.wanted_through(horizon)).await?;
@@ -88,38 +89,38 @@ impl PersonalData {
             if missing > 0 {
                 shared.hurry.notify_one();
             }
-            if missing == lost || missing > IDS_MAX as u64 || Instant::now() + RECOUNT >= deadline {
-                return Ok(Holding { checked, missing, lost });
+            if missing == lost || missing > IDS_MAX as u64 || Instant::now() + RECOUNT_INTERVAL >= deadline {
+                return Ok(ReplicaReport { checked, missing, lost });
             }
-            sleep(RECOUNT).await;
+            sleep(RECOUNT_INTERVAL).await;
         }
     }
 
     /// How many records of the first `log_size` entries a query on this node's replica cannot see.
     pub(crate) async fn unavailable(&self, log_size: u64) -> Result<u64, Status> {
-        let holding = self.holding(log_size, QUERY_WAIT).await;
-        Ok(holding.map_err(unavailable)?.missing)
+        let report = self.replica_report(log_size, QUERY_TIMEOUT).await;
+        Ok(report.map_err(unavailable)?.missing)
     }
 
     /// Asks every member about the first `log_size` entries, for at most `within`. There are no stores before cluster version 3.
-    pub(crate) async fn account(&self, log_size: u64, within: Duration) -> Account {
-        let (consensus, within) = (&self.0.consensus, within.min(COUNT_WITHIN));
+    pub(crate) async fn replica_status(&self, log_size: u64, within: Duration) -> ReplicaStatus {
+        let (consensus, within) = (&self.0.consensus, within.min(COUNT_TIMEOUT));
         let mut members = Vec::new();
         if consensus.peek(is_enabled) {
             let wait = within * 2 / 3;
             let own;
             (own, members) = futures::join!(
-                timeout(within, self.holding(log_size, wait)),
+                timeout(within, self.replica_report(log_size, wait)),
                 self.0.peers.holdings(log_size, wait, within)
             );
             members.push((NodeId(consensus.node()), own.ok().and_then(Result::ok)));
             members.sort_by_key(|(node, _)| *node);
         }
-        self.account_of(log_size, members)
+        self.status_from(log_size, members)
     }
 
-    fn account_of(&self, log_size: u64, members: Vec<(NodeId, Option<Holding>)>) -> Account {
-        Account {
+    fn status_from(&self, log_size: u64, members: Vec<(NodeId, Option<ReplicaReport>)>) -> ReplicaStatus {
+        ReplicaStatus {
             log_size,
             members,
             alarmed: self.0.consensus.peek(|ledger| alarmed(ledger).max().unwrap_or(0)),
@@ -128,9 +129,9 @@ impl PersonalData {
 
     /// Checks that the other members that are up have the records of the first `log_size` entries, and so do not need `leaving`.
     pub(crate) async fn moved_from(&self, leaving: NodeId, log_size: u64, within: Duration) -> Result<(), String> {
-        let account = Box::pin(self.account(log_size, within)).await;
-        let responded = |node| account.members.iter().any(|one| one.0 == node && one.1.is_some());
-        account.check(|node| node != leaving && (responded(node) || self.0.peers.is_up(node)))
+        let replicas = Box::pin(self.replica_status(log_size, within)).await;
+        let responded = |node| replicas.members.iter().any(|one| one.0 == node && one.1.is_some());
+        replicas.check(|node| node != leaving && (responded(node) || self.0.peers.is_up(node)))
     }
 
     /// Refuses to remove a node that may have the only copy of a record, whether it is up or down.
@@ -155,7 +156,7 @@ impl PersonalData {
         Err(status::denied(Code::FailedPrecondition, UNAVAILABLE, &why))
     }
 
-    /// For a drill: deletes this node's store if that loses nothing. The store stays locked, so the process has to end.
+    /// For a drill: deletes this node's store if that loses nothing. The store stays locked, so the process must exit.
     pub(crate) async fn wipe(&self, within: Duration) -> Result<(), String> {
         let (consensus, replica) = (&self.0.consensus, &self.0.replica);
         let last = replica.with(|store| store.last_position()).await;
@@ -164,14 +165,14 @@ impl PersonalData {
         }
         // This runs while the store is locked, when it reports to nobody. So two nodes cannot each rely on the other.
         let others_are_complete = async {
-            let (log_size, within) = (*consensus.changes().borrow(), within.min(COUNT_WITHIN));
+            let (log_size, within) = (*consensus.changes().borrow(), within.min(COUNT_TIMEOUT));
             let members = self.0.peers.holdings(log_size, within * 2 / 3, within).await;
             if members.len() < WIPE_OTHERS_MIN {
                 return Err(format!(
                     "deleting a personal data store needs {WIPE_OTHERS_MIN} other nodes"
                 ));
             }
-            self.account_of(log_size, members).check(|_| true)
+            self.status_from(log_size, members).check(|_| true)
         };
         replica.wipe_if(others_are_complete).await
     }
@@ -181,7 +182,7 @@ impl PersonalData {
         let (consensus, personal) = (&self.0.consensus, &self);
         let work = |ended: CancellationToken| async move {
             let mut before = None;
-            while timeout(ALARM_CHECK, ended.cancelled()).await.is_err() {
+            while timeout(ALARM_CHECK_INTERVAL, ended.cancelled()).await.is_err() {
                 let now = personal.shortfall().lost;
                 let steady = std::mem::replace(&mut before, now) == now;
                 let Some(lost) = now.filter(|_| steady) else { continue };
@@ -197,7 +198,7 @@ impl PersonalData {
     }
 }
 
-/// The counts of the standing alarms about lost records.
+/// The counts of the active alarms about lost records.
 fn alarmed(ledger: &Ledger) -> impl Iterator<Item = u64> {
     ledger.alarms().iter().filter_map(|(key, alarm)| match key {
         AlarmKey::LostPersonal(count) if alarm.returned_at.is_none() => Some(*count),
@@ -222,10 +223,10 @@ mod tests {
     use super::*;
 
     /// Members 1, 2, ... with their entries checked, of 100, and their missing and lost records.
-    fn account(alarmed: u64, members: &[Option<(u64, u64, u64)>]) -> Account {
-        let holding = |(checked, missing, lost)| Holding { checked, missing, lost };
-        let members = (1..).map(NodeId).zip(members.iter().map(|one| one.map(holding)));
-        Account {
+    fn replica_status(alarmed: u64, members: &[Option<(u64, u64, u64)>]) -> ReplicaStatus {
+        let report = |(checked, missing, lost)| ReplicaReport { checked, missing, lost };
+        let members = (1..).map(NodeId).zip(members.iter().map(|one| one.map(report)));
+        ReplicaStatus {
             log_size: 100,
             members: members.collect(),
             alarmed,
@@ -234,20 +235,20 @@ mod tests {
 
     #[test]
     fn records_that_may_be_on_a_silent_member_are_missing_and_not_lost() {
-        let account = account(0, &[None, Some((100, 37, 0)), Some((100, 37, 0))]);
-        assert_eq!(account.lost(), 0);
+        let replicas = replica_status(0, &[None, Some((100, 37, 0)), Some((100, 37, 0))]);
+        assert_eq!(replicas.lost(), 0);
         assert_eq!(
-            account.check(|node| node != NodeId(1)).unwrap_err(),
+            replicas.check(|node| node != NodeId(1)).unwrap_err(),
             "node-2 lacks 37 personal records, node-3 lacks 37 personal records"
         );
     }
 
     #[test]
     fn an_empty_store_that_has_not_read_the_log_is_neither_complete_nor_hides_a_loss() {
-        let account = account(0, &[Some((100, 5, 5)), Some((0, 0, 0))]);
-        assert_eq!(account.lost(), 5);
+        let replicas = replica_status(0, &[Some((100, 5, 5)), Some((0, 0, 0))]);
+        assert_eq!(replicas.lost(), 5);
         assert_eq!(
-            account.check(|_| true).unwrap_err(),
+            replicas.check(|_| true).unwrap_err(),
             "node-2 is still counting its personal records"
         );
     }
@@ -255,17 +256,17 @@ mod tests {
     #[test]
     fn a_known_loss_does_not_block_a_removal_and_a_further_gap_does() {
         let stays = |node| node != NodeId(1);
-        assert_eq!(account(5, &[None, Some((100, 5, 0))]).check(stays), Ok(()));
+        assert_eq!(replica_status(5, &[None, Some((100, 5, 0))]).check(stays), Ok(()));
         assert_eq!(
-            account(5, &[None, Some((100, 6, 0))]).check(stays).unwrap_err(),
+            replica_status(5, &[None, Some((100, 6, 0))]).check(stays).unwrap_err(),
             "node-2 lacks 1 personal records"
         );
     }
 
     #[test]
     fn records_that_one_member_has_again_are_not_lost() {
-        let account = account(5, &[Some((100, 0, 0)), Some((100, 5, 5))]);
-        assert_eq!(account.lost(), 0);
-        assert_eq!(account.check(|_| true).unwrap_err(), "node-2 lacks 5 personal records");
+        let replicas = replica_status(5, &[Some((100, 0, 0)), Some((100, 5, 5))]);
+        assert_eq!(replicas.lost(), 0);
+        assert_eq!(replicas.check(|_| true).unwrap_err(), "node-2 lacks 5 personal records");
     }
 }

@@ -100,7 +100,10 @@ impl PersonalRecords for ReplicaService {
             // From a node of 0.3.0.
             None => response.missing = self.0.completed(log_size).await?,
             Some(wait_ms) => {
-                let holding = self.0.holding(log_size, Duration::from_millis(wait_ms.into())).await;
+                let holding = self
+                    .0
+                    .replica_report(log_size, Duration::from_millis(wait_ms.into()))
+                    .await;
                 let holding = holding.map_err(unavailable)?;
                 (response.checked, response.missing, response.lost) =
                     (Some(holding.checked), holding.missing, holding.lost);

@@ -51,7 +51,7 @@ use tower::Layer as _;
 use tower::util::BoxCloneSyncService;
 
 use super::http_api;
-use crate::access::{Connections, Guard, METRICS, Monitor, greeted_and_monitored};
+use crate::access::{Connections, Guard, METRICS, Monitor, authenticate_incoming};
 use crate::heartbeat::Heartbeats;
 use crate::link::LinkServer;
 use crate::personal::ReplicaService;
@@ -70,7 +70,7 @@ pub(super) async fn listen(
     let each = Connections::new(config.limits.connections_each).behind(&config.login.trusted_proxies);
     let listening = (platform.listen)(address).await;
     let greeted = |incoming| match identity {
-        Some(identity) => greeted_and_monitored(incoming, identity.clone(), plain, each.clone(), monitor.clone()),
+        Some(identity) => authenticate_incoming(incoming, identity.clone(), plain, each.clone(), monitor.clone()),
         None => incoming,
     };
     listening.map(greeted).map_err(|error| match error.kind() {

@@ -20,7 +20,7 @@ use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::hits::{HitRecord, Listed};
 pub(crate) use self::lists::{Files, ListState, Lists};
-pub(crate) use self::routine_text::listed_asides;
+pub(crate) use self::routine_text::routine_text_hits;
 use crate::actor_ports::unstamped;
 use crate::clock::PortTime;
 use crate::heartbeat::Heartbeats;

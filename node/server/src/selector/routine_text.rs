@@ -14,11 +14,11 @@ use super::inputs::has_new_hit;
 use super::{ListState, Lists};
 use crate::personal::PersonalData;
 
-/// The longest wait for the index of a list.
-const INDEX_WAIT: Duration = Duration::from_secs(120);
+/// The timeout for a watch list's index to load.
+const INDEX_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// Those with a hit that is not dismissed. A list that cannot be read counts as a hit.
-pub(crate) async fn listed_asides(
+/// The texts with a watch-list hit that is not dismissed. An unreadable list counts as a hit.
+pub(crate) async fn routine_text_hits(
     lists: &Lists,
     personal: &PersonalData,
     versions: &[ListVersion],
@@ -26,7 +26,7 @@ pub(crate) async fn listed_asides(
 ) -> Result<BTreeSet<Aside>, Status> {
     let mut listed = BTreeSet::new();
     for list in versions {
-        let state = lists.loaded(list, INDEX_WAIT).await;
+        let state = lists.loaded(list, INDEX_TIMEOUT).await;
         for &aside in asides {
             let value = match aside.role {
                 Some(role) => Declared::party(role, &aside.value),

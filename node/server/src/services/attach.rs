@@ -22,7 +22,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Status, Streaming};
 
 use super::Core;
-use super::lane_routing::Homes;
+use super::lane_routing::LanePlacements;
 use crate::access::Caller;
 use crate::link::HostSlot;
 use crate::link::Links;
@@ -71,7 +71,7 @@ pub(super) struct Devices {
     pub(super) boot: BootId,
     pub(super) host: HostSlot,
     pub(super) links: Links,
-    pub(super) homes: tokio::sync::watch::Receiver<Homes>,
+    pub(super) homes: tokio::sync::watch::Receiver<LanePlacements>,
     pub(super) slots: Arc<Semaphore>,
     pub(super) attached: Arc<AtomicU32>,
     /// Of the next ping.
@@ -368,7 +368,7 @@ impl Serving {
     }
 
     /// Whether the lane's actor runs elsewhere or again since the device was announced to it.
-    fn moved(&self, homes: &watch::Receiver<Homes>) -> bool {
+    fn moved(&self, homes: &watch::Receiver<LanePlacements>) -> bool {
         // What is known here may be older than what the route was found with.
         homes
             .borrow()

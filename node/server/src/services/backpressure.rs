@@ -1,4 +1,4 @@
-//! Long answers, for clients that may stop taking them.
+//! Backpressure and an idle timeout for streaming responses, whose clients may stop reading.
 
 use std::time::Duration;
 
@@ -7,14 +7,14 @@ use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 
-/// Passes a stream on as long as somebody takes it. Whoever takes nothing for `idle` loses the place that the stream holds.
-/// At most `waiting` items are ready before they are taken.
-pub(super) fn forward<T: Send + 'static>(
+/// Forwards a stream while the client reads it, buffering at most `buffer_size` items. If the client reads nothing for
+/// `idle_timeout`, the stream is dropped, which releases the permit that it holds.
+pub(super) fn with_backpressure<T: Send + 'static>(
     items: impl Stream<Item = Result<T, Status>> + Send + 'static,
-    waiting: usize,
-    idle: Duration,
+    buffer_size: usize,
+    idle_timeout: Duration,
 ) -> ReceiverStream<Result<T, Status>> {
-    let (sender, receiver) = mpsc::channel(waiting);
+    let (sender, receiver) = mpsc::channel(buffer_size);
     tokio::spawn(async move {
         let mut items = std::pin::pin!(items);
         loop {
@@ -26,11 +26,11 @@ pub(super) fn forward<T: Send + 'static>(
             let last = next.is_err();
             portcullis_domain::mutant!(
                 WatchSkips,
-                if sender.capacity() < waiting {
+                if sender.capacity() < buffer_size {
                     continue;
                 }
             );
-            if sender.send_timeout(next, idle).await.is_err() || last {
+            if sender.send_timeout(next, idle_timeout).await.is_err() || last {
                 return;
             }
         }
@@ -49,16 +49,16 @@ mod tests {
 
     #[tokio::test]
     async fn whoever_takes_nothing_loses_the_place() {
-        let places = Arc::new(Semaphore::new(1));
-        let held = places.clone().try_acquire_owned().unwrap();
+        let permits = Arc::new(Semaphore::new(1));
+        let held = permits.clone().try_acquire_owned().unwrap();
         let items = stream::iter(0..3).map(move |item| {
             let _held = &held;
             Ok(item)
         });
-        let taken = forward(items, 1, Duration::from_millis(20));
-        let free = tokio::time::timeout(Duration::from_secs(10), places.acquire()).await;
+        let received = with_backpressure(items, 1, Duration::from_millis(20));
+        let free = tokio::time::timeout(Duration::from_secs(10), permits.acquire()).await;
         assert!(free.is_ok(), "the place is held by somebody who takes nothing");
-        let left: Vec<i32> = taken.map(Result::unwrap).collect().await;
+        let left: Vec<i32> = received.map(Result::unwrap).collect().await;
         assert!(left.len() < 3, "{left:?}");
     }
 }

@@ -98,7 +98,7 @@ impl Core {
 
     pub(super) async fn personal_copies(&self, within: Duration) -> pb::GetPersonalDataCopiesResponse {
         let log_size = *self.consensus.changes().borrow();
-        let account = self.personal.account(log_size, within).await;
+        let account = self.personal.replica_status(log_size, within).await;
         let lost = account.lost();
         let nodes = account.members.iter().map(|(node, holding)| pb::NodeCopies {
             node: node.0,

@@ -1,5 +1,5 @@
-//! Where the lanes' actors run, for all device streams of this node: the ledger is looked at once for each change, not once
-//! for each stream.
+//! Lane routing: which node runs each lane's actor. All device streams of this node share it, so the ledger is read once per
+//! change, not once per stream.
 
 use std::collections::BTreeMap;
 
@@ -13,22 +13,22 @@ use tokio_util::sync::CancellationToken;
 use crate::tasks::{Tasks, supervise};
 
 /// Placement of each lane's actor.
-pub(super) type Homes = BTreeMap<LaneId, Placement>;
+pub(super) type LanePlacements = BTreeMap<LaneId, Placement>;
 
-/// Follows the replica until it is stopped; changes only when a placement does.
-pub(super) fn follow(consensus: Consensus, stop: CancellationToken) -> watch::Receiver<Homes> {
+/// Follows the replica until `stop`. The receiver is notified only when a placement changes.
+pub(super) fn follow(consensus: Consensus, stop: CancellationToken) -> watch::Receiver<LanePlacements> {
     let changes = consensus.changes();
-    let (homes, receiver) = watch::channel(consensus.peek(homes_in));
+    let (placements, receiver) = watch::channel(consensus.peek(lane_placements));
     supervise!(
         Tasks::current(),
         "lane-placement",
         stop,
-        [changes, consensus, homes],
+        [changes, consensus, placements],
         async move {
             let mut changes = changes;
             loop {
-                let now = consensus.peek(homes_in);
-                homes.send_if_modified(|known| {
+                let now = consensus.peek(lane_placements);
+                placements.send_if_modified(|known| {
                     let moved = *known != now;
                     *known = now;
                     moved
@@ -43,10 +43,10 @@ pub(super) fn follow(consensus: Consensus, stop: CancellationToken) -> watch::Re
     receiver
 }
 
-fn homes_in(ledger: &Ledger) -> Homes {
-    let homes = ledger.placements().filter_map(|(key, placement)| match key {
+fn lane_placements(ledger: &Ledger) -> LanePlacements {
+    let placements = ledger.placements().filter_map(|(key, placement)| match key {
         ActorKey::Lane(lane) => Some((*lane, *placement)),
         _ => None,
     });
-    homes.collect()
+    placements.collect()
 }

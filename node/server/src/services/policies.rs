@@ -83,7 +83,7 @@ impl PolicyService for Gateway {
         let policy =
             decode_tried_policy(request.policy).map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
         let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
-        let mut tried = self.queries.tried(&view, policy, request.containers).await?;
+        let mut tried = self.queries.dry_run_policy(&view, policy, request.containers).await?;
         tried.read_point = Some(read_point);
         Ok(Response::new(tried))
     }

@@ -1,4 +1,4 @@
-//! What a policy would conclude about the last containers, beside the active one. It is for whoever is about to activate it.
+//! Policy dry run: compares a policy's verdicts on the latest containers with those of the active policy, before it is activated.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,21 +14,21 @@ use tonic::Status;
 
 use super::search::Queries;
 
-/// Containers that are judged at most.
-const JUDGED_MAX: usize = 1_000;
-/// Those with another tier that are named at most.
-const NAMED_MAX: usize = 200;
+/// The maximum number of containers evaluated.
+const CONTAINERS_MAX: usize = 1_000;
+/// The maximum number of containers listed whose tier differs.
+const DIFFERENCES_MAX: usize = 200;
 
 impl Queries {
-    pub(super) async fn tried(
+    pub(super) async fn dry_run_policy(
         &self,
         view: &View,
         policy: Policy,
-        wanted: u32,
+        limit: u32,
     ) -> Result<pb::TryPolicyResponse, Status> {
-        let wanted = match wanted as usize {
-            0 => JUDGED_MAX,
-            wanted => wanted.min(JUDGED_MAX),
+        let limit = match limit as usize {
+            0 => CONTAINERS_MAX,
+            limit => limit.min(CONTAINERS_MAX),
         };
         let response = pb::TryPolicyResponse::default();
         let Some((_, active)) = view.ledger.policy() else {
@@ -37,31 +37,26 @@ impl Queries {
         let (rule, active) = (view.ledger.fusion_rule(), Arc::clone(active));
         let start = (response, BTreeMap::new());
         let (mut response, counts) = self
-            .fold_concluded(
-                view,
-                wanted,
-                start,
-                move |(response, counts), inspection, conclusion| {
-                    if inspection.is_simulated() {
-                        return;
-                    }
-                    // By the evidence that was there then.
-                    let judged = |policy| inspection.judged_by(rule, policy, &conclusion.evidence, conclusion.at, &[]);
-                    let was = judged(&active);
-                    let would_be = judged(&policy);
-                    response.containers += 1;
-                    *counts.entry((was.tier, would_be.tier)).or_insert(0) += 1;
-                    if was.tier != would_be.tier && response.differences.len() < NAMED_MAX {
-                        response.differences.push(pb::TriedContainer {
-                            inspection: inspection.no.0,
-                            equipment_id: inspection.equipment.to_string(),
-                            active: encode_tier(was.tier).into(),
-                            tried: encode_tier(would_be.tier).into(),
-                            because: reason(&policy, inspection, conclusion, would_be),
-                        });
-                    }
-                },
-            )
+            .fold_concluded(view, limit, start, move |(response, counts), inspection, conclusion| {
+                if inspection.is_simulated() {
+                    return;
+                }
+                // Uses the evidence that was available at the conclusion.
+                let evaluate = |policy| inspection.judged_by(rule, policy, &conclusion.evidence, conclusion.at, &[]);
+                let was = evaluate(&active);
+                let would_be = evaluate(&policy);
+                response.containers += 1;
+                *counts.entry((was.tier, would_be.tier)).or_insert(0) += 1;
+                if was.tier != would_be.tier && response.differences.len() < DIFFERENCES_MAX {
+                    response.differences.push(pb::TriedContainer {
+                        inspection: inspection.no.0,
+                        equipment_id: inspection.equipment.to_string(),
+                        active: encode_tier(was.tier).into(),
+                        tried: encode_tier(would_be.tier).into(),
+                        because: reason(&policy, inspection, conclusion, would_be),
+                    });
+                }
+            })
             .await?;
         let counts = counts.into_iter().map(|((active, tried), containers)| pb::TriedCount {
             active: encode_tier(active).into(),

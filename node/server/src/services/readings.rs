@@ -22,7 +22,7 @@ use tokio::sync::Semaphore;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
 
-use super::backpressure::backpressure;
+use super::backpressure::with_backpressure;
 use super::{AGAIN_AFTER, Asked, Core, Gateway, failed_read, full};
 use crate::access::Caller;
 use crate::archive::Archive;
@@ -94,7 +94,7 @@ impl ReadingService for Gateway {
             Ok(message)
         });
         let idle = core.config.limits.stream_idle;
-        Ok(Response::new(forward(stream::iter(messages), 1, idle)))
+        Ok(Response::new(with_backpressure(stream::iter(messages), 1, idle)))
     }
 
     async fn get_reading_copies(

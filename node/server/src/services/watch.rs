@@ -18,7 +18,7 @@ use tokio_stream::wrappers::IntervalStream;
 use tonic::Status;
 
 use super::Core;
-use super::backpressure::backpressure;
+use super::backpressure::with_backpressure;
 use crate::access::Caller;
 use crate::custody::CustodyTracker;
 
@@ -84,7 +84,7 @@ impl Watchers {
                 }
             }
         });
-        Ok(forward(events, WAITING, self.core.config.limits.stream_idle))
+        Ok(with_backpressure(events, WAITING, self.core.config.limits.stream_idle))
     }
 }
 

@@ -1,39 +1,39 @@
-//! Figures, and their text in the format of OpenMetrics 1.0, which Prometheus reads.
+//! Metrics, and their exposition in the OpenMetrics 1.0 text format, which Prometheus scrapes.
 //!
-//! Written here because the same figures also go to collectors by OTLP, and no library gives both from one place.
+//! Implemented here because the same metrics are also exported over OTLP, and no library produces both from one source.
 
 use std::fmt::Write as _;
 
-/// What the text is, for whoever asks for it.
+/// The HTTP content type of the exposition.
 pub const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
-/// What a figure does over time.
+/// The metric type.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
     /// Goes up and down.
     Gauge,
-    /// Only grows, from 0 at the start of the process.
+    /// Increases monotonically, from 0 at process start.
     Counter,
-    /// How often something took how long.
+    /// A distribution of durations.
     Histogram,
 }
 
-/// One thing that is measured.
+/// A metric family.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Figure {
     /// Its name without the prefix, and without `_total`.
     pub name: &'static str,
-    /// What it does.
+    /// Its type.
     pub kind: Kind,
-    /// `seconds`, `bytes` or nothing; the name ends with it.
+    /// `seconds`, `bytes` or empty; the name ends with it.
     pub unit: &'static str,
-    /// What it says.
+    /// Its help text.
     pub help: &'static str,
-    /// One for each set of labels.
+    /// One data point for each label set.
     pub points: Vec<Point>,
 }
 
-/// A value under some labels.
+/// A data point: a value and its labels.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Point {
     /// Names and values.
@@ -42,55 +42,55 @@ pub struct Point {
     pub value: Value,
 }
 
-/// What was measured.
+/// The value of a data point.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Value {
     /// A number.
     Number(f64),
-    /// How values spread.
+    /// A histogram.
     Spread(Spread),
 }
 
-/// How many values were at most as large as each bound.
+/// A histogram: the number of values in each bucket, by inclusive upper bound.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Spread {
     bounds: &'static [f64],
-    /// One more than bounds: the last one counts what is above all of them.
+    /// One longer than `bounds`: the last bucket counts values above all bounds.
     counts: Vec<u64>,
     sum: f64,
-    /// The last value in each, and the trace that shows it.
-    examples: Vec<Option<(f64, String)>>,
+    /// The exemplar of each bucket: its last traced value and the trace id.
+    exemplars: Vec<Option<(f64, String)>>,
 }
 
 impl Spread {
-    /// Without any value yet. `bounds` ascend.
+    /// An empty histogram. `bounds` must ascend.
     pub fn over(bounds: &'static [f64]) -> Self {
         Self {
             bounds,
             counts: vec![0; bounds.len() + 1],
             sum: 0.0,
-            examples: vec![None; bounds.len() + 1],
+            exemplars: vec![None; bounds.len() + 1],
         }
     }
 
-    /// Counts a value. `trace`: the id of a trace that shows where it comes from.
+    /// Records a value. `trace`: the trace id for its exemplar.
     pub fn add(&mut self, value: f64, trace: Option<String>) {
-        let place = self.bounds.partition_point(|bound| *bound < value);
-        self.counts[place] += 1;
+        let bucket = self.bounds.partition_point(|bound| *bound < value);
+        self.counts[bucket] += 1;
         self.sum += value;
         if let Some(trace) = trace {
-            self.examples[place] = Some((value, trace));
+            self.exemplars[bucket] = Some((value, trace));
         }
     }
 
-    /// Bounds, how many values each has, and their sum.
+    /// The bounds, the count in each bucket, and the sum of all values.
     pub fn parts(&self) -> (&'static [f64], &[u64], f64) {
         (self.bounds, &self.counts, self.sum)
     }
 }
 
 impl Figure {
-    /// A figure without unit.
+    /// A metric without a unit.
     pub fn new(name: &'static str, kind: Kind, help: &'static str) -> Self {
         Self {
             name,
@@ -101,30 +101,30 @@ impl Figure {
         }
     }
 
-    /// One that goes up and down.
+    /// A gauge.
     pub fn gauge(name: &'static str, help: &'static str) -> Self {
         Self::new(name, Kind::Gauge, help)
     }
 
-    /// One that only grows.
+    /// A counter.
     pub fn counter(name: &'static str, help: &'static str) -> Self {
         Self::new(name, Kind::Counter, help)
     }
 
-    /// In this unit.
+    /// Sets the unit.
     #[must_use]
     pub fn in_unit(self, unit: &'static str) -> Self {
         Self { unit, ..self }
     }
 
-    /// With this value.
+    /// Adds a value without labels.
     #[must_use]
     #[expect(clippy::cast_precision_loss, reason = "beyond 2^53 nobody counts single ones")]
     pub fn is(self, value: u64) -> Self {
         self.at(Vec::new(), value as f64)
     }
 
-    /// With this value under these labels.
+    /// Adds a value with these labels.
     #[must_use]
     pub fn at(mut self, labels: Vec<(&'static str, String)>, value: f64) -> Self {
         let value = Value::Number(value);
@@ -132,7 +132,7 @@ impl Figure {
         self
     }
 
-    /// With these values.
+    /// Adds these labelled values.
     #[must_use]
     pub fn with(mut self, points: impl IntoIterator<Item = (Vec<(&'static str, String)>, f64)>) -> Self {
         for (labels, value) in points {
@@ -141,7 +141,7 @@ impl Figure {
         self
     }
 
-    /// With how values spread.
+    /// Adds a histogram with these labels.
     #[must_use]
     pub fn spread(mut self, labels: Vec<(&'static str, String)>, spread: Spread) -> Self {
         let value = Value::Spread(spread);
@@ -150,20 +150,20 @@ impl Figure {
     }
 }
 
-/// The text of all figures.
-pub fn text(figures: &[Figure]) -> String {
+/// Renders the metrics as OpenMetrics text.
+pub fn text(metrics: &[Figure]) -> String {
     let mut text = String::with_capacity(16 << 10);
-    for figure in figures.iter().filter(|figure| !figure.points.is_empty()) {
-        // Writing to a text cannot fail.
-        let _ = write_figure(&mut text, figure);
+    for metric in metrics.iter().filter(|metric| !metric.points.is_empty()) {
+        // Writing to a `String` cannot fail.
+        let _ = write_metric(&mut text, metric);
     }
     text.push_str("# EOF\n");
     text
 }
 
-fn write_figure(text: &mut String, figure: &Figure) -> std::fmt::Result {
-    let Figure { name, unit, help, .. } = figure;
-    let kind = match figure.kind {
+fn write_metric(text: &mut String, metric: &Figure) -> std::fmt::Result {
+    let Figure { name, unit, help, .. } = metric;
+    let kind = match metric.kind {
         Kind::Gauge => "gauge",
         Kind::Counter => "counter",
         Kind::Histogram => "histogram",
@@ -173,32 +173,32 @@ fn write_figure(text: &mut String, figure: &Figure) -> std::fmt::Result {
         writeln!(text, "# UNIT {name} {unit}")?;
     }
     writeln!(text, "# HELP {name} {help}")?;
-    for Point { labels, value } in &figure.points {
+    for Point { labels, value } in &metric.points {
         match value {
             Value::Number(number) => {
-                let total = if figure.kind == Kind::Counter { "_total" } else { "" };
+                let total = if metric.kind == Kind::Counter { "_total" } else { "" };
                 write!(text, "{name}{total}")?;
                 write_labels(text, labels, None)?;
                 writeln!(text, " {number}")?;
             }
-            Value::Spread(spread) => write_spread(text, name, labels, spread)?,
+            Value::Spread(spread) => write_histogram(text, name, labels, spread)?,
         }
     }
     Ok(())
 }
 
-fn write_spread(text: &mut String, name: &str, labels: &[(&str, String)], spread: &Spread) -> std::fmt::Result {
+fn write_histogram(text: &mut String, name: &str, labels: &[(&str, String)], spread: &Spread) -> std::fmt::Result {
     let mut count = 0;
-    for (place, own) in spread.counts.iter().enumerate() {
-        count += own;
+    for (bucket, in_bucket) in spread.counts.iter().enumerate() {
+        count += in_bucket;
         let bound = spread
             .bounds
-            .get(place)
+            .get(bucket)
             .map_or_else(|| "+Inf".to_owned(), ToString::to_string);
         write!(text, "{name}_bucket")?;
         write_labels(text, labels, Some(&bound))?;
         write!(text, " {count}")?;
-        match &spread.examples[place] {
+        match &spread.exemplars[bucket] {
             Some((value, trace)) => writeln!(text, " # {{trace_id=\"{trace}\"}} {value}")?,
             None => writeln!(text)?,
         }
@@ -214,13 +214,13 @@ fn write_spread(text: &mut String, name: &str, labels: &[(&str, String)], spread
 fn write_labels(text: &mut String, labels: &[(&str, String)], bound: Option<&str>) -> std::fmt::Result {
     let bound = bound.map(|bound| ("le", bound));
     let all = labels.iter().map(|(name, value)| (*name, value.as_str())).chain(bound);
-    let mut before = '{';
+    let mut separator = '{';
     for (name, value) in all {
         let value = value.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n");
-        write!(text, "{before}{name}=\"{value}\"")?;
-        before = ',';
+        write!(text, "{separator}{name}=\"{value}\"")?;
+        separator = ',';
     }
-    if before == ',' {
+    if separator == ',' {
         text.push('}');
     }
     Ok(())
@@ -236,7 +236,7 @@ mod tests {
         for (value, trace) in [(0.05, None), (0.1, None), (0.5, Some("ab12")), (7.0, None)] {
             spread.add(value, trace.map(str::to_owned));
         }
-        let figures = [
+        let metrics = [
             Figure::gauge("disk_bytes", "Room.").in_unit("bytes").is(5),
             Figure::gauge("nothing", "Has no value."),
             Figure::counter("decisions", "Made.").at(vec![("tier", "a\"b\\c\n".to_owned())], 2.0),
@@ -261,6 +261,6 @@ wait_seconds_count{lane="1"} 4
 wait_seconds_sum{lane="1"} 7.65
 # EOF
 "##;
-        assert_eq!(text(&figures), expected);
+        assert_eq!(text(&metrics), expected);
     }
 }

@@ -1,14 +1,14 @@
-//! What a node tells of itself. Nothing of it waits on the way of a decision: figures are made when somebody asks for them, or counted from
-//! the decision log behind everything else.
+//! A node's logs, metrics and traces. Telemetry never blocks a decision: metrics are computed on request, or counted from the
+//! decision log in the background.
 //!
-//! | file | idea |
+//! | file | purpose |
 //! |---|---|
 //! | `lines`, `line`, `repeats` | structured log lines on standard error |
-//! | `recent` | the last of them, for whoever has to help from afar |
-//! | `metric` | figures, and their text for Prometheus |
-//! | `calls` | how long calls take |
-//! | `port` | what happens in the port, counted from the decision log |
-//! | `trace`, `trace_export` | the trace of each inspection, made from the decision log |
+//! | `recent` | the most recent log lines, for remote support |
+//! | `metric` | metric types and the Prometheus text format |
+//! | `calls` | call latency |
+//! | `port` | port metrics, counted from the decision log |
+//! | `trace`, `trace_export` | the trace of each inspection, built from the decision log |
 //! | `collector`, `otlp`, `exporter`, `environment` | OTLP export: queues, messages, transports, settings |
 
 pub mod calls;

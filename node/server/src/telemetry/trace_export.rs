@@ -1,5 +1,5 @@
-//! Follows the decision log, and has the trace of each inspection sent that this node has concluded. Every node adds when it had the
-//! conclusion; what a person decides later is sent by the leader.
+//! Trace export: follows the decision log and exports the trace of each inspection that this node concluded. Every node adds a
+//! span for when it received the conclusion. The leader exports later decisions by people.
 
 use portcullis_consensus::Consensus;
 use portcullis_domain::codec;
@@ -13,52 +13,52 @@ use super::trace::{Homes, Traces};
 use crate::closed;
 use crate::projection::{self, Projection};
 
-/// Homes that actors had before their last ones are remembered up to this number.
-const HOMES_MAX: usize = 10_000;
+/// The number of remembered actor placements at which past ones are dropped.
+const PLACEMENTS_MAX: usize = 10_000;
 
-/// Sends traces until `stop`.
+/// Exports traces until `stop`.
 pub async fn follow(traces: Traces, collector: Collector, consensus: Consensus, stop: CancellationToken) {
-    let (homes, from) = consensus.peek(|ledger| {
-        let homes: Homes = ledger
+    let (placements, from) = consensus.peek(|ledger| {
+        let placements: Homes = ledger
             .placements()
             .map(|(_, placement)| (placement.epoch, placement.node))
             .collect();
-        (homes, ledger.log().size())
+        (placements, ledger.log().size())
     });
-    let journeys = Journeys {
+    let export = TraceExport {
         traces,
         collector,
         consensus: consensus.clone(),
-        homes,
+        placements,
     };
-    projection::project(journeys, &consensus, from, &stop).await;
+    projection::project(export, &consensus, from, &stop).await;
 }
 
-struct Journeys {
+struct TraceExport {
     traces: Traces,
     collector: Collector,
     consensus: Consensus,
-    homes: Homes,
+    placements: Homes,
 }
 
-impl Projection for Journeys {
+impl Projection for TraceExport {
     async fn apply(&mut self, entry: EntryNo, leaf: &Leaf) {
         let Self {
             traces,
             collector,
             consensus,
-            homes,
+            placements,
         } = self;
         let me = NodeId(consensus.node());
         match &leaf.event {
             Event::Placed { epoch, node, .. } => {
-                if homes.len() >= HOMES_MAX {
-                    *homes = consensus.peek(|ledger| {
+                if placements.len() >= PLACEMENTS_MAX {
+                    *placements = consensus.peek(|ledger| {
                         let now = ledger.placements();
                         now.map(|(_, placement)| (placement.epoch, placement.node)).collect()
                     });
                 }
-                homes.insert(*epoch, *node);
+                placements.insert(*epoch, *node);
             }
             Event::Concluded {
                 inspection, verdict, ..
@@ -67,8 +67,8 @@ impl Projection for Journeys {
                 inspection, verdict, ..
             } if traces.keeps(*inspection, verdict.tier == Tier::Release) => {
                 collector.send(traces.commit(*inspection, entry, leaf.at, me, collector.now()));
-                if matches!(&leaf.actor, Actor::Placed { epoch, .. } if homes.get(epoch) == Some(&me)) {
-                    send(traces, collector, consensus, *inspection, homes).await;
+                if matches!(&leaf.actor, Actor::Placed { epoch, .. } if placements.get(epoch) == Some(&me)) {
+                    send(traces, collector, consensus, *inspection, placements).await;
                 }
             }
             Event::Adjudicated { inspection, .. }
@@ -93,8 +93,8 @@ impl Projection for Journeys {
     }
 }
 
-async fn send(traces: &Traces, collector: &Collector, consensus: &Consensus, no: InspectionNo, homes: &Homes) {
-    // The index may lack the last entries for a moment, which are those that matter.
+async fn send(traces: &Traces, collector: &Collector, consensus: &Consensus, no: InspectionNo, placements: &Homes) {
+    // The index may briefly lag behind the newest entries, which are the ones needed here.
     let indexed = async {
         while consensus.status().indexed < consensus.status().log_size {
             tokio::time::sleep(std::time::Duration::from_millis(20)).await;
@@ -110,7 +110,7 @@ async fn send(traces: &Traces, collector: &Collector, consensus: &Consensus, no:
     };
     let read = |(entry, bytes): (u64, bytes::Bytes)| Some((EntryNo(entry), codec::from_bytes::<Leaf>(&bytes).ok()?));
     let course: Vec<_> = course.into_iter().filter_map(read).collect();
-    for span in traces.screening(no, &course, homes) {
+    for span in traces.screening(no, &course, placements) {
         collector.send(span);
     }
 }

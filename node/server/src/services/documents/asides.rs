@@ -9,7 +9,7 @@ use portcullis_edifact::Aside;
 use tonic::Status;
 
 use super::read::{Document, Item};
-use crate::selector::{Lists, listed_asides};
+use crate::selector::{Lists, routine_text_hits};
 use crate::services::Core;
 
 pub(super) async fn screen(core: &Core, lists: &Lists, document: &mut Document) -> Result<(), Status> {
@@ -30,7 +30,7 @@ pub(super) async fn screen(core: &Core, lists: &Lists, document: &mut Document) 
     let versions = core
         .consensus
         .peek(|ledger| Vec::from_iter(ledger.watch_lists().map(|one| one.list.clone())));
-    let listed = listed_asides(lists, &core.personal, &versions, &asides).await?;
+    let listed = routine_text_hits(lists, &core.personal, &versions, &asides).await?;
     for message in &mut document.messages {
         message.asides.retain(|aside| listed.contains(aside));
         for item in &mut message.items {
