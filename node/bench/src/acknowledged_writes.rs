@@ -1,4 +1,4 @@
-//! Holding a system to what it acknowledged: every acknowledged write must be there, once, and all replicas must be equal.
+//! Verifies acknowledged writes: each must be present exactly once, and all replicas must be equal.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -17,10 +17,10 @@ use super::report::PauseResult;
 use super::system::{Kind, System};
 use super::writers::{Acknowledged, Written};
 
-/// A stream that is silent for longer has failed; a node sends a bookmark every second.
-const SILENCE: Duration = Duration::from_secs(10);
-/// Keys in one answer.
-const PAGE: i64 = 10_000;
+/// A stream that is idle for longer has failed; a node sends a bookmark every second.
+const STREAM_TIMEOUT: Duration = Duration::from_secs(10);
+/// Keys per response.
+const PAGE_SIZE: i64 = 10_000;
 
 /// Looks up every acknowledged write of the series, and compares the replicas.
 pub(super) async fn verify(system: &mut System, written: &Written, gaps: &mut PauseResult) -> anyhow::Result<()> {
@@ -30,14 +30,14 @@ pub(super) async fn verify(system: &mut System, written: &Written, gaps: &mut Pa
     let leader = system.ready().await?;
     system.caught_up(None).await?;
     let address = system.address(leader)?.to_owned();
-    let (there, twice) = match system.kind {
+    let (present, duplicates) = match system.kind {
         Kind::Portcullis => in_decision_log(&address, &series.source()).await?,
         Kind::Etcd => (in_etcd(&address, *series).await?, 0),
     };
     gaps.acked = acknowledged.len() as u64;
-    let lost = |write: &&Acknowledged| !there.contains(&write.number);
+    let lost = |write: &&Acknowledged| !present.contains(&write.number);
     gaps.acked_lost = acknowledged.iter().filter(lost).count() as u64;
-    gaps.applied_twice = twice;
+    gaps.applied_twice = duplicates;
     gaps.replicas_agree = system.replicas_agree().await?;
     Ok(())
 }
@@ -52,10 +52,10 @@ async fn in_decision_log(address: &str, source: &str) -> anyhow::Result<(BTreeSe
         .await
         .map_err(|status| anyhow::anyhow!("reading the head of the log: {status}"))?
         .into_inner();
-    let mut there = BTreeSet::new();
-    let mut twice = 0;
+    let mut present = BTreeSet::new();
+    let mut duplicates = 0;
     if head.size == 0 {
-        return Ok((there, twice));
+        return Ok((present, duplicates));
     }
     let request = pb::WatchRequest {
         from_entry: Some(0),
@@ -68,10 +68,10 @@ async fn in_decision_log(address: &str, source: &str) -> anyhow::Result<(BTreeSe
         .into_inner();
     let mut next = 0;
     while next < head.size {
-        let answer = timeout(SILENCE, events.message())
+        let response = timeout(STREAM_TIMEOUT, events.message())
             .await
             .context("the log's stream is silent")?;
-        let item = answer
+        let item = response
             .map_err(|status| anyhow::anyhow!("reading the log: {status}"))?
             .context("the log's stream ended")?
             .item;
@@ -88,12 +88,12 @@ async fn in_decision_log(address: &str, source: &str) -> anyhow::Result<(BTreeSe
         };
         if event.kind == "announced"
             && let Ok(number) = external.request_id.parse()
-            && !there.insert(number)
+            && !present.insert(number)
         {
-            twice += 1;
+            duplicates += 1;
         }
     }
-    Ok((there, twice))
+    Ok((present, duplicates))
 }
 
 /// Numbers of the keys of this series.
@@ -103,12 +103,12 @@ async fn in_etcd(address: &str, series: Series) -> anyhow::Result<BTreeSet<u64>>
     // Keys are digits after the prefix, and ':' follows '9'.
     let end = series.key(":");
     let mut from = prefix.clone();
-    let mut there = BTreeSet::new();
+    let mut present = BTreeSet::new();
     loop {
         let request = etcd::RangeRequest {
             key: from.clone().into(),
             range_end: end.clone().into(),
-            limit: PAGE,
+            limit: PAGE_SIZE,
             keys_only: true,
             ..etcd::RangeRequest::default()
         };
@@ -119,7 +119,7 @@ async fn in_etcd(address: &str, series: Series) -> anyhow::Result<BTreeSet<u64>>
             .into_inner();
         for found in &page.kvs {
             let key = std::str::from_utf8(&found.key).context("a key that is not text")?;
-            there.insert(
+            present.insert(
                 key.trim_start_matches(&prefix)
                     .parse()
                     .context("a key that was not written")?,
@@ -128,7 +128,7 @@ async fn in_etcd(address: &str, series: Series) -> anyhow::Result<BTreeSet<u64>>
             from = format!("{key}\0");
         }
         if !page.more {
-            return Ok(there);
+            return Ok(present);
         }
     }
 }

@@ -26,7 +26,7 @@ use tokio::process::Command as Process;
 use tokio::time::timeout;
 
 use super::cpu;
-use super::harness::{Bed, Interrupt};
+use super::harness::{Harness, Interrupt};
 use super::visits::{BOOT, NODE, Visits};
 use crate::args::{AuditBenchArgs, BenchSelection};
 
@@ -61,7 +61,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &AuditBenchArgs) -> anyhow
         !global.endpoints_given,
         "bench audit needs no cluster: leave out --endpoint"
     );
-    let measured = Bed::run(args.dir.as_deref(), async |bed| measure(bed, args).await);
+    let measured = Harness::run(args.dir.as_deref(), async |harness| measure(harness, args).await);
     let Some(Measured {
         report,
         elapsed,
@@ -95,14 +95,16 @@ pub(super) async fn run(global: &GlobalOptions, args: &AuditBenchArgs) -> anyhow
     Ok(Exit::Ok.into())
 }
 
-async fn measure(bed: &mut Bed, args: &AuditBenchArgs) -> anyhow::Result<Measured> {
-    bed.expect(2);
-    bed.say(&format!("writing a log of {} inspections", args.inspections));
-    let pack = bed.dir().join("pack");
+async fn measure(harness: &mut Harness, args: &AuditBenchArgs) -> anyhow::Result<Measured> {
+    harness.start_progress(2);
+    harness.set_message(&format!("writing a log of {} inspections", args.inspections));
+    let pack = harness.dir().join("pack");
     let (target, args) = (pack.clone(), args.clone());
-    let key = bed.blocking(move |interrupt| write(&target, &args, interrupt)).await?;
-    bed.step();
-    bed.say("verifying");
+    let key = harness
+        .blocking(move |interrupt| write(&target, &args, interrupt))
+        .await?;
+    harness.step();
+    harness.set_message("verifying");
     verify(&pack, &key).await
 }
 

@@ -26,7 +26,7 @@ use super::body::PAYLOAD;
 use super::cpu;
 use super::flow::{Exchange, Flow};
 use super::grpc::connect;
-use super::harness::Bed;
+use super::harness::Harness;
 use super::load::{Load, Operation};
 use super::report::{LoadResult, Report, Round};
 use crate::args::{CeilingArgs, PaceArgs};
@@ -147,12 +147,12 @@ impl Exchange for Mirrored {
 }
 
 /// Measures the ceilings alone.
-pub(super) async fn run(bed: &mut Bed, args: &CeilingArgs) -> anyhow::Result<Report> {
-    bed.expect(2 * args.clients.len() as u64);
-    let mut report = Report::new(bed.machine.clone());
+pub(super) async fn run(harness: &mut Harness, args: &CeilingArgs) -> anyhow::Result<Report> {
+    harness.start_progress(2 * args.clients.len() as u64);
+    let mut report = Report::new(harness.machine.clone());
     report
         .rows
-        .push(rows(bed, &args.clients, args.connections, &args.pace).await?);
+        .push(rows(harness, &args.clients, args.connections, &args.pace).await?);
     Ok(report)
 }
 
@@ -161,7 +161,7 @@ pub(super) async fn run(bed: &mut Bed, args: &CeilingArgs) -> anyhow::Result<Rep
 /// # Errors
 /// When the server does not come up.
 pub(super) async fn rows(
-    bed: &Bed,
+    harness: &Harness,
     clients: &[u32],
     connections: u32,
     pace: &PaceArgs,
@@ -169,15 +169,15 @@ pub(super) async fn rows(
     let address = addresses(1, 0)?[&1].to_string();
     let arguments = ["bench", "echo-server", "--listen", &address].map(Into::into).into();
     let program = std::env::current_exe().context("locating the portcullis binary")?;
-    let mut server = Server::new(1, address, bed.dir().join("echo.txt"), program, arguments);
+    let mut server = Server::new(1, address, harness.dir().join("echo.txt"), program, arguments);
     server.start()?;
-    let rows = with_server(bed, &server, clients, connections, pace).await;
+    let rows = with_server(harness, &server, clients, connections, pace).await;
     stop_all(std::iter::once(&mut server)).await;
     rows
 }
 
 async fn with_server(
-    bed: &Bed,
+    harness: &Harness,
     server: &Server,
     clients: &[u32],
     connections: u32,
@@ -193,13 +193,13 @@ async fn with_server(
     let mut rows = Vec::new();
     for clients in clients {
         for mode in ["echo unary", "echo stream"] {
-            bed.say(&format!("{mode} with {clients} clients"));
+            harness.set_message(&format!("{mode} with {clients} clients"));
             let mut parts = Vec::new();
             for _ in 0..pace.rounds {
                 parts.push(part(server, mode, *clients, connections, pace).await?);
             }
             rows.push(LoadResult::of("echo", mode, *clients, 1, &parts));
-            bed.step();
+            harness.step();
         }
     }
     Ok(rows)

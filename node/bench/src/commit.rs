@@ -13,7 +13,7 @@ use tonic::codegen::http::uri::PathAndQuery;
 use super::body::{Series, Template};
 use super::cpu;
 use super::etcd::pb as etcd;
-use super::harness::Bed;
+use super::harness::Harness;
 use super::load::{Load, Operation};
 use super::report::{LoadResult, Ratio, Report, Round};
 use super::stages;
@@ -97,23 +97,23 @@ pub(super) fn is_new(answer: &pb::AnnounceResponse) -> Result<(), String> {
 }
 
 /// Measures.
-pub(super) async fn run(bed: &mut Bed, global: &GlobalOptions, args: &CommitArgs) -> anyhow::Result<Report> {
-    bed.expect(args.clients.len() as u64 * u64::from(args.pace.rounds) * args.other.systems());
-    bed.start(global, &args.bed, &args.other, args.actors, &[]).await?;
-    let mut report = Report::new(bed.machine.clone());
+pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &CommitArgs) -> anyhow::Result<Report> {
+    harness.start_progress(args.clients.len() as u64 * u64::from(args.pace.rounds) * args.other.systems());
+    harness.start(global, &args.bed, &args.other, args.actors, &[]).await?;
+    let mut report = Report::new(harness.machine.clone());
     for clients in &args.clients {
-        let before = stages::counts(&mut bed.systems[0]).await?;
-        let mut parts: Vec<Vec<Round>> = bed.systems.iter().map(|_| Vec::new()).collect();
+        let before = stages::counts(&mut harness.systems[0]).await?;
+        let mut parts: Vec<Vec<Round>> = harness.systems.iter().map(|_| Vec::new()).collect();
         for _ in 0..args.pace.rounds {
             for (at, parts) in parts.iter_mut().enumerate() {
-                bed.rest().await;
-                bed.say(&format!("{} with {clients} clients", bed.systems[at].kind.name()));
-                let system = &mut bed.systems[at];
+                harness.wait_until_idle().await;
+                harness.set_message(&format!("{} with {clients} clients", harness.systems[at].kind.name()));
+                let system = &mut harness.systems[at];
                 parts.push(part(system, *clients, &args.client, &args.pace, args.rate, args.parties).await?);
-                bed.step();
+                harness.step();
             }
         }
-        let rows: Vec<LoadResult> = bed
+        let rows: Vec<LoadResult> = harness
             .systems
             .iter()
             .zip(&parts)
@@ -123,7 +123,7 @@ pub(super) async fn run(bed: &mut Bed, global: &GlobalOptions, args: &CommitArgs
             report.ratios.push(Ratio::of(ours, other));
         }
         report.rows.push(rows);
-        if let (Some(before), Some(after)) = (before, stages::counts(&mut bed.systems[0]).await?) {
+        if let (Some(before), Some(after)) = (before, stages::counts(&mut harness.systems[0]).await?) {
             report.stages.extend(stages::between(*clients, &before, &after));
         }
     }

@@ -30,7 +30,7 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
-use super::harness::Bed;
+use super::harness::Harness;
 use super::inspect::{CYCLE_S, ROOM, actors_have_homes, announce_all};
 use super::system::{Kind, System};
 use crate::args::DocumentBenchArgs;
@@ -131,8 +131,8 @@ pub(super) async fn run(global: &GlobalOptions, args: &DocumentBenchArgs) -> any
     };
     let manifest = manifest_for(&content).map(String::into_bytes);
     let files: Vec<Vec<u8>> = [content].into_iter().chain(manifest).collect();
-    let measured = Bed::run(args.bed.dir.as_deref(), async |bed| {
-        Ok((measure(bed, args, &files).await?, bed.machine.clone()))
+    let measured = Harness::run(args.bed.dir.as_deref(), async |harness| {
+        Ok((measure(harness, args, &files).await?, harness.machine.clone()))
     });
     let Some((measured, machine)) = measured.await? else {
         return Ok(Exit::Interrupted.into());
@@ -166,7 +166,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &DocumentBenchArgs) -> any
     Ok(Exit::Ok.into())
 }
 
-async fn measure(bed: &mut Bed, args: &DocumentBenchArgs, files: &[Vec<u8>]) -> anyhow::Result<Measured> {
+async fn measure(harness: &mut Harness, args: &DocumentBenchArgs, files: &[Vec<u8>]) -> anyhow::Result<Measured> {
     let speed = args.rate * CYCLE_S * ROOM / f64::from(LANES);
     let clock = PortClock {
         origin: Timestamp(unix_ms()),
@@ -175,7 +175,7 @@ async fn measure(bed: &mut Bed, args: &DocumentBenchArgs, files: &[Vec<u8>]) -> 
     };
     let Cluster { nodes, lanes, keys, .. } = Cluster::lay_out(&Blueprint {
         tls: false,
-        dir: bed.dir().to_owned(),
+        dir: harness.dir().to_owned(),
         nodes: args.bed.nodes,
         lanes: LANES,
         outfit: Outfit::Basic,
@@ -184,8 +184,8 @@ async fn measure(bed: &mut Bed, args: &DocumentBenchArgs, files: &[Vec<u8>]) -> 
         hasty: false,
         set: args.bed.set.clone(),
     })?;
-    bed.systems.push(System::of(Kind::Portcullis, nodes));
-    let system = &mut bed.systems[0];
+    harness.systems.push(System::of(Kind::Portcullis, nodes));
+    let system = &mut harness.systems[0];
     system.start().await?;
     let addresses: Vec<String> = system.addresses.values().cloned().collect();
     let nodes = Nodes::new(&addresses);

@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep};
 
 use super::acknowledged_writes;
 use super::disk::Watch;
-use super::harness::Bed;
+use super::harness::Harness;
 use super::report::{PauseResult, Report, Results};
 use super::system::{Kind, System};
 use super::writers::{Manner, Writers};
@@ -22,7 +22,7 @@ const RECOVERS_WITHIN: Duration = Duration::from_secs(30);
 const FINISH_WITHIN: Duration = Duration::from_secs(20);
 
 /// Measures.
-pub(super) async fn run(bed: &mut Bed, global: &GlobalOptions, args: &FailoverArgs) -> anyhow::Result<Report> {
+pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &FailoverArgs) -> anyhow::Result<Report> {
     anyhow::ensure!(
         !global.endpoints_given,
         "bench failover only kills nodes that it started itself: omit --endpoint"
@@ -31,22 +31,22 @@ pub(super) async fn run(bed: &mut Bed, global: &GlobalOptions, args: &FailoverAr
         args.bed.nodes >= 3,
         "--nodes: 3 nodes or more are needed to keep a quorum after the leader is killed"
     );
-    bed.expect(u64::from(args.kills) * args.other.systems());
+    harness.start_progress(u64::from(args.kills) * args.other.systems());
     let flags = if args.same_timing {
         same_timing(args)?
     } else {
         Vec::new()
     };
-    bed.start(global, &args.bed, &args.other, false, &flags).await?;
+    harness.start(global, &args.bed, &args.other, false, &flags).await?;
     let manner = Manner {
         writers: args.writers,
         pause: args.pause,
         try_within: args.try_within,
     };
-    let mut report = Report::new(bed.machine.clone());
+    let mut report = Report::new(harness.machine.clone());
     let mut rows = Vec::new();
     for at in 0..bed.systems.len() {
-        rows.push(one_system(bed, at, args, manner).await?);
+        rows.push(one_system(harness, at, args, manner).await?);
     }
     // What the system beside ours loses is its own affair; it is in its row.
     for row in rows.iter().filter(|row| row.system == Kind::Portcullis.name()) {
@@ -70,22 +70,27 @@ fn same_timing(args: &FailoverArgs) -> anyhow::Result<Vec<String>> {
     ])
 }
 
-async fn one_system(bed: &mut Bed, at: usize, args: &FailoverArgs, manner: Manner) -> anyhow::Result<PauseResult> {
-    bed.systems[at].ready().await?;
-    let writers = Writers::start(&bed.systems[at], manner)?;
-    let disk = Watch::start(bed.dir())?;
-    let mut gaps = PauseResult::new(bed.systems[at].kind.name(), "failover");
+async fn one_system(
+    harness: &mut Harness,
+    at: usize,
+    args: &FailoverArgs,
+    manner: Manner,
+) -> anyhow::Result<PauseResult> {
+    harness.systems[at].ready().await?;
+    let writers = Writers::start(&harness.systems[at], manner)?;
+    let disk = Watch::start(harness.dir())?;
+    let mut gaps = PauseResult::new(harness.systems[at].kind.name(), "failover");
     for kill in 1..=args.kills {
-        bed.say(&format!("{}, kill {kill}", bed.systems[at].kind.name()));
-        let system = &mut bed.systems[at];
+        harness.set_message(&format!("{}, kill {kill}", harness.systems[at].kind.name()));
+        let system = &mut harness.systems[at];
         let took = one_kill(system, &writers)
             .await
             .with_context(|| format!("kill {kill}"))?;
         gaps.add(took);
-        bed.step();
+        harness.step();
     }
     gaps.beside_disk(disk.longest()?);
-    let system = &mut bed.systems[at];
+    let system = &mut harness.systems[at];
     let (_, why) = writers.failed_tries();
     let written = writers.stop(FINISH_WITHIN).await;
     gaps.failed = written.given_up;

@@ -14,7 +14,7 @@ use super::acknowledged_writes;
 use super::disk::Watch;
 use super::etcd;
 use super::grpc::{connect, unary};
-use super::harness::Bed;
+use super::harness::Harness;
 use super::report::{PauseResult, Report, Results};
 use super::system::{Kind, System};
 use super::writers::{Manner, Writers};
@@ -26,7 +26,7 @@ const AROUND: Duration = Duration::from_millis(300);
 const WITHIN: Duration = Duration::from_secs(10);
 
 /// Measures.
-pub(super) async fn run(bed: &mut Bed, global: &GlobalOptions, args: &HandoverArgs) -> anyhow::Result<Report> {
+pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &HandoverArgs) -> anyhow::Result<Report> {
     anyhow::ensure!(
         !global.endpoints_given,
         "bench handover only transfers leadership between nodes that it started itself: omit --endpoint"
@@ -35,8 +35,8 @@ pub(super) async fn run(bed: &mut Bed, global: &GlobalOptions, args: &HandoverAr
         args.bed.nodes >= 2,
         "--nodes: at least 2 nodes are needed to transfer leadership"
     );
-    bed.expect(u64::from(args.rounds) * args.other.systems());
-    bed.start(global, &args.bed, &args.other, false, &[]).await?;
+    harness.start_progress(u64::from(args.rounds) * args.other.systems());
+    harness.start(global, &args.bed, &args.other, false, &[]).await?;
     let manner = Manner {
         writers: args.writers,
         pause: Duration::ZERO,
@@ -45,26 +45,26 @@ pub(super) async fn run(bed: &mut Bed, global: &GlobalOptions, args: &HandoverAr
     };
     let mut rows = Vec::new();
     for at in 0..bed.systems.len() {
-        bed.systems[at].ready().await?;
-        let kind = bed.systems[at].kind;
-        let writers = Writers::start(&bed.systems[at], manner)?;
-        let disk = Watch::start(bed.dir())?;
+        harness.systems[at].ready().await?;
+        let kind = harness.systems[at].kind;
+        let writers = Writers::start(&harness.systems[at], manner)?;
+        let disk = Watch::start(harness.dir())?;
         let mut gaps = PauseResult::new(kind.name(), "handover");
         for round in 1..=args.rounds {
-            bed.say(&format!("{}, round {round}", kind.name()));
-            let gap = one_round(&mut bed.systems[at], &writers).await;
+            harness.set_message(&format!("{}, round {round}", kind.name()));
+            let gap = one_round(&mut harness.systems[at], &writers).await;
             gaps.add(gap.with_context(|| format!("hand-over {round}"))?);
-            bed.step();
+            harness.step();
         }
         gaps.beside_disk(disk.longest()?);
         let (failed, why) = writers.failed_tries();
         gaps.failed = failed;
         gaps.first_failure = why;
         let written = writers.stop(WITHIN).await;
-        acknowledged_writes::verify(&mut bed.systems[at], &written, &mut gaps).await?;
+        acknowledged_writes::verify(&mut harness.systems[at], &written, &mut gaps).await?;
         rows.push(gaps);
     }
-    let mut report = Report::new(bed.machine.clone());
+    let mut report = Report::new(harness.machine.clone());
     // What the system beside ours loses is its own affair; it is in its row.
     for row in rows.iter().filter(|row| row.system == Kind::Portcullis.name()) {
         report.wrong.extend(row.wrong());

@@ -1,4 +1,4 @@
-//! Where a measurement runs: a folder, the systems in it, and what a person sees meanwhile. Nothing of it is left at the end.
+//! The benchmark harness: a working directory, the systems under test and a progress bar. It cleans up at the end.
 
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
@@ -17,24 +17,24 @@ use super::machine::Machine;
 use super::system::{Kind, System};
 use crate::args::{ComparisonArgs, NodesArgs, OtherSystem};
 
-/// Systems that use less than this share of a core together are at rest.
-const AT_REST: f64 = 0.25;
-/// How long that is looked at.
-const REST_LOOK: Duration = Duration::from_millis(500);
-/// Nobody waits longer for it.
-const REST_WITHIN: Duration = Duration::from_secs(15);
+/// The systems are idle when together they use less than this share of a core.
+const IDLE_CPU: f64 = 0.25;
+/// The window over which CPU use is sampled.
+const IDLE_WINDOW: Duration = Duration::from_millis(500);
+/// The longest wait for the systems to become idle.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// The folder of a measurement.
-enum Folder {
+/// The working directory of a benchmark.
+enum WorkDir {
     /// Removed at the end.
     Temporary(TempDir),
     /// Kept.
     Given(PathBuf),
 }
 
-/// A measurement's surroundings.
-pub(super) struct Bed {
-    folder: Folder,
+/// The environment in which a benchmark runs.
+pub(super) struct Harness {
+    work_dir: WorkDir,
     pub(super) machine: Machine,
     pub(super) systems: Vec<System>,
     bar: Option<ProgressBar>,
@@ -54,22 +54,22 @@ impl Interrupt {
     }
 }
 
-impl Bed {
-    /// Runs a benchmark in a new bed, and cleans up. Returns `None` after SIGINT or SIGTERM.
+impl Harness {
+    /// Runs a benchmark in a new harness, and cleans up. Returns `None` after SIGINT or SIGTERM.
     ///
     /// # Errors
-    /// When the folder cannot be used, or the benchmark fails.
+    /// When the directory cannot be used, or the benchmark fails.
     pub(super) async fn run<T>(
         dir: Option<&Path>,
         measure: impl AsyncFnOnce(&mut Self) -> anyhow::Result<T>,
     ) -> anyhow::Result<Option<T>> {
         let interrupted = portcullis_client::signal::asked_to_stop();
-        let mut bed = Self::make(dir)?;
+        let mut harness = Self::new(dir)?;
         let result = tokio::select! {
-            result = Box::pin(measure(&mut bed)) => Some(result),
+            result = Box::pin(measure(&mut harness)) => Some(result),
             () = interrupted => None,
         };
-        bed.end().await;
+        harness.clean_up().await;
         result.transpose()
     }
 
@@ -82,13 +82,13 @@ impl Bed {
         self.threads.spawn_blocking(move || work(&interrupt)).await?
     }
 
-    /// A bed without systems.
+    /// A harness without systems.
     ///
     /// # Errors
-    /// When the folder cannot be used.
-    fn make(dir: Option<&Path>) -> anyhow::Result<Self> {
-        let folder = match dir {
-            None => Folder::Temporary(
+    /// When the directory cannot be used.
+    fn new(dir: Option<&Path>) -> anyhow::Result<Self> {
+        let work_dir = match dir {
+            None => WorkDir::Temporary(
                 tempfile::Builder::new()
                     .prefix("portcullis-bench-")
                     .tempdir()
@@ -99,13 +99,13 @@ impl Bed {
                 if std::fs::read_dir(dir)?.next().is_some() {
                     bail!("--dir: {} is not empty; specify a new directory", dir.display());
                 }
-                // The nodes run elsewhere than this process.
-                Folder::Given(dir.canonicalize()?)
+                // The nodes have a different working directory than this process.
+                WorkDir::Given(dir.canonicalize()?)
             }
         };
-        let machine = Machine::look(folder.path())?;
+        let machine = Machine::look(work_dir.path())?;
         Ok(Self {
-            folder,
+            work_dir,
             machine,
             systems: Vec::new(),
             bar: None,
@@ -114,10 +114,10 @@ impl Bed {
         })
     }
 
-    /// Lays out ours, or takes the one that was named, and the one beside it; then starts them.
+    /// Sets up a Portcullis cluster, or uses the one at the given endpoints, and the system to compare with; then starts them.
     ///
     /// # Errors
-    /// When one of them does not come up.
+    /// When one of them fails to start.
     pub(super) async fn start(
         &mut self,
         global: &GlobalOptions,
@@ -126,9 +126,9 @@ impl Bed {
         actors: bool,
         etcd_flags: &[String],
     ) -> anyhow::Result<()> {
-        self.say("starting");
-        let dir = self.folder.path().to_owned();
-        // Whatever is missing is said before anything is started.
+        self.set_message("starting");
+        let dir = self.work_dir.path().to_owned();
+        // Report missing prerequisites before starting anything.
         let beside = match other.beside {
             Some(OtherSystem::Etcd) => Some(System::etcd(&dir, &other.etcd, args.nodes, etcd_flags)?),
             None => None,
@@ -154,8 +154,8 @@ impl Bed {
         Ok(())
     }
 
-    /// Shows a bar of so many steps on standard error, if that is a terminal.
-    pub(super) fn expect(&mut self, steps: u64) {
+    /// Shows a progress bar of `steps` steps on standard error, if that is a terminal.
+    pub(super) fn start_progress(&mut self, steps: u64) {
         self.bar = std::io::stderr().is_terminal().then(|| {
             let bar = ProgressBar::new(steps);
             bar.set_style(
@@ -167,41 +167,41 @@ impl Bed {
         });
     }
 
-    /// What is being done.
-    pub(super) fn say(&self, what: &str) {
+    /// Sets the message of the progress bar.
+    pub(super) fn set_message(&self, what: &str) {
         if let Some(bar) = &self.bar {
             bar.set_message(what.to_owned());
         }
     }
 
-    /// One step is done.
+    /// Advances the progress bar by one step.
     pub(super) fn step(&self) {
         if let Some(bar) = &self.bar {
             bar.inc(1);
         }
     }
 
-    /// Waits until no system has work left from the last turn, such as indexes, snapshots or compaction: it would take the
-    /// machine from the next. After [`REST_WITHIN`] the turn begins all the same.
-    pub(super) async fn rest(&self) {
-        let deadline = Instant::now() + REST_WITHIN;
+    /// Waits until no system has background work left from the last turn, such as indexing, snapshots or compaction, which would
+    /// slow the next turn. Gives up after [`IDLE_TIMEOUT`].
+    pub(super) async fn wait_until_idle(&self) {
+        let deadline = Instant::now() + IDLE_TIMEOUT;
         let used = || self.systems.iter().filter_map(System::cpu).sum::<Duration>();
         loop {
             let before = used();
-            sleep(REST_LOOK).await;
-            if used().saturating_sub(before) < REST_LOOK.mul_f64(AT_REST) || Instant::now() > deadline {
+            sleep(IDLE_WINDOW).await;
+            if used().saturating_sub(before) < IDLE_WINDOW.mul_f64(IDLE_CPU) || Instant::now() > deadline {
                 return;
             }
         }
     }
 
-    /// The folder.
+    /// The working directory.
     pub(super) fn dir(&self) -> &Path {
-        self.folder.path()
+        self.work_dir.path()
     }
 
-    /// Ends every process and removes what is temporary.
-    async fn end(mut self) {
+    /// Stops every process and removes the temporary directory.
+    async fn clean_up(mut self) {
         self.interrupt.0.cancel();
         self.threads.close();
         self.threads.wait().await;
@@ -211,7 +211,7 @@ impl Bed {
         for system in &mut self.systems {
             system.stop().await;
         }
-        if let Folder::Temporary(dir) = self.folder
+        if let WorkDir::Temporary(dir) = self.work_dir
             && let Err(error) = dir.close()
         {
             eprintln!("portcullis: cannot remove the temporary directory: {error}");
@@ -219,7 +219,7 @@ impl Bed {
     }
 }
 
-impl Folder {
+impl WorkDir {
     fn path(&self) -> &Path {
         match self {
             Self::Temporary(dir) => dir.path(),

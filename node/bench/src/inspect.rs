@@ -17,7 +17,7 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, interval, sleep_until};
 use tokio_util::sync::CancellationToken;
 
-use super::harness::Bed;
+use super::harness::Harness;
 use super::report::{LoadResult, Ratio, Report, Results, Round};
 use super::system::{Kind, System};
 use super::tally::Tally;
@@ -95,7 +95,7 @@ impl Observations {
 }
 
 /// Measures.
-pub(super) async fn run(bed: &mut Bed, global: &GlobalOptions, args: &InspectArgs) -> anyhow::Result<Report> {
+pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &InspectArgs) -> anyhow::Result<Report> {
     anyhow::ensure!(
         !global.endpoints_given,
         "bench inspect starts its own nodes, lanes and devices: omit --endpoint"
@@ -110,8 +110,8 @@ pub(super) async fn run(bed: &mut Bed, global: &GlobalOptions, args: &InspectArg
             "--node-down needs --nodes 3 or more, to keep a quorum"
         );
     }
-    bed.expect(args.seconds.ceil() as u64);
-    bed.say("starting");
+    harness.start_progress(args.seconds.ceil() as u64);
+    harness.set_message("starting");
     let speed = args
         .speed
         .unwrap_or_else(|| args.rate * CYCLE_S * ROOM / f64::from(args.lanes));
@@ -122,7 +122,7 @@ pub(super) async fn run(bed: &mut Bed, global: &GlobalOptions, args: &InspectArg
     };
     let cluster = Cluster::lay_out(&Blueprint {
         tls: false,
-        dir: bed.dir().to_owned(),
+        dir: harness.dir().to_owned(),
         nodes: args.bed.nodes,
         lanes: args.lanes,
         outfit: Outfit::Basic,
@@ -132,8 +132,8 @@ pub(super) async fn run(bed: &mut Bed, global: &GlobalOptions, args: &InspectArg
         set: args.bed.set.clone(),
     })?;
     let Cluster { nodes, lanes, keys, .. } = cluster;
-    bed.systems.push(System::of(Kind::Portcullis, nodes));
-    let system = &mut bed.systems[0];
+    harness.systems.push(System::of(Kind::Portcullis, nodes));
+    let system = &mut harness.systems[0];
     system.start().await?;
     let nodes = Nodes::new(&system.addresses.values().cloned().collect::<Vec<_>>());
     actors_have_homes(&nodes, lanes.len()).await?;
@@ -174,9 +174,9 @@ pub(super) async fn run(bed: &mut Bed, global: &GlobalOptions, args: &InspectArg
                 observed.devices_done.insert(no, at);
             }
             _ = ticks.tick() => {
-                bed.say(&format!("{} concluded, {} open", observed.done.len(), observed.open()));
+                harness.set_message(&format!("{} concluded, {} open", observed.done.len(), observed.open()));
                 if Instant::now() > from {
-                    bed.step();
+                    harness.step();
                 }
                 if announcing.is_finished() && observed.open() == 0 && observed.announced.len() >= count as usize {
                     break;
@@ -185,7 +185,7 @@ pub(super) async fn run(bed: &mut Bed, global: &GlobalOptions, args: &InspectArg
                     break;
                 }
                 if killed.is_none() && kill_at.is_some_and(|at| Instant::now() >= at) {
-                    let system = &mut bed.systems[0];
+                    let system = &mut harness.systems[0];
                     let leader = system.ready().await?;
                     let node = system.follower(leader)?;
                     system.server(node)?.kill().await?;
@@ -196,7 +196,7 @@ pub(super) async fn run(bed: &mut Bed, global: &GlobalOptions, args: &InspectArg
     }
     announcing.abort();
 
-    let mut report = Report::new(bed.machine.clone());
+    let mut report = Report::new(harness.machine.clone());
     let healthy_until = killed.map_or(until, |(_, at)| at);
     let healthy = rows(&observed.concluded, "inspect", args, from, healthy_until);
     let mut rows_of_all = healthy.clone();

@@ -40,7 +40,7 @@ use std::process::ExitCode;
 use anyhow::Context;
 use tokio::task::LocalSet;
 
-use harness::Bed;
+use harness::Harness;
 use report::Report;
 
 use crate::args::BenchCommand;
@@ -110,7 +110,7 @@ async fn measure(global: &GlobalOptions, command: BenchCommand) -> anyhow::Resul
         | BenchCommand::EchoServer { .. }
         | BenchCommand::Tied { .. } => None,
     };
-    let Some(report) = Bed::run(dir, async |bed| on(bed, global, &command).await).await? else {
+    let Some(report) = Harness::run(dir, async |harness| on(harness, global, &command).await).await? else {
         return Ok(Exit::Interrupted.into());
     };
     print_document(global, || report.json(), |layout| report.text(layout))?;
@@ -125,30 +125,30 @@ async fn measure(global: &GlobalOptions, command: BenchCommand) -> anyhow::Resul
     .into())
 }
 
-async fn on(bed: &mut Bed, global: &GlobalOptions, command: &BenchCommand) -> anyhow::Result<Report> {
+async fn on(harness: &mut Harness, global: &GlobalOptions, command: &BenchCommand) -> anyhow::Result<Report> {
     match command {
         BenchCommand::Commit(args) => {
-            let mut report = commit::run(bed, global, args).await?;
+            let mut report = commit::run(harness, global, args).await?;
             if args.ceilings {
-                let rows = ceiling::rows(bed, &args.clients, args.client.connections, &args.pace).await?;
+                let rows = ceiling::rows(harness, &args.clients, args.client.connections, &args.pace).await?;
                 report.rows.push(rows);
             }
             Ok(report)
         }
         BenchCommand::Stream(args) => {
-            let mut report = submit::run(bed, global, args).await?;
+            let mut report = submit::run(harness, global, args).await?;
             if args.ceilings {
-                let rows = ceiling::rows(bed, &[args.window], args.streams, &args.pace).await?;
+                let rows = ceiling::rows(harness, &[args.window], args.streams, &args.pace).await?;
                 report.rows.push(rows);
             }
             Ok(report)
         }
-        BenchCommand::Read(args) => read::run(bed, global, args).await,
-        BenchCommand::Failover(args) => failover::run(bed, global, args).await,
-        BenchCommand::Handover(args) => handover::run(bed, global, args).await,
-        BenchCommand::Restart(args) => restart::run(bed, global, args).await,
-        BenchCommand::Inspect(args) => inspect::run(bed, global, args).await,
-        BenchCommand::Ceiling(args) => ceiling::run(bed, args).await,
+        BenchCommand::Read(args) => read::run(harness, global, args).await,
+        BenchCommand::Failover(args) => failover::run(harness, global, args).await,
+        BenchCommand::Handover(args) => handover::run(harness, global, args).await,
+        BenchCommand::Restart(args) => restart::run(harness, global, args).await,
+        BenchCommand::Inspect(args) => inspect::run(harness, global, args).await,
+        BenchCommand::Ceiling(args) => ceiling::run(harness, args).await,
         BenchCommand::Month(_)
         | BenchCommand::Document(_)
         | BenchCommand::Report(_)

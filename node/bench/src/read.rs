@@ -19,7 +19,7 @@ use super::commit::Write;
 use super::cpu;
 use super::etcd::pb as etcd;
 use super::grpc::{connect, unary};
-use super::harness::Bed;
+use super::harness::Harness;
 use super::load::{Load, Operation};
 use super::report::{LoadResult, Ratio, Report, Round};
 use super::system::{Kind, System};
@@ -63,26 +63,26 @@ impl Operation for Read {
 }
 
 /// Measures.
-pub(super) async fn run(bed: &mut Bed, global: &GlobalOptions, args: &ReadArgs) -> anyhow::Result<Report> {
+pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &ReadArgs) -> anyhow::Result<Report> {
     let lines = args.consistency.len() * args.clients.len() * 2;
-    bed.expect(lines as u64 * u64::from(args.pace.rounds));
-    bed.start(global, &args.bed, &args.other, false, &[]).await?;
+    harness.start_progress(lines as u64 * u64::from(args.pace.rounds));
+    harness.start(global, &args.bed, &args.other, false, &[]).await?;
     let mut written = Vec::new();
-    for system in &mut bed.systems {
+    for system in &mut harness.systems {
         written.push(write(system, args.known).await?);
     }
-    let mut report = Report::new(bed.machine.clone());
+    let mut report = Report::new(harness.machine.clone());
     for seen in &args.consistency {
         for from_leader in [true, false] {
             for clients in &args.clients {
-                let mut parts: Vec<Vec<Round>> = bed.systems.iter().map(|_| Vec::new()).collect();
+                let mut parts: Vec<Vec<Round>> = harness.systems.iter().map(|_| Vec::new()).collect();
                 let mode = format!(
                     "read {} {}",
                     seen.word(),
                     if from_leader { "leader" } else { "follower" }
                 );
                 for _ in 0..args.pace.rounds {
-                    for (at, system) in bed.systems.iter_mut().enumerate() {
+                    for (at, system) in harness.systems.iter_mut().enumerate() {
                         let read = Rc::new(Read {
                             kind: system.kind,
                             requests: requests(&written[at], *seen),
@@ -90,10 +90,10 @@ pub(super) async fn run(bed: &mut Bed, global: &GlobalOptions, args: &ReadArgs) 
                         });
                         parts[at].push(part(system, read, from_leader, *clients, args).await?);
                     }
-                    bed.say(&mode);
-                    bed.step();
+                    harness.set_message(&mode);
+                    harness.step();
                 }
-                let rows = bed.systems.iter().zip(&parts);
+                let rows = harness.systems.iter().zip(&parts);
                 let rows: Vec<LoadResult> = rows
                     .map(|(system, parts)| LoadResult::of(system.kind.name(), &mode, *clients, 1, parts))
                     .collect();

@@ -24,7 +24,7 @@ use tonic::Code;
 use tonic::transport::Channel;
 
 use super::grpc::connect;
-use super::harness::{Bed, Interrupt};
+use super::harness::{Harness, Interrupt};
 use super::single_node::{MemoryGrowth, SingleNode};
 use crate::args::ReportBenchArgs;
 
@@ -47,7 +47,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &ReportBenchArgs) -> anyho
         !global.endpoints_given,
         "bench report starts its own node: leave out --endpoint"
     );
-    let measured = Bed::run(args.dir.as_deref(), async |bed| measure(bed, args).await);
+    let measured = Harness::run(args.dir.as_deref(), async |harness| measure(harness, args).await);
     let Some(Measured {
         rows,
         memory_mb,
@@ -113,9 +113,9 @@ fn write(node: &SingleNode, scenario: Scenario, interrupt: &Interrupt) -> anyhow
     Ok(entries)
 }
 
-async fn measure(bed: &mut Bed, args: &ReportBenchArgs) -> anyhow::Result<Measured> {
-    bed.expect(3);
-    bed.say(&format!("simulating a month of {} inspections", args.inspections));
+async fn measure(harness: &mut Harness, args: &ReportBenchArgs) -> anyhow::Result<Measured> {
+    harness.start_progress(3);
+    harness.set_message(&format!("simulating a month of {} inspections", args.inspections));
     // The last calendar month whose containers have all left.
     let month = Date::of(Timestamp(unix_ms() - 2 * DAY_MS)).month_number();
     let [from, end] = [month - 1, month].map(|month| Date::of_month_number(month).start());
@@ -130,14 +130,17 @@ async fn measure(bed: &mut Bed, args: &ReportBenchArgs) -> anyhow::Result<Measur
         format!("clock.origin_ms={}", scenario.end().0),
         format!("clock.epoch_ms={}", unix_ms()),
     ];
-    let (node, within) = (SingleNode::configure(bed, clock)?, Duration::from_secs(args.within_s));
+    let (node, within) = (
+        SingleNode::configure(harness, clock)?,
+        Duration::from_secs(args.within_s),
+    );
     let target = node.clone();
-    let entries = bed
+    let entries = harness
         .blocking(move |interrupt| write(&target, scenario, interrupt))
         .await?;
-    bed.step();
+    harness.step();
 
-    bed.say("the node builds its indexes");
+    harness.set_message("the node builds its indexes");
     let request = |kind: pb::ReportKind| pb::GetReportRequest {
         kind: kind.into(),
         since_ms: Some(from.0),
@@ -145,7 +148,7 @@ async fn measure(bed: &mut Bed, args: &ReportBenchArgs) -> anyhow::Result<Measur
         ..Default::default()
     };
     let begun = Instant::now();
-    node.start(bed, entries, within).await?;
+    node.start(harness, entries, within).await?;
     let kpi = report(&connect(&node.address)?, &request(pb::ReportKind::Kpi), within).await?;
     let index_s = begun.elapsed().as_secs_f64().round();
     let counts = kpi
@@ -157,11 +160,11 @@ async fn measure(bed: &mut Bed, args: &ReportBenchArgs) -> anyhow::Result<Measur
     let Some(&Content::Count(counted)) = containers.next().and_then(|cell| cell.content.as_ref()) else {
         anyhow::bail!("the KPI report has no count of containers");
     };
-    bed.step();
+    harness.step();
 
     // A new process, which holds no memory from the build.
-    bed.say("reporting");
-    let memory = MemoryGrowth::from_now(node.start(bed, entries, within).await?)?;
+    harness.set_message("reporting");
+    let memory = MemoryGrowth::from_now(node.start(harness, entries, within).await?)?;
     let (channel, mut rows) = (connect(&node.address)?, Vec::new());
     let by_sensor = pb::GetReportRequest {
         compare_sensors: vec!["quantum".to_owned()],
@@ -180,7 +183,7 @@ async fn measure(bed: &mut Bed, args: &ReportBenchArgs) -> anyhow::Result<Measur
     }
     rows.push(("page Today", timed(async || today(&node.address).await).await?));
     let memory_mb = memory.mb()?;
-    bed.step();
+    harness.step();
     Ok(Measured {
         rows,
         memory_mb,

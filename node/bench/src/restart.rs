@@ -20,7 +20,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::body::Series;
 use super::closed::{Cargo, Past};
 use super::grpc::connect;
-use super::harness::{Bed, Interrupt};
+use super::harness::{Harness, Interrupt};
 use super::report::{Report, RestartResult, Results};
 use super::system::{System, status_of};
 use crate::args::RestartArgs;
@@ -29,7 +29,7 @@ use crate::args::RestartArgs;
 const CALL_WITHIN: Duration = Duration::from_millis(500);
 
 /// Measures.
-pub(super) async fn run(bed: &mut Bed, global: &GlobalOptions, args: &RestartArgs) -> anyhow::Result<Report> {
+pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &RestartArgs) -> anyhow::Result<Report> {
     anyhow::ensure!(
         !global.endpoints_given,
         "bench restart creates its own data directories and nodes: omit --endpoint"
@@ -38,14 +38,14 @@ pub(super) async fn run(bed: &mut Bed, global: &GlobalOptions, args: &RestartArg
         args.bed.nodes >= 3,
         "--nodes: 3 nodes or more are needed, because all but one start with the history and must form a quorum"
     );
-    bed.expect(5);
-    bed.say(&format!("writing a history of {} closed inspections", args.closed));
+    harness.start_progress(5);
+    harness.set_message(&format!("writing a history of {} closed inspections", args.closed));
     let cluster = ClusterId(rand::random());
-    let mut system = System::portcullis_of(bed.dir(), &args.bed, false, cluster)?;
+    let mut system = System::portcullis_of(harness.dir(), &args.bed, false, cluster)?;
     let folders: Vec<_> = system
         .servers
         .keys()
-        .map(|id| (*id, bed.dir().join(format!("node-{id}/data"))))
+        .map(|id| (*id, harness.dir().join(format!("node-{id}/data"))))
         .collect();
     let members: BTreeMap<u64, Member> = system
         .addresses
@@ -55,12 +55,12 @@ pub(super) async fn run(bed: &mut Bed, global: &GlobalOptions, args: &RestartArg
     // The last node is left empty; it catches up over the network.
     let (empty, kept) = folders.split_last().context("there are nodes")?;
     let (closed, kept) = (args.closed, kept.to_vec());
-    let written = bed.blocking(move |interrupt| write(cluster, &kept, &members, closed, |_| None, interrupt));
+    let written = harness.blocking(move |interrupt| write(cluster, &kept, &members, closed, |_| None, interrupt));
     let entries = written.await.context("writing the history")?;
-    let history_bytes = size_of(&bed.dir().join("node-1/data"))?;
-    bed.step();
+    let history_bytes = size_of(&harness.dir().join("node-1/data"))?;
+    harness.step();
 
-    bed.say("starting nodes on it");
+    harness.set_message("starting nodes on it");
     let mut result = RestartResult::new(args.closed, entries, history_bytes);
     let begin = Instant::now();
     let within = Duration::from_secs(args.within_s);
@@ -69,24 +69,24 @@ pub(super) async fn run(bed: &mut Bed, global: &GlobalOptions, args: &RestartArg
             server.start()?;
         }
     }
-    bed.systems.push(system);
-    serves(&mut bed.systems[0], begin + within).await?;
+    harness.systems.push(system);
+    serves(&mut harness.systems[0], begin + within).await?;
     result.serve_s = begin.elapsed().as_secs_f64();
-    bed.step();
+    harness.step();
 
     // A node that had led through this history would have its index already.
-    bed.say("the nodes index it");
-    let system = &mut bed.systems[0];
+    harness.set_message("the nodes index it");
+    let system = &mut harness.systems[0];
     let old: Vec<_> = system.addresses.iter().filter(|(id, _)| **id != empty.0).collect();
     let old: Vec<_> = old.into_iter().map(|(_, address)| address.clone()).collect();
     for address in old {
         until(system, &address, within, |status| status.indexed >= entries).await?;
     }
-    bed.step();
+    harness.step();
 
-    bed.say("a new node catches up");
+    harness.set_message("a new node catches up");
     let begin = Instant::now();
-    let system = &mut bed.systems[0];
+    let system = &mut harness.systems[0];
     system.server(empty.0)?.start()?;
     let address = system.address(empty.0)?.to_owned();
     let whole = |status: &pb::GetNodeStatusResponse| {
@@ -96,23 +96,23 @@ pub(super) async fn run(bed: &mut Bed, global: &GlobalOptions, args: &RestartArg
     until(system, &address, within, whole).await?;
     result.catch_up_s = begin.elapsed().as_secs_f64();
     result.catch_up_mb_per_s = history_bytes as f64 / 1e6 / result.catch_up_s;
-    bed.step();
+    harness.step();
 
-    let system = &mut bed.systems[0];
+    let system = &mut harness.systems[0];
     until(system, &address, within, |status| status.indexed >= entries).await?;
     let resident = system
         .servers
         .values()
         .filter_map(|server| super::cpu::peak_resident_mb(server.pid()?));
     result.rss_mb = resident.fold(0.0, f64::max);
-    let mut report = Report::new(bed.machine.clone());
+    let mut report = Report::new(harness.machine.clone());
     system.caught_up(None).await?;
     result.replicas_agree = system.replicas_agree().await?;
     if !result.replicas_agree {
         report.wrong.push("the replicas differ".to_owned());
     }
     report.rows = Results::Restarts(vec![result]);
-    bed.step();
+    harness.step();
     Ok(report)
 }
 

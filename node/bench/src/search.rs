@@ -24,7 +24,7 @@ use tonic::transport::Channel;
 use super::body::{Series, Template};
 use super::closed::Cargo;
 use super::grpc::connect;
-use super::harness::Bed;
+use super::harness::Harness;
 use super::restart::{size_of, write};
 use super::single_node::{MemoryGrowth, SingleNode};
 use crate::args::SearchBenchArgs;
@@ -94,7 +94,9 @@ pub(super) async fn run(global: &GlobalOptions, args: &SearchBenchArgs) -> anyho
         Some(path) => catalogue(path).with_context(|| format!("--goods {}", path.display()))?,
         None => GOODS.map(|(code, text)| (code.to_owned(), text.to_owned())).to_vec(),
     };
-    let measured = Bed::run(args.dir.as_deref(), async |bed| measure(bed, args, catalogue).await);
+    let measured = Harness::run(args.dir.as_deref(), async |harness| {
+        measure(harness, args, catalogue).await
+    });
     let Some(measured) = measured.await? else {
         return Ok(Exit::Interrupted.into());
     };
@@ -114,19 +116,19 @@ pub(super) async fn run(global: &GlobalOptions, args: &SearchBenchArgs) -> anyho
     Ok(Exit::VerificationFailed.into())
 }
 
-async fn measure(bed: &mut Bed, args: &SearchBenchArgs, catalogue: Catalogue) -> anyhow::Result<Measured> {
-    bed.expect(4);
-    bed.say(&format!("writing a history of {} closed inspections", args.closed));
+async fn measure(harness: &mut Harness, args: &SearchBenchArgs, catalogue: Catalogue) -> anyhow::Result<Measured> {
+    harness.start_progress(4);
+    harness.set_message(&format!("writing a history of {} closed inspections", args.closed));
     let (closed, within) = (args.closed, Duration::from_secs(args.within_s));
-    let node = SingleNode::configure(bed, Vec::new())?;
+    let node = SingleNode::configure(harness, Vec::new())?;
     let (cluster, folders, members) = (node.cluster, [(1, node.data.clone())], node.members());
     let cargo = move |number| Some(cargo(&catalogue, number));
-    let written = bed.blocking(move |interrupt| write(cluster, &folders, &members, closed, cargo, interrupt));
+    let written = harness.blocking(move |interrupt| write(cluster, &folders, &members, closed, cargo, interrupt));
     let entries = written.await?;
-    bed.step();
+    harness.step();
 
-    bed.say("the node builds its indexes");
-    node.start(bed, entries, within).await?;
+    harness.set_message("the node builds its indexes");
+    node.start(harness, entries, within).await?;
     let newest = search(
         &connect(&node.address)?,
         &pb::SearchInspectionsRequest::default(),
@@ -134,11 +136,11 @@ async fn measure(bed: &mut Bed, args: &SearchBenchArgs, catalogue: Catalogue) ->
     )
     .await?;
     let searches = searches(newest.first().context("the history is empty")?)?;
-    bed.step();
+    harness.step();
 
     // A new process, which holds no memory from the first build.
-    bed.say("searching");
-    let pid = node.start(bed, entries, within).await?;
+    harness.set_message("searching");
+    let pid = node.start(harness, entries, within).await?;
     let (memory, channel) = (MemoryGrowth::from_now(pid)?, connect(&node.address)?);
     let (mut rows, mut before) = (Vec::new(), Vec::new());
     for (name, request) in &searches {
@@ -169,9 +171,9 @@ async fn measure(bed: &mut Bed, args: &SearchBenchArgs, catalogue: Catalogue) ->
         quiet.push(announce().await?);
     }
     rows.push(Row::new("write", None, quiet));
-    bed.step();
+    harness.step();
 
-    bed.say("rebuilding the search index under writes");
+    harness.set_message("rebuilding the search index under writes");
     let memory = MemoryGrowth::from_now(pid)?;
     let index = node.data.join("search");
     let (index_mb, begun) = (size_of(&index)? / 1_000_000, Instant::now());
@@ -194,7 +196,7 @@ async fn measure(bed: &mut Bed, args: &SearchBenchArgs, catalogue: Catalogue) ->
     };
     let (after, during) = tokio::try_join!(searching, writing)?;
     rows.push(Row::new("write during a rebuild", None, during));
-    bed.step();
+    harness.step();
     Ok(Measured {
         rows,
         rebuild_s: (rebuilt.get().unwrap_or_default().as_secs_f64() * 10.0).round() / 10.0,

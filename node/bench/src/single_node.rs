@@ -9,12 +9,12 @@ use portcullis_consensus::Member;
 use portcullis_domain::id::ClusterId;
 
 use super::cpu;
-use super::harness::Bed;
+use super::harness::Harness;
 use super::restart::until;
 use super::system::System;
 use crate::args::NodesArgs;
 
-/// Node 1, the first system of a bed.
+/// Node 1, the first system of a harness.
 #[derive(Clone)]
 pub(super) struct SingleNode {
     pub(super) cluster: ClusterId,
@@ -30,7 +30,7 @@ pub(super) struct MemoryGrowth {
 
 impl SingleNode {
     /// Configures the node without starting it. `set` overrides settings.
-    pub(super) fn configure(bed: &mut Bed, set: Vec<String>) -> anyhow::Result<Self> {
+    pub(super) fn configure(harness: &mut Harness, set: Vec<String>) -> anyhow::Result<Self> {
         let cluster = ClusterId(rand::random());
         let nodes = NodesArgs {
             nodes: 1,
@@ -38,13 +38,13 @@ impl SingleNode {
             set,
             tls: false,
         };
-        let system = System::portcullis_of(bed.dir(), &nodes, false, cluster)?;
+        let system = System::portcullis_of(harness.dir(), &nodes, false, cluster)?;
         let address = system.address(1)?.to_owned();
-        bed.systems.push(system);
+        harness.systems.push(system);
         Ok(Self {
             cluster,
             address,
-            data: bed.dir().join("node-1/data"),
+            data: harness.dir().join("node-1/data"),
         })
     }
 
@@ -53,8 +53,8 @@ impl SingleNode {
     }
 
     /// Starts a new process in place of any earlier one, waits until it has indexed `entries`, and returns its id.
-    pub(super) async fn start(&self, bed: &mut Bed, entries: u64, timeout: Duration) -> anyhow::Result<u32> {
-        let system = &mut bed.systems[0];
+    pub(super) async fn start(&self, harness: &mut Harness, entries: u64, timeout: Duration) -> anyhow::Result<u32> {
+        let system = &mut harness.systems[0];
         system.stop().await;
         system.start().await?;
         until(system, &self.address, timeout, |status| status.indexed >= entries).await?;

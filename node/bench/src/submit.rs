@@ -19,7 +19,7 @@ use super::commit;
 use super::cpu;
 use super::flow::{Exchange, Flow};
 use super::grpc::connect;
-use super::harness::Bed;
+use super::harness::Harness;
 use super::report::{LoadResult, Ratio, Report, Round};
 use super::stages;
 use super::system::{Kind, System};
@@ -100,25 +100,25 @@ impl Exchange for Submit {
 }
 
 /// Measures.
-pub(super) async fn run(bed: &mut Bed, global: &GlobalOptions, args: &StreamArgs) -> anyhow::Result<Report> {
-    bed.expect(u64::from(args.pace.rounds) * args.other.systems());
-    bed.start(global, &args.bed, &args.other, args.actors, &[]).await?;
-    let mut report = Report::new(bed.machine.clone());
-    let before = stages::counts(&mut bed.systems[0]).await?;
-    let mut parts: Vec<Vec<Round>> = bed.systems.iter().map(|_| Vec::new()).collect();
+pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &StreamArgs) -> anyhow::Result<Report> {
+    harness.start_progress(u64::from(args.pace.rounds) * args.other.systems());
+    harness.start(global, &args.bed, &args.other, args.actors, &[]).await?;
+    let mut report = Report::new(harness.machine.clone());
+    let before = stages::counts(&mut harness.systems[0]).await?;
+    let mut parts: Vec<Vec<Round>> = harness.systems.iter().map(|_| Vec::new()).collect();
     let beside = ClientArgs {
         connections: CONNECTIONS_BESIDE,
         target: Target::Leader,
     };
     for _ in 0..args.pace.rounds {
         for (at, parts) in parts.iter_mut().enumerate() {
-            bed.rest().await;
-            let system = &mut bed.systems[at];
+            harness.wait_until_idle().await;
+            let system = &mut harness.systems[at];
             parts.push(match system.kind {
                 Kind::Portcullis => part(system, args).await?,
                 Kind::Etcd => commit::part(system, CLIENTS_BESIDE, &beside, &args.pace, None, false).await?,
             });
-            bed.step();
+            harness.step();
         }
     }
     let ours = LoadResult::of("portcullis", "stream", args.window, args.batch, &parts[0]);
@@ -127,7 +127,7 @@ pub(super) async fn run(bed: &mut Bed, global: &GlobalOptions, args: &StreamArgs
         .map(|parts| LoadResult::of("etcd", "commit", CLIENTS_BESIDE, 1, parts));
     report.ratios.extend(other.iter().map(|other| Ratio::of(&ours, other)));
     report.rows.push([ours].into_iter().chain(other));
-    if let (Some(before), Some(after)) = (before, stages::counts(&mut bed.systems[0]).await?) {
+    if let (Some(before), Some(after)) = (before, stages::counts(&mut harness.systems[0]).await?) {
         report.stages.extend(stages::between(args.window, &before, &after));
     }
     Ok(report)

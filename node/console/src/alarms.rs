@@ -5,7 +5,7 @@ use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::form::Fields;
 use crate::frame::{Frame, View, happened, priority, refused, remedy, request_field, said, sentence, subject};
 use crate::language::say;
@@ -14,13 +14,12 @@ use crate::words::{container, person, time};
 /// Whoever cannot do anything about an alarm for now has it out of sight for so long, milliseconds.
 const SHELVED_MS: u64 = 8 * 3_600_000;
 
-pub(crate) async fn page(asking: Asking, frame: Frame) -> Response {
+pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
     let mut instruction = None;
     if frame.may("CaseworkService/GetSafetyInstruction") && frame.status.cluster_version >= 3 {
         let request = pb::GetSafetyInstructionRequest::default();
         instruction = Some(
-            asking
-                .casework()
+            api.casework()
                 .get_safety_instruction(request)
                 .await
                 .map(|found| found.into_inner().text),
@@ -35,24 +34,24 @@ pub(crate) async fn page(asking: Asking, frame: Frame) -> Response {
 }
 
 /// Sets the radiation safety instruction.
-pub(crate) async fn instruct(asking: Asking, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
+pub(crate) async fn instruct(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
     let sent = Fields(sent);
     let request = pb::SetSafetyInstructionRequest {
         context: frame.context(sent.get("request"), sent.get("officer")),
         text: sent.get("text").replace("\r\n", "\n"),
     };
-    match asking.casework().set_safety_instruction(request).await {
+    match api.casework().set_safety_instruction(request).await {
         Ok(_) => Redirect::to("/alarms#instruction").into_response(),
         Err(status) => refused(&status, "/alarms"),
     }
 }
 
 /// Somebody has seen to an alarm, or has it wait.
-pub(crate) async fn answer(asking: Asking, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
+pub(crate) async fn answer(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
     let sent = Fields(sent);
     let (alarm, reason) = (sent.get("alarm").to_owned(), sent.get("reason").to_owned());
     let context = frame.context(sent.get("request"), sent.get("officer"));
-    let mut alarms = asking.alarms();
+    let mut alarms = api.alarms();
     let done = match sent.get("what") {
         "shelve" => {
             let until_ms = frame.now() + SHELVED_MS;

@@ -1,4 +1,4 @@
-//! Calls in the name of whoever looks at a page.
+//! The API client of the web console: calls the node on behalf of the user who requested a page.
 
 use std::convert::Infallible;
 use std::task::{Context, Poll};
@@ -30,31 +30,31 @@ use tower::{Service, ServiceExt as _};
 use crate::Backend;
 use crate::browser::cookie;
 
-/// The cookie with the secret of a session.
+/// The name of the cookie that holds the session secret.
 pub(crate) const SESSION: &str = "portcullis-session";
 
-/// How long one page goes on asking while the nodes elect a leader or miss each other.
-const PATIENCE: Duration = Duration::from_secs(5);
-const PAUSE: Duration = Duration::from_millis(100);
+/// How long one page retries during a leader election or a network partition.
+const RETRY_TIMEOUT: Duration = Duration::from_secs(5);
+const RETRY_DELAY: Duration = Duration::from_millis(100);
 
-/// Asks the node, from where and as whom the page was asked for. A call that finds no majority is repeated; a write keeps its
-/// request id, and so counts once.
+/// Calls the node with the peer and session of the page request. A call that finds no quorum is retried; a write keeps its
+/// request id, so the retry is idempotent.
 #[derive(Clone)]
-pub(crate) struct Asking {
+pub(crate) struct ApiClient {
     backend: Backend,
-    /// Who is at the other end of the connection, as the node knows it.
-    about: Extensions,
+    /// The connection's peer, as the node identified it.
+    extensions: Extensions,
     session: Option<HeaderValue>,
     /// The page refreshes itself, which does not keep its session alive.
     live: bool,
-    repeats_until: Instant,
+    retry_deadline: Instant,
 }
 
-impl Asking {
-    /// Takes every first answer: for what must not be repeated, or has to be shown at once on a node that is cut off.
-    pub(crate) fn once(self) -> Self {
-        let repeats_until = Instant::now();
-        Self { repeats_until, ..self }
+impl ApiClient {
+    /// Disables retries: for calls that must not be repeated, or whose result must show at once on a partitioned node.
+    pub(crate) fn without_retries(self) -> Self {
+        let retry_deadline = Instant::now();
+        Self { retry_deadline, ..self }
     }
 
     pub(crate) fn login(&self) -> LoginServiceClient<Self> {
@@ -114,7 +114,7 @@ impl Asking {
     }
 }
 
-impl<S> FromRequestParts<S> for Asking
+impl<S> FromRequestParts<S> for ApiClient
 where
     Backend: FromRef<S>,
     S: Send + Sync,
@@ -123,19 +123,19 @@ where
 
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Infallible> {
         let secret = cookie(&parts.headers, SESSION);
-        // The script of a page asks again by itself.
+        // The page's script retries by itself.
         let live = parts.uri.path().starts_with("/live/");
         Ok(Self {
-            repeats_until: Instant::now() + if live { Duration::ZERO } else { PATIENCE },
+            retry_deadline: Instant::now() + if live { Duration::ZERO } else { RETRY_TIMEOUT },
             live,
             backend: Backend::from_ref(state),
-            about: parts.extensions.clone(),
+            extensions: parts.extensions.clone(),
             session: secret.and_then(|secret| HeaderValue::try_from(format!("Bearer {secret}")).ok()),
         })
     }
 }
 
-impl Service<Request<Body>> for Asking {
+impl Service<Request<Body>> for ApiClient {
     type Response = Response<Body>;
     type Error = Infallible;
     type Future = <Backend as Service<Request<Body>>>::Future;
@@ -145,7 +145,7 @@ impl Service<Request<Body>> for Asking {
     }
 
     fn call(&mut self, mut request: Request<Body>) -> Self::Future {
-        request.extensions_mut().extend(self.about.clone());
+        request.extensions_mut().extend(self.extensions.clone());
         if let Some(session) = &self.session {
             request.headers_mut().insert("authorization", session.clone());
         }
@@ -154,12 +154,12 @@ impl Service<Request<Body>> for Asking {
                 .headers_mut()
                 .insert("portcullis-background", HeaderValue::from_static("1"));
         }
-        let answer = repeated(self.backend.clone(), request, self.repeats_until);
-        Box::pin(async { Ok(answer.await) })
+        let response = call_with_retries(self.backend.clone(), request, self.retry_deadline);
+        Box::pin(async { Ok(response.await) })
     }
 }
 
-async fn repeated(backend: Backend, request: Request<Body>, until: Instant) -> Response<Body> {
+async fn call_with_retries(backend: Backend, request: Request<Body>, deadline: Instant) -> Response<Body> {
     let (head, body) = request.into_parts();
     let message = match axum::body::to_bytes(axum::body::Body::new(body), usize::MAX).await {
         Ok(message) => message,
@@ -168,32 +168,33 @@ async fn repeated(backend: Backend, request: Request<Body>, until: Instant) -> R
     let mut unknown = None;
     loop {
         let body = Body::new(axum::body::Body::from(message.clone()));
-        let Ok(answer) = backend.clone().oneshot(Request::from_parts(head.clone(), body)).await;
-        let Some(status) = Status::from_header_map(answer.headers()).filter(|status| status.code() != Code::Ok) else {
-            return answer;
+        let Ok(response) = backend.clone().oneshot(Request::from_parts(head.clone(), body)).await;
+        let Some(status) = Status::from_header_map(response.headers()).filter(|status| status.code() != Code::Ok)
+        else {
+            return response;
         };
-        if !will_pass(&status) || Instant::now() >= until {
-            // That a repetition had no effect says nothing of the try before it.
-            return unknown.unwrap_or(answer);
+        if !is_retryable(&status) || Instant::now() >= deadline {
+            // A refused retry does not prove that an earlier attempt had no effect.
+            return unknown.unwrap_or(response);
         }
-        if may_have_happened(&status) {
-            unknown = Some(answer);
+        if is_outcome_unknown(&status) {
+            unknown = Some(response);
         }
-        sleep(PAUSE).await;
+        sleep(RETRY_DELAY).await;
     }
 }
 
-/// Whether the same call may succeed as soon as the nodes have a leader again.
-pub(crate) fn will_pass(status: &Status) -> bool {
+/// Whether a retry may succeed once the cluster has a leader again.
+pub(crate) fn is_retryable(status: &Status) -> bool {
     let reason = status.message().split(':').next();
-    may_have_happened(status) || matches!(reason, Some("NO_LEADER" | "NO_QUORUM"))
+    is_outcome_unknown(status) || matches!(reason, Some("NO_LEADER" | "NO_QUORUM"))
 }
 
-/// Whether a write that has failed may count all the same.
-pub(crate) fn may_have_happened(status: &Status) -> bool {
+/// Whether a failed write may still have taken effect.
+pub(crate) fn is_outcome_unknown(status: &Status) -> bool {
     match status.code() {
         Code::Unknown | Code::DeadlineExceeded | Code::Cancelled => true,
-        // Without details it is a broken connection, and no node's refusal.
+        // Without details it is a broken connection, not a node's refusal.
         Code::Unavailable => status.details().is_empty(),
         _ => false,
     }
@@ -212,18 +213,18 @@ mod tests {
     const BROKEN: &str = "connection reset";
     const FINAL: &str = "NODE_STOPPED: the disk has failed";
 
-    /// What a page is told by a node that gives these answers, the last one for ever, and how often it has asked.
-    async fn told(page: &str, answers: &'static [&str]) -> (String, usize) {
+    /// The error that a page gets and its number of attempts, when the node sends these responses and repeats the last one.
+    async fn call_result(page: &str, responses: &'static [&str]) -> (String, usize) {
         let asked = Arc::new(Mutex::new(Vec::new()));
-        let heard = Arc::clone(&asked);
+        let received = Arc::clone(&asked);
         let node = Backend::new(tower::service_fn(move |request: Request<Body>| {
-            let heard = Arc::clone(&heard);
+            let received = Arc::clone(&received);
             async move {
                 assert_eq!(request.headers()["authorization"], "Bearer secret");
                 let message = axum::body::to_bytes(axum::body::Body::new(request.into_body()), 100).await;
-                let mut heard = heard.lock().unwrap();
-                heard.push(message.unwrap());
-                let status = match answers[heard.len().min(answers.len()) - 1] {
+                let mut received = received.lock().unwrap();
+                received.push(message.unwrap());
+                let status = match responses[received.len().min(responses.len()) - 1] {
                     UNKNOWN => Status::unknown(UNKNOWN),
                     BROKEN => Status::unavailable(BROKEN),
                     refusal => Status::with_details(Code::Unavailable, refusal, "refused".into()),
@@ -232,12 +233,12 @@ mod tests {
             }
         }));
         let request = Request::get(page).header("cookie", format!("{SESSION}=secret"));
-        let Ok(asking) = Asking::from_request_parts(&mut request.body(()).unwrap().into_parts().0, &node).await;
+        let Ok(api) = ApiClient::from_request_parts(&mut request.body(()).unwrap().into_parts().0, &node).await;
         let request = pb::OpenLaneRequest {
             reason: "morning".to_owned(),
             ..Default::default()
         };
-        let status = asking.lanes().open_lane(request).await.unwrap_err();
+        let status = api.lanes().open_lane(request).await.unwrap_err();
         let asked = asked.lock().unwrap();
         assert!(asked.iter().all(|message| message.ends_with(b"morning")), "{asked:?}");
         (status.message().to_owned(), asked.len())
@@ -246,11 +247,11 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_page_asks_the_same_until_the_cluster_answers() {
         assert_eq!(
-            told("/lanes", &[NO_QUORUM, NO_QUORUM, FINAL]).await,
+            call_result("/lanes", &[NO_QUORUM, NO_QUORUM, FINAL]).await,
             (FINAL.to_owned(), 3)
         );
         assert_eq!(
-            told("/live/lanes", &[NO_QUORUM, FINAL]).await,
+            call_result("/live/lanes", &[NO_QUORUM, FINAL]).await,
             (NO_QUORUM.to_owned(), 1)
         );
     }
@@ -258,9 +259,9 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_page_gives_up_in_time_and_never_calls_refused_what_may_have_happened() {
         let began = Instant::now();
-        assert_eq!(told("/lanes", &[NO_QUORUM]).await.0, NO_QUORUM);
-        assert_eq!(began.elapsed(), PATIENCE);
-        assert_eq!(told("/lanes", &[UNKNOWN, NO_QUORUM]).await.0, UNKNOWN);
-        assert_eq!(told("/lanes", &[BROKEN, FINAL]).await, (BROKEN.to_owned(), 2));
+        assert_eq!(call_result("/lanes", &[NO_QUORUM]).await.0, NO_QUORUM);
+        assert_eq!(began.elapsed(), RETRY_TIMEOUT);
+        assert_eq!(call_result("/lanes", &[UNKNOWN, NO_QUORUM]).await.0, UNKNOWN);
+        assert_eq!(call_result("/lanes", &[BROKEN, FINAL]).await, (BROKEN.to_owned(), 2));
     }
 }

@@ -10,7 +10,7 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use tonic::{Code, Status};
 
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::controls::{FRESH, address, bill_address, forbidden, notice};
 use crate::frame::{Frame, View, failed, refused, said};
 use crate::language::say;
@@ -24,20 +24,20 @@ pub(crate) fn routes() -> Router<Backend> {
     Router::new().route("/bills/{bill}", get(page))
 }
 
-async fn load(asking: &Asking, bill: &str, page: &str) -> Result<pb::GetBillResponse, Status> {
+async fn load(api: &ApiClient, bill: &str, page: &str) -> Result<pb::GetBillResponse, Status> {
     let request = pb::GetBillRequest {
         bill: bill.to_owned(),
         page_token: page.to_owned(),
         consistency: FRESH,
     };
-    Ok(asking.visits().get_bill(request).await?.into_inner())
+    Ok(api.visits().get_bill(request).await?.into_inner())
 }
 
-async fn page(asking: Asking, frame: Frame, Path(bill): Path<String>) -> Response {
+async fn page(api: ApiClient, frame: Frame, Path(bill): Path<String>) -> Response {
     if !frame.may(READ) {
         return forbidden(&frame, View::Vessels, &say!("visit-bill"));
     }
-    let found = match load(&asking, &bill, frame.parameter("page")).await {
+    let found = match load(&api, &bill, frame.parameter("page")).await {
         Ok(found) => found,
         Err(status) if status.code() == Code::InvalidArgument => return refused(&status, "/search"),
         Err(status) => return failed(&status),
@@ -77,7 +77,7 @@ fn content(frame: &Frame, title: &str, found: &pb::GetBillResponse) -> Markup {
 }
 
 /// After a find or a seizure: the other containers on the case's bills. Otherwise empty.
-pub(crate) async fn related(asking: &Asking, frame: &Frame, case: &pb::Inspection) -> Markup {
+pub(crate) async fn related(api: &ApiClient, frame: &Frame, case: &pb::Inspection) -> Markup {
     let seized = case
         .adjudications
         .last()
@@ -91,7 +91,7 @@ pub(crate) async fn related(asking: &Asking, frame: &Frame, case: &pb::Inspectio
     bills.sort_by_key(|bill| bill.house);
     let (mut pages, mut failure) = (Vec::new(), None);
     for bill in bills.iter().take(RELATED_BILLS_MAX) {
-        match load(asking, &bill.number, "").await {
+        match load(api, &bill.number, "").await {
             Ok(page) => pages.push(page),
             Err(status) => {
                 failure = Some(status);

@@ -10,7 +10,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::headline::{Control, Status as Standing};
 use tonic::Code;
 
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::controls::notice;
 use crate::frame::{Frame, View, failed, refused, said};
 use crate::inspection::load;
@@ -32,21 +32,21 @@ pub(crate) fn routes() -> Router<Backend> {
         .route("/case/{inspection}/notes/{note}/retract", post(notes::retract))
 }
 
-async fn page(asking: Asking, frame: Frame, Path(inspection): Path<u64>) -> Response {
-    let mut found = match load(&asking, inspection, pb::InspectionView::Full).await {
+async fn page(api: ApiClient, frame: Frame, Path(inspection): Path<u64>) -> Response {
+    let mut found = match load(&api, inspection, pb::InspectionView::Full).await {
         Ok(found) => found,
         Err(status) if status.code() == Code::NotFound => return refused(&status, "/queue"),
         Err(status) => return failed(&status),
     };
-    let (asking, case) = (&asking, &found.inspection.take().unwrap_or_default());
-    let policy = asking.policies().get_policy(pb::GetPolicyRequest::default()).await;
+    let (api, case) = (&api, &found.inspection.take().unwrap_or_default());
+    let policy = api.policies().get_policy(pb::GetPolicyRequest::default()).await;
     let policy = policy
         .ok()
         .and_then(|found| found.into_inner().policy)
         .unwrap_or_default();
-    let examined = examinations::records(asking, &frame, inspection).await;
+    let examined = examinations::records(api, &frame, inspection).await;
     let open = gate::list(&frame, case, &policy, &examined.finds);
-    let casework = notes::load(asking, &frame, inspection).await;
+    let casework = notes::load(api, &frame, inspection).await;
     let unreadable = casework.as_ref().err().map(said);
     let casework = casework.unwrap_or_default();
     let scans = viewer::scans(case);
@@ -54,7 +54,7 @@ async fn page(asking: Asking, frame: Frame, Path(inspection): Path<u64>) -> Resp
         true => Tools::Marking(notes::mark_form(&frame, inspection, scan.evidence.modality())),
         false => Tools::Viewing,
     };
-    let grounds = targeting::grounds(asking, &frame, inspection).await;
+    let grounds = targeting::grounds(api, &frame, inspection).await;
     // A hold's note or a rule's instruction belongs on the first screen if it is why the container waits.
     let selected = matches!(
         case.headline.as_ref().map(pb::Headline::control),
@@ -68,10 +68,10 @@ async fn page(asking: Asking, frame: Frame, Path(inspection): Path<u64>) -> Resp
         button.link #print type="button" hidden { (say!("print-record")) }
     };
     let hits = match gate::has(case, "watchlist_hit") {
-        true => Box::pin(targeting::hits(asking, &frame, inspection)).await,
+        true => Box::pin(targeting::hits(api, &frame, inspection)).await,
         false => Markup::default(),
     };
-    let related = Box::pin(bills::related(asking, &frame, case)).await;
+    let related = Box::pin(bills::related(api, &frame, case)).await;
     let content = html! {
         (notice(visit::confirmation(&frame)))
         div.case data-container=(case.equipment_id) {
@@ -82,26 +82,26 @@ async fn page(asking: Asking, frame: Frame, Path(inspection): Path<u64>) -> Resp
                 @if let Some(unreadable) = &unreadable { div role="alert" { b { (say!("casework-unreadable")) } (unreadable) } }
                 (hits)
                 @if selected { (grounds) }
-                @if let Some(scan) = scans.first() { (image(asking, case, scan, &casework.notes, tools(scan)).await) }
-                div.declared { (declaration::goods(case)) (selection::parties(asking, &frame, case, search::trader_address).await) }
+                @if let Some(scan) = scans.first() { (image(api, case, scan, &casework.notes, tools(scan)).await) }
+                div.declared { (declaration::goods(case)) (selection::parties(api, &frame, case, search::trader_address).await) }
             }
-            aside.side { (decision::panel(asking, &frame, case, &policy).await) }
+            aside.side { (decision::panel(api, &frame, case, &policy).await) }
             div.rest {
                 (related)
                 @if let Some(scan) = scans.first() {
                     section.rule { h2 { (say!("image-findings", source = source(scan.evidence.modality()))) } (image_findings(scan)) }
                 }
                 @for scan in scans.iter().skip(1) {
-                    (image(asking, case, scan, &casework.notes, tools(scan)).await) (image_findings(scan))
+                    (image(api, case, scan, &casework.notes, tools(scan)).await) (image_findings(scan))
                 }
                 (visit::section(&frame, case))
                 (history::decisions(case, &found.timeline))
                 (examined.section)
                 (notes::section(&frame, case, &casework.notes))
                 @if !selected { (grounds) }
-                (evidence::all(asking, case).await)
+                (evidence::all(api, case).await)
                 (declaration::details(case))
-                (history::earlier(asking, case).await)
+                (history::earlier(api, case).await)
                 @if case.conclusion.is_some() { (compare::placeholder(inspection)) }
                 (score_breakdown::breakdown(case, false))
                 (history::timeline(&found))
@@ -116,30 +116,30 @@ async fn page(asking: Asking, frame: Frame, Path(inspection): Path<u64>) -> Resp
 }
 
 /// A case without anything that officers added to it, beside `panel`.
-pub(crate) async fn evidence_only(asking: &Asking, frame: &Frame, case: &pb::Inspection, panel: &Markup) -> Markup {
+pub(crate) async fn evidence_only(api: &ApiClient, frame: &Frame, case: &pb::Inspection, panel: &Markup) -> Markup {
     let scans = viewer::scans(case);
     html! {
         div.case {
             div.lead {
                 (head(frame, case, &Markup::default(), &Markup::default(), false))
-                @for scan in &scans { (image(asking, case, scan, &[], Tools::Viewing).await) (image_findings(scan)) }
+                @for scan in &scans { (image(api, case, scan, &[], Tools::Viewing).await) (image_findings(scan)) }
                 (declaration::goods(case))
             }
             aside.side { (panel) }
-            div.rest { (evidence::all(asking, case).await) (declaration::details(case)) (score_breakdown::breakdown(case, false)) }
+            div.rest { (evidence::all(api, case).await) (declaration::details(case)) (score_breakdown::breakdown(case, false)) }
         }
     }
 }
 
 async fn image(
-    asking: &Asking,
+    api: &ApiClient,
     case: &pb::Inspection,
     scan: &Scan<'_>,
     notes: &[pb::CaseNote],
     tools: Tools,
 ) -> Markup {
     html! {
-        section.rule.scan { header { (viewer::heading(case, scan)) } (viewer::figure(asking, case, scan, notes, tools).await) }
+        section.rule.scan { header { (viewer::heading(case, scan)) } (viewer::figure(api, case, scan, notes, tools).await) }
     }
 }
 

@@ -6,7 +6,7 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::actor_key::Key;
 
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::form::Fields;
 use crate::frame::{Frame, View, refused};
 use crate::language::say;
@@ -22,13 +22,13 @@ pub(crate) async fn live(frame: Frame) -> Response {
 
 /// Takes a node out of service, puts it back, or has it lead.
 pub(crate) async fn change(
-    asking: Asking,
+    api: ApiClient,
     frame: Frame,
     Path((node, what)): Path<(u64, String)>,
     Form(sent): Form<Vec<(String, String)>>,
 ) -> Response {
     let context = frame.context(Fields(sent).get("request"), "");
-    let mut cluster = asking.cluster();
+    let mut cluster = api.cluster();
     let done = match what.as_str() {
         "drain" => cluster
             .drain_node(pb::DrainNodeRequest { context, node })
@@ -41,8 +41,7 @@ pub(crate) async fn change(
         _ => {
             let node = Some(node);
             // A repetition would depose whoever has won instead.
-            asking
-                .once()
+            api.without_retries()
                 .cluster()
                 .transfer_leader(pb::TransferLeaderRequest { context, node })
                 .await

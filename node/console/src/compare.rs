@@ -7,7 +7,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::get_inspection_request::Target;
 use tonic::Status;
 
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::frame::{Frame, View, refused};
 use crate::language::say;
 use crate::viewer::{self, Scan, Tools};
@@ -28,16 +28,16 @@ pub(crate) fn placeholder(inspection: u64) -> Markup {
     }
 }
 
-async fn list(asking: &Asking, inspection: u64) -> Result<pb::ListSimilarCasesResponse, Status> {
+async fn list(api: &ApiClient, inspection: u64) -> Result<pb::ListSimilarCasesResponse, Status> {
     let request = pb::ListSimilarCasesRequest {
         inspection,
         ..pb::ListSimilarCasesRequest::default()
     };
-    Ok(asking.inspections().list_similar_cases(request).await?.into_inner())
+    Ok(api.inspections().list_similar_cases(request).await?.into_inner())
 }
 
-pub(crate) async fn similar(asking: Asking, frame: Frame, Path(inspection): Path<u64>) -> Response {
-    let found = match list(&asking, inspection).await {
+pub(crate) async fn similar(api: ApiClient, frame: Frame, Path(inspection): Path<u64>) -> Response {
+    let found = match list(&api, inspection).await {
         Ok(found) => found,
         Err(status) => return refused(&status, &format!("/case/{inspection}")),
     };
@@ -79,8 +79,8 @@ struct Candidate {
 }
 
 /// Those that declare the same heading, the most similar first, and then those that only look alike.
-async fn candidates(asking: &Asking, frame: &Frame, case: &pb::Inspection) -> Result<Vec<Candidate>, Status> {
-    let alike = list(asking, case.number).await?;
+async fn candidates(api: &ApiClient, frame: &Frame, case: &pb::Inspection) -> Result<Vec<Candidate>, Status> {
+    let alike = list(api, case.number).await?;
     let of_scan = |one: pb::SimilarScan, why| Candidate {
         case: one.inspection.unwrap_or_default(),
         goods: one.goods,
@@ -103,7 +103,7 @@ async fn candidates(asking: &Asking, frame: &Frame, case: &pb::Inspection) -> Re
             page_size: OFFERED,
             ..pb::SearchInspectionsRequest::default()
         };
-        let found = asking.search().search_inspections(request).await?.into_inner();
+        let found = api.search().search_inspections(request).await?.into_inner();
         all.extend(found.results.into_iter().map(|one| Candidate {
             case: one.inspection.unwrap_or_default(),
             goods: one.goods,
@@ -121,26 +121,26 @@ async fn candidates(asking: &Asking, frame: &Frame, case: &pb::Inspection) -> Re
     Ok(all)
 }
 
-async fn get(asking: &Asking, inspection: u64) -> Result<pb::Inspection, Status> {
+async fn get(api: &ApiClient, inspection: u64) -> Result<pb::Inspection, Status> {
     let request = pb::GetInspectionRequest {
         target: Some(Target::Inspection(inspection)),
         ..pb::GetInspectionRequest::default()
     };
-    let found = asking.inspections().get_inspection(request).await?;
+    let found = api.inspections().get_inspection(request).await?;
     Ok(found.into_inner().inspection.unwrap_or_default())
 }
 
 /// This scan beside that of the inspection `with`, or of the first candidate.
-pub(crate) async fn page(asking: Asking, frame: Frame, Path(inspection): Path<u64>) -> Response {
-    match content(&asking, &frame, inspection).await {
+pub(crate) async fn page(api: ApiClient, frame: Frame, Path(inspection): Path<u64>) -> Response {
+    match content(&api, &frame, inspection).await {
         Ok(content) => frame.page(View::Queue, &say!("compare-title"), "", &content),
         Err(status) => refused(&status, &format!("/case/{inspection}")),
     }
 }
 
-async fn content(asking: &Asking, frame: &Frame, inspection: u64) -> Result<Markup, Status> {
-    let case = get(asking, inspection).await?;
-    let candidates = candidates(asking, frame, &case).await?;
+async fn content(api: &ApiClient, frame: &Frame, inspection: u64) -> Result<Markup, Status> {
+    let case = get(api, inspection).await?;
+    let candidates = candidates(api, frame, &case).await?;
     let chosen = match frame.parameter("with") {
         "" => candidates.first().map(|one| one.case.number),
         given => {
@@ -149,14 +149,14 @@ async fn content(asking: &Asking, frame: &Frame, inspection: u64) -> Result<Mark
         }
     };
     let other = match chosen {
-        Some(number) => Some(get(asking, number).await?),
+        Some(number) => Some(get(api, number).await?),
         None => None,
     };
     Ok(html! {
         h1 { (say!("compare-title")) }
         div.pair {
-            (side(asking, &case, true).await)
-            @match &other { Some(other) => (side(asking, other, false).await), None => section.rule { p.m { (say!("compare-none")) } } }
+            (side(api, &case, true).await)
+            @match &other { Some(other) => (side(api, other, false).await), None => section.rule { p.m { (say!("compare-none")) } } }
         }
         @if !candidates.is_empty() {
             section.rule {
@@ -179,7 +179,7 @@ async fn content(asking: &Asking, frame: &Frame, inspection: u64) -> Result<Mark
 }
 
 /// The side view of a container. Only the case's own has marks.
-async fn side(asking: &Asking, case: &pb::Inspection, marked: bool) -> Markup {
+async fn side(api: &ApiClient, case: &pb::Inspection, marked: bool) -> Markup {
     let mut scans = viewer::scans(case).into_iter();
     let scan = scans.find(|scan| scan.evidence.modality() == pb::Modality::Radiography);
     let scan = scan.map(|Scan { evidence, marks }| Scan {
@@ -190,7 +190,7 @@ async fn side(asking: &Asking, case: &pb::Inspection, marked: bool) -> Markup {
     html! {
         section.rule {
             header { h2 { a href=(format!("/case/{}", case.number)) { (container(&case.equipment_id)) } } span.m { (verdict::status(case)) } }
-            @match &scan { Some(scan) => (viewer::figure(asking, case, scan, &[], Tools::Viewing).await), None => p.m { (say!("no-scan")) } }
+            @match &scan { Some(scan) => (viewer::figure(api, case, scan, &[], Tools::Viewing).await), None => p.m { (say!("no-scan")) } }
             ul.notes { @for item in goods { li { (item.description) " " span.m { (item.commodity_code) } } } }
         }
     }

@@ -7,7 +7,7 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use tonic::{Code, Status};
 
-use crate::api_client::may_have_happened;
+use crate::api_client::is_outcome_unknown;
 use crate::form::Fields;
 use crate::frame::{Frame, View, request_field, said};
 use crate::language::say;
@@ -43,7 +43,7 @@ impl Problem {
             div.problem role="alert" {
                 @match self {
                     Self::Input(why) => (why),
-                    Self::Node(status) if may_have_happened(status) => (say!("input-not-confirmed")),
+                    Self::Node(status) if is_outcome_unknown(status) => (say!("input-not-confirmed")),
                     Self::Node(status) => (said(status)),
                 }
             }
@@ -57,7 +57,7 @@ impl Problem {
                 Code::InvalidArgument => StatusCode::UNPROCESSABLE_ENTITY,
                 Code::PermissionDenied | Code::Unauthenticated => StatusCode::FORBIDDEN,
                 Code::Unavailable => StatusCode::SERVICE_UNAVAILABLE,
-                _ if may_have_happened(status) => StatusCode::SERVICE_UNAVAILABLE,
+                _ if is_outcome_unknown(status) => StatusCode::SERVICE_UNAVAILABLE,
                 _ => StatusCode::CONFLICT,
             },
         }
@@ -115,7 +115,7 @@ impl Draft {
         html! {
             @if let Some(problem) = &self.problem { (problem.show()) }
             @match &self.problem {
-                Some(Problem::Node(status)) if may_have_happened(status) => { input type="hidden" name="request" value=(self.get("request")); }
+                Some(Problem::Node(status)) if is_outcome_unknown(status) => { input type="hidden" name="request" value=(self.get("request")); }
                 _ => (request_field()),
             }
         }
@@ -150,7 +150,7 @@ impl Draft {
 
     /// Whether the cluster did not respond. The reads of a whole page would then fail too, so the form is shown by itself.
     pub(crate) fn is_interrupted(&self) -> bool {
-        matches!(&self.problem, Some(Problem::Node(status)) if may_have_happened(status) || status.code() == Code::Unavailable)
+        matches!(&self.problem, Some(Problem::Node(status)) if is_outcome_unknown(status) || status.code() == Code::Unavailable)
     }
 
     /// The page that shows this form, with the HTTP status of its problem.

@@ -11,7 +11,7 @@ use portcullis_proto::v1::inspection::ExaminationResult;
 use self::actions::{Action, examination_due, offered, reasons, reasons_for};
 pub use self::contradiction::reason_contradiction;
 pub(crate) use self::signing::decide;
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::frame::{Frame, request_field};
 use crate::handover::{self, awaited, has_ruled, reservation};
 use crate::language::{phrase, say};
@@ -43,7 +43,7 @@ pub(crate) fn decided(one: &pb::Adjudication) -> Markup {
 }
 
 /// What the officer may decide, or why there is nothing to decide.
-pub(crate) async fn panel(asking: &Asking, frame: &Frame, case: &pb::Inspection, policy: &pb::Policy) -> Markup {
+pub(crate) async fn panel(api: &ApiClient, frame: &Frame, case: &pb::Inspection, policy: &pb::Policy) -> Markup {
     let mut selection = pb::GetSelectionResponse::default();
     if frame.may("TargetingService/GetSelection") && frame.status.cluster_version >= 3 {
         let request = pb::GetSelectionRequest {
@@ -51,7 +51,7 @@ pub(crate) async fn panel(asking: &Asking, frame: &Frame, case: &pb::Inspection,
             ..pb::GetSelectionRequest::default()
         };
         // Without it the form offers more than applies, and the ledger refuses that.
-        if let Ok(found) = asking.targeting().get_selection(request).await {
+        if let Ok(found) = api.targeting().get_selection(request).await {
             selection = found.into_inner();
         }
     }
@@ -75,7 +75,7 @@ pub(crate) async fn panel(asking: &Asking, frame: &Frame, case: &pb::Inspection,
     let form = || form(frame, case, &actions, &two, &selection.approvals);
     let signed = signed(frame, case);
     let handover = match may {
-        true => handover::controls(asking, frame, case).await,
+        true => handover::controls(api, frame, case).await,
         false => Markup::default(),
     };
     let stands = match verdict::awaits_manifest(case) {

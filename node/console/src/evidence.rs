@@ -4,7 +4,7 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::reading_body::Content;
 
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::language::say;
 use crate::score_breakdown::adds;
 use crate::verdict::finding;
@@ -15,7 +15,7 @@ use crate::{charts, readings};
 type Chart = fn(&[Content]) -> Option<Markup>;
 
 /// One section for each detector, with a chart where its readings tell a person something.
-pub(crate) async fn all(asking: &Asking, case: &pb::Inspection) -> Markup {
+pub(crate) async fn all(api: &ApiClient, case: &pb::Inspection) -> Markup {
     let wide = |one: &pb::Evidence| matches!(one.modality(), pb::Modality::Radiation | pb::Modality::Trace);
     let mut others: Vec<_> = measured(case).filter(|one| !is_image(one.modality())).collect();
     others.sort_by_key(|one| !wide(one));
@@ -23,7 +23,7 @@ pub(crate) async fn all(asking: &Asking, case: &pb::Inspection) -> Markup {
         @if !others.is_empty() {
             div.tri {
                 @for evidence in others {
-                    section.rule.w3[wide(evidence)] { (section(case, evidence, &chart(asking, case, evidence).await)) }
+                    section.rule.w3[wide(evidence)] { (section(case, evidence, &chart(api, case, evidence).await)) }
                 }
             }
         }
@@ -49,11 +49,11 @@ pub(crate) fn score(evidence: &pb::Evidence) -> Markup {
     html! { @if let Some(score) = score { p.s { (say!("raw-score", score = score)) } } }
 }
 
-async fn chart(asking: &Asking, case: &pb::Inspection, evidence: &pb::Evidence) -> Markup {
+async fn chart(api: &ApiClient, case: &pb::Inspection, evidence: &pb::Evidence) -> Markup {
     let Some(draw) = chart_of(evidence) else {
         return score(evidence);
     };
-    match readings::of(asking, case.number, device(evidence)).await {
+    match readings::of(api, case.number, device(evidence)).await {
         Ok(contents) => draw(&contents).unwrap_or_default(),
         Err(status) => missing(&status),
     }

@@ -19,7 +19,7 @@ use portcullis_proto::v1::get_inspection_request::Target;
 use tonic::{Code, Status};
 
 use crate::Backend;
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::controls::{Draft, FRESH, Problem, done, forbidden, form_page, notice, reason_form};
 use crate::form::Fields;
 use crate::frame::{Frame, View, failed, refused, said};
@@ -54,11 +54,11 @@ pub(crate) struct Records {
 }
 
 /// Empty if the inspection has no records or photos, or the reader may not see them.
-pub(crate) async fn records(asking: &Asking, frame: &Frame, inspection: u64) -> Records {
+pub(crate) async fn records(api: &ApiClient, frame: &Frame, inspection: u64) -> Records {
     if !frame.may(READ) {
         return Records::default();
     }
-    let (content, finds) = match examination(asking, inspection, FRESH).await {
+    let (content, finds) = match examination(api, inspection, FRESH).await {
         Ok(found) if found.records.is_empty() && found.photos.is_empty() => return Records::default(),
         Ok(found) => (
             html! { (history::all(&found)) (photos::gallery(&found)) },
@@ -70,26 +70,26 @@ pub(crate) async fn records(asking: &Asking, frame: &Frame, inspection: u64) -> 
     Records { section, finds }
 }
 
-async fn examination(asking: &Asking, inspection: u64, consistency: i32) -> Result<pb::GetExaminationResponse, Status> {
+async fn examination(api: &ApiClient, inspection: u64, consistency: i32) -> Result<pb::GetExaminationResponse, Status> {
     let request = pb::GetExaminationRequest {
         inspection,
         consistency,
     };
-    let mut client = ExaminationServiceClient::new(asking.clone());
+    let mut client = ExaminationServiceClient::new(api.clone());
     Ok(client.get_examination(request).await?.into_inner())
 }
 
 async fn page(
-    asking: Asking,
+    api: ApiClient,
     frame: Frame,
     Path(inspection): Path<u64>,
     Query(query): Query<Vec<(String, String)>>,
 ) -> Response {
-    show(&asking, &frame, inspection, Fields(query).get("done"), None).await
+    show(&api, &frame, inspection, Fields(query).get("done"), None).await
 }
 
 async fn record(
-    asking: Asking,
+    api: ApiClient,
     frame: Frame,
     Path(inspection): Path<u64>,
     Form(sent): Form<Vec<(String, String)>>,
@@ -99,15 +99,15 @@ async fn record(
     }
     let mut draft = Draft::new(sent);
     if !result::wants_another_find(&draft) {
-        match write(&asking, &frame, inspection, &draft).await {
+        match write(&api, &frame, inspection, &draft).await {
             Ok(()) => return done(&format!("/examinations/{inspection}"), "recorded"),
             Err(problem) => draft.problem = Some(problem),
         }
     }
-    draft.respond(show(&asking, &frame, inspection, "", Some(&draft)).await)
+    draft.respond(show(&api, &frame, inspection, "", Some(&draft)).await)
 }
 
-async fn write(asking: &Asking, frame: &Frame, inspection: u64, draft: &Draft) -> Result<(), Problem> {
+async fn write(api: &ApiClient, frame: &Frame, inspection: u64, draft: &Draft) -> Result<(), Problem> {
     let (result, correction) = result::read(draft)?;
     let request = pb::RecordExaminationRequest {
         context: draft.context(frame),
@@ -115,14 +115,14 @@ async fn write(asking: &Asking, frame: &Frame, inspection: u64, draft: &Draft) -
         result: Some(result),
         correction,
     };
-    ExaminationServiceClient::new(asking.clone())
+    ExaminationServiceClient::new(api.clone())
         .record_examination(request)
         .await?;
     Ok(())
 }
 
 async fn refer(
-    asking: Asking,
+    api: ApiClient,
     frame: Frame,
     Path(inspection): Path<u64>,
     Form(sent): Form<Vec<(String, String)>>,
@@ -134,7 +134,7 @@ async fn refer(
         channel: pb::Channel::Examination.into(),
         reason: draft.get("reason").to_owned(),
     };
-    match ExaminationServiceClient::new(asking).refer_inspection(request).await {
+    match ExaminationServiceClient::new(api).refer_inspection(request).await {
         Ok(_) => done(&back, "referred"),
         Err(status) => refused(&status, &back),
     }
@@ -169,7 +169,7 @@ impl Step {
 }
 
 async fn load(
-    asking: &Asking,
+    api: &ApiClient,
     inspection: u64,
     consistency: i32,
 ) -> Result<(pb::Inspection, Vec<pb::Event>, pb::GetExaminationResponse), Status> {
@@ -178,11 +178,11 @@ async fn load(
         consistency,
         ..pb::GetInspectionRequest::default()
     };
-    let case = asking.inspections().get_inspection(request).await?.into_inner();
+    let case = api.inspections().get_inspection(request).await?.into_inner();
     Ok((
         case.inspection.unwrap_or_default(),
         case.timeline,
-        examination(asking, inspection, consistency).await?,
+        examination(api, inspection, consistency).await?,
     ))
 }
 
@@ -192,7 +192,7 @@ fn as_sent(frame: &Frame, inspection: u64, draft: &Draft) -> Response {
     form_page(frame, View::Examinations, &say!("exams-result-title"), &form)
 }
 
-async fn show(asking: &Asking, frame: &Frame, inspection: u64, done: &str, sent: Option<&Draft>) -> Response {
+async fn show(api: &ApiClient, frame: &Frame, inspection: u64, done: &str, sent: Option<&Draft>) -> Response {
     if !frame.may(READ) {
         return forbidden(frame, View::Examinations, &say!("exams-title"));
     }
@@ -200,10 +200,8 @@ async fn show(asking: &Asking, frame: &Frame, inspection: u64, done: &str, sent:
         return as_sent(frame, inspection, draft);
     }
     // Without a leader, what this node knows is better than nothing.
-    let found = match load(asking, inspection, FRESH).await {
-        Err(status) if status.code() == Code::Unavailable => {
-            load(asking, inspection, pb::Consistency::Local.into()).await
-        }
+    let found = match load(api, inspection, FRESH).await {
+        Err(status) if status.code() == Code::Unavailable => load(api, inspection, pb::Consistency::Local.into()).await,
         found => found,
     };
     let (case, timeline, examination) = match found {
@@ -230,10 +228,10 @@ async fn show(asking: &Asking, frame: &Frame, inspection: u64, done: &str, sent:
             a.btn href=(format!("/case/{inspection}")) { (to_case) }
         }
         div.examination {
-            div { (Box::pin(briefing::all(asking, frame, &case, &timeline, recorded(&examination))).await) (Box::pin(bills::related(asking, frame, &case)).await) }
+            div { (Box::pin(briefing::all(api, frame, &case, &timeline, recorded(&examination))).await) (Box::pin(bills::related(api, frame, &case)).await) }
             div {
                 (photos::section(frame, &examination, may_act && matches!(step, Step::Record | Step::Correct)))
-                @if may_act { (next(frame, &case, &examination, &custom_families(asking).await, sent)) }
+                @if may_act { (next(frame, &case, &examination, &custom_families(api).await, sent)) }
             }
         }
     };
@@ -242,8 +240,8 @@ async fn show(asking: &Asking, frame: &Frame, inspection: u64, done: &str, sent:
 }
 
 /// The threat families that the active policy defines; none if it cannot be read.
-async fn custom_families(asking: &Asking) -> Vec<String> {
-    let found = asking.policies().get_policy(pb::GetPolicyRequest::default()).await;
+async fn custom_families(api: &ApiClient) -> Vec<String> {
+    let found = api.policies().get_policy(pb::GetPolicyRequest::default()).await;
     let policy = found.ok().and_then(|found| found.into_inner().policy);
     let names = policy
         .into_iter()

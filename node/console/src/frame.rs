@@ -15,7 +15,7 @@ use tonic::{Code, Status};
 pub(crate) use self::banners::{happened, priority, remedy, subject};
 pub(crate) use self::navigation::View;
 use crate::Backend;
-use crate::api_client::{Asking, may_have_happened};
+use crate::api_client::{ApiClient, is_outcome_unknown};
 use crate::form::Fields;
 use crate::language::{Language, language, of_code, phrase, say};
 use crate::words::{capital, day, moment, number, person, seconds, zone_name};
@@ -64,8 +64,8 @@ pub(crate) struct Frame {
 
 impl Frame {
     /// Asks the node; a response where there is no page for whoever asks.
-    async fn load(asking: &Asking, request: &Parts) -> Result<Self, Response> {
-        let about = asking.login().get_login(pb::GetLoginRequest {}).await;
+    async fn load(api: &ApiClient, request: &Parts) -> Result<Self, Response> {
+        let about = api.login().get_login(pb::GetLoginRequest {}).await;
         let about = about.map_err(|status| failed(&status))?.into_inner();
         if about.name.is_empty() && !about.claimed {
             return Err(Redirect::to("/login").into_response());
@@ -74,7 +74,7 @@ impl Frame {
         let status = match may("TargetingService/ListHolds") && !may(STATUS) {
             true => agency_status(),
             false => {
-                let status = asking.cluster().get_status(pb::GetStatusRequest {}).await;
+                let status = api.cluster().get_status(pb::GetStatusRequest {}).await;
                 status.map_err(|status| failed(&status))?.into_inner()
             }
         };
@@ -82,7 +82,7 @@ impl Frame {
         // A cluster of version 1 has none, and not everybody may see them.
         let mut alarms = Vec::new();
         if may("AlarmService/ListAlarms") {
-            let listed = asking.alarms().list_alarms(pb::ListAlarmsRequest::default()).await;
+            let listed = api.alarms().list_alarms(pb::ListAlarmsRequest::default()).await;
             alarms = listed.map(|listed| listed.into_inner().alarms).unwrap_or_default();
         }
         banners::sort(&mut alarms);
@@ -298,14 +298,14 @@ where
     type Rejection = Response;
 
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Response> {
-        let Ok(asking) = Asking::from_request_parts(parts, state).await;
-        Self::load(&asking.once(), parts).await
+        let Ok(api) = ApiClient::from_request_parts(parts, state).await;
+        Self::load(&api.without_retries(), parts).await
     }
 }
 
 /// Redirects to the view that the reader's roles work with.
-pub(crate) async fn home(asking: Asking) -> Redirect {
-    let about = asking.once().login().get_login(pb::GetLoginRequest {}).await;
+pub(crate) async fn home(api: ApiClient) -> Redirect {
+    let about = api.without_retries().login().get_login(pb::GetLoginRequest {}).await;
     Redirect::to(navigation::home(
         &about.map(|about| about.into_inner().methods).unwrap_or_default(),
     ))
@@ -442,7 +442,7 @@ pub(crate) fn failed(status: &Status) -> Response {
 pub(crate) fn refused(status: &Status, back: &str) -> Response {
     let (code, title, why) = match status.code() {
         Code::NotFound => (StatusCode::NOT_FOUND, say!("not-found"), said(status)),
-        _ if may_have_happened(status) => {
+        _ if is_outcome_unknown(status) => {
             let why = html! { (say!("not-confirmed-means")) };
             (StatusCode::SERVICE_UNAVAILABLE, say!("not-confirmed"), why)
         }

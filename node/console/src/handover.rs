@@ -9,7 +9,7 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use tonic::{Code, Status};
 
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::form::Fields;
 use crate::frame::{Frame, View, refused, request_field, said};
 use crate::language::say;
@@ -71,7 +71,7 @@ pub(crate) fn next_button(frame: &Frame, after: u64, prominent: bool) -> Markup 
 }
 
 /// Take, give back and reassign, for a case that waits for an officer.
-pub(crate) async fn controls(asking: &Asking, frame: &Frame, case: &pb::Inspection) -> Markup {
+pub(crate) async fn controls(api: &ApiClient, frame: &Frame, case: &pb::Inspection) -> Markup {
     if !matches!(case.stage(), pb::Stage::UnderReview | pb::Stage::Held) {
         return Markup::default();
     }
@@ -81,7 +81,7 @@ pub(crate) async fn controls(asking: &Asking, frame: &Frame, case: &pb::Inspecti
         let request = pb::ListOfficersRequest {
             terminal: case.terminal.clone(),
         };
-        let listed = asking.casework().list_officers(request).await;
+        let listed = api.casework().list_officers(request).await;
         officers = Some(listed.map(|listed| listed.into_inner().names));
     }
     html! {
@@ -137,7 +137,7 @@ fn ask_for_name(frame: &Frame, uri: &Uri, sent: &Fields) -> Option<Response> {
 
 /// Reserves a case for `lasts_ms`, or with 0 gives it back.
 pub(crate) async fn set_reservation(
-    asking: &Asking,
+    api: &ApiClient,
     context: Option<pb::RequestContext>,
     inspection: u64,
     lasts_ms: u64,
@@ -147,12 +147,12 @@ pub(crate) async fn set_reservation(
         inspection,
         lasts_ms,
     };
-    asking.inspections().reserve_inspection(request).await.map(drop)
+    api.inspections().reserve_inspection(request).await.map(drop)
 }
 
 /// Takes a case and opens it, or gives it back.
 pub(crate) async fn reserve(
-    asking: Asking,
+    api: ApiClient,
     frame: Frame,
     uri: Uri,
     Path(inspection): Path<u64>,
@@ -167,7 +167,7 @@ pub(crate) async fn reserve(
         return page;
     }
     let context = frame.context(sent.get("request"), sent.get("officer"));
-    match set_reservation(&asking, context, inspection, lasts_ms).await {
+    match set_reservation(&api, context, inspection, lasts_ms).await {
         Ok(()) => Redirect::to(&then).into_response(),
         Err(status) => refused(&status, "/queue"),
     }
@@ -183,7 +183,7 @@ fn candidates<'a>(frame: &Frame, cases: &'a [pb::WaitingCase], after: u64) -> Ve
 }
 
 /// Takes the most urgent case that the reader can decide, and opens it.
-pub(crate) async fn next(asking: Asking, frame: Frame, uri: Uri, Form(sent): Form<Vec<(String, String)>>) -> Response {
+pub(crate) async fn next(api: ApiClient, frame: Frame, uri: Uri, Form(sent): Form<Vec<(String, String)>>) -> Response {
     let sent = Fields(sent);
     if let Some(page) = ask_for_name(&frame, &uri, &sent) {
         return page;
@@ -192,7 +192,7 @@ pub(crate) async fn next(asking: Asking, frame: Frame, uri: Uri, Form(sent): For
         limit: 500,
         ..pb::ListCasesRequest::default()
     };
-    let cases = match asking.inspections().list_cases(request).await {
+    let cases = match api.inspections().list_cases(request).await {
         Ok(listed) => listed.into_inner().cases,
         Err(status) => return refused(&status, "/queue"),
     };
@@ -205,7 +205,7 @@ pub(crate) async fn next(asking: Asking, frame: Frame, uri: Uri, Form(sent): For
             return open;
         }
         let context = frame.context(&format!("{}-{}", sent.get("request"), case.number), sent.get("officer"));
-        match set_reservation(&asking, context, case.number, RESERVED_MS).await {
+        match set_reservation(&api, context, case.number, RESERVED_MS).await {
             Ok(()) => return open,
             Err(status) if status.code() == Code::FailedPrecondition => {}
             Err(status) => return refused(&status, "/queue"),
@@ -216,7 +216,7 @@ pub(crate) async fn next(asking: Asking, frame: Frame, uri: Uri, Form(sent): For
 
 /// Gives a case to another officer, or returns it to the queue.
 pub(crate) async fn reassign(
-    asking: Asking,
+    api: ApiClient,
     frame: Frame,
     Path(inspection): Path<u64>,
     Form(sent): Form<Vec<(String, String)>>,
@@ -233,7 +233,7 @@ pub(crate) async fn reassign(
         to,
     };
     let back = format!("/case/{inspection}");
-    match asking.casework().reassign_inspection(request).await {
+    match api.casework().reassign_inspection(request).await {
         Ok(_) => Redirect::to(&back).into_response(),
         Err(status) => refused(&status, &back),
     }

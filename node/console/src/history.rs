@@ -4,7 +4,7 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::event::Details;
 
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::frame::Frame;
 use crate::language::say;
 use crate::words::{capital, dated, event, hex, person, ruling, source_named};
@@ -138,7 +138,7 @@ pub(crate) fn provenance(frame: &Frame, case: &pb::Inspection) -> Markup {
 }
 
 /// What became of this container on earlier visits.
-pub(crate) async fn earlier(asking: &Asking, case: &pb::Inspection) -> Markup {
+pub(crate) async fn earlier(api: &ApiClient, case: &pb::Inspection) -> Markup {
     let request = pb::ListInspectionsRequest {
         stages: vec![pb::Stage::Departed.into(), pb::Stage::Closed.into()],
         equipment_id: case.equipment_id.clone(),
@@ -146,7 +146,7 @@ pub(crate) async fn earlier(asking: &Asking, case: &pb::Inspection) -> Markup {
         view: pb::InspectionView::Basic.into(),
         ..pb::ListInspectionsRequest::default()
     };
-    let visits = asking.inspections().list_inspections(request).await;
+    let visits = api.inspections().list_inspections(request).await;
     let mut visits = visits.map(|listed| listed.into_inner().inspections).unwrap_or_default();
     visits.retain(|visit| visit.number < case.number);
     html! {

@@ -4,10 +4,10 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::get_inspection_request::Target;
 use tonic::{Code, Status};
 
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 
 pub(crate) async fn load(
-    asking: &Asking,
+    api: &ApiClient,
     inspection: u64,
     view: pb::InspectionView,
 ) -> Result<pb::GetInspectionResponse, Status> {
@@ -17,16 +17,9 @@ pub(crate) async fn load(
         view: view.into(),
     };
     // An officer must see their own ruling on any node. Without a leader, this node's state is better than nothing.
-    let found = match asking
-        .inspections()
-        .get_inspection(request(pb::Consistency::Lease))
-        .await
-    {
+    let found = match api.inspections().get_inspection(request(pb::Consistency::Lease)).await {
         Err(status) if status.code() == Code::Unavailable => {
-            asking
-                .inspections()
-                .get_inspection(request(pb::Consistency::Local))
-                .await
+            api.inspections().get_inspection(request(pb::Consistency::Local)).await
         }
         found => found,
     };

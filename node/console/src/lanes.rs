@@ -9,7 +9,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::device::Kind;
 use portcullis_proto::v1::rollout_service_client::RolloutServiceClient;
 
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::form::Fields;
 use crate::frame::{Frame, View, failed, refused};
 use crate::language::say;
@@ -23,16 +23,16 @@ const BOX: f64 = 64.0;
 /// A pass that takes longer than usual by this factor is worth a look.
 const LONG: f64 = 1.5;
 
-pub(crate) async fn page(asking: Asking, frame: Frame) -> Response {
+pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
     let title = say!("lanes");
-    match wall(&asking, &frame).await {
+    match wall(&api, &frame).await {
         Ok(wall) => frame.page(View::Lanes, &title, "/live/lanes", &html! { h1.vh { (title) } (wall) }),
         Err(status) => failed(&status),
     }
 }
 
-pub(crate) async fn live(asking: Asking, frame: Frame) -> Response {
-    match wall(&asking, &frame).await {
+pub(crate) async fn live(api: ApiClient, frame: Frame) -> Response {
+    match wall(&api, &frame).await {
         Ok(wall) => html! { (frame.live()) (wall) }.into_response(),
         Err(status) => failed(&status),
     }
@@ -40,7 +40,7 @@ pub(crate) async fn live(asking: Asking, frame: Frame) -> Response {
 
 /// Opens or closes a lane.
 pub(crate) async fn switch(
-    asking: Asking,
+    api: ApiClient,
     frame: Frame,
     Path((lane, what)): Path<(u32, String)>,
     Form(sent): Form<Vec<(String, String)>>,
@@ -48,7 +48,7 @@ pub(crate) async fn switch(
     let sent = Fields(sent);
     let context = frame.context(sent.get("request"), "");
     let reason = sent.get("reason").to_owned();
-    let mut lanes = asking.lanes();
+    let mut lanes = api.lanes();
     let done = match what.as_str() {
         "open" => {
             let request = pb::OpenLaneRequest { context, lane, reason };
@@ -62,7 +62,7 @@ pub(crate) async fn switch(
                 observe_only: what == "observe",
                 reason,
             };
-            RolloutServiceClient::new(asking).set_lane_mode(request).await.map(drop)
+            RolloutServiceClient::new(api).set_lane_mode(request).await.map(drop)
         }
         _ => {
             let request = pb::CloseLaneRequest { context, lane, reason };
@@ -75,8 +75,8 @@ pub(crate) async fn switch(
     }
 }
 
-async fn wall(asking: &Asking, frame: &Frame) -> Result<Markup, tonic::Status> {
-    let listed = asking.lanes().list_lanes(pb::ListLanesRequest::default()).await?;
+async fn wall(api: &ApiClient, frame: &Frame) -> Result<Markup, tonic::Status> {
+    let listed = api.lanes().list_lanes(pb::ListLanesRequest::default()).await?;
     let listed = listed.into_inner();
     let near = pb::ListInspectionsRequest {
         stages: vec![pb::Stage::Assigned.into(), pb::Stage::InPass.into()],
@@ -84,12 +84,7 @@ async fn wall(asking: &Asking, frame: &Frame) -> Result<Markup, tonic::Status> {
         view: pb::InspectionView::Basic.into(),
         ..pb::ListInspectionsRequest::default()
     };
-    let near = asking
-        .inspections()
-        .list_inspections(near)
-        .await?
-        .into_inner()
-        .inspections;
+    let near = api.inspections().list_inspections(near).await?.into_inner().inspections;
     let near: BTreeMap<u64, String> = near.into_iter().map(|one| (one.number, one.equipment_id)).collect();
     // Most ports have lanes that are alike: what the first one has stands above all of them.
     let usual = listed.lanes.first().map(detectors).unwrap_or_default();

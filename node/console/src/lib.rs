@@ -3,7 +3,7 @@
 //!
 //! | file | idea |
 //! |---|---|
-//! | `api_client` | calls in the name of whoever looks at a page |
+//! | `api_client` | API calls on behalf of the user, with retries |
 //! | `browser` | what comes from a browser: cookies, and requests that another site has sent |
 //! | `frame` | what all pages have in common |
 //! | `words` | how containers, times, chances and the port's own words are written |

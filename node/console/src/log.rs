@@ -6,7 +6,7 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use tonic::Status;
 
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::form::Fields;
 use crate::frame::{Frame, View, failed, refused};
 use crate::language::{phrase, say};
@@ -16,19 +16,19 @@ use crate::words::{container, day, event, hex, moment, number, seconds, zone_nam
 const SHOWN: u64 = 25;
 
 /// The last entries; or the case of a container, or the entry, that somebody looks for.
-pub(crate) async fn page(asking: Asking, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
+pub(crate) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
     let sought = Fields(query).get("find").to_owned();
     let number = sought.replace([',', '.', ' '], "");
     match (sought.is_empty(), number.parse::<u64>()) {
-        (true, _) => show(asking, frame, None).await,
+        (true, _) => show(api, frame, None).await,
         (false, Ok(entry)) => Redirect::to(&format!("/log/{entry}")).into_response(),
-        (false, Err(_)) => of_container(&asking, &sought).await,
+        (false, Err(_)) => of_container(&api, &sought).await,
     }
 }
 
-pub(crate) async fn entry(asking: Asking, frame: Frame, Path(entry): Path<String>) -> Response {
+pub(crate) async fn entry(api: ApiClient, frame: Frame, Path(entry): Path<String>) -> Response {
     match entry.parse() {
-        Ok(entry) => show(asking, frame, Some(entry)).await,
+        Ok(entry) => show(api, frame, Some(entry)).await,
         Err(_) => not_found(&format!("entries have numbers, and {entry:?} is none")),
     }
 }
@@ -37,13 +37,13 @@ fn not_found(why: &str) -> Response {
     refused(&Status::not_found(why), "/log")
 }
 
-async fn of_container(asking: &Asking, id: &str) -> Response {
+async fn of_container(api: &ApiClient, id: &str) -> Response {
     let request = pb::GetInspectionRequest {
         target: Some(pb::get_inspection_request::Target::EquipmentId(id.to_owned())),
         view: pb::InspectionView::Basic.into(),
         ..pb::GetInspectionRequest::default()
     };
-    match asking.inspections().get_inspection(request).await {
+    match api.inspections().get_inspection(request).await {
         Ok(found) => {
             let number = found.into_inner().inspection.unwrap_or_default().number;
             Redirect::to(&format!("/case/{number}")).into_response()
@@ -52,15 +52,15 @@ async fn of_container(asking: &Asking, id: &str) -> Response {
     }
 }
 
-async fn show(asking: Asking, frame: Frame, chosen: Option<u64>) -> Response {
-    let head = match asking.log().get_head(pb::GetHeadRequest::default()).await {
+async fn show(api: ApiClient, frame: Frame, chosen: Option<u64>) -> Response {
+    let head = match api.log().get_head(pb::GetHeadRequest::default()).await {
         Ok(head) => head.into_inner(),
         Err(status) => return failed(&status),
     };
     let last = chosen.map_or(head.size, |chosen| (chosen + SHOWN / 2 + 1).min(head.size));
     let mut entries = Vec::new();
     for entry in (last.saturating_sub(SHOWN)..last).rev() {
-        match asking.log().get_entry(pb::GetEntryRequest { entry }).await {
+        match api.log().get_entry(pb::GetEntryRequest { entry }).await {
             Ok(found) => entries.push(found.into_inner()),
             Err(status) => return failed(&status),
         }
@@ -70,7 +70,7 @@ async fn show(asking: Asking, frame: Frame, chosen: Option<u64>) -> Response {
         return not_found(&format!("there is no entry {chosen}; the log has {}", head.size));
     }
     let proof = match chosen {
-        Some(entry) => asking
+        Some(entry) => api
             .log()
             .get_proof(pb::GetProofRequest { entry, size: None })
             .await
@@ -170,8 +170,8 @@ const SHELL: &str = r#"while read -r side x; do
 done < "#;
 
 /// The proof as a file.
-pub(crate) async fn proof(asking: Asking, Path(entry): Path<u64>) -> Response {
-    let proof = match asking.log().get_proof(pb::GetProofRequest { entry, size: None }).await {
+pub(crate) async fn proof(api: ApiClient, Path(entry): Path<u64>) -> Response {
+    let proof = match api.log().get_proof(pb::GetProofRequest { entry, size: None }).await {
         Ok(proof) => proof.into_inner(),
         Err(status) => return refused(&status, "/log"),
     };

@@ -11,7 +11,7 @@ use portcullis_proto::v1::begin_login_request::Way;
 use portcullis_proto::v1::finish_login_request::Login;
 use tonic::{Code, Status};
 
-use crate::api_client::{Asking, SESSION, will_pass};
+use crate::api_client::{ApiClient, SESSION, is_retryable};
 use crate::browser::{cookie, is_encrypted, keep, own_address};
 use crate::frame::{alone, failed, languages, said};
 use crate::language::say;
@@ -45,8 +45,8 @@ impl Asked {
 }
 
 /// Asks who it is. A link in the address is used by a button and not by opening the page, which programs that read mail do, too.
-pub(crate) async fn page(asking: Asking, Query(query): Query<Vec<(String, String)>>) -> Response {
-    match asking.login().get_login(pb::GetLoginRequest {}).await {
+pub(crate) async fn page(api: ApiClient, Query(query): Query<Vec<(String, String)>>) -> Response {
+    match api.login().get_login(pb::GetLoginRequest {}).await {
         Ok(about) => form(&about.into_inner(), &Asked::of(query).link, None).into_response(),
         Err(status) => failed(&status),
     }
@@ -97,33 +97,33 @@ fn host(issuer: &str) -> &str {
 }
 
 /// Uses a link.
-pub(crate) async fn with_link(asking: Asking, about: Extensions, Form(sent): Form<Vec<(String, String)>>) -> Response {
+pub(crate) async fn with_link(api: ApiClient, about: Extensions, Form(sent): Form<Vec<(String, String)>>) -> Response {
     let typed = Asked::of(sent).link;
     // People paste the whole link.
     let typed = typed.trim();
     let code = typed.split_once("link=").map_or(typed, |(_, code)| code);
-    finish(&asking, &about, Login::Link(code.to_owned())).await
+    finish(&api, &about, Login::Link(code.to_owned())).await
 }
 
 /// Sends the browser to the identity provider.
-pub(crate) async fn at_provider(asking: Asking, about: Extensions, headers: HeaderMap) -> Response {
+pub(crate) async fn at_provider(api: ApiClient, about: Extensions, headers: HeaderMap) -> Response {
     let encrypted = is_encrypted(&about);
     let Some(own) = own_address(&headers, encrypted) else {
         return failed(&Status::invalid_argument("the browser does not say where it is"));
     };
     let way = Some(Way::RedirectUri(format!("{own}/login/done")));
-    match asking.login().begin_login(pb::BeginLoginRequest { way }).await {
+    match api.login().begin_login(pb::BeginLoginRequest { way }).await {
         Ok(begun) => {
             let begun = begun.into_inner();
             ([keep(PENDING, &begun.pending, encrypted)], Redirect::to(&begun.url)).into_response()
         }
-        Err(status) => again(&asking, "", said(&status)).await,
+        Err(status) => again(&api, "", said(&status)).await,
     }
 }
 
 /// Takes the browser back from there.
 pub(crate) async fn from_provider(
-    asking: Asking,
+    api: ApiClient,
     about: Extensions,
     headers: HeaderMap,
     Query(query): Query<Vec<(String, String)>>,
@@ -131,7 +131,7 @@ pub(crate) async fn from_provider(
     let asked = Asked::of(query);
     if !asked.error.is_empty() {
         let said: String = asked.error.chars().take(200).collect();
-        return again(&asking, "", html! { (say!("provider-says", what = said)) }).await;
+        return again(&api, "", html! { (say!("provider-says", what = said)) }).await;
     }
     let login = pb::ProviderLogin {
         pending: cookie(&headers, PENDING).unwrap_or_default().to_owned(),
@@ -139,16 +139,16 @@ pub(crate) async fn from_provider(
         state: asked.state,
     };
     // The provider takes its code only once.
-    finish(&asking.once(), &about, Login::Provider(login)).await
+    finish(&api.without_retries(), &about, Login::Provider(login)).await
 }
 
-async fn finish(asking: &Asking, about: &Extensions, login: Login) -> Response {
+async fn finish(api: &ApiClient, about: &Extensions, login: Login) -> Response {
     let secret = URL_SAFE_NO_PAD.encode(rand::random::<[u8; 32]>());
     let request = pb::FinishLoginRequest {
         secret: secret.clone(),
         login: Some(login.clone()),
     };
-    match asking.login().finish_login(request).await {
+    match api.login().finish_login(request).await {
         Ok(_) => {
             let encrypted = is_encrypted(about);
             let cookies = [keep(SESSION, &secret, encrypted), keep(PENDING, "", encrypted)];
@@ -161,24 +161,24 @@ async fn finish(asking: &Asking, about: &Extensions, login: Login) -> Response {
             response
         }
         Err(status) => match login {
-            Login::Link(link) if will_pass(&status) => again(asking, &link, said(&status)).await,
-            _ => again(asking, "", said(&status)).await,
+            Login::Link(link) if is_retryable(&status) => again(api, &link, said(&status)).await,
+            _ => again(api, "", said(&status)).await,
         },
     }
 }
 
 /// The form once more, with what went wrong, and with the link if that may still be good.
-async fn again(asking: &Asking, link: &str, wrong: Markup) -> Response {
-    match asking.login().get_login(pb::GetLoginRequest {}).await {
+async fn again(api: &ApiClient, link: &str, wrong: Markup) -> Response {
+    match api.login().get_login(pb::GetLoginRequest {}).await {
         Ok(about) => (StatusCode::UNAUTHORIZED, form(&about.into_inner(), link, Some(wrong))).into_response(),
         Err(status) => failed(&status),
     }
 }
 
 /// Ends the session of this browser, on every node.
-pub(crate) async fn out(asking: Asking, about: Extensions) -> Response {
+pub(crate) async fn out(api: ApiClient, about: Extensions) -> Response {
     let own = async {
-        let listed = asking.login().list_sessions(pb::ListSessionsRequest::default()).await?;
+        let listed = api.login().list_sessions(pb::ListSessionsRequest::default()).await?;
         let Some(own) = listed.into_inner().sessions.into_iter().find(|session| session.own) else {
             return Ok(());
         };
@@ -193,7 +193,7 @@ pub(crate) async fn out(asking: Asking, about: Extensions) -> Response {
             id: own.id,
             reason: "logged out".to_owned(),
         };
-        asking.login().end_sessions(request).await.map(|_| ())
+        api.login().end_sessions(request).await.map(|_| ())
     };
     match own.await {
         Ok(()) => {}

@@ -5,17 +5,17 @@ use axum::response::{IntoResponse as _, Redirect, Response};
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::form::Fields;
 use crate::frame::{Frame, View, claimed, refused};
 use crate::language::{own_page, phrase, say};
 use crate::words::{capital, person, ruling, span};
 
-pub(crate) async fn page(asking: Asking, frame: Frame) -> Response {
+pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
     let figures = match frame.may("InspectionService/Adjudicate") && !frame.name.is_empty() {
         true => {
             let request = pb::GetOwnFiguresRequest::default();
-            asking.inspections().get_own_figures(request).await.ok()
+            api.inspections().get_own_figures(request).await.ok()
         }
         false => None,
     };

@@ -6,7 +6,7 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use tonic::{Code, Status};
 
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::form::Fields;
 use crate::frame::{Frame, refused, request_field};
 use crate::language::say;
@@ -17,12 +17,12 @@ use crate::words::{dated, person};
 const TEXT_MAX: usize = 4_000;
 
 /// The notes and the radiation alarm of a case; empty for a reader who may not see them, or if they cannot be read.
-pub(crate) async fn of(asking: &Asking, frame: &Frame, inspection: u64) -> pb::GetCaseworkResponse {
-    load(asking, frame, inspection).await.unwrap_or_default()
+pub(crate) async fn of(api: &ApiClient, frame: &Frame, inspection: u64) -> pb::GetCaseworkResponse {
+    load(api, frame, inspection).await.unwrap_or_default()
 }
 
 /// The same, with the reason if they cannot be read.
-pub(crate) async fn load(asking: &Asking, frame: &Frame, inspection: u64) -> Result<pb::GetCaseworkResponse, Status> {
+pub(crate) async fn load(api: &ApiClient, frame: &Frame, inspection: u64) -> Result<pb::GetCaseworkResponse, Status> {
     // A denied call counts as a security event.
     if !frame.may("CaseworkService/GetCasework") {
         return Ok(pb::GetCaseworkResponse::default());
@@ -31,9 +31,9 @@ pub(crate) async fn load(asking: &Asking, frame: &Frame, inspection: u64) -> Res
         inspection,
         consistency: consistency.into(),
     };
-    let found = match asking.casework().get_casework(request(pb::Consistency::Lease)).await {
+    let found = match api.casework().get_casework(request(pb::Consistency::Lease)).await {
         Err(status) if status.code() == Code::Unavailable => {
-            asking.casework().get_casework(request(pb::Consistency::Local)).await
+            api.casework().get_casework(request(pb::Consistency::Local)).await
         }
         found => found,
     };
@@ -149,7 +149,7 @@ fn mark(sent: &Fields) -> Result<Option<pb::ImageMark>, Status> {
 }
 
 pub(crate) async fn add(
-    asking: Asking,
+    api: ApiClient,
     frame: Frame,
     Path(inspection): Path<u64>,
     Form(sent): Form<Vec<(String, String)>>,
@@ -165,7 +165,7 @@ pub(crate) async fn add(
         text: sent.get("text").replace("\r\n", "\n"),
         mark,
     };
-    match asking.casework().add_note(request).await {
+    match api.casework().add_note(request).await {
         Ok(_) if mark.is_some() => Redirect::to(&back).into_response(),
         Ok(_) => Redirect::to(&format!("{back}#notes")).into_response(),
         Err(status) => refused(&status, &back),
@@ -173,7 +173,7 @@ pub(crate) async fn add(
 }
 
 pub(crate) async fn retract(
-    asking: Asking,
+    api: ApiClient,
     frame: Frame,
     Path((inspection, note)): Path<(u64, u64)>,
     Form(sent): Form<Vec<(String, String)>>,
@@ -184,7 +184,7 @@ pub(crate) async fn retract(
         inspection,
         note,
     };
-    match asking.casework().retract_note(request).await {
+    match api.casework().retract_note(request).await {
         Ok(_) => Redirect::to(&back).into_response(),
         Err(status) => refused(&status, &back),
     }

@@ -6,7 +6,7 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use tonic::Status;
 
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::form::Fields;
 use crate::frame::{Frame, View, failed, refused, request_field};
 use crate::language::{phrase, say};
@@ -15,21 +15,21 @@ use crate::words::{chart_name, container, hex, number, person, source_named, tie
 /// Charts that are shown at once.
 const SHOWN: usize = 12;
 
-pub(crate) async fn page(asking: Asking, frame: Frame) -> Response {
-    match content(&asking, &frame).await {
+pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
+    match content(&api, &frame).await {
         Ok(content) => frame.page(View::Policies, &say!("policies"), "", &content),
         Err(status) => failed(&status),
     }
 }
 
-async fn content(asking: &Asking, frame: &Frame) -> Result<Markup, Status> {
-    let policies = asking
+async fn content(api: &ApiClient, frame: &Frame) -> Result<Markup, Status> {
+    let policies = api
         .policies()
         .list_policies(pb::ListPoliciesRequest::default())
         .await?
         .into_inner()
         .policies;
-    let charts = asking
+    let charts = api
         .policies()
         .list_charts(pb::ListChartsRequest::default())
         .await?
@@ -125,15 +125,15 @@ fn row(frame: &Frame, chart: &pb::DriftChart, limit: u32) -> Markup {
 }
 
 /// What a policy of the cluster would make of the last containers.
-pub(crate) async fn tried(asking: Asking, frame: Frame, Path(digest): Path<String>) -> Response {
-    match judged(&asking, &digest).await {
+pub(crate) async fn tried(api: ApiClient, frame: Frame, Path(digest): Path<String>) -> Response {
+    match judged(&api, &digest).await {
         Ok((name, tried)) => frame.page(View::Policies, &name, "", &differences(&name, &tried)),
         Err(status) => refused(&status, "/policies"),
     }
 }
 
-async fn judged(asking: &Asking, digest: &str) -> Result<(String, pb::TryPolicyResponse), Status> {
-    let mut policies = asking.policies();
+async fn judged(api: &ApiClient, digest: &str) -> Result<(String, pb::TryPolicyResponse), Status> {
+    let mut policies = api.policies();
     let known = policies
         .list_policies(pb::ListPoliciesRequest::default())
         .await?
@@ -193,14 +193,14 @@ fn differences(name: &str, tried: &pb::TryPolicyResponse) -> Markup {
 }
 
 /// What was adrift has been looked into.
-pub(crate) async fn reset(asking: Asking, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
+pub(crate) async fn reset(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
     let sent = Fields(sent);
     let request = pb::ResetChartRequest {
         context: frame.context(sent.get("request"), ""),
         chart: sent.get("chart").to_owned(),
         reason: sent.get("reason").to_owned(),
     };
-    match asking.policies().reset_chart(request).await {
+    match api.policies().reset_chart(request).await {
         Ok(_) => Redirect::to("/policies").into_response(),
         Err(status) => refused(&status, "/policies"),
     }

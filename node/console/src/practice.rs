@@ -7,7 +7,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::get_inspection_request::Target;
 use tonic::Status;
 
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::case;
 use crate::decision;
 use crate::form::Fields;
@@ -19,14 +19,14 @@ use crate::words::{capital, ruling, tier};
 const TRIES: usize = 60;
 
 /// Draws a case that has left the port and was not released at once.
-pub(crate) async fn draw(asking: Asking) -> Response {
-    let size = match asking.log().get_head(pb::GetHeadRequest::default()).await {
+pub(crate) async fn draw(api: ApiClient) -> Response {
+    let size = match api.log().get_head(pb::GetHeadRequest::default()).await {
         Ok(head) => head.into_inner().size,
         Err(status) => return failed(&status),
     };
     for _ in 0..TRIES {
         let entry = rand::random::<u64>() % size.max(1);
-        let Ok(found) = asking.log().get_entry(pb::GetEntryRequest { entry }).await else {
+        let Ok(found) = api.log().get_entry(pb::GetEntryRequest { entry }).await else {
             continue;
         };
         let Some(inspection) = found
@@ -36,7 +36,7 @@ pub(crate) async fn draw(asking: Asking) -> Response {
         else {
             continue;
         };
-        let Ok(case) = over(&asking, inspection, pb::InspectionView::Basic).await else {
+        let Ok(case) = over(&api, inspection, pb::InspectionView::Basic).await else {
             continue;
         };
         let proposed = case.conclusion.as_ref().map(pb::Conclusion::tier);
@@ -49,18 +49,13 @@ pub(crate) async fn draw(asking: Asking) -> Response {
 }
 
 /// A case that is over. Those that are not are nobody's exercise.
-async fn over(asking: &Asking, inspection: u64, view: pb::InspectionView) -> Result<pb::Inspection, Status> {
+async fn over(api: &ApiClient, inspection: u64, view: pb::InspectionView) -> Result<pb::Inspection, Status> {
     let request = pb::GetInspectionRequest {
         target: Some(Target::Inspection(inspection)),
         view: view.into(),
         ..pb::GetInspectionRequest::default()
     };
-    let found = asking
-        .inspections()
-        .get_inspection(request)
-        .await?
-        .into_inner()
-        .inspection;
+    let found = api.inspections().get_inspection(request).await?.into_inner().inspection;
     match found.filter(|case| case.stage() == pb::Stage::Departed) {
         Some(case) => Ok(case),
         None => Err(Status::failed_precondition(
@@ -69,23 +64,23 @@ async fn over(asking: &Asking, inspection: u64, view: pb::InspectionView) -> Res
     }
 }
 
-pub(crate) async fn page(asking: Asking, frame: Frame, Path(inspection): Path<u64>) -> Response {
-    show(asking, frame, inspection, None).await
+pub(crate) async fn page(api: ApiClient, frame: Frame, Path(inspection): Path<u64>) -> Response {
+    show(api, frame, inspection, None).await
 }
 
 pub(crate) async fn answer(
-    asking: Asking,
+    api: ApiClient,
     frame: Frame,
     Path(inspection): Path<u64>,
     Form(sent): Form<Vec<(String, String)>>,
 ) -> Response {
     let chosen = Fields(sent).get("ruling").parse().ok();
     let chosen = chosen.and_then(|number: i32| pb::Ruling::try_from(number).ok());
-    show(asking, frame, inspection, Some(chosen.unwrap_or_default())).await
+    show(api, frame, inspection, Some(chosen.unwrap_or_default())).await
 }
 
-async fn show(asking: Asking, frame: Frame, inspection: u64, chosen: Option<pb::Ruling>) -> Response {
-    let mut case = match over(&asking, inspection, pb::InspectionView::Full).await {
+async fn show(api: ApiClient, frame: Frame, inspection: u64, chosen: Option<pb::Ruling>) -> Response {
+    let mut case = match over(&api, inspection, pb::InspectionView::Full).await {
         Ok(case) => case,
         Err(status) => return refused(&status, "/queue"),
     };
@@ -106,7 +101,7 @@ async fn show(asking: Asking, frame: Frame, inspection: u64, chosen: Option<pb::
     let panel = html! { div.panel #decide { (aside(&case, &decided, chosen)) } };
     let content = html! {
         div.banner.practice { b { (say!("practice")) } " " (say!("practice-means")) }
-        div.gap { (case::evidence_only(&asking, &frame, &case, &panel).await) }
+        div.gap { (case::evidence_only(&api, &frame, &case, &panel).await) }
     };
     frame.page(View::Other, &say!("practice"), "", &content)
 }

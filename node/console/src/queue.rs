@@ -8,7 +8,7 @@ use portcullis_proto::v1 as pb;
 use tonic::{Code, Status};
 
 use self::filters::Filters;
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::case::mark;
 use crate::frame::{Frame, View, failed, refused};
 use crate::handover::{self, awaited, awaits_examination, reservation};
@@ -20,12 +20,12 @@ use crate::{selection, targeting, verdict};
 /// From then on a case is about to be late.
 const SOON_MS: u64 = 5 * 60_000;
 
-pub(crate) async fn page(asking: Asking, frame: Frame) -> Response {
+pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
     let filters = match Filters::of(&frame) {
         Ok(filters) => filters,
         Err(status) => return refused(&status, "/queue"),
     };
-    match load(&asking, &frame, &filters).await {
+    match load(&api, &frame, &filters).await {
         Ok((listed, requests)) => {
             let hints = [
                 ("j k", say!("key-move")),
@@ -68,10 +68,10 @@ pub(crate) async fn page(asking: Asking, frame: Frame) -> Response {
     }
 }
 
-pub(crate) async fn live(asking: Asking, frame: Frame) -> Response {
+pub(crate) async fn live(api: ApiClient, frame: Frame) -> Response {
     let parts = async {
         let filters = Filters::of(&frame)?;
-        let (listed, requests) = load(&asking, &frame, &filters).await?;
+        let (listed, requests) = load(&api, &frame, &filters).await?;
         let views = filters.views(&frame, &listed, &requests);
         Ok::<_, Status>(html! { (frame.live()) (totals(&listed)) (views) (list(&frame, &listed)) })
     };
@@ -80,14 +80,14 @@ pub(crate) async fn live(asking: Asking, frame: Frame) -> Response {
 
 /// The cases, and the requests that the reader can approve. Those may be about containers that are not in the queue.
 async fn load(
-    asking: &Asking,
+    api: &ApiClient,
     frame: &Frame,
     filters: &Filters,
 ) -> Result<(pb::ListCasesResponse, Vec<pb::PendingApproval>), Status> {
-    let listed = asking.inspections().list_cases(filters.request(frame)).await?;
+    let listed = api.inspections().list_cases(filters.request(frame)).await?;
     let mut requests = Vec::new();
     if frame.is_customs() && frame.status.cluster_version >= 3 {
-        let pending = asking
+        let pending = api
             .targeting()
             .list_approvals(pb::ListApprovalsRequest::default())
             .await;

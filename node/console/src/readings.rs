@@ -7,11 +7,11 @@ use portcullis_proto::v1::reading_body::Content;
 use prost::Message as _;
 use tonic::Status;
 
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::material;
 
 /// The readings of one device in the last pass that it spoke in.
-pub(crate) async fn of(asking: &Asking, inspection: u64, device: &str) -> Result<Vec<Content>, Status> {
+pub(crate) async fn of(api: &ApiClient, inspection: u64, device: &str) -> Result<Vec<Content>, Status> {
     let source = pb::ReadingSource {
         inspection,
         device: device.to_owned(),
@@ -21,7 +21,7 @@ pub(crate) async fn of(asking: &Asking, inspection: u64, device: &str) -> Result
         target: Some(pb::get_reading_request::Target::Source(source)),
         here: false,
     };
-    let mut answers = asking.readings().get_reading(request).await?.into_inner();
+    let mut answers = api.readings().get_reading(request).await?.into_inner();
     let mut found = Vec::new();
     while let Some(answer) = answers.message().await? {
         for signed in answer.readings {

@@ -25,7 +25,7 @@ pub use self::csv::report_csv;
 pub use self::html::report_html;
 pub use self::json::report_json;
 use crate::Backend;
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::controls::{Draft, Problem, address, forbidden};
 use crate::frame::{Frame, View, refused};
 use crate::language::say;
@@ -56,7 +56,7 @@ pub(crate) fn routes() -> Router<Backend> {
 }
 
 async fn page(
-    asking: Asking,
+    api: ApiClient,
     frame: Frame,
     Path(name): Path<String>,
     Query(query): Query<Vec<(String, String)>>,
@@ -70,7 +70,7 @@ async fn page(
     };
     let mut draft = Draft::new(query);
     let now = frame.now();
-    let shown = match Box::pin(fetch(asking, kind, &draft, now)).await {
+    let shown = match Box::pin(fetch(api, kind, &draft, now)).await {
         Ok(report) => match download(&report, name, draft.get("format")) {
             Ok(Some(file)) => return file,
             Ok(None) => Ok(html! { (downloads(name, &draft)) (html::body(&report, html::Medium::Console)) }),
@@ -97,9 +97,9 @@ async fn page(
     draft.respond(frame.page(View::Reports, &format!("{} · {title}", tab(kind)), "", &content))
 }
 
-async fn fetch(asking: Asking, kind: pb::ReportKind, draft: &Draft, now: u64) -> Result<pb::Report, Problem> {
+async fn fetch(api: ApiClient, kind: pb::ReportKind, draft: &Draft, now: u64) -> Result<pb::Report, Problem> {
     let request = request(kind, draft, now)?;
-    let mut client = ReportServiceClient::new(asking).max_decoding_message_size(64 << 20);
+    let mut client = ReportServiceClient::new(api).max_decoding_message_size(64 << 20);
     Ok(client
         .get_report(request)
         .await?

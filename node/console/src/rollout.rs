@@ -12,7 +12,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::rollout_service_client::RolloutServiceClient;
 
 use crate::Backend;
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::controls::{Draft, FRESH, Problem, done, forbidden, notice};
 use crate::frame::{Frame, View, failed};
 use crate::language::say;
@@ -24,34 +24,34 @@ pub(crate) fn routes() -> Router<Backend> {
     Router::new().route(PAGE, get(page).post(change))
 }
 
-async fn page(asking: Asking, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
-    show(&asking, &frame, &Draft::new(query)).await
+async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
+    show(&api, &frame, &Draft::new(query)).await
 }
 
-async fn state(asking: &Asking) -> Result<pb::GetRolloutResponse, tonic::Status> {
-    let mut client = RolloutServiceClient::new(asking.clone());
+async fn state(api: &ApiClient) -> Result<pb::GetRolloutResponse, tonic::Status> {
+    let mut client = RolloutServiceClient::new(api.clone());
     Ok(client
         .get_rollout(pb::GetRolloutRequest { consistency: FRESH })
         .await?
         .into_inner())
 }
 
-async fn change(asking: Asking, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
+async fn change(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
     let mut draft = Draft::new(sent);
-    match write(&asking, &frame, &draft).await {
+    match write(&api, &frame, &draft).await {
         Ok(what) => done(PAGE, what),
         Err(problem) => {
             draft.problem = Some(problem);
-            draft.respond(show(&asking, &frame, &draft).await)
+            draft.respond(show(&api, &frame, &draft).await)
         }
     }
 }
 
 /// Returns the name of the confirmation.
-async fn write(asking: &Asking, frame: &Frame, draft: &Draft) -> Result<&'static str, Problem> {
-    let mut client = RolloutServiceClient::new(asking.clone());
+async fn write(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<&'static str, Problem> {
+    let mut client = RolloutServiceClient::new(api.clone());
     let (context, reason) = (draft.context(frame), draft.get("reason").to_owned());
-    let state = state(asking).await?;
+    let state = state(api).await?;
     let is_named = |digest: &[u8]| hex(digest) == draft.get("policy");
     let outdated = || Problem::Input(say!("rollout-outdated"));
     if draft.get("do") == "stop" {
@@ -90,12 +90,12 @@ async fn write(asking: &Asking, frame: &Frame, draft: &Draft) -> Result<&'static
     Ok("started")
 }
 
-async fn show(asking: &Asking, frame: &Frame, draft: &Draft) -> Response {
+async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Response {
     let title = say!("rollout-title");
     if !frame.may("RolloutService/GetRollout") {
         return forbidden(frame, View::Rollout, &title);
     }
-    let state = match state(asking).await {
+    let state = match state(api).await {
         Ok(state) => state,
         Err(status) => return failed(&status),
     };

@@ -9,14 +9,14 @@ use crate::verdict::{finding, why};
 use crate::words::{chance, decibels, family_named, source, source_named, tier};
 
 /// The scale of all rows, decibels.
-const FROM: f64 = -44.0;
-const TO: f64 = 20.0;
+const SCALE_MIN: f64 = -44.0;
+const SCALE_MAX: f64 = 20.0;
 /// A smaller contribution is not mentioned beside its source, in milli-decibans.
 const NOTICEABLE: i32 = 1_000;
 
-/// Per cent of the scale.
+/// The position on the scale, in per cent.
 fn x(milli: i32) -> f64 {
-    ((f64::from(milli) / 1000.0 - FROM) / (TO - FROM) * 100.0).clamp(0.0, 100.0)
+    ((f64::from(milli) / 1000.0 - SCALE_MIN) / (SCALE_MAX - SCALE_MIN) * 100.0).clamp(0.0, 100.0)
 }
 
 fn at(milli: i32) -> String {
@@ -53,7 +53,7 @@ pub(crate) fn contributed(case: &pb::Inspection, evidence: &pb::Evidence) -> boo
     let (Some(explanation), Some(concluded)) = (&case.explanation, &case.conclusion) else {
         return true;
     };
-    let is_flagged = |sum: &pb::FamilyExplanation| reached(sum) != pb::Tier::Release;
+    let is_flagged = |sum: &pb::FamilyExplanation| tier_reached(sum) != pb::Tier::Release;
     let any_flagged = explanation.families.iter().any(is_flagged);
     let counted = explanation
         .families
@@ -105,7 +105,7 @@ pub(crate) fn adds(case: &pb::Inspection, evidence: &pb::Evidence) -> Markup {
     }
 }
 
-/// The arithmetic behind the conclusion, folded unless `open`.
+/// The score breakdown of the conclusion, collapsed unless `open`.
 pub(crate) fn breakdown(case: &pb::Inspection, open: bool) -> Markup {
     let (Some(concluded), Some(explanation)) = (&case.conclusion, &case.explanation) else {
         return Markup::default();
@@ -137,8 +137,8 @@ fn reason(case: &pb::Inspection, reason: &pb::Reason) -> String {
         return why(reason, None);
     };
     let over = sum.score_milli_decibans.saturating_sub(score.threshold_milli_decibans);
-    let alone = sum.contributions.iter().filter(|one| one.adds_milli_decibans > over);
-    let alone: Vec<_> = alone
+    let decisive = sum.contributions.iter().filter(|one| one.adds_milli_decibans > over);
+    let decisive: Vec<_> = decisive
         .map(|one| source_named(one.modality(), &one.sensor_kind))
         .collect();
     let past = say!(
@@ -147,9 +147,9 @@ fn reason(case: &pb::Inspection, reason: &pb::Reason) -> String {
         chance = chance(sum.probability_ppm),
         decibels = decibels(over, false)
     );
-    match alone.is_empty() {
+    match decisive.is_empty() {
         true => past,
-        false => format!("{past} {}", say!("decisive-evidence", sources = alone.join(", "))),
+        false => format!("{past} {}", say!("decisive-evidence", sources = decisive.join(", "))),
     }
 }
 
@@ -181,7 +181,7 @@ fn limit_cause(evidence: &pb::Evidence) -> Option<&pb::Finding> {
         .or_else(|| findings.find(is_limit))
 }
 
-fn reached(sum: &pb::FamilyExplanation) -> pb::Tier {
+fn tier_reached(sum: &pb::FamilyExplanation) -> pb::Tier {
     match sum.score_milli_decibans {
         score if score >= sum.exam_milli_decibans => pb::Tier::Exam,
         score if score >= sum.review_milli_decibans => pb::Tier::Review,
@@ -190,15 +190,15 @@ fn reached(sum: &pb::FamilyExplanation) -> pb::Tier {
 }
 
 fn sum(sum: &pb::FamilyExplanation, open: bool) -> Markup {
-    let reached = reached(sum);
-    let dot = if reached == pb::Tier::Release { "f1" } else { "fx" };
+    let tier_reached = tier_reached(sum);
+    let dot = if tier_reached == pb::Tier::Release { "f1" } else { "fx" };
     let silent: Vec<_> = sum
         .contributions
         .iter()
         .filter(|one| one.adds_milli_decibans == 0)
         .map(|one| source_named(one.modality(), &one.sensor_kind))
         .collect();
-    // What speaks for a threat comes first, what speaks against it after.
+    // Contributions that raise the score come first, those that lower it last.
     let mut terms: Vec<_> = sum
         .contributions
         .iter()
@@ -225,7 +225,7 @@ fn sum(sum: &pb::FamilyExplanation, open: bool) -> Markup {
             summary {
                 span { (name(sum)) }
                 span.r.s.m.nw { (decibels(sum.score_milli_decibans, true)) "\u{2002}" }
-                span.vh { (tier(reached)) ", " (chance(sum.probability_ppm)) }
+                span.vh { (tier(tier_reached)) ", " (chance(sum.probability_ppm)) }
                 svg height="28" aria-hidden="true" {
                     line class="k0" x1="0" x2="100%" y1="14" y2="14" {}
                     line class="k3" x1=(at(sum.review_milli_decibans)) x2=(at(sum.review_milli_decibans)) y1="7" y2="21" {}
@@ -243,14 +243,14 @@ fn sum(sum: &pb::FamilyExplanation, open: bool) -> Markup {
                                 text x=(at(sum.review_milli_decibans)) dx="-6" y="12" text-anchor="end" { (say!("review-from", decibels = decibels(sum.review_milli_decibans, false))) }
                             }
                             text class="i" x=(at(sum.exam_milli_decibans)) dx="6" y="12" { (say!("exam-begins", decibels = decibels(sum.exam_milli_decibans, false))) }
-                            (limits(sum, 17))
+                            (threshold_lines(sum, 17))
                         }
                     }
                 }
                 tr {
                     th scope="row" { (say!("before-anything")) }
                     td.r { (decibels(sum.prior_milli_decibans, true)) }
-                    td.t { svg height="24" { (limits(sum, 0)) rect class="f2" x="0" y="9" width=(at(sum.prior_milli_decibans)) height="6" {} } }
+                    td.t { svg height="24" { (threshold_lines(sum, 0)) rect class="f2" x="0" y="9" width=(at(sum.prior_milli_decibans)) height="6" {} } }
                 }
                 @for (source, adds, before, after) in &steps {
                     tr {
@@ -258,7 +258,7 @@ fn sum(sum: &pb::FamilyExplanation, open: bool) -> Markup {
                         td.r { (decibels(*adds, true)) }
                         td.t {
                             svg height="24" {
-                                (limits(sum, 0))
+                                (threshold_lines(sum, 0))
                                 line class="k1" x1=(at(*before)) x2=(at(*before)) y1="0" y2="8" {}
                                 rect class=(if *adds > 0 { "f3" } else { "f2" }) x=(at(*before.min(after))) y="8"
                                     width=(format!("{:.2}%", (x(*after) - x(*before)).abs())) height="8" {}
@@ -272,10 +272,10 @@ fn sum(sum: &pb::FamilyExplanation, open: bool) -> Markup {
                     td.r { (decibels(sum.score_milli_decibans, true)) }
                     td.t {
                         svg height="24" {
-                            (limits(sum, 0))
+                            (threshold_lines(sum, 0))
                             @let (from, to) = (x(sum.exam_milli_decibans.min(sum.score_milli_decibans)), x(sum.exam_milli_decibans.max(sum.score_milli_decibans)));
                             rect class=(if gap >= 0 { "fx" } else { "f0" }) x=(format!("{from:.2}%")) y="4" width=(format!("{:.2}%", to - from)) height="16" {}
-                            // In the bar if it has room, else beside it, on the side that has.
+                            // The label goes inside the bar if it fits, else on the side that has room.
                             @let (class, x, anchor, gap_px) = match (to - from > 36.0, to < 64.0) {
                                 (true, _) => (if gap >= 0 { "on" } else { "i" }, from, "start", 6),
                                 (false, true) => ("i", to, "start", 6),
@@ -295,8 +295,12 @@ fn sum(sum: &pb::FamilyExplanation, open: bool) -> Markup {
 }
 
 /// Both thresholds as lines through a row.
-fn limits(sum: &pb::FamilyExplanation, from: u32) -> Markup {
-    let exam = if reached(sum) == pb::Tier::Exam { "kx" } else { "k1" };
+fn threshold_lines(sum: &pb::FamilyExplanation, from: u32) -> Markup {
+    let exam = if tier_reached(sum) == pb::Tier::Exam {
+        "kx"
+    } else {
+        "k1"
+    };
     html! {
         line class="k3" x1=(at(sum.review_milli_decibans)) x2=(at(sum.review_milli_decibans)) y1=(from) y2="100%" {}
         line class=(exam) x1=(at(sum.exam_milli_decibans)) x2=(at(sum.exam_milli_decibans)) y1=(from) y2="100%" {}

@@ -15,7 +15,7 @@ use tonic::{Code, Status};
 
 use self::query::{DIRECTIONS, FILTERS, NAME_MAX, OUTCOMES, Plan, Scope, TIERS};
 use crate::Backend;
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::controls::{CALL, Draft, Problem, address, bill_address, case_link, forbidden};
 use crate::frame::{Frame, View};
 use crate::language::say;
@@ -30,13 +30,13 @@ pub(crate) fn routes() -> Router<Backend> {
         .route("/search/trader", get(traders::page))
 }
 
-async fn page(asking: Asking, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
+async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
     let title = say!("lookup-title");
     if !frame.may("SearchService/SearchInspections") && !frame.may(traders::SEARCH) {
         return forbidden(&frame, View::Search, &title);
     }
     let mut draft = Draft::new(query);
-    let found = Box::pin(find(&asking, &frame, &draft)).await;
+    let found = Box::pin(find(&api, &frame, &draft)).await;
     let found = found
         .map_err(|problem| draft.problem = Some(problem))
         .unwrap_or_default();
@@ -51,12 +51,12 @@ async fn page(asking: Asking, frame: Frame, Query(query): Query<Vec<(String, Str
     draft.respond(frame.page(View::Search, &title, "", &content))
 }
 
-async fn find(asking: &Asking, frame: &Frame, draft: &Draft) -> Result<Markup, Problem> {
+async fn find(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Markup, Problem> {
     let plan = Plan::of(draft)?;
     let (mut groups, mut no_goods) = (Vec::new(), None);
     if frame.may("SearchService/SearchInspections") {
         if let Some(number) = plan.inspection {
-            groups.extend(inspection(asking, number).await?);
+            groups.extend(inspection(api, number).await?);
         }
         for (scope, request) in &plan.searches {
             if !frame.is_customs() && (request.found || *scope == Scope::Find) {
@@ -65,7 +65,7 @@ async fn find(asking: &Asking, frame: &Frame, draft: &Draft) -> Result<Markup, P
                     false => continue,
                 }
             }
-            let mut client = SearchServiceClient::new(asking.clone());
+            let mut client = SearchServiceClient::new(api.clone());
             match client.search_inspections(request.clone()).await {
                 Ok(page) => groups.extend(group(draft, *scope, &plan.text, page.get_ref())),
                 // Text that cannot be a description of goods may still be a trader's name.
@@ -83,12 +83,12 @@ async fn find(asking: &Asking, frame: &Frame, draft: &Draft) -> Result<Markup, P
         }
     }
     if plan.may_name_freight(draft) && frame.status.cluster_version >= 4 {
-        let found = freight(asking, frame, &plan.text).await;
+        let found = freight(api, frame, &plan.text).await;
         groups.extend(found.unwrap_or_else(|status| Some(Problem::Node(status).show())));
     }
     if plan.traders && frame.may(traders::SEARCH) {
         // The other results stand while the personal data store is unavailable.
-        let found = traders::group(asking, &plan.text, plan.filtered).await;
+        let found = traders::group(api, &plan.text, plan.filtered).await;
         groups.extend(found.unwrap_or_else(|status| Some(Problem::Node(status).show())));
     }
     if let Some(status) = no_goods.filter(|_| groups.is_empty()) {
@@ -106,14 +106,14 @@ async fn find(asking: &Asking, frame: &Frame, draft: &Draft) -> Result<Markup, P
 }
 
 /// Links to the bill of lading and the vessel calls that the text names; none if it names neither.
-async fn freight(asking: &Asking, frame: &Frame, text: &str) -> Result<Option<Markup>, Status> {
+async fn freight(api: &ApiClient, frame: &Frame, text: &str) -> Result<Option<Markup>, Status> {
     let mut links = Vec::new();
     if frame.may("VisitService/GetBill") {
         let request = pb::GetBillRequest {
             bill: text.to_owned(),
             ..Default::default()
         };
-        let found = asking.visits().get_bill(request).await?.into_inner();
+        let found = api.visits().get_bill(request).await?.into_inner();
         if !(found.in_port.is_empty() && found.left.is_empty() && found.holds.is_empty()) {
             links.push((
                 bill_address(&found.bill),
@@ -126,7 +126,7 @@ async fn freight(asking: &Asking, frame: &Frame, text: &str) -> Result<Option<Ma
             vessel: text.to_owned(),
             ..Default::default()
         };
-        for one in asking.visits().list_vessel_calls(request).await?.into_inner().calls {
+        for one in api.visits().list_vessel_calls(request).await?.into_inner().calls {
             let name = one.call.as_ref().map(call_name).unwrap_or_default();
             let page = address(CALL, &[("vessel", &one.id), ("terminal", &one.terminal)]);
             links.push((page, format!("{name}, {}", one.terminal)));
@@ -142,13 +142,13 @@ async fn freight(asking: &Asking, frame: &Frame, text: &str) -> Result<Option<Ma
     }))
 }
 
-async fn inspection(asking: &Asking, number: u64) -> Result<Option<Markup>, Problem> {
+async fn inspection(api: &ApiClient, number: u64) -> Result<Option<Markup>, Problem> {
     let request = pb::GetInspectionRequest {
         target: Some(Target::Inspection(number)),
         view: pb::InspectionView::Basic.into(),
         ..Default::default()
     };
-    let case = match asking.inspections().get_inspection(request).await {
+    let case = match api.inspections().get_inspection(request).await {
         Ok(found) => found.into_inner().inspection.unwrap_or_default(),
         Err(status) if matches!(status.code(), Code::NotFound | Code::InvalidArgument) => return Ok(None),
         Err(status) => return Err(status.into()),

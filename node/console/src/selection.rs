@@ -4,7 +4,7 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::inspection::ExaminationResult;
 
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::frame::{Frame, said};
 use crate::language::say;
 use crate::words::{source, tier};
@@ -62,7 +62,7 @@ pub(crate) fn facts(case: &pb::Inspection) -> Markup {
 /// The parties, for a reader who may see them. Others do not ask: a denied call counts as a security event. `history` gives the
 /// address of a trader's history.
 pub(crate) async fn parties(
-    asking: &Asking,
+    api: &ApiClient,
     frame: &Frame,
     case: &pb::Inspection,
     history: fn(&str) -> String,
@@ -76,7 +76,7 @@ pub(crate) async fn parties(
         inspection: case.number,
         ..pb::GetPartiesRequest::default()
     };
-    let found = asking.privacy().get_parties(request).await;
+    let found = api.privacy().get_parties(request).await;
     html! {
         section.rule #parties {
             header { h2 { (say!("parties")) } }

@@ -17,7 +17,7 @@ use maud::{Markup, html};
 use portcullis_proto::v1::targeting_service_client::TargetingServiceClient;
 
 use crate::Backend;
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::controls::notice;
 use crate::frame::{Frame, View};
 use crate::language::say;
@@ -42,8 +42,8 @@ pub(crate) fn routes() -> Router<Backend> {
         .route(WATCHLISTS, get(watchlists::page).post(watchlists::check))
 }
 
-fn client(asking: &Asking) -> TargetingServiceClient<Asking> {
-    TargetingServiceClient::new(asking.clone())
+fn client(api: &ApiClient) -> TargetingServiceClient<ApiClient> {
+    TargetingServiceClient::new(api.clone())
 }
 
 /// One of the three pages. `done` names what the request before it did.

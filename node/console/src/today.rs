@@ -7,7 +7,7 @@ use portcullis_proto::v1::report_cell::Content;
 use portcullis_proto::v1::report_service_client::ReportServiceClient;
 use tonic::Status;
 
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::controls::{CALL, address, case_link, forbidden};
 use crate::frame::{Frame, View, failed, said};
 use crate::language::{phrase, say};
@@ -37,11 +37,11 @@ struct Week {
     problem: Option<Status>,
 }
 
-pub(crate) async fn page(asking: Asking, frame: Frame) -> Response {
+pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
     if !frame.may(READ) {
         return forbidden(&frame, View::Today, &say!("today"));
     }
-    match Box::pin(figures(&asking, &frame)).await {
+    match Box::pin(figures(&api, &frame)).await {
         Ok(figures) => {
             let content = html! {
                 header.page-head { h1 { (say!("today")) } span.m { (say!("today-trends")) } }
@@ -55,32 +55,32 @@ pub(crate) async fn page(asking: Asking, frame: Frame) -> Response {
     }
 }
 
-pub(crate) async fn live(asking: Asking, frame: Frame) -> Response {
+pub(crate) async fn live(api: ApiClient, frame: Frame) -> Response {
     if !frame.may(READ) {
         return forbidden(&frame, View::Today, &say!("today"));
     }
-    let figures = Box::pin(figures(&asking, &frame)).await;
+    let figures = Box::pin(figures(&api, &frame)).await;
     figures.map_or_else(|status| failed(&status), |figures| figures.into_response())
 }
 
-async fn figures(asking: &Asking, frame: &Frame) -> Result<Markup, Status> {
-    let (now, week) = tokio::join!(now(asking, frame), week(asking, frame));
+async fn figures(api: &ApiClient, frame: &Frame) -> Result<Markup, Status> {
+    let (now, week) = tokio::join!(now(api, frame), week(api, frame));
     Ok(tiles(frame, &now?, &week))
 }
 
-async fn now(asking: &Asking, frame: &Frame) -> Result<Now, Status> {
+async fn now(api: &ApiClient, frame: &Frame) -> Result<Now, Status> {
     let request = pb::ListCasesRequest {
         limit: 1,
         ..Default::default()
     };
-    let cases = asking.inspections().list_cases(request).await?.into_inner();
-    let mut targeting = asking.targeting();
+    let cases = api.inspections().list_cases(request).await?.into_inner();
+    let mut targeting = api.targeting();
     let requests = targeting.list_approvals(pb::ListApprovalsRequest::default()).await?;
     let budget = targeting.get_selection_status(pb::GetSelectionStatusRequest::default());
     let budget = budget.await?.into_inner();
     let mut calls = pb::ListVesselCallsResponse::default();
     if frame.status.cluster_version >= 4 {
-        let listed = asking
+        let listed = api
             .visits()
             .list_vessel_calls(pb::ListVesselCallsRequest::default())
             .await;
@@ -94,7 +94,7 @@ async fn now(asking: &Asking, frame: &Frame) -> Result<Now, Status> {
     })
 }
 
-async fn week(asking: &Asking, frame: &Frame) -> Week {
+async fn week(api: &ApiClient, frame: &Frame) -> Week {
     let read = async {
         // A role for one terminal reads no report.
         let mut days = None;
@@ -103,7 +103,7 @@ async fn week(asking: &Asking, frame: &Frame) -> Week {
                 kind: pb::ReportKind::Today.into(),
                 ..Default::default()
             };
-            let report = ReportServiceClient::new(asking.clone()).get_report(request).await?;
+            let report = ReportServiceClient::new(api.clone()).get_report(request).await?;
             days = report
                 .into_inner()
                 .report
@@ -116,7 +116,7 @@ async fn week(asking: &Asking, frame: &Frame) -> Week {
         };
         Ok(Week {
             days: days.unwrap_or_default(),
-            finds: asking.search().search_inspections(request).await?.into_inner().results,
+            finds: api.search().search_inspections(request).await?.into_inner().results,
             problem: None,
         })
     };

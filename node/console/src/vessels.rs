@@ -9,7 +9,7 @@ use portcullis_proto::v1 as pb;
 use tonic::Code;
 
 use crate::Backend;
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::controls::{CALL, FRESH, address, bill_link, call_search, case_link, forbidden};
 use crate::frame::{Frame, View, failed};
 use crate::language::say;
@@ -25,22 +25,22 @@ pub(crate) fn routes() -> Router<Backend> {
     Router::new().route("/vessels", get(page)).route(CALL, get(call))
 }
 
-async fn page(asking: Asking, frame: Frame) -> Response {
+async fn page(api: ApiClient, frame: Frame) -> Response {
     if !frame.may(LIST) {
         return forbidden(&frame, View::Vessels, &say!("view-vessels"));
     }
-    list(&asking, &frame, frame.parameter("vessel"), None).await
+    list(&api, &frame, frame.parameter("vessel"), None).await
 }
 
 /// `problem` says why the reader gets the list in place of one call.
-async fn list(asking: &Asking, frame: &Frame, vessel: &str, problem: Option<(StatusCode, String)>) -> Response {
+async fn list(api: &ApiClient, frame: &Frame, vessel: &str, problem: Option<(StatusCode, String)>) -> Response {
     let terminal = frame.parameter("terminal");
     let request = pb::ListVesselCallsRequest {
         vessel: vessel.to_owned(),
         terminal: terminal.to_owned(),
         consistency: FRESH,
     };
-    let listed = match asking.visits().list_vessel_calls(request).await {
+    let listed = match api.visits().list_vessel_calls(request).await {
         Ok(listed) => listed.into_inner(),
         Err(status) => return failed(&status),
     };
@@ -110,7 +110,7 @@ fn calls(frame: &Frame, calls: &[pb::VesselCallSummary]) -> Markup {
     }
 }
 
-async fn call(asking: Asking, frame: Frame) -> Response {
+async fn call(api: ApiClient, frame: Frame) -> Response {
     if !frame.may("VisitService/GetVesselCall") {
         return forbidden(&frame, View::Vessels, &say!("view-vessels"));
     }
@@ -122,7 +122,7 @@ async fn call(asking: Asking, frame: Frame) -> Response {
         page_token: frame.parameter("page").to_owned(),
         consistency: FRESH,
     };
-    let (vessel, problem) = match asking.visits().get_vessel_call(request).await {
+    let (vessel, problem) = match api.visits().get_vessel_call(request).await {
         Ok(found) => {
             let summary = found.get_ref().call.clone().unwrap_or_default();
             let title = summary.call.as_ref().map(call_name).unwrap_or_default();
@@ -137,7 +137,7 @@ async fn call(asking: Asking, frame: Frame) -> Response {
         Err(status) if status.code() == Code::InvalidArgument => (vessel, (StatusCode::OK, say!("vessels-choose"))),
         Err(status) => return failed(&status),
     };
-    list(&asking, &frame, vessel, Some(problem)).await
+    list(&api, &frame, vessel, Some(problem)).await
 }
 
 fn containers(frame: &Frame, summary: &pb::VesselCallSummary, found: &pb::GetVesselCallResponse) -> Markup {

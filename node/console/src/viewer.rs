@@ -8,7 +8,7 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use tonic::{Code, Status};
 
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::form::Fields;
 use crate::frame::sentence;
 use crate::language::say;
@@ -143,10 +143,10 @@ pub(crate) enum Tools {
 }
 
 /// All images with their marks, without tools.
-pub(crate) async fn still(asking: &Asking, case: &pb::Inspection, notes: &[pb::CaseNote]) -> Markup {
+pub(crate) async fn still(api: &ApiClient, case: &pb::Inspection, notes: &[pb::CaseNote]) -> Markup {
     let scans = scans(case);
     html! {
-        @for scan in &scans { (figure(asking, case, scan, notes, Tools::None).await) (table(scan)) }
+        @for scan in &scans { (figure(api, case, scan, notes, Tools::None).await) (table(scan)) }
     }
 }
 
@@ -161,13 +161,13 @@ pub(crate) fn heading(case: &pb::Inspection, scan: &Scan<'_>) -> Markup {
 
 /// An image with its marks, or why it cannot be shown.
 pub(crate) async fn figure(
-    asking: &Asking,
+    api: &ApiClient,
     case: &pb::Inspection,
     scan: &Scan<'_>,
     notes: &[pb::CaseNote],
     tools: Tools,
 ) -> Markup {
-    let picture = match readings::of(asking, case.number, device(scan.evidence)).await {
+    let picture = match readings::of(api, case.number, device(scan.evidence)).await {
         Ok(contents) => Picture::of(&contents),
         Err(status) => return missing(&status),
     };
@@ -333,12 +333,12 @@ pub(crate) fn table(scan: &Scan<'_>) -> Markup {
 
 /// The X-ray image itself.
 pub(crate) async fn image(
-    asking: Asking,
+    api: ApiClient,
     Path(inspection): Path<u64>,
     Query(query): Query<Vec<(String, String)>>,
 ) -> Response {
     let asked = Fields(query);
-    let contents = match readings::of(&asking, inspection, asked.get("device")).await {
+    let contents = match readings::of(&api, inspection, asked.get("device")).await {
         Ok(contents) => contents,
         Err(status) => return (StatusCode::NOT_FOUND, sentence(status.message())).into_response(),
     };

@@ -8,7 +8,7 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
 use crate::Backend;
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::controls::{CALL, Draft, Problem, REASON_MAX, address, bill_link, call_search, done, forbidden, form_page};
 use crate::frame::{Frame, View};
 use crate::language::{phrase, say};
@@ -73,22 +73,22 @@ impl Act {
 
 pub(crate) fn routes() -> Router<Backend> {
     Act::ALL.into_iter().fold(Router::new(), |routes, act| {
-        let handler = move |asking: Asking,
+        let handler = move |api: ApiClient,
                             frame: Frame,
                             Path(inspection): Path<u64>,
                             Form(sent): Form<Vec<(String, String)>>| {
-            submit(asking, frame, inspection, act, Draft::new(sent))
+            submit(api, frame, inspection, act, Draft::new(sent))
         };
         routes.route(&format!("/case/{{inspection}}/{}", act.keyword()), post(handler))
     })
 }
 
-async fn submit(asking: Asking, frame: Frame, inspection: u64, act: Act, mut draft: Draft) -> Response {
+async fn submit(api: ApiClient, frame: Frame, inspection: u64, act: Act, mut draft: Draft) -> Response {
     if !frame.may(act.method()) {
         return forbidden(&frame, View::Queue, &act.label());
     }
     let case = format!("/case/{inspection}");
-    match write(&asking, &frame, inspection, act, &draft).await {
+    match write(&api, &frame, inspection, act, &draft).await {
         Ok(()) => return done(&case, act.keyword()),
         Err(problem) => draft.problem = Some(problem),
     }
@@ -97,8 +97,8 @@ async fn submit(asking: Asking, frame: Frame, inspection: u64, act: Act, mut dra
     draft.respond(form_page(&frame, View::Queue, &act.label(), &content))
 }
 
-async fn write(asking: &Asking, frame: &Frame, inspection: u64, act: Act, draft: &Draft) -> Result<(), Problem> {
-    let (context, reason, mut visits) = (draft.context(frame), draft.get("reason").to_owned(), asking.visits());
+async fn write(api: &ApiClient, frame: &Frame, inspection: u64, act: Act, draft: &Draft) -> Result<(), Problem> {
+    let (context, reason, mut visits) = (draft.context(frame), draft.get("reason").to_owned(), api.visits());
     match act {
         Act::Permit => {
             let request = pb::PermitMoveRequest {

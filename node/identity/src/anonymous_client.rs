@@ -1,4 +1,4 @@
-//! Clients that need no name of their own: people who log in, and holders of a certificate that only the nodes can map to a name.
+//! TLS clients without a name of their own: people who log in, and holders of a certificate that only nodes can map to a name.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use crate::names::{NameRule, Naming, domains_of};
 use crate::tls::{ClientStream, Expected, client_config, dial, provider};
 use crate::verify::Verifier;
 
-/// Connects to nodes. Clones are the same.
+/// A TLS client that connects to nodes. Clones share the configuration.
 #[derive(Clone)]
 pub struct Visitor {
     config: Arc<ClientConfig>,
@@ -26,26 +26,26 @@ impl std::fmt::Debug for Visitor {
 }
 
 impl Visitor {
-    /// Shows no certificate, and trusts nodes of the CAs in this file. Files of `portcullis pki issue` have it, too.
+    /// Presents no client certificate, and trusts nodes of the CAs in this file. Files from `portcullis pki issue` work too.
     ///
     /// # Errors
-    /// When there is no certificate in it.
+    /// When the file contains no certificate.
     pub fn believing(authorities: &Path) -> Result<Self, FileError> {
         let found = certificates(authorities)?;
-        let visitor = match found.is_empty() {
+        let client = match found.is_empty() {
             true => Err("the file contains no PEM or DER certificate".to_owned()),
             false => Self::new(&found, None),
         };
-        visitor.map_err(|why| FileError {
+        client.map_err(|why| FileError {
             path: authorities.to_owned(),
             why,
         })
     }
 
-    /// Shows the certificate of these files, whatever it names.
+    /// Presents the client certificate in these files (mTLS), whatever name it has.
     ///
     /// # Errors
-    /// When they cannot be used, or the certificate has expired.
+    /// When the files cannot be used, or the certificate has expired.
     pub fn presenting(files: &Files) -> Result<Self, FileError> {
         Self::presenting_with_saved_lists(files, None)
     }
@@ -63,8 +63,8 @@ impl Visitor {
             material.revoked.save(path).map_err(|why| FileError::at(path, why))?;
         }
         let valid = material.validity().and_then(|validity| validity.check());
-        let visitor = valid.and_then(|()| Self::new(&material.authorities, Some(&material)));
-        visitor.map_err(|why| FileError {
+        let client = valid.and_then(|()| Self::new(&material.authorities, Some(&material)));
+        client.map_err(|why| FileError {
             path: files.certificate.clone(),
             why,
         })
@@ -77,7 +77,7 @@ impl Visitor {
         let domains: Vec<String> = authorities.iter().flat_map(domains_of).collect();
         Ok(Self {
             config: Arc::new(config.map_err(|error| error.to_string())?),
-            // Without a CA that names its trust domain, there is none to compare with.
+            // If no CA names its trust domain, the domain is not checked.
             naming: Naming {
                 rules: Vec::new(),
                 domains: Some(domains).filter(|domains| !domains.is_empty()),
@@ -85,7 +85,7 @@ impl Visitor {
         })
     }
 
-    /// Also takes certificates that these rules map to a node.
+    /// Also accepts certificates that these rules map to a node.
     #[must_use]
     pub fn with_rules(mut self, rules: Vec<NameRule>) -> Self {
         self.naming.rules = rules;
@@ -95,7 +95,7 @@ impl Visitor {
     /// Connects over TCP. `host`: a name or address, an IPv6 one also in brackets.
     ///
     /// # Errors
-    /// When nobody listens there, or it is no node that is believed.
+    /// When the connection fails, or the peer is not a trusted node.
     pub async fn dial(&self, host: &str, port: u16) -> std::io::Result<ClientStream<TcpStream>> {
         dial(Arc::clone(&self.config), &self.naming, host, port, Expected::AnyNode).await
     }

@@ -8,7 +8,7 @@
 //! | `verify` | the checks of a certificate chain, ours or a peer's |
 //! | [`validity`] | from when to when a chain is valid |
 //! | [`tls`] | both ends of a connection, by files that may change |
-//! | [`anonymous_client`] | connections of people who have no certificate |
+//! | [`anonymous_client`] | TLS clients without a name of their own |
 //! | [`web`] | connections to others than nodes |
 //! | [`authority`] | an authority for ports that have none |
 #![allow(clippy::missing_errors_doc)]

@@ -32,7 +32,7 @@ async fn silence(drill: &DrillFile, writers: &Writers) -> String {
     let most = Duration::from_millis(drill.holds.silent_at_most_ms.into())
         + Duration::from_secs(drill.guards.patience_s.into());
     while writers.silent_for() < most {
-        if let Some(why) = &writers.marks().refusal {
+        if let Some(why) = &writers.probes().refusal {
             return format!("the cluster refuses further probe writes: {why}");
         }
         sleep(LOOK).await;
@@ -55,7 +55,7 @@ async fn log(faults: &Faults<'_>, writers: &Writers) -> String {
             }
             let checks = promises(
                 std::slice::from_ref(&log),
-                &writers.marks(),
+                &writers.probes(),
                 Some(&faults.scene.barrier_orders()),
             );
             if let Some(check) = checks.iter().find(|check| !check.held) {

@@ -9,7 +9,7 @@ use portcullis_proto::v1;
 use super::faults::{Done, words};
 use super::log::Log;
 use super::ms;
-use super::probe_writes::Marks;
+use super::probe_writes::ProbeResults;
 use super::report::{Check, FaultReport, seconds};
 use crate::personal_copies;
 
@@ -17,7 +17,7 @@ use crate::personal_copies;
 const WRITES_MIN: usize = 20;
 
 /// What a fault has done, and how soon the cluster coped. `speed`: that of the port's clock.
-pub(super) fn fault(done: &Done, marks: &Marks, logs: &[Log], speed: f64) -> FaultReport {
+pub(super) fn fault(done: &Done, probes: &ProbeResults, logs: &[Log], speed: f64) -> FaultReport {
     let at = ms(done.at);
     let since = |time: Duration| ms(time).saturating_sub(at);
     let noticed = logs
@@ -35,7 +35,7 @@ pub(super) fn fault(done: &Done, marks: &Marks, logs: &[Log], speed: f64) -> Fau
             .min()
             .map(|time| time - at),
         new_leader_ms: done.new_leader.map(since),
-        first_answer_ms: done.node.and(marks.first_answer(at)),
+        first_answer_ms: done.node.and(probes.time_to_first_ack(at)),
         back_ms: done.back.map(since),
         proof: done.proof.clone().ok(),
         why_not: done.proof.clone().err(),

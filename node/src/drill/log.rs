@@ -19,7 +19,7 @@ use tokio::time::sleep;
 use tonic::{Code, Status};
 
 use super::members::{Member, Members};
-use super::probe_writes::Marks;
+use super::probe_writes::ProbeResults;
 use super::report::Check;
 
 /// Entries that a node is asked for at the same time.
@@ -234,20 +234,20 @@ pub(super) async fn of_each(members: &Members, first: u64, last: u64) -> (Vec<Lo
 }
 
 /// The promises that no fault excuses. `barrier_orders`: those on simulated lanes, if there are such.
-pub(super) fn promises(logs: &[Log], marks: &Marks, barrier_orders: Option<&[EquipmentId]>) -> Vec<Check> {
+pub(super) fn promises(logs: &[Log], probes: &ProbeResults, barrier_orders: Option<&[EquipmentId]>) -> Vec<Check> {
     let Some(longest) = logs.iter().max_by_key(|log| log.end()) else {
         return Vec::new();
     };
     // What no node has is lost. A node that lacks what others have is only behind.
     let nowhere = |entry| entry >= longest.end() && logs.iter().all(|log| log.falls_short);
-    let writes = marks.acknowledged.iter();
+    let writes = probes.acknowledged.iter();
     let lost = writes
         .filter(|write| nowhere(write.entry) || logs.iter().any(|log| log.lacks(write.entry, write.mark)))
         .count();
     let repeated = logs.iter().map(Log::repeated).max().unwrap_or(0);
     let pairs = logs.iter().flat_map(|log| log.entries.iter().zip(&longest.entries));
     let different = pairs.filter(|(one, other)| one != other).count();
-    let (writes, entries) = (marks.acknowledged.len(), longest.entries.len());
+    let (writes, entries) = (probes.acknowledged.len(), longest.entries.len());
     let mut checks = vec![
         Check::new(
             "No acknowledged write is lost",
@@ -262,8 +262,8 @@ pub(super) fn promises(logs: &[Log], marks: &Marks, barrier_orders: Option<&[Equ
         ),
         Check::unless(
             "Reads saw what was acknowledged",
-            marks.stale.clone(),
-            format!("{} reads", marks.reads),
+            probes.stale.clone(),
+            format!("{} reads", probes.reads),
         ),
     ];
     let concluded = longest.conclusions;
@@ -322,11 +322,11 @@ mod tests {
             entry: 9 + mark,
             ..Acknowledged::default()
         };
-        let marks = Marks {
+        let probes = ProbeResults {
             acknowledged: vec![write(1), write(2)],
-            ..Marks::default()
+            ..ProbeResults::default()
         };
-        let checks = promises(logs, &marks, Some(barrier_orders)).into_iter();
+        let checks = promises(logs, &probes, Some(barrier_orders)).into_iter();
         checks.filter(|check| !check.held).map(|check| check.what).collect()
     }
 

@@ -1,5 +1,5 @@
-//! Signs of life: writes into the decision log that go on through a drill, and reads that have to see them. They tell how long the
-//! cluster was silent, and what has to be in the log afterwards. Times are milliseconds after the beginning of the drill.
+//! Probe writes to the decision log throughout a drill, and reads that must see them. They measure how long the cluster was
+//! unavailable, and record what the log must contain afterwards. Times are milliseconds since the start of the drill.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -21,52 +21,52 @@ use tonic::{Code, Status};
 use super::members::Members;
 use super::ms;
 
-/// How long one node has to answer at first, before the next one is asked. Each round gives them as much again.
-const ANSWERS_WITHIN: Duration = Duration::from_secs(1);
-/// So many rounds make that time longer.
-const LONGER_ROUNDS: u32 = 5;
-/// Between two tries of one write.
-const AGAIN: Duration = Duration::from_millis(25);
-/// Between two reads at one node.
-const READ_EVERY: Duration = Duration::from_millis(250);
-/// Of so many writes one is sent once more after its answer, as a client does that has missed it.
-const ONCE_MORE: u64 = 4;
-/// Writes without an answer are asked again for so long after the drill.
-const LAST_ANSWERS: Duration = Duration::from_secs(10);
+/// The initial timeout of a request to one node, before the next node is tried. Each round adds the same amount.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
+/// The timeout stops growing at this round.
+const MAX_TIMEOUT_FACTOR: u32 = 5;
+/// The delay between two attempts of one write.
+const RETRY_DELAY: Duration = Duration::from_millis(25);
+/// The interval between reads at one node.
+const READ_INTERVAL: Duration = Duration::from_millis(250);
+/// One in this many writes is resent after its response, as by a client that missed the response.
+const RESEND_EVERY: u64 = 4;
+/// How long pending writes are retried after the drill.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A write that was acknowledged.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Acknowledged {
     pub(super) mark: u64,
     pub(super) entry: u64,
-    pub(super) asked: u64,
-    pub(super) answered: u64,
+    pub(super) sent_at: u64,
+    pub(super) acknowledged_at: u64,
 }
 
-/// What became of the writes and reads.
+/// The results of the probe writes and reads.
 #[derive(Debug, Default)]
-pub(super) struct Marks {
+pub(super) struct ProbeResults {
     /// How many writes were sent.
-    pub(super) asked: u64,
-    /// In the order of their answers.
+    pub(super) sent: u64,
+    /// In order of acknowledgement.
     pub(super) acknowledged: Vec<Acknowledged>,
     /// Writes that were refused in the end.
     pub(super) refused: u64,
-    /// Why the last one was.
+    /// The reason for the last refusal.
     pub(super) refusal: Option<String>,
-    /// Every try of a write, by the gRPC code of its answer.
+    /// Write attempts, counted by gRPC status code.
     pub(super) codes: BTreeMap<String, u64>,
-    /// Linearizable reads that were answered.
+    /// Linearizable reads that succeeded.
     pub(super) reads: u64,
-    /// The first one that lacked what had been acknowledged before it.
+    /// The first stale read: it missed a write that was acknowledged before it.
     pub(super) stale: Option<String>,
 }
 
-impl Marks {
-    /// The longest time without an answer until `end`, and when it began.
+impl ProbeResults {
+    /// The longest time without an acknowledgement up to `end`, and when it began.
     pub(super) fn longest_silence(&self, end: u64) -> (u64, u64) {
-        let answers = || self.acknowledged.iter().map(|write| write.answered);
-        let silences = [0].into_iter().chain(answers()).zip(answers().chain([end]));
+        let acks = || self.acknowledged.iter().map(|write| write.acknowledged_at);
+        let silences = [0].into_iter().chain(acks()).zip(acks().chain([end]));
         silences
             .map(|(from, to)| (to.saturating_sub(from), from))
             .max()
@@ -79,19 +79,22 @@ impl Marks {
     }
 
     fn since(&self, at: u64) -> impl Iterator<Item = &Acknowledged> {
-        self.acknowledged.iter().filter(move |write| write.asked >= at)
+        self.acknowledged.iter().filter(move |write| write.sent_at >= at)
     }
 
-    /// How long after `at` a write was acknowledged that had been sent since.
-    pub(super) fn first_answer(&self, at: u64) -> Option<u64> {
-        self.since(at).next().map(|write| write.answered - at)
+    /// The time from `at` to the first acknowledgement of a write sent since then.
+    pub(super) fn time_to_first_ack(&self, at: u64) -> Option<u64> {
+        self.since(at).next().map(|write| write.acknowledged_at - at)
     }
 
-    /// The median time of the writes that were sent since `at`.
-    pub(super) fn usual(&self, at: u64) -> Option<u64> {
-        let mut took: Vec<u64> = self.since(at).map(|write| write.answered - write.asked).collect();
-        took.sort_unstable();
-        took.get(took.len() / 2).copied()
+    /// The median latency of the writes sent since `at`.
+    pub(super) fn median_latency(&self, at: u64) -> Option<u64> {
+        let mut latencies: Vec<u64> = self
+            .since(at)
+            .map(|write| write.acknowledged_at - write.sent_at)
+            .collect();
+        latencies.sort_unstable();
+        latencies.get(latencies.len() / 2).copied()
     }
 }
 
@@ -106,7 +109,7 @@ struct Shared {
     drill: u64,
     context: Context,
     begun: Instant,
-    marks: Mutex<Marks>,
+    probes: Mutex<ProbeResults>,
     stop: CancellationToken,
 }
 
@@ -121,7 +124,7 @@ impl Writers {
             drill,
             context: context.clone(),
             begun,
-            marks: Mutex::default(),
+            probes: Mutex::default(),
             stop: CancellationToken::new(),
         });
         let pause = Duration::from_secs(members.0.len() as u64) / load.writes_per_s;
@@ -133,35 +136,39 @@ impl Writers {
         Self { shared, tasks }
     }
 
-    /// As they are now.
-    pub(super) fn marks(&self) -> MutexGuard<'_, Marks> {
-        self.shared.marks()
+    /// The results so far.
+    pub(super) fn probes(&self) -> MutexGuard<'_, ProbeResults> {
+        self.shared.probes()
     }
 
-    /// How long nothing was acknowledged until now.
+    /// The time since the last acknowledgement.
     pub(super) fn silent_for(&self) -> Duration {
-        let last = self.marks().acknowledged.last().map_or(0, |write| write.answered);
+        let last = self
+            .probes()
+            .acknowledged
+            .last()
+            .map_or(0, |write| write.acknowledged_at);
         self.shared.begun.elapsed().saturating_sub(Duration::from_millis(last))
     }
 
-    pub(super) async fn stop(mut self) -> Marks {
+    pub(super) async fn stop(mut self) -> ProbeResults {
         self.shared.stop.cancel();
-        let _ = timeout(LAST_ANSWERS, async { while self.tasks.join_next().await.is_some() {} }).await;
-        std::mem::take(&mut self.marks())
+        let _ = timeout(DRAIN_TIMEOUT, async { while self.tasks.join_next().await.is_some() {} }).await;
+        std::mem::take(&mut self.probes())
     }
 }
 
 impl Shared {
-    fn marks(&self) -> MutexGuard<'_, Marks> {
-        self.marks.lock().unwrap_or_else(PoisonError::into_inner)
+    fn probes(&self) -> MutexGuard<'_, ProbeResults> {
+        self.probes.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     async fn write(self: Arc<Self>, own: usize, pause: Duration) {
         while !self.stop.is_cancelled() {
             let mark = {
-                let mut marks = self.marks();
-                marks.asked += 1;
-                marks.asked
+                let mut probes = self.probes();
+                probes.sent += 1;
+                probes.sent
             };
             let Ok(request) = RequestId::new(format!("drill-{}-{mark}", self.drill)) else {
                 return;
@@ -171,68 +178,72 @@ impl Shared {
                 ..self.context.clone()
             }));
             let request = v1::MarkDrillRequest { context, mark };
-            let asked = ms(self.begun.elapsed());
-            match self.ask(own, &request).await {
+            let sent_at = ms(self.begun.elapsed());
+            match self.send_with_retries(own, &request).await {
                 Ok(entry) => {
-                    let mut marks = self.marks();
-                    let answered = ms(self.begun.elapsed());
-                    marks.acknowledged.push(Acknowledged {
+                    let mut probes = self.probes();
+                    let acknowledged_at = ms(self.begun.elapsed());
+                    probes.acknowledged.push(Acknowledged {
                         mark,
                         entry,
-                        asked,
-                        answered,
+                        sent_at,
+                        acknowledged_at,
                     });
                 }
                 Err(status) => {
-                    let mut marks = self.marks();
-                    marks.refused += 1;
-                    marks.refusal = Some(status.message().to_owned());
+                    let mut probes = self.probes();
+                    probes.refused += 1;
+                    probes.refusal = Some(status.message().to_owned());
                     return;
                 }
             }
-            if mark.is_multiple_of(ONCE_MORE) {
-                // The log tells whether it took effect again.
-                let _ = self.ask(own, &request).await;
+            if mark.is_multiple_of(RESEND_EVERY) {
+                // The log shows whether the duplicate took effect.
+                let _ = self.send_with_retries(own, &request).await;
             }
-            // It goes on at once when it is to stop.
+            // Cancellation cuts the pause short.
             let _ = timeout(pause, self.stop.cancelled()).await;
         }
     }
 
-    /// Asks its own node and then the others, until there is an answer that asking again would not change.
-    async fn ask(&self, own: usize, request: &v1::MarkDrillRequest) -> Result<u64, Status> {
+    /// Tries the writer's own node and then the others, until the write succeeds or fails with a non-retryable error.
+    async fn send_with_retries(&self, own: usize, request: &v1::MarkDrillRequest) -> Result<u64, Status> {
         let mut round = 1;
         loop {
             for (_, node) in self.nodes.iter().cycle().skip(own).take(self.nodes.len()) {
-                let answer = call(node, request, ANSWERS_WITHIN * round).await;
-                let code = answer.as_ref().map_or_else(Status::code, |_| Code::Ok);
-                *self.marks().codes.entry(calls::word(code).to_owned()).or_default() += 1;
-                match answer {
-                    Ok(answer) => return Ok(answer.applied.and_then(|applied| applied.entry).unwrap_or_default()),
+                let response = call(node, request, REQUEST_TIMEOUT * round).await;
+                let code = response.as_ref().map_or_else(Status::code, |_| Code::Ok);
+                *self.probes().codes.entry(calls::word(code).to_owned()).or_default() += 1;
+                match response {
+                    Ok(response) => return Ok(response.applied.and_then(|applied| applied.entry).unwrap_or_default()),
                     Err(status) if write_again_after(&status).is_none() => return Err(status),
-                    Err(_) => sleep(AGAIN).await,
+                    Err(_) => sleep(RETRY_DELAY).await,
                 }
             }
-            round = LONGER_ROUNDS.min(round + 1);
+            round = MAX_TIMEOUT_FACTOR.min(round + 1);
         }
     }
 
-    /// A node may refuse such a read, but not answer it with less than was acknowledged.
+    /// A node may refuse a linearizable read, but its response must include every acknowledged write.
     async fn read(self: Arc<Self>, own: usize) {
         let (id, node) = &self.nodes[own];
         for consistency in [v1::Consistency::Quorum, v1::Consistency::Lease].into_iter().cycle() {
-            if timeout(READ_EVERY, self.stop.cancelled()).await.is_ok() {
+            if timeout(READ_INTERVAL, self.stop.cancelled()).await.is_ok() {
                 return;
             }
-            let known = self.marks().acknowledged.last().map_or(self.drill, |write| write.entry);
+            let known = self
+                .probes()
+                .acknowledged
+                .last()
+                .map_or(self.drill, |write| write.entry);
             let request = v1::GetHeadRequest {
                 consistency: consistency.into(),
             };
-            if let Ok(head) = call(node, &request, ANSWERS_WITHIN).await {
-                let mut marks = self.marks();
-                marks.reads += 1;
+            if let Ok(head) = call(node, &request, REQUEST_TIMEOUT).await {
+                let mut probes = self.probes();
+                probes.reads += 1;
                 if head.size <= known {
-                    marks
+                    probes
                         .stale
                         .get_or_insert(format!("node-{id} responded without entry {known}"));
                 }
@@ -245,32 +256,38 @@ impl Shared {
 mod tests {
     use super::*;
 
-    fn marks(times: &[(u64, u64)]) -> Marks {
-        let write = |&(asked, answered)| Acknowledged {
-            asked,
-            answered,
+    fn probes(times: &[(u64, u64)]) -> ProbeResults {
+        let write = |&(sent_at, acknowledged_at)| Acknowledged {
+            sent_at,
+            acknowledged_at,
             ..Acknowledged::default()
         };
-        Marks {
+        ProbeResults {
             acknowledged: times.iter().map(write).collect(),
-            ..Marks::default()
+            ..ProbeResults::default()
         }
     }
 
     #[test]
     fn silence_counts_from_the_beginning_and_to_the_end() {
         assert_eq!(
-            marks(&[(0, 100), (0, 300), (0, 900)]).longest_silence(1_000),
+            probes(&[(0, 100), (0, 300), (0, 900)]).longest_silence(1_000),
             (600, 300)
         );
-        assert_eq!(marks(&[(0, 100)]).longest_silence(1_000), (900, 100));
-        assert_eq!(marks(&[]).longest_silence(1_000), (1_000, 0));
+        assert_eq!(probes(&[(0, 100)]).longest_silence(1_000), (900, 100));
+        assert_eq!(probes(&[]).longest_silence(1_000), (1_000, 0));
     }
 
     #[test]
     fn an_answer_that_was_on_its_way_is_no_recovery() {
-        let marks = marks(&[(490, 510), (520, 1_400), (1_500, 1_510), (1_600, 1_620)]);
-        assert_eq!((marks.first_answer(500), marks.usual(500)), (Some(900), Some(20)));
-        assert_eq!((marks.first_answer(2_000), marks.usual(2_000)), (None, None));
+        let probes = probes(&[(490, 510), (520, 1_400), (1_500, 1_510), (1_600, 1_620)]);
+        assert_eq!(
+            (probes.time_to_first_ack(500), probes.median_latency(500)),
+            (Some(900), Some(20))
+        );
+        assert_eq!(
+            (probes.time_to_first_ack(2_000), probes.median_latency(2_000)),
+            (None, None)
+        );
     }
 }

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use super::probe_writes::Marks;
+use super::probe_writes::ProbeResults;
 use crate::layout::{Column, Layout, or_dash};
 
 /// So many earlier runs stand in a report.
@@ -60,20 +60,20 @@ pub(super) struct Writes {
 }
 
 impl Writes {
-    pub(super) fn of(marks: Marks) -> Self {
-        let acknowledged = marks.acknowledged.len() as u64;
+    pub(super) fn of(probes: ProbeResults) -> Self {
+        let acknowledged = probes.acknowledged.len() as u64;
         let mut each_second = Vec::new();
-        for write in &marks.acknowledged {
-            let second = (write.answered / 1000) as usize;
+        for write in &probes.acknowledged {
+            let second = (write.acknowledged_at / 1000) as usize;
             each_second.resize(each_second.len().max(second + 1), 0);
             each_second[second] += 1;
         }
         Self {
-            asked: marks.asked,
+            asked: probes.sent,
             acknowledged,
-            refused: marks.refused,
-            unknown: marks.asked - acknowledged - marks.refused,
-            codes: marks.codes,
+            refused: probes.refused,
+            unknown: probes.sent - acknowledged - probes.refused,
+            codes: probes.codes,
             each_second,
         }
     }

@@ -19,7 +19,7 @@ use super::judge::{self, Observations};
 use super::lanes::Lanes;
 use super::members::Members;
 use super::plan::refused;
-use super::probe_writes::{Marks, Writers};
+use super::probe_writes::{ProbeResults, Writers};
 use super::readiness::Readiness;
 use super::recovery::{Alarms, alarms, all_back, new_alarms};
 use super::report::{Report, Writes};
@@ -71,7 +71,7 @@ impl Run {
         let steady = async |when| {
             let since = ms(begun.elapsed());
             sleep(WATCHED).await;
-            judge::steady(drill, when, writers.marks().usual(since))
+            judge::steady(drill, when, writers.probes().median_latency(since))
         };
         let course = async {
             let at_first = steady("before").await;
@@ -81,7 +81,7 @@ impl Run {
             }
             lanes = drill.lanes.as_ref().map(|wanted| Lanes::start(wanted, &scene, members));
             let over = faults.carry_out(drill, self.screening()).await;
-            let newest = writers.marks().newest();
+            let newest = writers.probes().newest();
             let back = all_back(members, newest, &before, over, self.back_within()).await;
             seen.expected.push(judge::back(drill, &back));
             if lanes.is_some() {
@@ -120,10 +120,10 @@ impl Run {
             }
         }
 
-        let marks = writers.stop().await;
-        let silence = marks.longest_silence(watched);
+        let probes = writers.stop().await;
+        let silence = probes.longest_silence(watched);
         seen.expected.insert(0, judge::answering(drill, silence));
-        let alarms = self.look_back(&mut seen, &faults, &marks, &before).await;
+        let alarms = self.look_back(&mut seen, &faults, &probes, &before).await;
         seen.promises.extend(readiness.check());
         if let (Some(before), Ok(Some(after))) = (personal_before, members.personal_copies().await) {
             seen.promises.extend(judge::personal_data(before.lost, &after));
@@ -143,7 +143,7 @@ impl Run {
             began_at,
             seconds: begun.elapsed().as_secs_f64(),
             entry,
-            writes: Writes::of(marks),
+            writes: Writes::of(probes),
             silent_ms: silence.0,
             faults: seen.faults,
             checks: [seen.promises, seen.expected].concat(),
@@ -158,7 +158,7 @@ impl Run {
         &self,
         seen: &mut Observations,
         faults: &Faults<'_>,
-        marks: &Marks,
+        probes: &ProbeResults,
         before: &Alarms,
     ) -> Vec<String> {
         // What took effect twice stands behind what was acknowledged.
@@ -167,20 +167,20 @@ impl Run {
             .log_size()
             .await
             .saturating_sub(1)
-            .max(marks.newest())
+            .max(probes.newest())
             .max(faults.drill);
         // The last writes, too, have to be everywhere before anybody is asked for them.
         let _ = all_back(&self.members, last, before, Instant::now(), WATCHED).await;
         let (logs, unread) = log::of_each(&self.members, faults.drill, last).await;
         let barrier_orders = self.drill.lanes.as_ref().map(|_| faults.scene.barrier_orders());
-        seen.promises = log::promises(&logs, marks, barrier_orders.as_deref());
+        seen.promises = log::promises(&logs, probes, barrier_orders.as_deref());
         let done = faults.done();
         seen.promises.extend(judge::disks(&done));
         seen.unseen = seen.unseen.take().or(unread);
-        seen.acknowledged = marks.acknowledged.len();
+        seen.acknowledged = probes.acknowledged.len();
         seen.faults = done
             .iter()
-            .map(|done| judge::fault(done, marks, &logs, self.speed()))
+            .map(|done| judge::fault(done, probes, &logs, self.speed()))
             .collect();
         let mut alarms: Vec<String> = new_alarms(&self.members, before)
             .await

@@ -1,12 +1,12 @@
-//! Raw readings take less room when their images are stored as differences: neighbouring columns are alike, so that most of the high
-//! bytes are 0. What is left is coded by how often each byte occurs. Nothing is lost: what comes back has the digest that it had.
+//! Lossless compression of raw readings. Images are delta-encoded: neighbouring columns are similar, so most high bytes are 0.
+//! The result is Huffman-coded. Decompressed content has its original digest.
 //!
 //! ```text
-//! "PBLS"  u32 length  u16 pictures, each: u32 pixels of a column  u32 strips, each: u32 offset  u32 length
-//! DEFLATE of: all that is in no strip, in its order; then for each picture the high bytes of all its differences, then the low ones
+//! "PBLS"  u32 length  u16 pictures, each: u32 pixels per column  u32 strips, each: u32 offset  u32 length
+//! DEFLATE of: all bytes outside strips, in order; then for each picture the high bytes of all its deltas, then the low bytes
 //! ```
-//! Integers are big-endian. A strip is a run of 16-bit pixels, column after column. The difference is the one to the same pixel
-//! of the column before, in the order of the strips, twice its amount, less 1 if it is negative.
+//! Integers are big-endian. A strip is a run of 16-bit pixels, column after column. A delta is the difference from the same pixel
+//! of the previous column, in strip order, zigzag-encoded: twice its magnitude, less 1 if it is negative.
 
 use std::ops::Range;
 
@@ -24,34 +24,34 @@ use prost::Message as _;
 use super::pack::BLOB_BYTES;
 
 const MAGIC: &[u8; 4] = b"PBLS";
-/// Raw DEFLATE without a search for repetitions: noise has none.
+/// Raw DEFLATE without match search: noise has no repetitions.
 const WINDOW_BITS: i32 = -15;
 const HUFFMAN_ONLY: i32 = 2;
 
 /// The strips of an image at one energy.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Picture {
-    /// Pixels of a column.
+    /// Pixels per column.
     height: usize,
-    /// Where their bytes are, in the order of the image.
+    /// Byte ranges of the strips, in image order.
     strips: Vec<Range<usize>>,
 }
 
-/// The same in less room; `None` if it has no images, or would not become smaller.
-pub(super) fn squeeze(content: &Bytes) -> Option<Vec<u8>> {
+/// Compresses `content`; `None` if it has no images or would not shrink.
+pub(super) fn compress(content: &Bytes) -> Option<Vec<u8>> {
     let pictures = pictures(content).ok()?;
     if pictures.is_empty() {
         return None;
     }
     let mut bytes = Vec::with_capacity(content.len());
     let mut end = 0;
-    for strip in in_order(&pictures) {
+    for strip in sorted_strips(&pictures) {
         bytes.extend_from_slice(content.get(end..strip.start)?);
         end = strip.end;
     }
     bytes.extend_from_slice(&content[end..]);
     for picture in &pictures {
-        put_differences(picture, content, &mut bytes);
+        encode_deltas(picture, content, &mut bytes);
     }
     let mut out = Vec::with_capacity(content.len() * 2 / 3);
     out.put_slice(MAGIC);
@@ -73,10 +73,10 @@ pub(super) fn squeeze(content: &Bytes) -> Option<Vec<u8>> {
     (status == TDEFLStatus::Done && out.len() < content.len()).then_some(out)
 }
 
-/// What has this digest and was stored in these bytes, squeezed or as it is; `None` if they are damaged.
+/// Decodes stored bytes, compressed or not, and verifies the digest; `None` if they are corrupt.
 pub(super) fn open(stored: Vec<u8>, digest: Digest) -> Option<Bytes> {
     if stored.starts_with(MAGIC)
-        && let Some(content) = expand(&stored)
+        && let Some(content) = decompress(&stored)
         && Digest::of(&content) == digest
     {
         return Some(content.into());
@@ -84,7 +84,7 @@ pub(super) fn open(stored: Vec<u8>, digest: Digest) -> Option<Bytes> {
     (Digest::of(&stored) == digest).then(|| stored.into())
 }
 
-fn expand(stored: &[u8]) -> Option<Vec<u8>> {
+fn decompress(stored: &[u8]) -> Option<Vec<u8>> {
     let mut from = stored.get(MAGIC.len()..)?;
     let length = from.try_get_u32().ok()? as usize;
     if length > BLOB_BYTES {
@@ -112,7 +112,7 @@ fn expand(stored: &[u8]) -> Option<Vec<u8>> {
     }
     let mut content = vec![0; length];
     let (mut taken, mut end) = (0, 0);
-    for strip in in_order(&pictures) {
+    for strip in sorted_strips(&pictures) {
         let gap = strip.start.checked_sub(end)?;
         content
             .get_mut(end..strip.start)?
@@ -121,18 +121,18 @@ fn expand(stored: &[u8]) -> Option<Vec<u8>> {
     }
     let gap = length.checked_sub(end)?;
     content[end..].copy_from_slice(bytes.get(taken..taken + gap)?);
-    let mut differences = bytes.get(taken + gap..)?;
+    let mut deltas = bytes.get(taken + gap..)?;
     for picture in &pictures {
-        let (high, rest) = differences.split_at_checked(picture.pixels())?;
+        let (high, rest) = deltas.split_at_checked(picture.pixels())?;
         let (low, rest) = rest.split_at_checked(picture.pixels())?;
-        take_differences(picture, high, low, &mut content)?;
-        differences = rest;
+        decode_deltas(picture, high, low, &mut content)?;
+        deltas = rest;
     }
     Some(content)
 }
 
-/// All strips as they lie in the content.
-fn in_order(pictures: &[Picture]) -> Vec<Range<usize>> {
+/// All strips, sorted by offset.
+fn sorted_strips(pictures: &[Picture]) -> Vec<Range<usize>> {
     let mut strips: Vec<_> = pictures.iter().flat_map(|picture| picture.strips.clone()).collect();
     strips.sort_unstable_by_key(|strip| (strip.start, strip.end));
     strips
@@ -144,7 +144,7 @@ impl Picture {
     }
 }
 
-fn put_differences(picture: &Picture, content: &[u8], out: &mut Vec<u8>) {
+fn encode_deltas(picture: &Picture, content: &[u8], out: &mut Vec<u8>) {
     let strips = picture.strips.iter().map(|strip| &content[strip.clone()]);
     let pixels: Vec<u16> = strips
         .flat_map(|strip| {
@@ -158,18 +158,18 @@ fn put_differences(picture: &Picture, content: &[u8], out: &mut Vec<u8>) {
     let (high, low) = out[begin..].split_at_mut(pixels.len());
     let before = std::iter::repeat_n(&0, picture.height).chain(&pixels);
     for (((pixel, before), high), low) in pixels.iter().zip(before).zip(high).zip(low) {
-        let difference = pixel.wrapping_sub(*before).cast_signed();
-        [*high, *low] = ((difference << 1) ^ (difference >> 15)).to_be_bytes();
+        let delta = pixel.wrapping_sub(*before).cast_signed();
+        [*high, *low] = ((delta << 1) ^ (delta >> 15)).to_be_bytes();
     }
 }
 
-fn take_differences(picture: &Picture, high: &[u8], low: &[u8], content: &mut [u8]) -> Option<()> {
+fn decode_deltas(picture: &Picture, high: &[u8], low: &[u8], content: &mut [u8]) -> Option<()> {
     let mut pixels: Vec<u16> = Vec::with_capacity(high.len());
     for (at, (high, low)) in high.iter().zip(low).enumerate() {
-        let folded = u16::from_be_bytes([*high, *low]);
-        let difference = (folded >> 1) ^ 0_u16.wrapping_sub(folded & 1);
+        let zigzag = u16::from_be_bytes([*high, *low]);
+        let delta = (zigzag >> 1) ^ 0_u16.wrapping_sub(zigzag & 1);
         let before = at.checked_sub(picture.height).map_or(0, |before| pixels[before]);
-        pixels.push(before.wrapping_add(difference));
+        pixels.push(before.wrapping_add(delta));
     }
     let mut pixels = pixels.into_iter();
     for strip in &picture.strips {
@@ -180,13 +180,13 @@ fn take_differences(picture: &Picture, high: &[u8], low: &[u8], content: &mut [u
     Some(())
 }
 
-/// The pictures in what a source brought in one pass; none if it is no scanner.
-fn pictures(kept: &Bytes) -> Result<Vec<Picture>, CodecError> {
-    let from = &mut Reader::new(kept);
+/// The pictures in one source's readings of one pass; none if the source is not a scanner.
+fn pictures(readings: &Bytes) -> Result<Vec<Picture>, CodecError> {
+    let from = &mut Reader::new(readings);
     let mut pictures: Vec<Picture> = Vec::new();
     for _ in 0..u32::take(from)? {
         let length = u32::take(from)? as usize;
-        let body = kept.slice_ref(from.take(length, "reading")?);
+        let body = readings.slice_ref(from.take(length, "reading")?);
         let signature = u32::take(from)? as usize;
         from.take(signature, "signature")?;
         let Some(Content::ImageStrip(strip)) = ReadingBody::decode(body).ok().and_then(|body| body.content) else {
@@ -194,12 +194,12 @@ fn pictures(kept: &Bytes) -> Result<Vec<Picture>, CodecError> {
         };
         let height = strip.height as usize;
         for (energy, image) in strip.energies.iter().enumerate() {
-            // Its bytes are part of the whole: nothing was copied.
-            let Some(start) = (image.pixels.as_ptr() as usize).checked_sub(kept.as_ptr() as usize) else {
+            // Decoding is zero-copy, so the pixels point into `readings`.
+            let Some(start) = (image.pixels.as_ptr() as usize).checked_sub(readings.as_ptr() as usize) else {
                 continue;
             };
             let end = start + image.pixels.len();
-            if height == 0 || end > kept.len() || image.pixels.len() % 2 != 0 {
+            if height == 0 || end > readings.len() || image.pixels.len() % 2 != 0 {
                 continue;
             }
             if pictures.len() <= energy {
@@ -223,7 +223,7 @@ pub(super) mod tests {
 
     use super::*;
 
-    fn kept(contents: Vec<Content>) -> Bytes {
+    fn encode_readings(contents: Vec<Content>) -> Bytes {
         let signed = |content| SignedReading {
             body: ReadingBody {
                 device: "l1-xray".to_owned(),
@@ -236,7 +236,7 @@ pub(super) mod tests {
         to_bytes(&contents.into_iter().map(signed).collect::<Vec<_>>()).into()
     }
 
-    /// Strips of a scan: like their neighbours but for some noise.
+    /// Strips of a scan, in which neighbouring columns differ only by noise.
     fn strips(height: u32, widths: &[u32], energies: usize, noise: u16, seed: u64) -> Bytes {
         let mut state = seed;
         let mut random = move || {
@@ -263,10 +263,10 @@ pub(super) mod tests {
                 ..ImageStrip::default()
             })
         };
-        kept(widths.iter().map(strip).collect())
+        encode_readings(widths.iter().map(strip).collect())
     }
 
-    /// What a scanner brings in one pass.
+    /// A scanner's readings of one pass.
     pub(in crate::blobs) fn scan(seed: u64) -> Bytes {
         strips(200, &[6, 6, 3], 2, 60, seed)
     }
@@ -274,23 +274,23 @@ pub(super) mod tests {
     #[test]
     fn an_image_takes_less_room_and_comes_back_as_it_was() {
         let content = strips(400, &[20, 20, 1, 9], 2, 60, 3);
-        let squeezed = squeeze(&content).unwrap();
+        let compressed = compress(&content).unwrap();
         assert!(
-            squeezed.len() * 5 < content.len() * 3,
+            compressed.len() * 5 < content.len() * 3,
             "{} of {}",
-            squeezed.len(),
+            compressed.len(),
             content.len()
         );
-        assert_eq!(open(squeezed, Digest::of(&content)), Some(content));
+        assert_eq!(open(compressed, Digest::of(&content)), Some(content));
     }
 
     #[test]
     fn every_damaged_byte_of_a_head_is_noticed() {
         let content = scan(5);
-        let (squeezed, digest) = (squeeze(&content).unwrap(), Digest::of(&content));
+        let (compressed, digest) = (compress(&content).unwrap(), Digest::of(&content));
         for at in 0..60 {
             for damage in 1..=u8::MAX {
-                let mut damaged = squeezed.clone();
+                let mut damaged = compressed.clone();
                 damaged[at] ^= damage;
                 assert!(
                     open(damaged, digest).is_none_or(|opened| opened == content),
@@ -304,12 +304,12 @@ pub(super) mod tests {
     fn what_has_no_images_stays_as_it_is() {
         let weighing = Content::Weighing(Weighing::default());
         for content in [
-            kept(vec![weighing]),
-            kept(Vec::new()),
+            encode_readings(vec![weighing]),
+            encode_readings(Vec::new()),
             Bytes::from_static(b"PBLSthing"),
             Bytes::new(),
         ] {
-            assert_eq!(squeeze(&content), None);
+            assert_eq!(compress(&content), None);
             assert_eq!(open(content.to_vec(), Digest::of(&content)), Some(content));
         }
     }
@@ -322,12 +322,12 @@ pub(super) mod tests {
         ) {
             let content = strips(height, &widths, energies, noise, seed);
             let digest = Digest::of(&content);
-            if let Some(mut squeezed) = squeeze(&content) {
-                prop_assert_eq!(open(squeezed.clone(), digest), Some(content.clone()));
-                let at = damage.0 as usize % squeezed.len();
-                squeezed[at] ^= damage.1.max(1);
-                // Bits that pad the end say nothing.
-                prop_assert!(open(squeezed, digest).is_none_or(|opened| opened == content));
+            if let Some(mut compressed) = compress(&content) {
+                prop_assert_eq!(open(compressed.clone(), digest), Some(content.clone()));
+                let at = damage.0 as usize % compressed.len();
+                compressed[at] ^= damage.1.max(1);
+                // Trailing padding bits carry no data.
+                prop_assert!(open(compressed, digest).is_none_or(|opened| opened == content));
             }
         }
     }

@@ -10,7 +10,7 @@
 //! |---|---|
 //! | `mod` | the folder: putting together, getting, full packs |
 //! | `pack` | a file of blobs |
-//! | `compression` | images in less room |
+//! | `compression` | lossless compression of images |
 //! | `table` | where the blobs of a full pack are |
 //! | `removing` | deleting some |
 
@@ -50,7 +50,7 @@ struct Inner {
     disk: Arc<dyn Disk>,
     folder: PathBuf,
     pack_bytes: u64,
-    /// New packs hold images in less room.
+    /// New packs hold lossless compression of images.
     squeezes: AtomicBool,
     queue: Mutex<PutQueue>,
     /// The pack that is written; none at the beginning and after a failure. Held while writing.
@@ -324,8 +324,8 @@ impl Inner {
             if fresh.contains_key(&digest) || self.holds(digest) {
                 continue;
             }
-            let squeezed = (pack.format == Format::Squeezed).then(|| compression::squeeze(&content));
-            let content = squeezed.flatten().map_or(content, Bytes::from);
+            let compressed = (pack.format == Format::Squeezed).then(|| compression::compress(&content));
+            let content = compressed.flatten().map_or(content, Bytes::from);
             let length = pack.length + piece.len() as u64;
             if length > pack::HEAD as u64 && length + pack::record_bytes(&content) > self.pack_bytes {
                 self.keep(&mut pack, &mut piece, std::mem::take(&mut fresh))?;

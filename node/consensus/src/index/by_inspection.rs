@@ -1,7 +1,7 @@
-//! The course of each inspection: the numbers of all entries about it, as they stand in the index.
+//! The index by inspection: for each inspection, a posting list of the log entries about it.
 //!
-//! A course is a list of ascending numbers, each as the distance to the one before it in base 128, low digits first, with
-//! the high bit set on all digits but the last. Ten entries that lie a few thousand apart take some twenty bytes.
+//! A posting list holds ascending entry numbers as delta-encoded varints (LEB128): base 128, low digits first, with the high
+//! bit set on all digits but the last. Ten entries a few thousand apart take about twenty bytes.
 
 use std::collections::{BTreeSet, HashMap};
 use std::io;
@@ -16,23 +16,23 @@ use crate::index::state_store::{
 };
 use crate::storage::encoding::invalid;
 
-/// Adds the number after `last` to a course.
-fn push(course: &mut Vec<u8>, last: Option<u64>, entry: u64) {
+/// Appends `entry` to a posting list that ends with `last`.
+fn push(postings: &mut Vec<u8>, last: Option<u64>, entry: u64) {
     let mut rest = last.map_or(entry, |last| entry - last);
     while rest >= 0x80 {
-        course.push(rest as u8 | 0x80);
+        postings.push(rest as u8 | 0x80);
         rest >>= 7;
     }
-    course.push(rest as u8);
+    postings.push(rest as u8);
 }
 
-/// The entries of a course, ascending.
-pub(crate) fn entries(course: &[u8]) -> io::Result<Vec<u64>> {
+/// Decodes a posting list into ascending entry numbers.
+pub(crate) fn entries(postings: &[u8]) -> io::Result<Vec<u64>> {
     let damaged = || invalid("a list of entries in the index is damaged");
     let mut entries: Vec<u64> = Vec::new();
-    let mut digits = course.iter();
+    let mut digits = postings.iter();
     while let Some(first) = digits.next() {
-        let mut distance = u64::from(first & 0x7f);
+        let mut delta = u64::from(first & 0x7f);
         let (mut digit, mut shift) = (first, 7);
         while digit & 0x80 != 0 {
             digit = digits.next().ok_or_else(damaged)?;
@@ -40,12 +40,12 @@ pub(crate) fn entries(course: &[u8]) -> io::Result<Vec<u64>> {
             if shift > 63 || part << shift >> shift != part {
                 return Err(damaged());
             }
-            distance |= part << shift;
+            delta |= part << shift;
             shift += 7;
         }
         let next = match entries.last() {
-            None => distance,
-            Some(last) if distance > 0 => last.checked_add(distance).ok_or_else(damaged)?,
+            None => delta,
+            Some(last) if delta > 0 => last.checked_add(delta).ok_or_else(damaged)?,
             Some(_) => return Err(damaged()),
         };
         entries.push(next);
@@ -53,22 +53,22 @@ pub(crate) fn entries(course: &[u8]) -> io::Result<Vec<u64>> {
     Ok(entries)
 }
 
-/// A course that may still grow.
+/// A posting list that may still grow.
 #[derive(Debug)]
-struct OpenCourse {
-    course: Vec<u8>,
+struct OpenPostingList {
+    postings: Vec<u8>,
     last: Option<u64>,
 }
 
-/// Turns entries into what the store is to hold. Keeps the courses of open inspections at hand, no others.
+/// Turns log entries into index writes. Caches the posting lists of open inspections only.
 #[derive(Debug, Default)]
-pub(crate) struct Courses {
-    open: HashMap<u64, OpenCourse>,
+pub(crate) struct PostingLists {
+    open: HashMap<u64, OpenPostingList>,
 }
 
-impl Courses {
-    /// A batch for entries that follow what the store holds. Reads from the store what it does not know about them.
-    pub(crate) fn note(&mut self, store: &dyn StateStore, entries: &[(u64, Bytes)]) -> io::Result<StateBatch> {
+impl PostingLists {
+    /// Builds the batch for the entries that follow those in the store. Loads uncached posting lists from the store.
+    pub(crate) fn index(&mut self, store: &dyn StateStore, entries: &[(u64, Bytes)]) -> io::Result<StateBatch> {
         let mut batch = StateBatch::default();
         let (mut touched, mut closed) = (BTreeSet::new(), Vec::new());
         for (entry, leaf) in entries {
@@ -85,11 +85,11 @@ impl Courses {
                 let open = match self.open.entry(no) {
                     std::collections::hash_map::Entry::Occupied(known) => known.into_mut(),
                     std::collections::hash_map::Entry::Vacant(place) => {
-                        place.insert(OpenCourse::load(store, no, opens)?)
+                        place.insert(OpenPostingList::load(store, no, opens)?)
                     }
                 };
                 if open.last.is_none_or(|last| last < *entry) {
-                    push(&mut open.course, open.last, *entry);
+                    push(&mut open.postings, open.last, *entry);
                     open.last = Some(*entry);
                 }
                 touched.insert(no);
@@ -104,11 +104,11 @@ impl Courses {
         if let Some((last, _)) = entries.last() {
             batch.puts.push((INDEXED.to_vec(), (last + 1).to_be_bytes().to_vec()));
         }
-        let courses = touched.into_iter().filter_map(|no| {
+        let lists = touched.into_iter().filter_map(|no| {
             let open = self.open.get(&no)?;
-            Some((inspection_key(no), open.course.clone()))
+            Some((inspection_key(no), open.postings.clone()))
         });
-        batch.puts.extend(courses);
+        batch.puts.extend(lists);
         for no in closed {
             self.open.remove(&no);
         }
@@ -116,15 +116,15 @@ impl Courses {
     }
 }
 
-impl OpenCourse {
-    /// What the store holds of an inspection; nothing yet when it opens just now.
+impl OpenPostingList {
+    /// Loads an inspection's posting list; it is empty if the inspection is just opening.
     fn load(store: &dyn StateStore, no: u64, opens: bool) -> io::Result<Self> {
-        let course = match opens {
+        let postings = match opens {
             true => Vec::new(),
             false => store.get(&inspection_key(no))?.unwrap_or_default(),
         };
-        let last = entries(&course)?.last().copied();
-        Ok(Self { course, last })
+        let last = entries(&postings)?.last().copied();
+        Ok(Self { postings, last })
     }
 }
 
@@ -134,25 +134,25 @@ mod tests {
 
     use super::*;
 
-    fn course(numbers: &[u64]) -> Vec<u8> {
-        let mut course = Vec::new();
+    fn postings(numbers: &[u64]) -> Vec<u8> {
+        let mut postings = Vec::new();
         let mut last = None;
         for number in numbers {
-            push(&mut course, last, *number);
+            push(&mut postings, last, *number);
             last = Some(*number);
         }
-        course
+        postings
     }
 
     #[test]
     fn ten_entries_some_thousand_apart_take_about_twenty_bytes() {
         let numbers: Vec<u64> = (0..10).map(|number| 9_000_000 + number * 3_000).collect();
-        assert_eq!(course(&numbers).len(), 4 + 9 * 2);
+        assert_eq!(postings(&numbers).len(), 4 + 9 * 2);
     }
 
     /// `cargo test -p portcullis-consensus --lib a_million_inspections -- --ignored --nocapture`
     #[test]
-    #[ignore = "a measurement of minutes: making the index of a million closed inspections, its size, opening it again"]
+    #[ignore = "manual: a measurement of minutes: making the index of a million closed inspections, its size, opening it again"]
     fn a_million_inspections_of_ten_entries() {
         use crate::index::sled_store::SledStore;
 
@@ -163,13 +163,13 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("sled");
         let store = SledStore::open(&path).unwrap();
-        let mut courses = Courses::default();
+        let mut posting_lists = PostingLists::default();
         let started = std::time::Instant::now();
         let mut making = std::time::Duration::ZERO;
         let mut next = 0;
         while next < COUNT * EACH {
             let until = (next + 16 * 1024).min(COUNT * EACH);
-            // Groups of inspections go through their ten steps side by side.
+            // Groups of inspections go through their ten steps concurrently.
             let entries: Vec<(u64, Bytes)> = (next..until)
                 .map(|entry| {
                     let (group, within) = (entry / (OPEN * EACH), entry % (OPEN * EACH));
@@ -178,7 +178,7 @@ mod tests {
                 })
                 .collect();
             let since = std::time::Instant::now();
-            let batch = courses.note(&store, &entries).unwrap();
+            let batch = posting_lists.index(&store, &entries).unwrap();
             store.apply(batch).unwrap();
             store.flush().unwrap();
             making += since.elapsed();
@@ -190,7 +190,7 @@ mod tests {
             started.elapsed().as_secs_f64(),
             (started.elapsed() - making).as_secs_f64(),
             store.disk_bytes() >> 20,
-            courses.open.len(),
+            posting_lists.open.len(),
         );
         drop(store);
         let resident = samples::resident();
@@ -198,8 +198,8 @@ mod tests {
         let store = SledStore::open(&path).unwrap();
         let opened = since.elapsed();
         for no in (0..COUNT).step_by(997) {
-            let course = store.get(&inspection_key(no)).unwrap().unwrap();
-            assert_eq!(entries(&course).unwrap().len() as u64, EACH);
+            let postings = store.get(&inspection_key(no)).unwrap().unwrap();
+            assert_eq!(entries(&postings).unwrap().len() as u64, EACH);
         }
         eprintln!(
             "opened again in {} ms; {} MB more resident after 1000 look-ups",
@@ -259,7 +259,7 @@ mod tests {
         #[test]
         fn a_course_reads_back(numbers in prop::collection::btree_set(any::<u64>(), 0..40)) {
             let numbers: Vec<u64> = numbers.into_iter().collect();
-            prop_assert_eq!(entries(&course(&numbers)).unwrap(), numbers);
+            prop_assert_eq!(entries(&postings(&numbers)).unwrap(), numbers);
         }
 
         #[test]

@@ -31,7 +31,7 @@ use crate::catch_up::entries::read_entries;
 use crate::catch_up::fetch::Fetcher;
 use crate::decision_log::load::LogLoad;
 use crate::errors::ReadError;
-use crate::index::by_inspection::Courses;
+use crate::index::by_inspection::PostingLists;
 use crate::index::sled_store::{SledStore, mark_damaged, move_aside};
 use crate::index::state_store::{StateStore, inspection_key};
 use crate::state::checkpoint::Checkpoint;
@@ -171,7 +171,7 @@ impl Index {
         let mut applied = replica.applied.subscribe();
         // What was replayed before this began has to be indexed also when nothing new is applied.
         applied.mark_changed();
-        let mut courses = Courses::default();
+        let mut posting_lists = PostingLists::default();
         let mut unflushed: Option<Unflushed> = None;
         let mut load = LogLoad::new(replica.ledger.checkpoint().log_size);
         let mut asked = false;
@@ -195,8 +195,8 @@ impl Index {
             // The other way round, the store is ahead of what has been replayed so far.
             while self.indexed() <= head.log_size {
                 let from = self.indexed();
-                let (kept, written) = self.step(fetcher, stop, courses, head, most).await?;
-                courses = kept;
+                let (kept, written) = self.step(fetcher, stop, posting_lists, head, most).await?;
+                posting_lists = kept;
                 let Some(checkpoint) = written else { break };
                 let sum = unflushed.get_or_insert_with(|| Unflushed {
                     since: Instant::now(),
@@ -267,10 +267,10 @@ impl Index {
         &self,
         fetcher: &Fetcher,
         stop: &CancellationToken,
-        mut courses: Courses,
+        mut posting_lists: PostingLists,
         head: Checkpoint,
         most: usize,
-    ) -> io::Result<(Courses, Option<Option<Checkpoint>>)> {
+    ) -> io::Result<(PostingLists, Option<Option<Checkpoint>>)> {
         let from = self.indexed();
         let mut entries: Vec<(u64, Bytes)> = Vec::new();
         let mut next = from;
@@ -281,14 +281,14 @@ impl Index {
                 .min(most);
             let read = tokio::select! {
                 read = read_entries(fetcher, next, want) => read,
-                () = stop.cancelled() => return Ok((courses, None)),
+                () = stop.cancelled() => return Ok((posting_lists, None)),
             };
             match read {
                 Ok(read) => entries.extend(read),
                 Err(ReadError::Storage(error)) => return Err(io::Error::other(error)),
                 Err(error) if entries.is_empty() => {
                     tracing::warn!(%error, "the index is waiting for decision log entries");
-                    return Ok((courses, None));
+                    return Ok((posting_lists, None));
                 }
                 // What there is goes in first.
                 Err(_) => break,
@@ -297,18 +297,18 @@ impl Index {
         }
         let checkpoint = (next == head.log_size).then_some(head);
         let Some(store) = self.store() else {
-            return Ok((courses, None));
+            return Ok((posting_lists, None));
         };
         let writing = move || {
-            let mut batch = courses.note(&*store, &entries)?;
+            let mut batch = posting_lists.index(&*store, &entries)?;
             batch.checkpoint = checkpoint;
             store.apply(batch)?;
-            Ok(courses)
+            Ok(posting_lists)
         };
         let written = fetcher.replica.blocking.run(writing).await;
-        let courses = self.noted(written)?;
+        let posting_lists = self.noted(written)?;
         self.indexed.send_replace(Some(next));
-        Ok((courses, Some(checkpoint)))
+        Ok((posting_lists, Some(checkpoint)))
     }
 
     /// Numbers of all entries about an inspection, ascending.

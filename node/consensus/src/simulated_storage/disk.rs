@@ -1,9 +1,8 @@
-//! A disk in memory that does what disks do at the worst moment.
+//! An in-memory disk with fault injection and worst-case crash behaviour.
 //!
-//! What was written and not synced is lost at a crash in pieces of 512 bytes, each or not, in no order. Creations, renames and
-//! removals that were not synced with their folder are lost from some moment on, because file systems journal them in order.
-//! A byte that was synced stays, once the sync has taken its time. Calls can be made to fail, to be slow, to find the disk full,
-//! or to be the last ones.
+//! A crash loses unsynced writes in 512-byte sectors, each independently and in no order. Creations, renames and removals
+//! whose directory was not synced are lost from some point on, because file systems journal them in order. Synced bytes
+//! survive once the sync has completed. Injectable faults: I/O errors, latency, a full disk, and permanent disk failure.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -16,51 +15,51 @@ use super::file::File;
 use crate::storage::blocking::Blocking;
 use crate::storage::disk::{Disk, DiskFile, Lock, RandomAccess};
 
-/// Codes of the operating system.
+/// OS error codes (errno).
 const EIO: i32 = 5;
 const ENOSPC: i32 = 28;
 
 /// Calls that can be made to fail.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Call {
-    /// Of a file's content.
+    /// A file write.
     Write,
-    /// Of a file.
+    /// A file sync.
     Sync,
-    /// Of a folder.
+    /// A directory sync.
     SyncDir,
-    /// Of a file's content.
+    /// A file read.
     Read,
 }
 
-/// How long syncs take: each a time drawn evenly from a range.
+/// Sync latency, drawn uniformly from a range.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Latency {
-    /// The shortest.
+    /// The minimum.
     pub least: Duration,
-    /// The longest.
+    /// The maximum.
     pub most: Duration,
 }
 
 type Shared = Arc<Mutex<File>>;
 
-/// What had the names that one call changed, while it is not certain that the disk has that.
+/// Undo record of one call's directory changes, kept until they are certainly durable.
 #[derive(Debug)]
-struct Renamed {
+struct JournalEntry {
     at: Duration,
-    /// When a sync of a folder that was asked for makes it durable.
+    /// When a requested directory sync makes it durable.
     durable: Option<Duration>,
     before: Vec<(PathBuf, Option<Shared>)>,
 }
 
-/// Which calls fail, from when on.
+/// An injected fault: which calls fail, and from when.
 #[derive(Debug, Clone)]
-struct Failing {
+struct Fault {
     call: Call,
-    /// Only files with this folder in their path.
+    /// Only files with this directory in their path.
     folder: Option<String>,
     after: u64,
-    /// Only so many; then the disk works again.
+    /// Number of failures before the disk recovers.
     times: u64,
     code: i32,
 }
@@ -68,32 +67,31 @@ struct Failing {
 #[derive(Debug, Default)]
 struct Contents {
     names: BTreeMap<PathBuf, Shared>,
-    journal: Vec<Renamed>,
-    /// Number of crashes. Processes of an earlier life are dead.
-    life: u64,
-    failing: Option<Failing>,
+    journal: Vec<JournalEntry>,
+    /// Number of crashes. Processes of an earlier generation are dead.
+    generation: u64,
+    fault: Option<Fault>,
     /// Failed calls so far.
     failed: u64,
-    /// Writes, syncs, syncs of folders, reads.
+    /// Counts of writes, syncs, directory syncs and reads.
     calls: [u64; 4],
     latency: Latency,
     random: Random,
     clock: Option<fn() -> Duration>,
-    /// Most bytes in all files.
+    /// Maximum total size of all files, in bytes.
     capacity: Option<u64>,
-    /// Calls that change something and are still done. The disk is dead after them.
-    left: Option<u64>,
+    /// Mutating calls that remain before the disk dies.
+    calls_left: Option<u64>,
     locked: Weak<()>,
 }
 
 impl Contents {
-    /// Changes names in one step.
+    /// Changes directory entries atomically.
     fn rename<const N: usize>(&mut self, changes: [(&Path, Option<Shared>); N]) {
         let clock = self.clock();
-        self.journal
-            .retain(|renamed| renamed.durable.is_none_or(|at| at > clock));
+        self.journal.retain(|entry| entry.durable.is_none_or(|at| at > clock));
         let before = changes.map(|(path, file)| (path.to_owned(), self.name(path, file)));
-        self.journal.push(Renamed {
+        self.journal.push(JournalEntry {
             at: self.now(),
             durable: None,
             before: before.into(),
@@ -111,57 +109,57 @@ impl Contents {
         self.clock.map_or(Duration::ZERO, |clock| clock())
     }
 
-    /// When what is done now happens: work in place runs ahead of the clock and waits afterwards.
+    /// The simulated time of the current operation: inline blocking work runs ahead of the clock and waits afterwards.
     fn now(&self) -> Duration {
         self.clock() + Blocking::taken()
     }
 
-    /// Counts a call, which may be one that fails.
+    /// Counts a call, and fails it if an injected fault applies.
     fn call(&mut self, call: Call, path: &Path) -> io::Result<()> {
         self.calls[call as usize] += 1;
         if call != Call::Read {
             self.change()?;
         }
-        if call == Call::Read && self.left == Some(0) {
+        if call == Call::Read && self.calls_left == Some(0) {
             return Err(io::Error::from_raw_os_error(EIO));
         }
-        let Some(failing) = &mut self.failing else {
+        let Some(fault) = &mut self.fault else {
             return Ok(());
         };
-        let meant = failing.call == call
-            && failing
+        let applies = fault.call == call
+            && fault
                 .folder
                 .as_ref()
                 .is_none_or(|folder| path.components().any(|part| part.as_os_str() == folder.as_str()));
-        if !meant {
+        if !applies {
             return Ok(());
         }
-        if let Some(left) = failing.after.checked_sub(1) {
-            failing.after = left;
+        if let Some(remaining) = fault.after.checked_sub(1) {
+            fault.after = remaining;
             return Ok(());
         }
-        let code = failing.code;
-        failing.times -= 1;
-        if failing.times == 0 {
-            self.failing = None;
+        let code = fault.code;
+        fault.times -= 1;
+        if fault.times == 0 {
+            self.fault = None;
         }
         self.failed += 1;
         Err(io::Error::from_raw_os_error(code))
     }
 
-    /// Something is about to be changed: the last time, if the disk dies now.
+    /// Counts a mutating call against `calls_left`; fails if the disk is dead.
     fn change(&mut self) -> io::Result<()> {
-        match &mut self.left {
+        match &mut self.calls_left {
             Some(0) => Err(io::Error::from_raw_os_error(EIO)),
-            Some(left) => {
-                *left -= 1;
+            Some(calls_left) => {
+                *calls_left -= 1;
                 Ok(())
             }
             None => Ok(()),
         }
     }
 
-    fn has_room(&mut self, more: usize) -> io::Result<()> {
+    fn check_capacity(&mut self, more: usize) -> io::Result<()> {
         let Some(capacity) = self.capacity else {
             return Ok(());
         };
@@ -178,24 +176,24 @@ fn lock(file: &Shared) -> MutexGuard<'_, File> {
     file.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// The disk. Clones are the same disk.
+/// The simulated disk. Clones share its state.
 #[derive(Debug, Clone, Default)]
 pub struct ModelDisk {
     contents: Arc<Mutex<Contents>>,
-    /// The life that it belongs to; `None` for the test itself, which is never dead.
-    life: Option<u64>,
+    /// The generation of this handle; `None` for the test's own handle, which survives crashes.
+    generation: Option<u64>,
 }
 
 impl ModelDisk {
-    /// The disk for a process that starts now. A crash ends it.
+    /// A handle for a process that starts now. A crash invalidates it.
     pub fn process(&self) -> Self {
         ModelDisk {
             contents: Arc::clone(&self.contents),
-            life: Some(self.lock().life),
+            generation: Some(self.lock().generation),
         }
     }
 
-    /// Makes syncs take time, by this clock.
+    /// Adds latency to syncs, measured by `clock`.
     pub fn slow(&self, latency: Latency, clock: fn() -> Duration, seed: u64) {
         let mut contents = self.lock();
         contents.latency = latency;
@@ -203,41 +201,41 @@ impl ModelDisk {
         contents.random = Random(seed);
     }
 
-    /// Sets how long syncs take from now on, by the same clock.
+    /// Changes the sync latency and keeps the clock.
     pub fn set_latency(&self, latency: Latency) {
         self.lock().latency = latency;
     }
 
-    /// Ends the process, as `kill -9` does: what it wrote stays.
+    /// Kills the process, as `kill -9` does: its writes survive.
     pub fn kill(&self) {
         let mut contents = self.lock();
-        contents.life += 1;
+        contents.generation += 1;
         contents.locked = Weak::new();
     }
 
-    /// Cuts the power. Processes and their files are dead; what a new process finds depends on the seed.
+    /// Simulates power loss. Processes and their open files are dead; the seed decides which unsynced data survives.
     pub fn crash(&self, seed: u64) {
         self.crash_at(seed, Duration::MAX);
     }
 
-    /// The same, at a moment of the disk's clock: syncs that are not over by then may have done nothing, and what comes after them
-    /// in the same piece of work has not happened.
+    /// Like `crash`, at a time of the disk's clock: syncs still in progress may have had no effect, and later operations of
+    /// the same blocking task have not happened.
     pub fn crash_at(&self, seed: u64, now: Duration) {
         let mut random = Random(seed);
         let mut contents = self.lock();
-        contents.life += 1;
+        contents.generation += 1;
         contents.locked = Weak::new();
-        contents.failing = None;
-        contents.left = None;
-        let done = |renamed: &Renamed| renamed.at <= now;
-        let open = |renamed: &Renamed| done(renamed) && renamed.durable.is_none_or(|at| at > now);
+        contents.fault = None;
+        contents.calls_left = None;
+        let done = |entry: &JournalEntry| entry.at <= now;
+        let open = |entry: &JournalEntry| done(entry) && entry.durable.is_none_or(|at| at > now);
         let mut kept = random.below(contents.journal.iter().filter(|one| open(one)).count() as u64 + 1);
         let mut lost = Vec::new();
-        for renamed in std::mem::take(&mut contents.journal) {
-            if open(&renamed) && kept > 0 {
+        for entry in std::mem::take(&mut contents.journal) {
+            if open(&entry) && kept > 0 {
                 kept -= 1;
-            } else if open(&renamed) || !done(&renamed) {
-                lost.extend(renamed.before);
+            } else if open(&entry) || !done(&entry) {
+                lost.extend(entry.before);
             }
         }
         for (path, before) in lost.into_iter().rev() {
@@ -248,14 +246,14 @@ impl ModelDisk {
         }
     }
 
-    /// After `after` more calls of a kind, all of them fail with an error of the operating system.
+    /// After `after` more calls of this kind, all further ones fail with the OS error `code`.
     pub fn fail(&self, call: Call, after: u64, code: i32) {
         self.fail_in(None, call, after, u64::MAX, code);
     }
 
-    /// The same for files in a folder of this name only, and so many times only.
+    /// Like `fail`, but only for files in a directory of this name, and only `times` times.
     pub fn fail_in(&self, folder: Option<&str>, call: Call, after: u64, times: u64, code: i32) {
-        self.lock().failing = Some(Failing {
+        self.lock().fault = Some(Fault {
             call,
             folder: folder.map(str::to_owned),
             after,
@@ -264,30 +262,30 @@ impl ModelDisk {
         });
     }
 
-    /// The disk dies after so many more calls that change something: all later ones fail, until a crash.
+    /// The disk dies after `calls` more mutating calls: all later ones fail, until a crash.
     pub fn die_after(&self, calls: u64) {
-        self.lock().left = Some(calls);
+        self.lock().calls_left = Some(calls);
     }
 
-    /// Is it dead?
+    /// Whether the disk has died.
     pub fn is_dead(&self) -> bool {
-        self.lock().left == Some(0)
+        self.lock().calls_left == Some(0)
     }
 
-    /// Most bytes that it holds.
+    /// Sets the capacity, in bytes.
     pub fn limit(&self, capacity: Option<u64>) {
         self.lock().capacity = capacity;
     }
 
-    /// What was made to fail works again.
+    /// Clears the injected failures and the capacity limit.
     pub fn heal(&self) {
         let mut contents = self.lock();
-        contents.failing = None;
+        contents.fault = None;
         contents.capacity = None;
-        contents.left = None;
+        contents.calls_left = None;
     }
 
-    /// Calls that failed because they were made to, so far.
+    /// Number of injected failures so far.
     pub fn failed(&self) -> u64 {
         self.lock().failed
     }
@@ -308,7 +306,7 @@ impl ModelDisk {
         self.lock().names.keys().cloned().collect()
     }
 
-    /// Another disk with the same files, all of them durable.
+    /// A copy of the disk in which all files are durable.
     pub fn copy(&self) -> Self {
         let copy = ModelDisk::default();
         for (path, file) in &self.lock().names {
@@ -317,7 +315,7 @@ impl ModelDisk {
         copy
     }
 
-    /// Puts a durable file in place.
+    /// Creates or replaces a file, durably.
     pub fn put(&self, path: &Path, content: Vec<u8>) {
         let file = File::durable(content);
         self.lock().names.insert(path.to_owned(), Arc::new(Mutex::new(file)));
@@ -334,11 +332,11 @@ impl ModelDisk {
         self.contents.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The contents, for a process that is alive.
+    /// Locks the contents; fails if this handle's process is dead.
     fn alive(&self) -> io::Result<MutexGuard<'_, Contents>> {
         let contents = self.lock();
-        match self.life {
-            Some(life) if life != contents.life => Err(io::Error::other("the power was cut")),
+        match self.generation {
+            Some(generation) if generation != contents.generation => Err(io::Error::other("the power was cut")),
             _ => Ok(contents),
         }
     }
@@ -381,7 +379,7 @@ impl Disk for ModelDisk {
         Ok(lock(&self.find(path)?).len() as u64)
     }
     fn exists(&self, path: &Path) -> bool {
-        // Folders are there as long as something is in them.
+        // A directory exists as long as it contains a file.
         self.alive().is_ok_and(|contents| {
             let mut from = contents.names.range(path.to_owned()..);
             from.next().is_some_and(|(name, _)| name.starts_with(path))
@@ -391,7 +389,7 @@ impl Disk for ModelDisk {
         let file = Shared::default();
         let mut contents = self.alive()?;
         contents.change()?;
-        contents.has_room(1)?;
+        contents.check_capacity(1)?;
         contents.rename([(path, Some(Arc::clone(&file)))]);
         drop(contents);
         Ok(Box::new(self.handle(path, file)))
@@ -426,8 +424,8 @@ impl Disk for ModelDisk {
         let mut contents = self.alive()?;
         contents.call(Call::SyncDir, path)?;
         let now = contents.now();
-        for renamed in &mut contents.journal {
-            renamed.durable = Some(renamed.durable.map_or(now, |at| at.min(now)));
+        for entry in &mut contents.journal {
+            entry.durable = Some(entry.durable.map_or(now, |at| at.min(now)));
         }
         Ok(())
     }
@@ -454,7 +452,7 @@ impl Handle {
         contents.call(Call::Write, &self.path)?;
         let length = lock(&self.file).len();
         let offset = offset.map_or(length, |offset| offset as usize);
-        contents.has_room((offset + bytes.len()).saturating_sub(length))?;
+        contents.check_capacity((offset + bytes.len()).saturating_sub(length))?;
         lock(&self.file).write_at(contents.now(), offset, bytes);
         Ok(())
     }

@@ -1,18 +1,18 @@
-//! A file of the model disk: what a program sees, what the disk has, and what is on its way between them.
+//! A file of the simulated disk: its visible content, its durable content, and the writes in flight between them.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::Random;
 
-/// What is written as one: a sector, bytes.
+/// The unit of atomic writes, in bytes.
 const SECTOR: usize = 512;
 
-/// A sector as it was before a sync that is not over yet.
+/// Undo record: a sector as it was before a sync that is still in progress.
 #[derive(Debug)]
-struct Before {
-    began: Duration,
-    over: Duration,
+struct SectorUndo {
+    started_at: Duration,
+    completes_at: Duration,
     sector: usize,
     bytes: Vec<u8>,
     length: usize,
@@ -21,18 +21,18 @@ struct Before {
 /// A file.
 #[derive(Debug, Default)]
 pub(super) struct File {
-    /// As a program sees it.
+    /// The content that reads return.
     content: Vec<u8>,
-    /// As the disk has it, or will have it when the syncs under way are over.
+    /// The content on disk once the syncs in progress complete.
     durable: Vec<u8>,
-    /// Sectors in which they differ, and when they were written.
+    /// Sectors in which the two differ, with their write times.
     dirty: BTreeMap<usize, Duration>,
-    /// What syncs under way replace, the oldest first.
-    before: Vec<Before>,
+    /// Sectors that syncs in progress overwrite, oldest first.
+    undo: Vec<SectorUndo>,
 }
 
 impl File {
-    /// A file whose content the disk has.
+    /// A file whose content is already durable.
     pub(super) fn durable(content: Vec<u8>) -> Self {
         Self {
             durable: content.clone(),
@@ -41,17 +41,17 @@ impl File {
         }
     }
 
-    /// As a program sees it.
+    /// The content that reads return.
     pub(super) fn content(&self) -> &[u8] {
         &self.content
     }
 
-    /// Its length as a program sees it, bytes.
+    /// The visible length, in bytes.
     pub(super) fn len(&self) -> usize {
         self.content.len()
     }
 
-    /// Writes, as far as the program sees. The file grows where it has to.
+    /// Writes without syncing, and extends the file if needed.
     pub(super) fn write_at(&mut self, now: Duration, offset: usize, bytes: &[u8]) {
         let end = offset + bytes.len();
         if end > self.content.len() {
@@ -73,17 +73,17 @@ impl File {
         self.durable[start..end].copy_from_slice(&self.content[start..end]);
     }
 
-    /// Brings to the disk what was written. Until `over` a crash may find that it was not.
-    /// Both lie ahead of `clock` in work that took its time before this.
-    pub(super) fn sync(&mut self, clock: Duration, now: Duration, over: Duration) {
-        self.before.retain(|before| before.over > clock);
+    /// Persists the dirty sectors. A crash before `completes_at` may undo that.
+    /// `now` and `completes_at` are ahead of `clock` if the same blocking task has already spent simulated time.
+    pub(super) fn sync(&mut self, clock: Duration, now: Duration, completes_at: Duration) {
+        self.undo.retain(|undo| undo.completes_at > clock);
         for sector in std::mem::take(&mut self.dirty).into_keys() {
-            if over > clock {
+            if completes_at > clock {
                 let start = (sector * SECTOR).min(self.durable.len());
                 let end = (start + SECTOR).min(self.durable.len());
-                self.before.push(Before {
-                    began: now,
-                    over,
+                self.undo.push(SectorUndo {
+                    started_at: now,
+                    completes_at,
                     sector,
                     bytes: self.durable[start..end].to_vec(),
                     length: self.durable.len(),
@@ -93,18 +93,18 @@ impl File {
         }
     }
 
-    /// The power is cut: some of what was not synced is there, and nothing of what was not done yet.
+    /// Simulates power loss: some unsynced writes survive, but none from after `now`.
     pub(super) fn crash(&mut self, random: &mut Random, now: Duration) {
-        // The newest first, so that an older sync that is not over gives back what was there before all of them.
-        for before in std::mem::take(&mut self.before).into_iter().rev() {
-            if before.over > now && (before.began > now || random.coin()) {
-                let start = before.sector * SECTOR;
+        // Newest first, so that an older incomplete sync restores the content from before all of them.
+        for undo in std::mem::take(&mut self.undo).into_iter().rev() {
+            if undo.completes_at > now && (undo.started_at > now || random.coin()) {
+                let start = undo.sector * SECTOR;
                 let end = (start + SECTOR).min(self.durable.len());
                 self.durable[start.min(end)..end].fill(0);
-                let kept = before.bytes.len();
-                self.durable[start..start + kept].copy_from_slice(&before.bytes);
+                let kept = undo.bytes.len();
+                self.durable[start..start + kept].copy_from_slice(&undo.bytes);
                 if self.durable.len() <= start + SECTOR {
-                    self.durable.truncate(before.length.max(start + kept));
+                    self.durable.truncate(undo.length.max(start + kept));
                 }
             }
         }

@@ -1,5 +1,5 @@
-//! What a simulated machine is made of: a disk and a store of indexes in memory, which do what real ones do at the worst
-//! moment. For tests and for simulation; a node uses them through the same seams as the real ones.
+//! Simulated storage: an in-memory disk and index store with fault injection and worst-case crash behaviour. For tests and
+//! simulation; a node uses them through the same traits as the real ones.
 
 mod disk;
 mod file;
@@ -10,7 +10,7 @@ mod tests;
 pub use disk::{Call, Latency, ModelDisk};
 pub use store::ModelStore;
 
-/// A small generator, so that a failure can be repeated by its seed. Source: Vigna, `SplitMix64`.
+/// A small seeded PRNG, so that failures are reproducible. Source: Vigna, `SplitMix64`.
 #[derive(Debug, Clone, Default)]
 struct Random(u64);
 
@@ -27,7 +27,7 @@ impl Random {
         self.next().is_multiple_of(2)
     }
 
-    /// Below `end`; 0 if that is 0.
+    /// A number below `end`; 0 if `end` is 0.
     fn below(&mut self, end: u64) -> u64 {
         self.next().checked_rem(end).unwrap_or(0)
     }

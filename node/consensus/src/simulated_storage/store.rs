@@ -1,4 +1,4 @@
-//! A store of indexes in memory. Batches that were not flushed are lost at a crash, from some batch on.
+//! An in-memory index store. A crash loses the unflushed batches from some batch on.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -15,14 +15,14 @@ type Replaced = Vec<(Vec<u8>, Option<Vec<u8>>)>;
 #[derive(Debug, Default)]
 struct Contents {
     keys: Keys,
-    /// Of all keys and values.
+    /// Total size of all keys and values.
     bytes: u64,
-    /// Of each batch that is not flushed.
+    /// Undo records, one for each unflushed batch.
     replaced: Vec<Replaced>,
 }
 
 impl Contents {
-    /// Sets or removes a key; what it was before.
+    /// Sets or removes a key, and returns its previous value.
     fn put(&mut self, key: Vec<u8>, value: Option<Vec<u8>>) -> Option<Vec<u8>> {
         let size = |value: &Option<Vec<u8>>| value.as_ref().map_or(0, |value| (key.len() + value.len()) as u64);
         let after = size(&value);
@@ -35,14 +35,14 @@ impl Contents {
     }
 }
 
-/// The store. Clones are the same store.
+/// The simulated index store. Clones share its state.
 #[derive(Debug, Clone, Default)]
 pub struct ModelStore {
     contents: Arc<Mutex<Contents>>,
 }
 
 impl ModelStore {
-    /// Cuts the power: some of the newest batches are lost unless they were flushed.
+    /// Simulates power loss: some of the newest unflushed batches are lost.
     pub fn crash(&self, seed: u64) {
         let mut contents = self.lock();
         let kept = Random(seed).below(contents.replaced.len() as u64 + 1) as usize;

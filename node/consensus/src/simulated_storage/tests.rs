@@ -1,4 +1,4 @@
-//! What the model disk does at the worst moment.
+//! Crash and fault behaviour of the simulated disk.
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -12,7 +12,7 @@ use crate::storage::disk::Disk;
 
 const EIO: i32 = 5;
 
-/// A test sets it as it likes; each test has a thread of its own.
+/// Set freely by each test, which runs on its own thread.
 fn clock() -> Duration {
     NOW.get()
 }

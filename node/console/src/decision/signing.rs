@@ -8,7 +8,7 @@ use tonic::Status;
 
 use super::actions::{Action, has_find, reasons};
 use super::{reason, reason_contradiction};
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::form::Fields;
 use crate::frame::{Frame, View, refused};
 use crate::gate;
@@ -56,7 +56,7 @@ impl Decision {
 
 /// Shows what is about to be signed, and carries it out once that is confirmed.
 pub(crate) async fn decide(
-    asking: Asking,
+    api: ApiClient,
     frame: Frame,
     Path(inspection): Path<u64>,
     Form(sent): Form<Vec<(String, String)>>,
@@ -67,7 +67,7 @@ pub(crate) async fn decide(
         Ok(decision) => decision,
         Err(why) => return refused(&Status::invalid_argument(why), &back),
     };
-    let overridden = match check(&asking, inspection, &decision).await {
+    let overridden = match check(&api, inspection, &decision).await {
         Ok(overridden) => overridden,
         Err(status) => return refused(&status, &back),
     };
@@ -77,13 +77,13 @@ pub(crate) async fn decide(
     }
     // Each call needs a request id of its own, and the same one if the form is sent again.
     let context = |step: &str| frame.context(&format!("{}{step}", sent.get("request")), sent.get("officer"));
-    let awaits = match rule(&asking, context(""), inspection, &decision).await {
+    let awaits = match rule(&api, context(""), inspection, &decision).await {
         Ok(awaits) => awaits,
         Err(status) => return refused(&status, &back),
     };
     let outcome = match awaits {
         true => Ok(true),
-        false => control(&asking, context("-control"), inspection, &decision).await,
+        false => control(&api, context("-control"), inspection, &decision).await,
     };
     let signed = match outcome {
         Ok(true) => "awaits",
@@ -96,18 +96,18 @@ pub(crate) async fn decide(
         && (signed == "awaits" || matches!(decision.action, Action::Refer | Action::Scan))
     {
         // The case is now somebody else's work. If this fails, the reservation expires.
-        let _ = set_reservation(&asking, context("-back"), inspection, 0).await;
+        let _ = set_reservation(&api, context("-back"), inspection, 0).await;
     }
     Redirect::to(&format!("{back}?signed={signed}")).into_response()
 }
 
 /// Refuses a reason that contradicts the ruling or the case. Returns what the decision overrides in an emergency.
-async fn check(asking: &Asking, inspection: u64, decision: &Decision) -> Result<Option<String>, Status> {
+async fn check(api: &ApiClient, inspection: u64, decision: &Decision) -> Result<Option<String>, Status> {
     let Some(ruling) = decision.action.ruling() else {
         return Ok(None);
     };
     let case = match ruling {
-        pb::Ruling::Release => load(asking, inspection, pb::InspectionView::Basic).await?.inspection,
+        pb::Ruling::Release => load(api, inspection, pb::InspectionView::Basic).await?.inspection,
         _ => None,
     };
     let case = case.unwrap_or_default();
@@ -119,7 +119,7 @@ async fn check(asking: &Asking, inspection: u64, decision: &Decision) -> Result<
 
 /// Records the action's ruling, if it has one. True if that awaits another officer.
 async fn rule(
-    asking: &Asking,
+    api: &ApiClient,
     context: Option<pb::RequestContext>,
     inspection: u64,
     decision: &Decision,
@@ -135,17 +135,12 @@ async fn rule(
         facts: decision.facts,
         alone: decision.alone,
     };
-    Ok(asking
-        .inspections()
-        .adjudicate(request)
-        .await?
-        .into_inner()
-        .awaits_officer)
+    Ok(api.inspections().adjudicate(request).await?.into_inner().awaits_officer)
 }
 
 /// Makes the action's change to the controls of a case, if it has one. True if that awaits another officer.
 async fn control(
-    asking: &Asking,
+    api: &ApiClient,
     context: Option<pb::RequestContext>,
     inspection: u64,
     decision: &Decision,
@@ -164,7 +159,7 @@ async fn control(
                 channel: channel.into(),
                 reason,
             };
-            asking.examinations().refer_inspection(request).await.map(|_| false)
+            api.examinations().refer_inspection(request).await.map(|_| false)
         }
         Action::LiftHold => {
             let request = pb::GetInspectionRequest {
@@ -172,14 +167,14 @@ async fn control(
                 view: pb::InspectionView::Basic.into(),
                 ..pb::GetInspectionRequest::default()
             };
-            let found = asking.inspections().get_inspection(request).await?.into_inner();
+            let found = api.inspections().get_inspection(request).await?.into_inner();
             let request = pb::LiftHoldRequest {
                 context,
                 equipment_id: found.inspection.unwrap_or_default().equipment_id,
                 reason,
                 ..pb::LiftHoldRequest::default()
             };
-            Ok(asking.targeting().lift_hold(request).await?.into_inner().awaits_officer)
+            Ok(api.targeting().lift_hold(request).await?.into_inner().awaits_officer)
         }
         Action::Waive => {
             let request = pb::WaiveSelectionRequest {
@@ -187,7 +182,7 @@ async fn control(
                 inspection,
                 reason,
             };
-            Ok(asking
+            Ok(api
                 .targeting()
                 .waive_selection(request)
                 .await?
@@ -200,7 +195,7 @@ async fn control(
                 inspection,
                 reason,
             };
-            Ok(asking
+            Ok(api
                 .examinations()
                 .reverse_seizure(request)
                 .await?
@@ -213,7 +208,7 @@ async fn control(
                 inspection,
                 reason,
             };
-            asking.inspections().authorize_removal(request).await.map(|_| false)
+            api.inspections().authorize_removal(request).await.map(|_| false)
         }
     }
 }

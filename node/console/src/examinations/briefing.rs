@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::frame::Frame;
 use crate::language::say;
 use crate::words::{number, person};
@@ -26,13 +26,13 @@ pub(super) fn first_place(case: &pb::Inspection) -> Option<String> {
 
 /// `records` are the results so far, which follow the status and the hazards.
 pub(super) async fn all(
-    asking: &Asking,
+    api: &ApiClient,
     frame: &Frame,
     case: &pb::Inspection,
     timeline: &[pb::Event],
     records: Markup,
 ) -> Markup {
-    let casework = notes::of(asking, frame, case.number).await;
+    let casework = notes::of(api, frame, case.number).await;
     let written = casework
         .notes
         .iter()
@@ -46,12 +46,12 @@ pub(super) async fn all(
         section.rule #where {
             header { h2 { (say!("exams-where")) } }
             (history::referrals(case, timeline))
-            (targeting::grounds(asking, frame, case.number).await)
+            (targeting::grounds(api, frame, case.number).await)
             @if !written.is_empty() {
                 ul.grounds { @for note in written { li { b { (person(&note.by)) ": " } span.typed { (note.text) } } } }
             }
             @if viewer::places(case).is_empty() { p.m { (say!("exams-no-place")) } }
-            (viewer::still(asking, case, &casework.notes).await)
+            (viewer::still(api, case, &casework.notes).await)
         }
         @if let Some(manifest) = &case.manifest { (declared(case, manifest)) }
     }

@@ -14,7 +14,7 @@ use tokio::time::timeout;
 use tonic::Code;
 
 use super::multipart::{self, Part, Unreadable};
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::controls::{FRESH, Problem, done, forbidden};
 use crate::frame::{Frame, View, failed, refused, request_field};
 use crate::language::say;
@@ -69,7 +69,7 @@ fn form(frame: &Frame, inspection: u64) -> Markup {
     }
 }
 
-pub(super) async fn get(asking: Asking, frame: Frame, Path((inspection, photo)): Path<(u64, String)>) -> Response {
+pub(super) async fn get(api: ApiClient, frame: Frame, Path((inspection, photo)): Path<(u64, String)>) -> Response {
     if !frame.may("ExaminationService/GetPhoto") {
         return forbidden(&frame, View::Examinations, &say!("photo-title"));
     }
@@ -80,7 +80,7 @@ pub(super) async fn get(asking: Asking, frame: Frame, Path((inspection, photo)):
         photo: digest.unwrap_or_default().into(),
         consistency: FRESH,
     };
-    let mut client = ExaminationServiceClient::new(asking).max_decoding_message_size(PHOTO_MAX + (1 << 20));
+    let mut client = ExaminationServiceClient::new(api).max_decoding_message_size(PHOTO_MAX + (1 << 20));
     match client.get_photo(request).await.map(tonic::Response::into_inner) {
         Ok(found) if found.erased => (StatusCode::GONE, say!("photo-erased")).into_response(),
         Ok(found) => ([(CONTENT_TYPE, found.media_type)], found.content).into_response(),
@@ -92,7 +92,7 @@ pub(super) async fn get(asking: Asking, frame: Frame, Path((inspection, photo)):
 }
 
 pub(super) async fn upload(
-    asking: Asking,
+    api: ApiClient,
     frame: Frame,
     Path(inspection): Path<u64>,
     headers: HeaderMap,
@@ -126,7 +126,7 @@ pub(super) async fn upload(
         Ok(upload) => upload,
         Err(problem) => return not_stored(problem.code(), &problem, 0),
     };
-    match store(&asking, &frame, inspection, upload).await {
+    match store(&api, &frame, inspection, upload).await {
         Ok(()) => done(&back, "photo"),
         Err((stored, problem)) => not_stored(problem.code(), &problem, stored),
     }
@@ -191,8 +191,8 @@ fn checked(file: &Part) -> Result<Bytes, Problem> {
 }
 
 /// An error comes with the number of photos that were stored before it.
-async fn store(asking: &Asking, frame: &Frame, inspection: u64, upload: Upload) -> Result<(), (usize, Problem)> {
-    let mut client = ExaminationServiceClient::new(asking.clone());
+async fn store(api: &ApiClient, frame: &Frame, inspection: u64, upload: Upload) -> Result<(), (usize, Problem)> {
+    let mut client = ExaminationServiceClient::new(api.clone());
     if upload.photos.len() > 1 {
         let request = pb::GetExaminationRequest {
             inspection,

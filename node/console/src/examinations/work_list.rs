@@ -7,14 +7,14 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::examination_service_client::ExaminationServiceClient;
 
 use super::briefing::{dangerous_goods, first_place};
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::controls::{Draft, FRESH, address, forbidden};
 use crate::frame::{Frame, View, failed};
 use crate::language::say;
 use crate::verdict;
 use crate::words::{container, span, time};
 
-pub(super) async fn page(asking: Asking, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
+pub(super) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
     let title = say!("exams-title");
     if !frame.may("ExaminationService/ListDueExaminations") {
         return forbidden(&frame, View::Examinations, &title);
@@ -26,7 +26,7 @@ pub(super) async fn page(asking: Asking, frame: Frame, Query(query): Query<Vec<(
         offset,
         consistency: FRESH,
     };
-    let listed = match ExaminationServiceClient::new(asking.clone())
+    let listed = match ExaminationServiceClient::new(api.clone())
         .list_due_examinations(request)
         .await
     {
@@ -36,7 +36,7 @@ pub(super) async fn page(asking: Asking, frame: Frame, Query(query): Query<Vec<(
     let mut instruction = None;
     if listed.due.iter().any(|due| due.radiation) {
         let request = pb::GetSafetyInstructionRequest::default();
-        match asking.casework().get_safety_instruction(request).await {
+        match api.casework().get_safety_instruction(request).await {
             Ok(found) => instruction = Some(found.into_inner().text),
             Err(status) => return failed(&status),
         }

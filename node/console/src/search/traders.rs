@@ -6,7 +6,7 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use tonic::{Code, Status};
 
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::controls::{address, case_link, forbidden};
 use crate::form::Fields;
 use crate::frame::{Frame, View, failed, refused};
@@ -25,7 +25,7 @@ pub(crate) fn trader_address(name: &str) -> String {
 }
 
 async fn search(
-    asking: &Asking,
+    api: &ApiClient,
     text: &str,
     limit: u32,
     visit_limit: u32,
@@ -36,12 +36,12 @@ async fn search(
         visit_limit,
         ..Default::default()
     };
-    Ok(asking.privacy().search_parties(request).await?.into_inner())
+    Ok(api.privacy().search_parties(request).await?.into_inner())
 }
 
 /// None without results, unless some names could not be searched.
-pub(super) async fn group(asking: &Asking, text: &str, filtered: bool) -> Result<Option<Markup>, Status> {
-    let found = search(asking, text, 20, 1).await?;
+pub(super) async fn group(api: &ApiClient, text: &str, filtered: bool) -> Result<Option<Markup>, Status> {
+    let found = search(api, text, 20, 1).await?;
     let labels = [
         say!("trader-visits"),
         say!("trader-examined"),
@@ -73,13 +73,13 @@ pub(super) async fn group(asking: &Asking, text: &str, filtered: bool) -> Result
     }))
 }
 
-pub(super) async fn page(asking: Asking, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
+pub(super) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
     let title = say!("trader-history");
     if !frame.may(SEARCH) {
         return forbidden(&frame, View::Search, &title);
     }
     // An exact match comes first.
-    match search(&asking, Fields(query).get("name"), 1, VISITS_MAX).await {
+    match search(&api, Fields(query).get("name"), 1, VISITS_MAX).await {
         Ok(found) => match found.traders.first() {
             Some(trader) => frame.page(View::Search, &title, "", &history(trader)),
             None => refused(&Status::not_found(say!("trader-unknown")), "/search"),

@@ -9,7 +9,7 @@ use portcullis_proto::v1::watchlist_service_client::WatchlistServiceClient;
 use tonic::Status;
 
 use super::{HOLDS, WATCHLISTS, client};
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::controls::{Draft, bill_address, bill_link, case_link, done, reason_form};
 use crate::frame::{Frame, refused};
 use crate::language::say;
@@ -117,7 +117,7 @@ fn entry(frame: &Frame, request: &pb::PendingApproval) -> Markup {
     }
 }
 
-pub(super) async fn approve(asking: Asking, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
+pub(super) async fn approve(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
     let draft = Draft::new(sent);
     let back = &match draft.get("what") {
         DISMISS if !draft.get("on-case").is_empty() => {
@@ -126,7 +126,7 @@ pub(super) async fn approve(asking: Asking, frame: Frame, Form(sent): Form<Vec<(
         DISMISS => WATCHLISTS.to_owned(),
         _ => page_of(&frame, draft.get("bill")),
     };
-    match call(asking, &frame, &draft).await {
+    match call(api, &frame, &draft).await {
         Ok(true) => done(back, "requested"),
         Ok(false) => done(back, "approved"),
         Err(status) => refused(&status, back),
@@ -134,7 +134,7 @@ pub(super) async fn approve(asking: Asking, frame: Frame, Form(sent): Form<Vec<(
 }
 
 /// Returns whether the action still waits for a second officer.
-async fn call(asking: Asking, frame: &Frame, draft: &Draft) -> Result<bool, Status> {
+async fn call(api: ApiClient, frame: &Frame, draft: &Draft) -> Result<bool, Status> {
     let (context, reason) = (draft.context(frame), draft.get("reason").to_owned());
     let inspection = draft.get("subject").parse().unwrap_or(0);
     Ok(match draft.get("what") {
@@ -147,7 +147,7 @@ async fn call(asking: Asking, frame: &Frame, draft: &Draft) -> Result<bool, Stat
                 agency: agency_of(draft)?,
                 bill: draft.get("bill").to_owned(),
             };
-            client(&asking).lift_hold(request).await?.get_ref().awaits_officer
+            client(&api).lift_hold(request).await?.get_ref().awaits_officer
         }
         WAIVE => {
             let request = pb::WaiveSelectionRequest {
@@ -155,7 +155,7 @@ async fn call(asking: Asking, frame: &Frame, draft: &Draft) -> Result<bool, Stat
                 inspection,
                 reason,
             };
-            client(&asking).waive_selection(request).await?.get_ref().awaits_officer
+            client(&api).waive_selection(request).await?.get_ref().awaits_officer
         }
         REVERSE => {
             let request = pb::ReverseSeizureRequest {
@@ -163,7 +163,7 @@ async fn call(asking: Asking, frame: &Frame, draft: &Draft) -> Result<bool, Stat
                 inspection,
                 reason,
             };
-            let mut client = ExaminationServiceClient::new(asking);
+            let mut client = ExaminationServiceClient::new(api);
             client.reverse_seizure(request).await?.get_ref().awaits_officer
         }
         DISMISS => {
@@ -174,7 +174,7 @@ async fn call(asking: Asking, frame: &Frame, draft: &Draft) -> Result<bool, Stat
                 hit,
                 reason,
             };
-            let mut client = WatchlistServiceClient::new(asking);
+            let mut client = WatchlistServiceClient::new(api);
             client.dismiss_hit(request).await?.get_ref().awaits_officer
         }
         _ => return Err(Status::invalid_argument(say!("approvals-unknown"))),

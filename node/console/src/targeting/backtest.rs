@@ -8,7 +8,7 @@ use portcullis_proto::v1 as pb;
 use tokio::time::Instant;
 
 use super::client;
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::controls::{Draft, Problem};
 use crate::language::say;
 use crate::search::{outcome, results};
@@ -29,7 +29,7 @@ pub(super) struct Backtest {
 }
 
 impl Backtest {
-    pub(super) async fn run(asking: &Asking, draft: &Draft) -> Result<Self, Problem> {
+    pub(super) async fn run(api: &ApiClient, draft: &Draft) -> Result<Self, Problem> {
         let (since_ms, until_ms) = draft.period("since", "until")?;
         let mut request = pb::TestRuleRequest {
             expression: draft.lines("expression"),
@@ -39,7 +39,7 @@ impl Backtest {
         };
         let (mut sum, started) = (Self::default(), Instant::now());
         loop {
-            let page = client(asking).test_rule(request.clone()).await?.into_inner();
+            let page = client(api).test_rule(request.clone()).await?.into_inner();
             request.page_token.clone_from(&page.next_page_token);
             sum.add(page);
             if !sum.partial || started.elapsed() > TIME_LIMIT {

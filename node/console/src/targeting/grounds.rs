@@ -4,14 +4,14 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
 use super::client;
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::controls::FRESH;
 use crate::frame::{Frame, said};
 use crate::language::say;
 use crate::words::person;
 
 /// A list for other pages. Empty if nothing singles the container out, or the reader may not know.
-pub(crate) async fn grounds(asking: &Asking, frame: &Frame, inspection: u64) -> Markup {
+pub(crate) async fn grounds(api: &ApiClient, frame: &Frame, inspection: u64) -> Markup {
     if !frame.may("TargetingService/GetSelection") {
         return Markup::default();
     }
@@ -19,7 +19,7 @@ pub(crate) async fn grounds(asking: &Asking, frame: &Frame, inspection: u64) -> 
         inspection,
         consistency: FRESH,
     };
-    match client(asking).get_selection(request).await {
+    match client(api).get_selection(request).await {
         Ok(found) => list(found.get_ref()),
         Err(status) => html! { p { (said(&status)) } },
     }

@@ -7,7 +7,7 @@ use portcullis_proto::v1 as pb;
 use tonic::Status;
 
 use super::{HOLDS, approvals, budget, client, tab};
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::controls::{Draft, FRESH, Problem, address, done, forbidden, form_page};
 use crate::frame::{Frame, View, failed};
 use crate::language::say;
@@ -18,18 +18,18 @@ const NOTE_MAX: usize = 4096;
 const PLACE: &str = "TargetingService/PlaceHold";
 
 /// `?container=` fills in the form, so that other pages can link to it.
-pub(super) async fn page(asking: Asking, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
-    show(&asking, &frame, &Draft::new(query)).await
+pub(super) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
+    show(&api, &frame, &Draft::new(query)).await
 }
 
-pub(super) async fn place(asking: Asking, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
+pub(super) async fn place(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
     if !frame.may(PLACE) {
         return forbidden(&frame, View::Targeting, &say!("targeting-title"));
     }
     let mut draft = Draft::new(sent);
     let placed = async {
         let request = request(&frame, &draft)?;
-        Ok::<_, Problem>(client(&asking).place_hold(request).await?.into_inner())
+        Ok::<_, Problem>(client(&api).place_hold(request).await?.into_inner())
     };
     match placed.await {
         Ok(_) if !draft.get("bill").is_empty() => done(&approvals::page_of(&frame, draft.get("bill")), "bill-held"),
@@ -37,7 +37,7 @@ pub(super) async fn place(asking: Asking, frame: Frame, Form(sent): Form<Vec<(St
         Ok(_) => done(HOLDS, "tip-off"),
         Err(problem) => {
             draft.problem = Some(problem);
-            draft.respond(show(&asking, &frame, &draft).await)
+            draft.respond(show(&api, &frame, &draft).await)
         }
     }
 }
@@ -86,7 +86,7 @@ fn check_digit(number: &[u8]) -> u32 {
     sum % 11 % 10
 }
 
-async fn show(asking: &Asking, frame: &Frame, draft: &Draft) -> Response {
+async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Response {
     if !frame.may("TargetingService/ListHolds") {
         return forbidden(frame, View::Targeting, &say!("targeting-title"));
     }
@@ -94,7 +94,7 @@ async fn show(asking: &Asking, frame: &Frame, draft: &Draft) -> Response {
         return form_page(frame, View::Targeting, &say!("targeting-title"), &form(frame, draft));
     }
     let found = async {
-        let mut client = client(asking);
+        let mut client = client(api);
         let after = draft.get("after").to_owned();
         let holds = client
             .list_holds(pb::ListHoldsRequest {

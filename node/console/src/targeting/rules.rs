@@ -8,7 +8,7 @@ use tonic::Status;
 
 use super::backtest::Backtest;
 use super::{RULES, builder, client, tab, traders};
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::controls::{Draft, FRESH, Problem, done, forbidden, form_page, reason_form};
 use crate::frame::{Frame, View, failed, refused};
 use crate::language::say;
@@ -49,12 +49,12 @@ fn actions() -> [(&'static str, pb::Channel, String); 3] {
     ]
 }
 
-pub(super) async fn page(asking: Asking, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
-    show(&asking, &frame, &Draft::new(query), None).await
+pub(super) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
+    show(&api, &frame, &Draft::new(query), None).await
 }
 
 /// Both buttons of the form lead here. Only "add" changes anything.
-pub(super) async fn submit(asking: Asking, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
+pub(super) async fn submit(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
     let mut draft = Draft::new(sent);
     let adds = draft.get("do") == "add";
     if !frame.may(if adds { ADD } else { LIST }) {
@@ -62,8 +62,8 @@ pub(super) async fn submit(asking: Asking, frame: Frame, Form(sent): Form<Vec<(S
     }
     // A condition that the analyst has not seen yet is tested, not added.
     let outcome = match builder::apply(&mut draft) {
-        Ok(false) if adds => add(&asking, &frame, &draft).await.map(|()| None),
-        Ok(_) => Backtest::run(&asking, &draft).await.map(Some),
+        Ok(false) if adds => add(&api, &frame, &draft).await.map(|()| None),
+        Ok(_) => Backtest::run(&api, &draft).await.map(Some),
         Err(problem) => Err(problem),
     };
     if adds && matches!(outcome, Ok(Some(_))) {
@@ -71,20 +71,20 @@ pub(super) async fn submit(asking: Asking, frame: Frame, Form(sent): Form<Vec<(S
     }
     match outcome {
         Ok(None) => done(RULES, "added"),
-        Ok(tested) => show(&asking, &frame, &draft, tested).await,
+        Ok(tested) => show(&api, &frame, &draft, tested).await,
         Err(problem) => {
             draft.problem = Some(problem);
-            draft.respond(show(&asking, &frame, &draft, None).await)
+            draft.respond(show(&api, &frame, &draft, None).await)
         }
     }
 }
 
-async fn add(asking: &Asking, frame: &Frame, draft: &Draft) -> Result<(), Problem> {
+async fn add(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<(), Problem> {
     let request = pb::AddRuleRequest {
         context: draft.context(frame),
         definition: Some(definition(draft)?),
     };
-    client(asking).add_rule(request).await?;
+    client(api).add_rule(request).await?;
     Ok(())
 }
 
@@ -108,21 +108,21 @@ fn definition(draft: &Draft) -> Result<pb::RuleDefinition, Problem> {
     })
 }
 
-pub(super) async fn retire(asking: Asking, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
+pub(super) async fn retire(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
     let draft = Draft::new(sent);
     let request = pb::RetireRuleRequest {
         context: draft.context(&frame),
         rule: draft.get("rule").to_owned(),
         reason: draft.get("reason").to_owned(),
     };
-    match client(&asking).retire_rule(request).await {
+    match client(&api).retire_rule(request).await {
         Ok(_) => done(RULES, "retired"),
         Err(status) => refused(&status, RULES),
     }
 }
 
 /// Newest first. The cluster keeps at most 1,000.
-async fn list(asking: &Asking, all: bool) -> Result<Vec<pb::TargetingRule>, Status> {
+async fn list(api: &ApiClient, all: bool) -> Result<Vec<pb::TargetingRule>, Status> {
     let mut rules: Vec<pb::TargetingRule> = Vec::new();
     loop {
         let request = pb::ListRulesRequest {
@@ -130,7 +130,7 @@ async fn list(asking: &Asking, all: bool) -> Result<Vec<pb::TargetingRule>, Stat
             after: rules.last().map_or(0, |rule| rule.number),
             consistency: FRESH,
         };
-        let page = client(asking).list_rules(request).await?.into_inner();
+        let page = client(api).list_rules(request).await?.into_inner();
         rules.extend(page.rules);
         if !page.more {
             rules.reverse();
@@ -139,7 +139,7 @@ async fn list(asking: &Asking, all: bool) -> Result<Vec<pb::TargetingRule>, Stat
     }
 }
 
-async fn show(asking: &Asking, frame: &Frame, draft: &Draft, tested: Option<Backtest>) -> Response {
+async fn show(api: &ApiClient, frame: &Frame, draft: &Draft, tested: Option<Backtest>) -> Response {
     if !frame.may(LIST) {
         return forbidden(frame, View::Targeting, &say!("targeting-title"));
     }
@@ -147,7 +147,7 @@ async fn show(asking: &Asking, frame: &Frame, draft: &Draft, tested: Option<Back
         return form_page(frame, View::Targeting, &say!("targeting-title"), &form(frame, draft));
     }
     let all = !draft.get("all").is_empty();
-    let rules = match list(asking, all).await {
+    let rules = match list(api, all).await {
         Ok(rules) => rules,
         Err(status) => return failed(&status),
     };

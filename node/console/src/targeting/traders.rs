@@ -7,7 +7,7 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::watchlist_service_client::WatchlistServiceClient;
 
 use super::WATCHLISTS;
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::controls::{Draft, FRESH, Problem, done, forbidden, form_page, reason_form};
 use crate::frame::{Frame, View, refused};
 use crate::language::say;
@@ -33,12 +33,12 @@ pub(super) fn form(frame: &Frame, draft: &Draft) -> Markup {
     }
 }
 
-pub(super) async fn add(asking: Asking, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
+pub(super) async fn add(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
     if !frame.may(IMPORT) {
         return forbidden(&frame, View::Targeting, &say!("targeting-title"));
     }
     let mut draft = Draft::new(sent);
-    match import(asking, &frame, &draft).await {
+    match import(api, &frame, &draft).await {
         Ok(()) => done(WATCHLISTS, "listed"),
         Err(problem) => {
             draft.problem = Some(problem);
@@ -52,8 +52,8 @@ pub(super) async fn add(asking: Asking, frame: Frame, Form(sent): Form<Vec<(Stri
     }
 }
 
-async fn import(asking: Asking, frame: &Frame, draft: &Draft) -> Result<(), Problem> {
-    let (mut client, name) = (WatchlistServiceClient::new(asking), draft.get("list"));
+async fn import(api: ApiClient, frame: &Frame, draft: &Draft) -> Result<(), Problem> {
+    let (mut client, name) = (WatchlistServiceClient::new(api), draft.get("list"));
     let lists = client.list_watchlists(pb::ListWatchlistsRequest { consistency: FRESH });
     // An import under an existing name would replace that list.
     if lists
@@ -99,14 +99,14 @@ pub(super) fn removal(frame: &Frame, list: &str) -> Markup {
     }
 }
 
-pub(super) async fn remove(asking: Asking, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
+pub(super) async fn remove(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
     let draft = Draft::new(sent);
     let request = pb::RemoveWatchlistRequest {
         context: draft.context(&frame),
         name: draft.get("list").to_owned(),
         reason: draft.get("reason").to_owned(),
     };
-    match WatchlistServiceClient::new(asking).remove_watchlist(request).await {
+    match WatchlistServiceClient::new(api).remove_watchlist(request).await {
         Ok(_) => done(WATCHLISTS, "unlisted"),
         Err(status) => refused(&status, WATCHLISTS),
     }

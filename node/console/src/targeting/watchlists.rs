@@ -10,7 +10,7 @@ use portcullis_proto::v1::watchlist_service_client::WatchlistServiceClient;
 use tonic::Status;
 
 use super::{WATCHLISTS, approvals, client, tab, traders};
-use crate::api_client::Asking;
+use crate::api_client::ApiClient;
 use crate::controls::{Draft, FRESH, case_link, forbidden};
 use crate::frame::{Frame, View, failed, said};
 use crate::language::say;
@@ -20,12 +20,12 @@ use crate::words::person;
 
 const LIST: &str = "WatchlistService/ListOpenHits";
 
-pub(super) async fn page(asking: Asking, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
-    show(&asking, &frame, &Draft::new(query), None).await
+pub(super) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
+    show(&api, &frame, &Draft::new(query), None).await
 }
 
 /// A POST, so that the name stays out of addresses. The text is checked both as a name and as an identifier.
-pub(super) async fn check(asking: Asking, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
+pub(super) async fn check(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
     if !frame.may("WatchlistService/CheckName") {
         return forbidden(&frame, View::Targeting, &say!("targeting-title"));
     }
@@ -36,17 +36,17 @@ pub(super) async fn check(asking: Asking, frame: Frame, Form(sent): Form<Vec<(St
         identifiers: text,
         ..Default::default()
     };
-    let checked = WatchlistServiceClient::new(asking.clone()).check_name(request).await;
+    let checked = WatchlistServiceClient::new(api.clone()).check_name(request).await;
     let checked = checked.map_err(|status| draft.problem = Some(status.into())).ok();
-    draft.respond(show(&asking, &frame, &draft, checked.map(tonic::Response::into_inner)).await)
+    draft.respond(show(&api, &frame, &draft, checked.map(tonic::Response::into_inner)).await)
 }
 
-async fn show(asking: &Asking, frame: &Frame, draft: &Draft, checked: Option<pb::CheckNameResponse>) -> Response {
+async fn show(api: &ApiClient, frame: &Frame, draft: &Draft, checked: Option<pb::CheckNameResponse>) -> Response {
     if !frame.may(LIST) {
         return forbidden(frame, View::Targeting, &say!("targeting-title"));
     }
     let found = async {
-        let mut client = WatchlistServiceClient::new(asking.clone());
+        let mut client = WatchlistServiceClient::new(api.clone());
         let after = draft.get("after").parse().unwrap_or(0);
         let hits = client
             .list_open_hits(pb::ListOpenHitsRequest {
@@ -55,7 +55,7 @@ async fn show(asking: &Asking, frame: &Frame, draft: &Draft, checked: Option<pb:
             })
             .await?;
         let lists = client.list_watchlists(pb::ListWatchlistsRequest::default()).await?;
-        Ok::<_, Status>((hits.into_inner(), lists.into_inner().lists, requests(asking).await?))
+        Ok::<_, Status>((hits.into_inner(), lists.into_inner().lists, requests(api).await?))
     };
     let (open, lists, requests) = match found.await {
         Ok(found) => found,
@@ -98,13 +98,13 @@ async fn show(asking: &Asking, frame: &Frame, draft: &Draft, checked: Option<pb:
     tab(frame, WATCHLISTS, draft.get("done"), &content)
 }
 
-async fn requests(asking: &Asking) -> Result<Vec<pb::PendingApproval>, Status> {
+async fn requests(api: &ApiClient) -> Result<Vec<pb::PendingApproval>, Status> {
     let request = pb::ListApprovalsRequest { consistency: FRESH };
-    Ok(client(asking).list_approvals(request).await?.into_inner().approvals)
+    Ok(client(api).list_approvals(request).await?.into_inner().approvals)
 }
 
 /// The open hits of a case, for its own page.
-pub(crate) async fn of_case(asking: &Asking, frame: &Frame, inspection: u64) -> Markup {
+pub(crate) async fn of_case(api: &ApiClient, frame: &Frame, inspection: u64) -> Markup {
     if !frame.may("WatchlistService/ListHits") {
         return Markup::default();
     }
@@ -113,8 +113,8 @@ pub(crate) async fn of_case(asking: &Asking, frame: &Frame, inspection: u64) -> 
             inspection,
             consistency: FRESH,
         };
-        let hits = WatchlistServiceClient::new(asking.clone()).list_hits(request).await?;
-        Ok::<_, Status>((hits.into_inner(), requests(asking).await?))
+        let hits = WatchlistServiceClient::new(api.clone()).list_hits(request).await?;
+        Ok::<_, Status>((hits.into_inner(), requests(api).await?))
     };
     let found = found.await;
     html! {
