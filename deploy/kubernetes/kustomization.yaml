@@ -14,4 +14,4 @@ configMapGenerator:
       - node.toml
 images:
   - name: portcullis
-    newTag: 0.4.0
+    newTag: 0.5.0

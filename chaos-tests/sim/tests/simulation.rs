@@ -25,6 +25,7 @@ fn traced(seed: u64, trace: &Path) -> Output {
 }
 
 #[test]
+#[ignore = "slow: determinism"]
 fn the_same_seed_gives_the_same_trace_to_the_byte() {
     let place = tempfile::tempdir().unwrap();
     let [first, second] = ["first", "second"].map(|name| place.path().join(name));
@@ -67,7 +68,17 @@ fn has_selected(outcome: &Outcome) {
     }
 }
 
+/// The one seed of the default tier.
 #[tokio::test]
+async fn a_port_with_selection_and_faults_violates_no_invariant() {
+    let simulator = Simulator::at(Path::new(PROGRAM), PATIENCE);
+    let outcome = simulator.run(3, None, None).await.unwrap();
+    assert_eq!(outcome.violations, [""; 0]);
+    has_selected(&outcome);
+}
+
+#[tokio::test]
+#[ignore = "slow: simulation"]
 async fn no_seed_of_a_bounded_share_breaks_a_promise() {
     let simulator = Simulator::at(Path::new(PROGRAM), PATIENCE);
     let plan = Sweep {
@@ -80,9 +91,6 @@ async fn no_seed_of_a_bounded_share_breaks_a_promise() {
     let summary = sweep(&simulator, &plan, |outcome| {
         digests.insert(outcome.digest.clone());
         assert_eq!(outcome.violations, [""; 0], "seed {}", outcome.seed);
-        if outcome.seed == 3 {
-            has_selected(outcome);
-        }
     });
     let summary = summary.await.unwrap();
     eprint!("{}", summary.table());
@@ -96,6 +104,7 @@ async fn no_seed_of_a_bounded_share_breaks_a_promise() {
 }
 
 #[tokio::test]
+#[ignore = "slow: simulation"]
 async fn seeds_that_once_found_something_break_no_promise_any_more() {
     let simulator = Simulator::at(Path::new(PROGRAM), PATIENCE);
     let seeds = REGRESSIONS

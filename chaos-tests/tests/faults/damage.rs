@@ -172,6 +172,7 @@ async fn serves_again(cluster: &mut Cluster, load: &Load, what: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: consensus"]
 async fn a_damaged_folder_is_refused_with_a_remedy_or_repaired_and_never_served() {
     take_cluster_slot();
     let place = tempfile::tempdir().unwrap();

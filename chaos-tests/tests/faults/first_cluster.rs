@@ -210,6 +210,7 @@ impl Drop for Site {
 }
 
 #[test]
+#[ignore = "slow: deployment"]
 fn the_pages_install_a_cluster_revoke_back_up_and_recover_from_the_last_node() {
     let Some(mut site) = Site::make() else {
         return;

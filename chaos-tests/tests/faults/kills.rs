@@ -11,6 +11,7 @@ use portcullis_test_support::take_cluster_slot;
 const WITHIN: Duration = Duration::from_secs(30);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: consensus"]
 async fn twenty_kills_under_load_lose_and_change_nothing_that_was_acknowledged() {
     take_cluster_slot();
     let place = tempfile::tempdir().unwrap();
@@ -39,6 +40,7 @@ async fn twenty_kills_under_load_lose_and_change_nothing_that_was_acknowledged()
 }
 
 #[test]
+#[ignore = "slow: consensus"]
 fn a_run_whose_time_is_over_says_so_and_can_go_on() {
     take_cluster_slot();
     let place = tempfile::tempdir().unwrap();

@@ -121,6 +121,7 @@ fn is_up(place: &Path) {
 }
 
 #[test]
+#[ignore = "slow: nemesis"]
 fn faults_of_every_kind_are_proven_done_and_undone_break_no_promise_and_leave_nothing() {
     take_all_cluster_slots();
     let place = tempfile::tempdir().unwrap();
@@ -187,6 +188,7 @@ fn faults_of_every_kind_are_proven_done_and_undone_break_no_promise_and_leave_no
 }
 
 #[test]
+#[ignore = "slow: nemesis"]
 fn a_run_that_is_told_to_stop_or_is_killed_leaves_no_process_mount_or_device_and_the_next_one_removes_its_folder() {
     let place = tempfile::tempdir().unwrap();
     let Some(mut command) = nemesis(place.path(), &["--minutes", "3", "--control-kills", "0"]) else {

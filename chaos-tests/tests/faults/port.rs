@@ -113,6 +113,7 @@ fn judge(counts: &Counts, evidence: &Evidence) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: consensus"]
 async fn a_port_that_nobody_hurts_keeps_every_promise_and_every_client_does_something() {
     let place = tempfile::tempdir().unwrap();
     let bed = Bed::start(1, place.path()).await;
@@ -167,6 +168,7 @@ fn every_client_acted(counts: &Counts) -> Result<(), String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: consensus"]
 async fn a_leader_that_is_killed_under_a_whole_port_breaks_no_promise() {
     let place = tempfile::tempdir().unwrap();
     let mut bed = Bed::start(2, place.path()).await;

@@ -31,6 +31,7 @@ fn blueprint(dir: &Path) -> Option<Blueprint> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: consensus"]
 async fn power_losses_of_one_node_and_of_all_at_once_lose_and_change_nothing_that_was_acknowledged() {
     let place = tempfile::tempdir().unwrap();
     let Some(blueprint) = blueprint(place.path()) else {
@@ -63,6 +64,7 @@ async fn power_losses_of_one_node_and_of_all_at_once_lose_and_change_nothing_tha
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: consensus"]
 async fn disks_that_lie_about_fsync_are_caught_when_all_nodes_lose_power() {
     let place = tempfile::tempdir().unwrap();
     let Some(blueprint) = blueprint(place.path()) else {

@@ -72,6 +72,7 @@ async fn applied(cluster: &Cluster, node: u64, serial: u64) -> Vec<u8> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: consensus"]
 async fn a_lone_node_answers_only_what_it_has_synced_and_syncs_once_for_many() {
     let place = tempfile::tempdir().unwrap();
     let Some(blueprint) = blueprint(place.path(), 1) else {
@@ -153,6 +154,7 @@ fn check_order(calls: &[Call], data: &Path, address: std::net::SocketAddr, answe
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: consensus"]
 async fn a_follower_whose_word_makes_the_majority_has_synced_before_the_client_is_answered() {
     let place = tempfile::tempdir().unwrap();
     let Some(blueprint) = blueprint(place.path(), 3) else {
@@ -189,6 +191,7 @@ async fn a_follower_whose_word_makes_the_majority_has_synced_before_the_client_i
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: consensus"]
 async fn a_node_whose_log_cannot_be_synced_stops_and_the_others_go_on_without_loss() {
     let place = tempfile::tempdir().unwrap();
     let Some(blueprint) = blueprint(place.path(), 3) else {

@@ -6,6 +6,7 @@ mod dependencies;
 mod docs;
 mod import_cycles;
 mod test_targets;
+mod test_tiers;
 
 use std::path::{Path, PathBuf};
 

@@ -24,6 +24,7 @@ use tonic::{Request, Response, Status, Streaming};
 
 use super::body::PAYLOAD;
 use super::cpu;
+use super::cpu_meter::CpuMeter;
 use super::flow::{Exchange, Flow};
 use super::grpc::connect;
 use super::harness::Harness;
@@ -210,7 +211,7 @@ async fn part(server: &Server, mode: &str, clients: u32, connections: u32, pace:
     let warm_up = pace.warm_up;
     let cpu_of_server = || server.pid().and_then(cpu::used);
     let echo = Rc::new(Mirrored::new());
-    let watch = cpu::Watch::start(cpu_of_server());
+    let watch = CpuMeter::start(cpu_of_server());
     let tally = if mode == "echo unary" {
         let connections: Vec<Channel> = (0..connections.min(clients))
             .map(|_| connect(&server.address))

@@ -11,7 +11,7 @@ use prost::Message;
 use tonic::codegen::http::uri::PathAndQuery;
 
 use super::body::{Series, Template};
-use super::cpu;
+use super::cpu_meter::CpuMeter;
 use super::etcd::pb as etcd;
 use super::harness::Harness;
 use super::load::{Load, Operation};
@@ -148,7 +148,7 @@ pub(super) async fn part(
         rate,
     };
     let operation = Rc::new(Write::with_parties(system.kind, parties));
-    let watch = cpu::Watch::start(system.cpu());
+    let watch = CpuMeter::start(system.cpu());
     let tally = load.run(operation.clone()).await?;
     Ok(watch.part(tally, operation.next.get(), system.cpu()))
 }

@@ -2,9 +2,6 @@
 
 use std::time::Duration;
 
-use super::report::Round;
-use super::tally::Tally;
-
 /// What a process has used so far, all threads, user and system; in steps of the kernel's tick, usually 10 ms.
 pub(super) fn used(pid: u32) -> Option<Duration> {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
@@ -27,31 +24,6 @@ pub(super) fn peak_resident_mb(pid: u32) -> Option<f64> {
     let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?;
     let kib: f64 = line.split_ascii_whitespace().next()?.parse().ok()?;
     Some((kib * 1024.0 / 1e5).round() / 10.0)
-}
-
-/// Processor time before a part of a measurement.
-pub(super) struct Watch {
-    servers: Option<Duration>,
-    load: Option<Duration>,
-}
-
-impl Watch {
-    /// Begins, with what the servers have used so far.
-    pub(super) fn start(servers: Option<Duration>) -> Self {
-        Self { servers, load: own() }
-    }
-
-    /// The part, with the processor time for each of `commands`, warming up included on both sides of the division.
-    pub(super) fn part(self, tally: Tally, commands: u64, servers: Option<Duration>) -> Round {
-        let each = |before: Option<Duration>, after: Option<Duration>| {
-            Some(after?.checked_sub(before?)?.as_secs_f64() * 1e6 / commands.max(1) as f64)
-        };
-        Round {
-            tally,
-            server_cpu_us: each(self.servers, servers),
-            load_cpu_us: each(self.load, own()),
-        }
-    }
 }
 
 #[cfg(test)]

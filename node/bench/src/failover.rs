@@ -45,7 +45,7 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Fa
     };
     let mut report = Report::new(harness.machine.clone());
     let mut rows = Vec::new();
-    for at in 0..bed.systems.len() {
+    for at in 0..harness.systems.len() {
         rows.push(one_system(harness, at, args, manner).await?);
     }
     // What the system beside ours loses is its own affair; it is in its row.

@@ -44,7 +44,7 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &Ha
         try_within: WITHIN,
     };
     let mut rows = Vec::new();
-    for at in 0..bed.systems.len() {
+    for at in 0..harness.systems.len() {
         harness.systems[at].ready().await?;
         let kind = harness.systems[at].kind;
         let writers = Writers::start(&harness.systems[at], manner)?;

@@ -9,6 +9,7 @@ mod ceiling;
 mod closed;
 mod commit;
 mod cpu;
+mod cpu_meter;
 mod disk;
 mod document;
 mod etcd;

@@ -16,7 +16,7 @@ use tonic::transport::Channel;
 
 use super::body::Series;
 use super::commit::Write;
-use super::cpu;
+use super::cpu_meter::CpuMeter;
 use super::etcd::pb as etcd;
 use super::grpc::{connect, unary};
 use super::harness::Harness;
@@ -127,7 +127,7 @@ async fn part(
         measured: Duration::from_secs_f64(args.pace.seconds / f64::from(args.pace.rounds)),
         rate: args.rate,
     };
-    let watch = cpu::Watch::start(system.cpu());
+    let watch = CpuMeter::start(system.cpu());
     let tally = load.run(read.clone()).await?;
     Ok(watch.part(tally, read.next.get() as u64, system.cpu()))
 }

@@ -16,7 +16,7 @@ use tonic::transport::Channel;
 
 use super::body::{Series, Template};
 use super::commit;
-use super::cpu;
+use super::cpu_meter::CpuMeter;
 use super::flow::{Exchange, Flow};
 use super::grpc::connect;
 use super::harness::Harness;
@@ -146,7 +146,7 @@ async fn part(system: &mut System, args: &StreamArgs) -> anyhow::Result<Round> {
         measured: Duration::from_secs_f64(args.pace.seconds / f64::from(args.pace.rounds)),
     };
     let submit = Rc::new(Submit::new(args.batch));
-    let watch = cpu::Watch::start(system.cpu());
+    let watch = CpuMeter::start(system.cpu());
     let tally = flow.run(submit.clone()).await?;
     Ok(watch.part(tally, submit.next.get(), system.cpu()))
 }

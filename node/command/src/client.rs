@@ -35,6 +35,7 @@ impl Cluster {
         Ok(Self { nodes })
     }
 
+    /// The timeout of each call.
     pub fn timeout(&self) -> Duration {
         self.nodes.timeout()
     }

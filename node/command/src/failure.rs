@@ -4,6 +4,7 @@ use std::fmt;
 use std::process::ExitCode;
 use std::time::Duration;
 
+use portcullis_identity::FileError;
 use portcullis_wire::status::{self as wire, DOMAIN};
 use tonic::{Code, Status};
 use tonic_types::StatusExt as _;
@@ -71,6 +72,7 @@ pub enum CallKind<'a> {
 /// Why a command ends without having done what it was asked.
 #[derive(Debug, Clone)]
 pub struct Failure {
+    /// The exit code.
     pub exit: Exit,
     /// What happened, one sentence. Empty if there is nothing to say, as when the reader of a pipe has gone.
     pub what: String,
@@ -78,12 +80,14 @@ pub struct Failure {
     pub reason: Option<String>,
     /// The field, file or option concerned.
     pub field: Option<String>,
+    /// The outcome of a write.
     pub write: Option<WriteAnswer>,
     /// What to do.
     pub next: Vec<String>,
 }
 
 impl Failure {
+    /// A failure with its exit code and message.
     pub fn new(exit: Exit, what: impl Into<String>) -> Self {
         Self {
             exit,
@@ -105,11 +109,13 @@ impl Failure {
         Self::new(Exit::Usage, what).field(option)
     }
 
+    /// Names the field, option or file.
     pub fn field(mut self, field: impl Into<String>) -> Self {
         self.field = Some(field.into());
         self
     }
 
+    /// Adds a next step for the user.
     pub fn next(mut self, next: impl Into<String>) -> Self {
         self.next.push(next.into());
         self
@@ -131,6 +137,12 @@ impl Failure {
 }
 
 /// Several lines: what happened; then, indented, where, what became of a write, and what to do.
+impl From<FileError> for Failure {
+    fn from(error: FileError) -> Self {
+        Self::new(Exit::Error, error.to_string())
+    }
+}
+
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "error: {}", plain(&self.what))?;
@@ -167,14 +179,18 @@ pub fn plain(text: &str) -> String {
 /// What the details of a status say.
 #[derive(Debug, Clone)]
 pub struct Refusal {
+    /// The reason code.
     pub reason: Option<String>,
+    /// The field of the request.
     pub field: Option<String>,
+    /// The outcome of a write.
     pub write: Option<WriteAnswer>,
     /// The same may be asked again after this time.
     pub retry_after: Option<Duration>,
 }
 
 impl Refusal {
+    /// Reads the details of a status.
     pub fn of(status: &Status, call: CallKind<'_>) -> Self {
         let details = status.get_error_details();
         let info = details.error_info().filter(|info| info.domain == DOMAIN);

@@ -23,13 +23,17 @@ const SHORT_LIFE: Duration = Duration::from_secs(3);
 
 /// What a demo is made of.
 pub struct Blueprint {
+    /// The directory of all its files.
     pub dir: PathBuf,
+    /// The number of nodes.
     pub nodes: u32,
+    /// The number of lanes.
     pub lanes: u32,
     /// Which devices the lanes have.
     pub outfit: Outfit,
     /// First port; 0 takes free ones.
     pub port: u16,
+    /// The port's clock.
     pub clock: PortClock,
     /// Nodes are declared down sooner than in a real port.
     pub hasty: bool,
@@ -41,12 +45,19 @@ pub struct Blueprint {
 
 /// The nodes of a demo, as processes.
 pub struct Cluster {
+    /// The cluster id.
     pub id: ClusterId,
+    /// The directory of all its files.
     pub dir: PathBuf,
+    /// The processes, by node id.
     pub nodes: BTreeMap<u64, Server>,
+    /// The configured lanes.
     pub lanes: Vec<LaneSpec>,
+    /// The keys of their devices.
     pub keys: BTreeMap<DeviceId, SigningKey>,
+    /// A lane id that is not in use.
     pub spare_lane: LaneId,
+    /// None without TLS.
     pub certificates: Option<Certificates>,
     // Held as long as the demo runs, so that two demos do not share a folder.
     _lock: File,

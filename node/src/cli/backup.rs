@@ -155,14 +155,17 @@ pub(super) fn write_privately() {
     rustix::process::umask(rustix::fs::Mode::from_raw_mode(0o077));
 }
 
-impl RunningNodes for Cluster {
+/// The cluster's nodes, reached through the API.
+struct RemoteNodes<'a>(&'a Cluster);
+
+impl RunningNodes for RemoteNodes<'_> {
     fn readings(&self, digest: Digest) -> BoxFuture<'_, anyhow::Result<Option<bytes::Bytes>>> {
-        readings::from_elsewhere(self, digest).boxed()
+        readings::from_elsewhere(self.0, digest).boxed()
     }
 
     fn write_state(&self, node: NodeId) -> BoxFuture<'_, anyhow::Result<()>> {
         async move {
-            let only = only(self, node, SNAPSHOT_WITHIN).await?;
+            let only = only(self.0, node, SNAPSHOT_WITHIN).await?;
             let until = Instant::now() + SNAPSHOT_WITHIN;
             let mut position = 0;
             while Instant::now() < until {
@@ -184,8 +187,8 @@ impl RunningNodes for Cluster {
     fn missing_personal_records(&self, node: NodeId) -> BoxFuture<'_, Option<u64>> {
         async move {
             let (only, until) = (
-                only(self, node, self.timeout()).await.ok()?,
-                Instant::now() + self.timeout(),
+                only(self.0, node, self.0.timeout()).await.ok()?,
+                Instant::now() + self.0.timeout(),
             );
             loop {
                 let copies = only.ask(&v1::GetPersonalDataCopiesRequest {}).await.ok()?;
@@ -258,7 +261,7 @@ async fn into_store(
     let (with_readings, days) = (!args.without_readings, args.keep_days.unwrap_or(KEEP_DAYS));
     let made = async {
         Store::open(url)?
-            .make(data_dir, with_readings, days, now_ms, cluster)
+            .make(data_dir, with_readings, days, now_ms, &RemoteNodes(cluster))
             .await
     };
     let Made {
@@ -386,7 +389,7 @@ async fn into_directory(
     to: &Path,
     with_readings: bool,
 ) -> Result<Exit, Failure> {
-    let made = backup::make(data_dir, to, with_readings, cluster).await;
+    let made = backup::make(data_dir, to, with_readings, &RemoteNodes(cluster)).await;
     let made = made.map_err(|error| failed(&error))?;
     let readings = &made.readings;
     let counted = if with_readings {

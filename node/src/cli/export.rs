@@ -89,7 +89,7 @@ async fn export(cluster: &Cluster, lake: &Lake, output: &mut Output, args: &Expo
                 remark(format!("Exported {} of {} entries ...", summary.entries, summary.head));
             }
         };
-        match portcullis_lake::export(cluster, lake, &options, progress).await {
+        match portcullis_lake::export(&RemoteLog(cluster), lake, &options, progress).await {
             Ok(summary) if is_first || summary.entries > summary.from => show(output, args, &summary)?,
             Ok(_) => {}
             Err(error) if is_first || !is_transient(&error) => return Err(failure(error, &args.to)),
@@ -154,12 +154,15 @@ fn show(output: &mut Output, args: &ExportArgs, summary: &Summary) -> Result<(),
     }
 }
 
-impl Log for Cluster {
+/// The cluster's decision log, read through the API.
+struct RemoteLog<'a>(&'a Cluster);
+
+impl Log for RemoteLog<'_> {
     type Error = Failure;
 
     async fn head(&self) -> Result<(String, u64), Failure> {
         let consistency = v1::Consistency::Quorum.into();
-        let head = self.ask(&v1::GetHeadRequest { consistency }).await?;
+        let head = self.0.ask(&v1::GetHeadRequest { consistency }).await?;
         Ok((head.cluster_id, head.size))
     }
 
@@ -168,8 +171,8 @@ impl Log for Cluster {
         let started = Instant::now();
         loop {
             // After a failover, the node may not have applied the head that another one reported.
-            let leaves = self.ask(&v1::GetEntriesRequest { from, max }).await?.leaves;
-            if !leaves.is_empty() || from >= self.head().await?.1 || started.elapsed() > self.timeout() {
+            let leaves = self.0.ask(&v1::GetEntriesRequest { from, max }).await?.leaves;
+            if !leaves.is_empty() || from >= self.head().await?.1 || started.elapsed() > self.0.timeout() {
                 return Ok(leaves);
             }
             sleep(LAG_PAUSE).await;

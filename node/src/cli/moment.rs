@@ -4,7 +4,6 @@ use super::request::may;
 use super::search;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
-use crate::time;
 
 /// A point in time as typed, in milliseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -10,7 +10,7 @@ use clap::{Subcommand, ValueEnum};
 use portcullis_domain::access::{Name, NameKind, Role};
 use portcullis_domain::replica_placement::check_zone;
 use portcullis_identity::authority::{Authority, REVOKED, replace, write_secret};
-use portcullis_identity::{FileError, describe};
+use portcullis_identity::describe;
 use serde_json::json;
 
 use self::cluster::Plan;
@@ -175,12 +175,6 @@ impl Kind {
             Self::System => NameKind::System,
             Self::Person => NameKind::Person,
         }
-    }
-}
-
-impl From<FileError> for Failure {
-    fn from(error: FileError) -> Self {
-        Self::new(Exit::Error, error.to_string())
     }
 }
 

@@ -12,7 +12,6 @@ use crate::client::Cluster;
 use crate::duration::format_duration;
 use crate::failure::{Exit, Failure, plain};
 use crate::output::Output;
-use crate::time;
 
 /// The subcommands of `portcullis inspection` about a container's visit.
 #[derive(Debug, Clone, Subcommand)]

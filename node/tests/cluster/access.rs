@@ -10,6 +10,7 @@ use crate::certified::{Port, RUN, refused, run};
 use crate::support::{Timeouts, eventually, free_port, program};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: access"]
 async fn everybody_does_what_their_role_says_and_the_log_has_the_proved_name() {
     let port = Port::found().await;
     let announce = |terminal: &'static str, equipment: &'static str| {
@@ -67,6 +68,7 @@ async fn everybody_does_what_their_role_says_and_the_log_has_the_proved_name() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: access"]
 async fn strangers_and_those_who_lost_their_certificate_are_refused_and_the_honest_hear_why() {
     let port = Port::found().await;
     let endpoints = port.addresses.join(",");
@@ -146,6 +148,7 @@ async fn run_node(config: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: access"]
 async fn certificates_and_their_authority_are_exchanged_under_load_and_no_request_fails() {
     let port = Port::found().await;
     port.grant("system/tos-1", "system", &[]).await;
@@ -222,6 +225,7 @@ async fn certificates_and_their_authority_are_exchanged_under_load_and_no_reques
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: access"]
 async fn a_machine_joins_by_a_token_and_is_removed_under_the_name_of_who_asked() {
     let port = Port::found().await;
     let (pki, token, dir) = (port.path("pki"), port.path("node-4.token"), port.path("node-4"));
@@ -280,6 +284,7 @@ async fn a_machine_joins_by_a_token_and_is_removed_under_the_name_of_who_asked()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: access"]
 async fn a_cluster_without_certificates_gets_them_and_keeps_all_that_it_has() {
     let mut port = Port::prepare_with_short_timeouts().await;
     port.start(false);

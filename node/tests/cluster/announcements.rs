@@ -46,6 +46,7 @@ fn announcement(request: &str, manifest: pb::Manifest) -> pb::AnnounceRequest {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: consensus"]
 async fn declarations_of_one_container_count_together_and_can_be_amended_and_withdrawn() {
     let cluster = Cluster::start(1, vec![full_lane()]).await;
     let first = cluster
@@ -108,6 +109,7 @@ async fn declarations_of_one_container_count_together_and_can_be_amended_and_wit
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: consensus"]
 async fn a_container_that_leaves_without_permission_raises_an_alarm_and_a_released_one_can_still_be_held() {
     let cluster = Cluster::start(1, vec![full_lane()]).await;
     let plan = PortPlan::new(7, 1, PortOptions::for_terminal("T1").unwrap());

@@ -105,6 +105,7 @@ async fn moved_and_back(archive: &str) -> Vec<Digest> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: backup"]
 async fn readings_move_to_a_folder_and_come_back_from_it() {
     let folder = tempfile::tempdir().unwrap();
     let archive = format!("[archive]\nurl = \"file://{}\"", folder.path().display());
@@ -120,6 +121,7 @@ async fn readings_move_to_a_folder_and_come_back_from_it() {
 
 /// Needs SeaweedFS in PORTCULLIS_TEST_S3, and a pair of made-up keys in the AWS variables.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: backup"]
 async fn readings_move_to_an_s3_bucket_and_come_back_from_it() {
     let variable = |name: &str| std::env::var_os(name).map(std::path::PathBuf::from);
     let (Some(server), Some(_)) = (variable("PORTCULLIS_TEST_S3"), variable("AWS_SECRET_ACCESS_KEY")) else {

@@ -42,6 +42,7 @@ fn count(report: &Value, kind: &str, omitted: Option<&str>) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: privacy"]
 async fn an_evidence_pack_has_one_case_states_what_is_absent_and_needs_a_role() {
     let mut port = Port::found_with_short_timeouts().await;
     let (ana, ben, tos) = ("person-ana", "person-ben", "system-tos-1");
@@ -163,6 +164,7 @@ async fn an_evidence_pack_has_one_case_states_what_is_absent_and_needs_a_role() 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: privacy"]
 async fn the_log_of_a_working_port_verifies_and_a_changed_reading_fails_at_its_entry() {
     let directory = tempfile::tempdir().unwrap();
     let path = |name: &str| directory.path().join(name).display().to_string();

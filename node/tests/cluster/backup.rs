@@ -24,6 +24,7 @@ async fn run(words: &[&str], paths: &[(&str, &Path)]) -> Finished {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: backup"]
 async fn a_backup_is_restored_as_a_new_cluster_that_serves_what_the_old_one_knew() {
     let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
     let first = announce("req-1", "MSKU1234565", "T9");
@@ -145,6 +146,7 @@ async fn damage_is_refused_and_named(backup: &Path) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: backup"]
 async fn a_node_is_backed_up_while_containers_come_and_restored_under_its_own_number() {
     let mut cluster = Cluster::start_with_short_timeouts(3, vec![full_lane()]).await;
     let plan = PortPlan::new(7, 1, PortOptions::for_terminal("T1").unwrap());

@@ -88,6 +88,7 @@ async fn grow(cluster: &Cluster, containers: std::ops::Range<u32>) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: privacy"]
 async fn an_auditor_follows_the_log_through_growth_rotation_and_restore_and_go_agrees() {
     let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
     let mut desk = Desk {
@@ -293,6 +294,7 @@ async fn unsigned_proofs_are_trusted_only_with_a_root(desk: &Desk, head: &Value)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: privacy"]
 async fn an_outside_witness_cosigns_and_raises_an_alarm_when_it_refuses_or_stalls() {
     let Some(program) = std::env::var_os("PORTCULLIS_TEST_WITNESS") else {
         return Missing::Program("aics-witness").skip("PORTCULLIS_TEST_WITNESS is not set");

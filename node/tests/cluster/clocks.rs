@@ -84,6 +84,7 @@ fn machines(folder: &std::path::Path) -> (Vec<Machine>, Vec<SocketAddr>) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: consensus"]
 async fn no_entry_is_stamped_by_a_clock_that_is_an_hour_off_whoever_leads_and_whoever_is_away() {
     let folder = tempfile::tempdir().unwrap();
     let (mut machines, addresses) = machines(folder.path());

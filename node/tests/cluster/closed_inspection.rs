@@ -14,6 +14,7 @@ use crate::support::{Cluster, Refused, announcing, context, deadline, eventually
 const CALL: Duration = Duration::from_secs(5);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: screening"]
 async fn a_departed_inspection_is_shown_with_its_timeline_after_restart_and_without_the_index() {
     let mut cluster = Cluster::start_with_short_timeouts(1, vec![full_lane()]).await;
     let plan = PortPlan::new(7, 1, PortOptions::for_terminal("T1").unwrap());

@@ -8,6 +8,7 @@ const WITHIN: Duration = Duration::from_secs(60);
 const CONTAINER: &str = "MSKU1234565";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: screening"]
 async fn shortcuts_ages_and_output_formats_work() {
     let mut cluster = Cluster::start_with_short_timeouts(1, vec![full_lane()]).await;
     let number = cluster.announce(&announce("first", CONTAINER, "T9")).await.inspection;

@@ -162,6 +162,7 @@ impl Company {
 }
 
 #[tokio::test]
+#[ignore = "slow: access"]
 async fn the_documented_rules_work_for_doctor_and_the_command_line_and_another_trust_domain_gets_no_role() {
     let Some(company) = Company::new().await else { return };
     company.issue("tos", "root", "DNS:tos.corp.example", BOTH).await;
@@ -207,6 +208,7 @@ async fn the_documented_rules_work_for_doctor_and_the_command_line_and_another_t
 }
 
 #[tokio::test]
+#[ignore = "slow: access"]
 async fn doctor_and_the_start_refuse_the_same_certificates_and_both_see_the_whole_chain() {
     let Some(company) = Company::new().await else { return };
     company.issue("node", "root", NODE, "serverAuth").await;
@@ -242,6 +244,7 @@ async fn doctor_and_the_start_refuse_the_same_certificates_and_both_see_the_whol
 }
 
 #[tokio::test]
+#[ignore = "slow: access"]
 async fn revocation_lists_count_in_every_form_and_after_the_ca_has_renewed_its_key() {
     let Some(company) = Company::new().await else { return };
     company.sh(&format!("openssl req -x509 {KEY} -keyout renewed.key -subj /CN=root -days 3650 -out renewed.crt; cat root.crt renewed.crt > both.crt")).await;
@@ -286,6 +289,7 @@ async fn revocation_lists_count_in_every_form_and_after_the_ca_has_renewed_its_k
 }
 
 #[tokio::test]
+#[ignore = "slow: access"]
 async fn an_older_list_raises_an_alarm_and_readmits_nobody_even_after_a_restart() {
     let Some(company) = Company::new().await else { return };
     company

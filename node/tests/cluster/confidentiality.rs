@@ -16,6 +16,7 @@ const CONTAINER: &str = "MSKU1234565";
 const DECLARANT: &str = "XX000000001";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: access"]
 async fn an_officer_decides_a_case_on_documents_and_the_terminal_sees_only_channel_and_clearance() {
     let port = Port::found().await;
     port.grant("person/ben", "officer", &[]).await;

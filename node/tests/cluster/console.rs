@@ -77,6 +77,7 @@ impl Shift {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: browser"]
 async fn a_shift_is_worked_on_a_phone_in_the_plain_demo() {
     let Some(tools) = Tools::find().await else { return };
     let dir = tempfile::tempdir().unwrap();
@@ -90,6 +91,7 @@ async fn a_shift_is_worked_on_a_phone_in_the_plain_demo() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: browser"]
 async fn a_shift_is_worked_with_tls_and_two_officers_release_a_container_while_the_leader_is_killed() {
     let Some(tools) = Tools::find().await else { return };
     let dir = tempfile::tempdir().unwrap();
@@ -128,6 +130,7 @@ async fn a_shift_is_worked_with_tls_and_two_officers_release_a_container_while_t
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: browser"]
 async fn rules_holds_hits_corrections_and_a_canary_are_handled_in_the_browser() {
     let Some(tools) = Tools::find().await else { return };
     let dir = tempfile::tempdir().unwrap();

@@ -57,6 +57,7 @@ fn results(found: &Value, result: &str) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: integrations"]
 async fn a_driver_is_told_its_mistakes_in_words_and_one_without_any_passes() {
     let key = hex::encode(device("camera-1", portcullis_domain::lane::DeviceKind::Controller).public_key);
     for (confidence_permille, passes) in [(970, true), (97, false)] {
@@ -105,6 +106,7 @@ async fn a_driver_is_told_its_mistakes_in_words_and_one_without_any_passes() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: integrations"]
 async fn the_python_device_passes_the_check() {
     let Some(python) = interpreter("grpc, grpc_reflection, grpc_status, cryptography").await else {
         return;

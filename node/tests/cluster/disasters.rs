@@ -71,6 +71,7 @@ fn has_readings(data_dir: &Path) -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: backup"]
 async fn dead_nodes_with_the_only_copies_are_removed_by_force_alone_and_their_readings_are_imported_again() {
     let mut cluster = Cluster::start_with_short_timeouts(5, vec![full_lane()]).await;
     let cases = scan(&cluster, 0..1).await;
@@ -141,6 +142,7 @@ fn forget_cluster(config: &Path) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: backup"]
 async fn the_cluster_serves_without_a_whole_zone_and_is_restored_from_the_store_alone() {
     let mut cluster = Cluster::start_with_short_timeouts(5, vec![full_lane()]).await;
     for (id, zone) in (1..).zip(["a", "b", "b", "c", "c"]) {
@@ -256,6 +258,7 @@ async fn the_cluster_serves_without_a_whole_zone_and_is_restored_from_the_store_
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: backup"]
 async fn the_last_node_keeps_an_entry_that_it_did_not_know_to_be_committed() {
     let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
     let (leader, survivor) = (cluster.leader().await, cluster.follower().await);

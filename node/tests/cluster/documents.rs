@@ -220,6 +220,7 @@ async fn loading_ends_a_visit_and_discharge_or_arrival_begins_one(port: &Port) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: privacy"]
 async fn documents_combine_apply_once_and_are_erased_with_a_trader() {
     // Announcing a whole vessel keeps every core busy.
     portcullis_test_support::take_all_cluster_slots();

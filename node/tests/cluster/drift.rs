@@ -88,6 +88,7 @@ fn drifting(case: &pb::Inspection) -> Vec<(String, pb::Tier)> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: screening"]
 async fn a_device_that_drifts_is_told_of_and_not_relied_on_until_somebody_has_looked() {
     let mut cluster = Cluster::start_with_short_timeouts(3, vec![full_lane()]).await;
     let plan = PortPlan::new(7, 4, PortOptions::for_terminal("T1").unwrap());

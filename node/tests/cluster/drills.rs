@@ -24,6 +24,7 @@ pub(crate) fn own(dir: &Path, what: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: membership"]
 async fn supervised_nodes_end_stop_and_lose_their_disks_and_the_log_proves_that_nothing_was_lost() {
     let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
     for node in cluster.nodes.values_mut() {
@@ -68,6 +69,7 @@ pub(crate) async fn may_begin(arguments: &[&str]) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: membership"]
 async fn with_roles_and_a_second_person_a_certificate_ends_while_an_officer_rules() {
     let dir = tempfile::tempdir().unwrap();
     let port = [
@@ -156,6 +158,7 @@ async fn with_roles_and_a_second_person_a_certificate_ends_while_an_officer_rule
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: membership"]
 async fn lanes_and_their_devices_leave_a_follower_that_is_cut_off_or_deaf() {
     lanes_leave("cut-off").await;
     lanes_leave("deaf").await;
@@ -234,6 +237,7 @@ async fn faults_at(cluster: &Cluster, node: u64, wanted: usize) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: membership"]
 async fn nothing_stays_behind_when_whoever_leads_a_drill_is_gone_or_the_margin_is() {
     let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
     let endpoint = cluster.endpoint(1);

@@ -23,6 +23,7 @@ const TIP: &str = "informant Nightjar";
 const HOSTILE: &str = "X'GIS+4'A:B?";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: integrations"]
 async fn files_are_answered_once_and_holds_follow_releases_across_restarts_and_a_node_failure() {
     let Some(python) = interpreter("pydifact").await else {
         return;

@@ -55,6 +55,7 @@ async fn hand_over(port: &Port) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: screening"]
 async fn an_examination_is_recorded_and_corrected_after_departure_and_outcomes_follow() {
     let port = Port::found().await;
     let (ana, ben, eve, tos) = ("person-ana", "person-ben", "person-eve", "system-tos-1");
@@ -185,6 +186,7 @@ async fn an_examination_is_recorded_and_corrected_after_departure_and_outcomes_f
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: screening"]
 async fn an_nqr_check_stands_in_the_case_and_its_alarm_requires_a_new_examination_and_two_officers() {
     let port = Port::found().await;
     let (ana, ben, tos) = ("person-ana", "person-ben", "system-tos-1");

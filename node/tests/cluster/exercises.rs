@@ -11,6 +11,7 @@ use crate::support::{Demo, eventually, portcullis, program};
 const CALL: Duration = Duration::from_secs(20);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: screening"]
 async fn a_test_case_looks_like_any_other_until_an_officer_has_decided_and_leaves_nothing_behind() {
     let dir = tempfile::tempdir().unwrap();
     let demo = Demo::start(dir.path(), &["--lanes", "1", "--sensors", "basic", "--speed", "60"]).await;

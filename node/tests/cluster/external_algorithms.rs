@@ -166,6 +166,7 @@ fn of_algorithm(case: &Inspection) -> &Evidence {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: models"]
 async fn a_model_server_that_stalls_or_dies_releases_nothing_and_decisions_are_rederived_without_it() {
     let dir = tempfile::tempdir().unwrap();
     let Some(server) = ModelServer::start(dir.path()).await else {

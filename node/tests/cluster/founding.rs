@@ -74,6 +74,7 @@ fn example(text: &str, place: &Path) -> (Vec<Child>, SocketAddr) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: membership"]
 async fn every_example_starts_with_the_shipped_election_timeouts() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../cluster-config/examples");
     let mut started = 0;
@@ -91,6 +92,7 @@ async fn every_example_starts_with_the_shipped_election_timeouts() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: membership"]
 async fn nodes_without_a_common_id_are_founded_together_once_all_are_there_and_stay_together() {
     let mut cluster = Cluster::start_with_short_timeouts(0, Vec::new()).await;
     let addresses = ports(3);
@@ -143,6 +145,7 @@ async fn nodes_without_a_common_id_are_founded_together_once_all_are_there_and_s
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: membership"]
 async fn nodes_that_all_return_at_other_addresses_find_each_other() {
     let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
     let kept = cluster.announce(&announce("req-1", "MSKU1234565", "T9")).await;
@@ -162,6 +165,7 @@ async fn nodes_that_all_return_at_other_addresses_find_each_other() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: membership"]
 async fn a_node_that_was_founded_under_a_wrong_address_is_named_and_heals_when_its_configuration_is_right() {
     let mut cluster = Cluster::start_with_short_timeouts(0, Vec::new()).await;
     let right = ports(3);

@@ -97,6 +97,7 @@ impl Stream {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: integrations"]
 async fn the_manual_announces_queries_follows_and_posts_a_document_with_curl() {
     if !has_curl().await {
         return;
@@ -145,6 +146,7 @@ async fn the_manual_announces_queries_follows_and_posts_a_document_with_curl() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: integrations"]
 async fn with_tls_roles_apply_and_a_stream_outlasts_the_timeout_until_its_role_is_revoked() {
     if !has_curl().await {
         return;
@@ -213,6 +215,7 @@ async fn with_tls_roles_apply_and_a_stream_outlasts_the_timeout_until_its_role_i
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: integrations"]
 async fn schemathesis_finds_no_server_error_and_no_response_that_differs_from_the_description() {
     let Some(python) = interpreter("schemathesis, openapi_spec_validator").await else {
         return;

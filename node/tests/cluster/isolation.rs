@@ -40,6 +40,7 @@ async fn shows(port: &Port, who: &str, command: &str, text: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: membership"]
 async fn a_terminal_gets_only_the_status_of_its_own_containers_and_every_revoked_release() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}/", listener.local_addr().unwrap());

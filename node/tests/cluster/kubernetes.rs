@@ -11,6 +11,7 @@ use crate::upgrade::release;
 const NAMESPACES: [&str; 5] = ["--net", "--mount", "--pid", "--mount-proc", "--kill-child"];
 
 #[tokio::test]
+#[ignore = "slow: deployment"]
 async fn pods_are_upgraded_replaced_added_backed_up_and_restored() {
     let probe = Command::new("unshare")
         .args(NAMESPACES)

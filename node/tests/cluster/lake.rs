@@ -183,12 +183,13 @@ async fn agrees_with_the_report(engine: &str, module: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: integrations"]
 async fn the_documented_sql_gives_the_counts_of_the_kpi_report_in_duckdb() {
     agrees_with_the_report("duckdb", "duckdb").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs pyspark and Java; docs/lake.md has the command"]
+#[ignore = "manual: needs pyspark and Java; docs/lake.md has the command"]
 async fn the_documented_sql_gives_the_counts_of_the_kpi_report_in_spark() {
     agrees_with_the_report("spark", "pyspark").await;
 }

@@ -47,6 +47,7 @@ async fn link_for(port: &Port, by: &str, name: &str) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: access"]
 async fn a_person_logs_in_once_with_a_link_and_is_out_everywhere_within_a_second_of_a_revocation() {
     let port = Port::found().await;
     port.grant("person/ben", "officer", &[]).await;
@@ -111,6 +112,7 @@ async fn a_person_logs_in_once_with_a_link_and_is_out_everywhere_within_a_second
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: access"]
 async fn whoever_has_a_nodes_machine_lets_its_administrator_in_and_a_node_that_is_cut_off_shows_people_its_status_alone()
  {
     let mut port = Port::found_with_short_timeouts().await;
@@ -208,6 +210,7 @@ fn script(python: &OsString, what: &str) -> Command {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: access"]
 async fn people_log_in_through_the_ports_identity_provider_in_a_browser_and_on_the_command_line() {
     let Some(python) = interpreter("oauth2_provider, jwcrypto").await else {
         return;

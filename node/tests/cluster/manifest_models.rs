@@ -55,6 +55,7 @@ async fn weighed(cluster: &Cluster, node: u64, request: &str, equipment: &str) -
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: models"]
 async fn a_model_that_was_learned_weighs_manifests_on_every_node_and_no_crash_forgets_it() {
     // The lane has no device, so nothing but the manifest speaks.
     let mut cluster = Cluster::start_with_short_timeouts(3, vec![full_lane()]).await;
@@ -143,6 +144,7 @@ async fn a_model_that_was_learned_weighs_manifests_on_every_node_and_no_crash_fo
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: models"]
 async fn what_is_no_model_is_refused_and_leaves_no_trace() {
     let cluster = Cluster::start(1, vec![full_lane()]).await;
     let before = cluster.head().await;

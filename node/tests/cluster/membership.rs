@@ -54,6 +54,7 @@ async fn events(cluster: &Cluster, at: u64, kind: &str) -> Vec<pb::Event> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: membership"]
 async fn nodes_join_are_drained_and_leave_a_running_cluster_and_ids_stay_with_their_folders() {
     let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
     let kept = cluster.announce(&announce("req-1", "MSKU1234565", "T9")).await;
@@ -219,6 +220,7 @@ async fn a_leader_that_is_removed_hands_over_first(cluster: &mut Cluster) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: membership"]
 async fn a_node_that_is_alone_and_starts_again_at_another_address_takes_others_in_there() {
     let mut cluster = Cluster::start_with_short_timeouts(1, Vec::new()).await;
     let kept = cluster.announce(&announce("req-1", "MSKU1234565", "T9")).await;
@@ -246,6 +248,7 @@ async fn a_node_that_is_alone_and_starts_again_at_another_address_takes_others_i
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: membership"]
 async fn a_leader_that_starts_again_at_another_address_is_found_there() {
     let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
     let moving = cluster.leader().await;
@@ -269,6 +272,7 @@ async fn a_leader_that_starts_again_at_another_address_is_found_there() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: membership"]
 async fn nodes_that_wait_are_founded_as_one_cluster() {
     let mut cluster = Cluster::start(1, Vec::new()).await;
     let outside = cluster.id;

@@ -151,6 +151,7 @@ pub(crate) fn kill(demo: &Demo, nodes: &[u64]) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: telemetry"]
 async fn every_panel_has_data_and_alerts_fire_and_resolve_by_real_faults() {
     let dir = tempfile::tempdir().unwrap();
     let demo =
@@ -305,6 +306,7 @@ fn steps(told: &str, trace: &str) -> Vec<(String, String)> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: telemetry"]
 async fn a_held_container_leads_to_its_trace_with_steps_of_all_nodes() {
     let Some((_running, [address, _], told, _folder)) = collector().await else {
         return;

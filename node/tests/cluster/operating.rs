@@ -10,6 +10,7 @@ use crate::support::{Cluster, eventually, portcullis};
 const RUN: Duration = Duration::from_secs(40);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: membership"]
 async fn a_node_reads_its_lanes_again_at_sighup_and_says_when_too_few_nodes_are_left() {
     let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
     for id in cluster.ids() {

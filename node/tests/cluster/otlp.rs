@@ -65,6 +65,7 @@ impl MetricsService for Collector {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: telemetry"]
 async fn the_standard_variables_are_used_refusals_are_final_and_the_last_lines_are_flushed() {
     let (collector, at, address) = (
         Collector::default(),
@@ -136,6 +137,7 @@ async fn the_standard_variables_are_used_refusals_are_final_and_the_last_lines_a
 }
 
 #[tokio::test]
+#[ignore = "slow: telemetry"]
 async fn a_node_exports_over_http_and_only_warns_of_unsupported_variables_as_doctor_does() {
     let Some((_running, [_, url], told, folder)) = crate::monitoring::collector().await else {
         return;

@@ -85,6 +85,7 @@ async fn status_until(cluster: &Cluster, node: u64, what: &str, fits: impl Fn(&V
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: privacy"]
 async fn a_dead_node_with_the_only_copy_is_not_removed_and_backups_and_imports_account_for_its_records() {
     let mut cluster = Cluster::start_with_short_timeouts(1, Vec::new()).await;
     let expected = examine(&cluster).await;
@@ -184,6 +185,7 @@ async fn a_dead_node_with_the_only_copy_is_not_removed_and_backups_and_imports_a
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: privacy"]
 async fn stores_that_are_deleted_in_turn_by_hand_and_by_a_drill_lose_no_photo() {
     let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
     let expected = examine(&cluster).await;

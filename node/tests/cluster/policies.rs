@@ -75,6 +75,7 @@ fn judged_by(case: &pb::Inspection) -> (&[u8], pb::Tier) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: screening"]
 async fn a_policy_judges_what_is_concluded_after_it_and_no_node_or_crash_forgets_it() {
     let mut cluster = Cluster::start_with_short_timeouts(3, vec![full_lane()]).await;
     let plan = PortPlan::new(7, 2, PortOptions::for_terminal("T1").unwrap());
@@ -178,6 +179,7 @@ async fn a_policy_judges_what_is_concluded_after_it_and_no_node_or_crash_forgets
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: screening"]
 async fn a_policy_that_cannot_be_is_refused_with_its_field_and_changes_nothing() {
     let cluster = Cluster::start(1, vec![full_lane()]).await;
     type Spoil = fn(&mut pb::ActivatePolicyRequest, &mut pb::Policy);

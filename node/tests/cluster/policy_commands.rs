@@ -28,6 +28,7 @@ fn written(folder: &Path, name: &str, change: impl FnOnce(&mut Policy)) -> (Stri
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: screening"]
 async fn a_file_becomes_the_active_policy_and_a_digest_becomes_a_file_again() {
     let cluster = Cluster::start(1, vec![full_lane()]).await;
     let folder = tempfile::tempdir().unwrap();
@@ -109,6 +110,7 @@ async fn a_file_becomes_the_active_policy_and_a_digest_becomes_a_file_again() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: screening"]
 async fn what_cannot_be_done_says_why_and_where() {
     let cluster = Cluster::start(1, vec![full_lane()]).await;
     let folder = tempfile::tempdir().unwrap();

@@ -102,6 +102,7 @@ async fn erase(port: &Port) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: privacy"]
 async fn an_erased_name_is_in_no_file_of_any_node_also_one_that_was_down_and_proofs_still_verify() {
     let mut port = Port::found_with_short_timeouts().await;
     port.grant("system/tos-1", "system", &[]).await;

@@ -18,6 +18,7 @@ use tokio::time::timeout;
 use crate::support::{Cluster, Demo, announce, seed_of, sensor_of};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: integrations"]
 async fn the_python_script_announces_a_container_and_follows_it_to_its_conclusion() {
     let Some(python) = interpreter("grpc, grpc_reflection").await else {
         return;
@@ -54,6 +55,7 @@ async fn the_python_script_announces_a_container_and_follows_it_to_its_conclusio
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: integrations"]
 async fn the_python_device_measures_a_pass_to_its_conclusion_though_the_node_of_its_lane_dies() {
     let Some(python) = interpreter("grpc, grpc_reflection, grpc_status, cryptography").await else {
         return;

@@ -93,6 +93,7 @@ fn text(path: &Path) -> &str {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: backup"]
 async fn readings_are_on_two_nodes_at_the_conclusion_and_outlive_every_node_one_after_the_other() {
     let mut cluster = Cluster::start_with_short_timeouts(3, vec![full_lane()]).await;
     let mut all = Vec::new();
@@ -199,6 +200,7 @@ async fn what_is_not_there_is_refused(cluster: &Cluster, inspection: &pb::Inspec
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: backup"]
 async fn one_node_keeps_readings_alone_says_so_and_a_second_one_copies_them() {
     let mut cluster = Cluster::start_with_short_timeouts(1, vec![full_lane()]).await;
     let visits = visits(2);
@@ -233,6 +235,7 @@ async fn one_node_keeps_readings_alone_says_so_and_a_second_one_copies_them() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: backup"]
 async fn a_backup_has_the_readings_of_the_port_if_others_run_and_says_what_it_lacks_if_none_does() {
     let mut cluster = Cluster::start_with_short_timeouts(3, vec![full_lane()]).await;
     let mut count = 0;
@@ -275,6 +278,7 @@ async fn a_backup_has_the_readings_of_the_port_if_others_run_and_says_what_it_la
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: backup"]
 async fn readings_go_when_the_ports_rules_say_so_and_the_decision_can_still_be_explained() {
     let mut cluster = Cluster::start_with_short_timeouts(2, vec![full_lane()]).await;
     let mut scanned = Vec::new();

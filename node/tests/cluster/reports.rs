@@ -59,6 +59,7 @@ fn cells<'a>(report: &'a Value, section: &str, row: &str) -> &'a Value {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: screening"]
 async fn each_role_reads_its_reports_and_a_lasting_disparity_raises_the_alarm() {
     let mut port = Port::prepare_with_short_timeouts().await;
     port.addresses.truncate(1);

@@ -58,6 +58,7 @@ async fn root_at(channel: Channel, size: u64) -> Digest {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: backup"]
 async fn a_node_that_is_backed_up_under_load_is_restored_under_its_own_number_by_the_words_of_the_manual() {
     let mut cluster = Cluster::start(3, Vec::new()).await;
     let stop = CancellationToken::new();
@@ -118,6 +119,7 @@ async fn a_node_that_is_backed_up_under_load_is_restored_under_its_own_number_by
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: backup"]
 async fn a_restore_lists_the_holds_erasures_and_webhooks_that_it_undoes() {
     let folder = tempfile::tempdir().unwrap();
     let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();

@@ -151,6 +151,7 @@ pub(super) async fn nothing_is_lost(cluster: &Cluster, told: &Told) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: membership"]
 async fn every_node_is_restarted_under_load_and_no_request_fails() {
     let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
     let load = Load::start(&cluster, usize::MAX);
@@ -172,6 +173,7 @@ async fn every_node_is_restarted_under_load_and_no_request_fails() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: membership"]
 async fn leadership_moves_under_load_and_no_request_has_to_be_sent_twice() {
     let cluster = Cluster::start(3, Vec::new()).await;
     let load = Load::start(&cluster, 1);

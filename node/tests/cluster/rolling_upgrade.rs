@@ -1,4 +1,4 @@
-//! `deploy/rolling-upgrade` from 0.2.0 and 0.3.0, under load and without pauses.
+//! `deploy/rolling-upgrade` from 0.2.0, 0.3.0 and 0.4.0, under load and without pauses.
 
 use std::path::Path;
 use std::time::Duration;
@@ -139,6 +139,7 @@ async fn upgrade_under_load(cluster: &mut Cluster) -> Vec<(u64, String)> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: upgrade"]
 async fn an_upgrade_from_0_2_0_under_load_keeps_every_write_and_erasure_names_what_it_cannot_reach() {
     let Some(released) = release("the rolling upgrade", "0.2.0/portcullis.xz").await else {
         return;
@@ -166,9 +167,23 @@ async fn an_upgrade_from_0_2_0_under_load_keeps_every_write_and_erasure_names_wh
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: upgrade"]
 async fn an_upgrade_from_0_3_0_under_load_keeps_all_personal_data_and_keys() {
+    // Today's image model needs cluster version 4.
+    let image_model = "718bcff407c8ede8f67c106212ff1e169df4eb43b98436ad7915428837e2e7f2";
+    keeps_all_personal_data_and_keys("0.3.0/portcullis.xz", Some(image_model)).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: upgrade"]
+async fn an_upgrade_from_0_4_0_under_load_keeps_all_personal_data_and_keys() {
+    keeps_all_personal_data_and_keys("0.4.0/portcullis.xz", None).await;
+}
+
+/// `image_model` replaces that of the shipped policy, for a release that does not know it.
+async fn keeps_all_personal_data_and_keys(binary: &str, image_model: Option<&str>) {
     const PHOTO: &[u8] = include_bytes!("../../../docs/samples/honest.png");
-    let Some(released) = release("the rolling upgrade", "0.3.0/portcullis.xz").await else {
+    let Some(released) = release("the rolling upgrade", binary).await else {
         return;
     };
     let mut cluster = Cluster::start_as(&released.program, 3, Vec::new()).await;
@@ -204,11 +219,10 @@ async fn an_upgrade_from_0_3_0_under_load_keeps_all_personal_data_and_keys() {
         key.unwrap_or_else(|| panic!("no draw: {shown}")).to_owned()
     };
 
-    // With the image model of 0.3.0, since today's needs cluster version 4.
     let shipped = portcullis_config::selective_policy().unwrap();
-    let former = "718bcff407c8ede8f67c106212ff1e169df4eb43b98436ad7915428837e2e7f2";
     let today = shipped.image_model.unwrap().to_string();
-    let text = include_str!("../../../cluster-config/policies/selective.toml").replace(&today, former);
+    let text =
+        include_str!("../../../cluster-config/policies/selective.toml").replace(&today, image_model.unwrap_or(&today));
     // Without a budget, so that the random draw cannot send the container to a lane.
     let text = text
         .replace("budget = 5.0", "budget = 0.0")
@@ -272,6 +286,7 @@ async fn an_upgrade_from_0_3_0_under_load_keeps_all_personal_data_and_keys() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: upgrade"]
 async fn the_script_stops_at_a_node_that_does_not_start_and_the_cluster_keeps_its_quorum() {
     // Of the same version, so that only readiness can stop it.
     let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;

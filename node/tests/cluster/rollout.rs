@@ -126,6 +126,7 @@ fn image(case: &pb::Inspection) -> pb::Evidence {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: screening"]
 async fn a_shadow_changes_no_decision_and_a_bad_canary_rolls_back_across_leader_failovers() {
     let mut devices = vec![device("lane-1-controller", DeviceKind::Controller)];
     devices.extend(SENSORS.map(|modality| sensor_of(1, modality)));

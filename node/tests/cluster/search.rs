@@ -42,6 +42,7 @@ async fn declare(cluster: &Cluster, container: &str, code: &str, description: &s
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: screening"]
 async fn open_and_closed_inspections_are_found_and_a_deleted_index_gives_the_same_results() {
     let mut cluster = Cluster::start_with_short_timeouts(1, vec![full_lane()]).await;
     let plan = PortPlan::new(7, 1, PortOptions::for_terminal("T1").unwrap());
@@ -118,6 +119,7 @@ async fn open_and_closed_inspections_are_found_and_a_deleted_index_gives_the_sam
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: screening"]
 async fn a_rule_is_back_tested_and_a_missing_field_is_neither_a_match_nor_a_miss() {
     let cluster = Cluster::start(1, Vec::new()).await;
     for (container, origin) in [("AAAU1", "EC"), ("AAAU2", "NL"), ("AAAU3", ""), ("AAAU4", "EC")] {

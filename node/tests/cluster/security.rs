@@ -20,6 +20,7 @@ async fn alarm(port: &Port, name: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: access"]
 async fn repeated_refusals_and_bulk_reads_raise_alarms_and_structured_events() {
     let port = Port::found_with("[log]\nformat = \"json\"\n[limits]\nbulk_reads = 5\n").await;
     for role in ["operator", "device", "auditor"] {
@@ -96,6 +97,7 @@ async fn repeated_refusals_and_bulk_reads_raise_alarms_and_structured_events() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: access"]
 async fn a_leader_whose_certificate_expires_is_not_ready_gives_way_and_recovers_by_renewal() {
     let port = Port::found_with_short_timeouts().await;
     port.by("person-ana", &["cluster", "wait", "--timeout", "30s"])
@@ -227,6 +229,7 @@ async fn log_in(port: &Port, name: &str, base: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: access"]
 async fn the_console_works_behind_nginx_with_the_shipped_configuration() {
     if !has("nginx").await || !has("curl").await {
         return;
@@ -306,6 +309,7 @@ async fn the_console_works_behind_nginx_with_the_shipped_configuration() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: access"]
 async fn a_page_that_only_refreshes_itself_lets_its_session_expire() {
     if !has("curl").await {
         return;

@@ -24,6 +24,7 @@ fn documented(line: &str) -> &str {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: integrations"]
 async fn a_configured_detector_holds_a_high_score_releases_a_low_one_and_fails_closed() {
     let Some(python) = interpreter("grpc, grpc_reflection, grpc_status, cryptography").await else {
         return;

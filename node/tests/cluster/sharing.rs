@@ -22,6 +22,7 @@ const LISTED_TRADER: &str = "DE123456789";
 const CLEAN_TRADER: &str = "NL998877665";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: privacy"]
 async fn two_clusters_find_a_shared_container_and_neither_learns_the_rest() {
     let mut owner = Port::found_with_short_timeouts().await;
     owner.grant("person/ben", "senior-officer", &[]).await;

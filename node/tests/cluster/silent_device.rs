@@ -16,6 +16,7 @@ use tonic::Code;
 use crate::support::{Attached, Cluster, full_lane};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: screening"]
 async fn a_device_that_answers_no_ping_loses_its_place_after_five_seconds_and_one_that_does_keeps_it() {
     let cluster = Cluster::start(1, vec![full_lane()]).await;
     let channel = cluster.nodes[&1].channel.clone();

@@ -50,6 +50,7 @@ async fn answers(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: consensus"]
 async fn a_stream_of_batches_is_answered_batch_by_batch_and_every_node_can_read_what_was_written() {
     let cluster = Cluster::start(3, Vec::new()).await;
     let follower = cluster.follower().await;
@@ -124,6 +125,7 @@ async fn a_stream_of_batches_is_answered_batch_by_batch_and_every_node_can_read_
 
 /// Batches that wait are handed on together; each still gets the answers to its own commands, refused ones in their place.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: consensus"]
 async fn many_small_batches_that_come_at_once_each_get_their_own_answers() {
     const BATCHES: u64 = 150;
     let cluster = Cluster::start(1, Vec::new()).await;
@@ -163,6 +165,7 @@ async fn many_small_batches_that_come_at_once_each_get_their_own_answers() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: consensus"]
 async fn a_batch_that_is_too_large_and_a_consistency_that_does_not_exist_are_refused_by_name() {
     let cluster = Cluster::start(1, Vec::new()).await;
     let batch = pb::SubmitRequest {

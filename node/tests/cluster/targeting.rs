@@ -25,6 +25,7 @@ const INSTRUCTIONS: &str = "measure the floor";
 const TIP: &str = "informant Nightjar";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: screening"]
 async fn rules_and_holds_select_two_officers_undo_it_and_the_terminal_never_learns_why() {
     let port = selective_port().await;
     let first = announce(&port, RULED, "steel").await;

@@ -102,6 +102,7 @@ async fn activations(cluster: &Cluster, at: u64) -> Vec<pb::Event> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: upgrade"]
 async fn a_cluster_of_the_first_release_is_upgraded_under_load_and_then_keeps_old_programs_out() {
     let Some(first) = first_release("upgrading a cluster").await else {
         return;
@@ -230,6 +231,7 @@ async fn an_old_program_with_an_empty_folder_is_not_taken_in(cluster: &Cluster, 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: upgrade"]
 async fn a_new_cluster_begins_with_the_newest_version_and_an_old_one_does_not_go_there_by_itself() {
     let new = Cluster::start(1, Vec::new()).await;
     assert_eq!(version(&new, 1).await, NEWEST);

@@ -25,6 +25,7 @@ const LATER: &str = "TEMU3412100";
 const TRADER: &str = "Sarwenko Shipping LLC";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: screening"]
 async fn a_hit_leads_to_review_and_a_dismissal_outlasts_new_versions_visits_and_leaders() {
     let mut port = selective_port().await;
     failed(

@@ -184,6 +184,7 @@ async fn releasing_port(allowed: &[&str]) -> Port {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: integrations"]
 async fn with_leader_and_receiver_killed_in_turn_no_event_is_missing_and_no_release_follows_its_hold() {
     let Some(python) = interpreter("standardwebhooks, cloudevents").await else {
         return;

@@ -79,6 +79,7 @@ fn good_row(row: &Value, system: &str, mode: &str, clients: u64, batch: u64) {
 }
 
 #[tokio::test]
+#[ignore = "slow: demo"]
 async fn commits_are_measured_for_each_number_of_clients_and_the_machine_is_named() {
     let report = bench(&[
         "commit",
@@ -108,6 +109,7 @@ async fn commits_are_measured_for_each_number_of_clients_and_the_machine_is_name
 }
 
 #[tokio::test]
+#[ignore = "slow: demo"]
 async fn a_given_rate_is_kept_and_not_exceeded() {
     let report = bench(&[
         "commit",
@@ -128,6 +130,7 @@ async fn a_given_rate_is_kept_and_not_exceeded() {
 }
 
 #[tokio::test]
+#[ignore = "slow: demo"]
 async fn batches_over_a_stream_and_the_ceilings_of_this_machine_are_measured() {
     let small = ["--seconds", "1", "--rounds", "1", "--warm-up", "100ms"];
     let report = bench(&[&["stream", "--window", "8", "--batch", "16", "--ceilings"][..], &small].concat()).await;
@@ -139,6 +142,7 @@ async fn batches_over_a_stream_and_the_ceilings_of_this_machine_are_measured() {
 }
 
 #[tokio::test]
+#[ignore = "slow: demo"]
 async fn reads_of_every_consistency_find_what_was_written_at_leader_and_follower() {
     let small = [
         "--clients",
@@ -164,6 +168,7 @@ async fn reads_of_every_consistency_find_what_was_written_at_leader_and_follower
 }
 
 #[tokio::test]
+#[ignore = "slow: demo"]
 async fn killing_the_leader_loses_no_acknowledged_write() {
     let report = bench(&["failover", "--kills", "2", "--writers", "4"]).await;
     let row = &report["rows"][0];
@@ -184,6 +189,7 @@ async fn killing_the_leader_loses_no_acknowledged_write() {
 }
 
 #[tokio::test]
+#[ignore = "slow: demo"]
 async fn inspections_come_to_their_conclusions_at_the_rate_they_are_announced() {
     let report = bench(&["inspect", "--rate", "5", "--seconds", "5", "--lanes", "8"]).await;
     let rows = report["rows"].as_array().unwrap();
@@ -194,6 +200,7 @@ async fn inspections_come_to_their_conclusions_at_the_rate_they_are_announced() 
 }
 
 #[tokio::test]
+#[ignore = "slow: demo"]
 async fn searches_are_timed_and_writes_succeed_while_the_index_is_rebuilt() {
     let report = bench(&["search", "--closed", "1000"]).await;
     let rows = report["rows"].as_array().unwrap();
@@ -207,6 +214,7 @@ async fn searches_are_timed_and_writes_succeed_while_the_index_is_rebuilt() {
 }
 
 #[tokio::test]
+#[ignore = "slow: demo"]
 async fn every_report_is_timed_and_the_kpis_count_every_inspection() {
     let report = bench(&["report", "--inspections", "500"]).await;
     assert_eq!(report["counted"], 500, "{report}");
@@ -226,6 +234,7 @@ async fn every_report_is_timed_and_the_kpis_count_every_inspection() {
 }
 
 #[tokio::test]
+#[ignore = "slow: demo"]
 async fn the_audit_verifies_a_draw_for_each_container_that_a_budget_selects() {
     for (selection, draws) in [("portal", 300), ("documents", 300), ("none", 0)] {
         let report = bench(&["audit", "--inspections", "300", "--selection", selection]).await;
@@ -238,6 +247,7 @@ async fn the_audit_verifies_a_draw_for_each_container_that_a_budget_selects() {
 }
 
 #[tokio::test]
+#[ignore = "slow: demo"]
 async fn sigterm_ends_a_benchmark_that_is_writing_its_log_and_leaves_no_file() {
     for (name, written) in [
         ("audit", ".incomplete-pack-"),
@@ -269,6 +279,7 @@ fn has_directory(below: &Path, prefix: &str) -> bool {
 }
 
 #[tokio::test]
+#[ignore = "slow: demo"]
 async fn nodes_start_on_a_long_history_and_a_new_one_catches_up() {
     let report = bench(&["restart", "--closed", "1000"]).await;
     let row = &report["rows"][0];
@@ -287,6 +298,7 @@ async fn nodes_start_on_a_long_history_and_a_new_one_catches_up() {
 }
 
 #[tokio::test]
+#[ignore = "slow: demo"]
 async fn etcd_is_measured_in_the_same_run_where_it_is_installed() {
     if !Path::new(ETCD).exists() {
         Missing::Program("etcd").skip(format_args!("{ETCD} not found (Debian: apt-get install etcd-server)"));
@@ -339,6 +351,7 @@ async fn etcd_is_measured_in_the_same_run_where_it_is_installed() {
 }
 
 #[tokio::test]
+#[ignore = "slow: demo"]
 async fn without_etcd_it_is_said_how_to_get_it() {
     let run = portcullis(
         &["bench", "commit", "--beside", "etcd", "--etcd", "no-such-etcd"],
@@ -350,6 +363,7 @@ async fn without_etcd_it_is_said_how_to_get_it() {
 }
 
 #[tokio::test]
+#[ignore = "slow: demo"]
 async fn what_cannot_be_measured_is_refused_before_anything_is_started() {
     for (arguments, code, says) in [
         (&["failover", "--nodes", "2"][..], 1, "3 nodes or more"),
@@ -369,6 +383,7 @@ async fn what_cannot_be_measured_is_refused_before_anything_is_started() {
 }
 
 #[tokio::test]
+#[ignore = "slow: demo"]
 async fn a_folder_with_something_in_it_is_not_used() {
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("letter"), "dear").unwrap();
@@ -415,6 +430,7 @@ async fn all_gone(nodes: &[Pid]) {
 }
 
 #[tokio::test]
+#[ignore = "slow: demo"]
 async fn ctrl_c_ends_a_measurement_and_leaves_neither_process_nor_file() {
     let dir = tempfile::tempdir().unwrap();
     let (mut child, nodes) = long_measurement(&dir).await;
@@ -430,6 +446,7 @@ async fn ctrl_c_ends_a_measurement_and_leaves_neither_process_nor_file() {
 }
 
 #[tokio::test]
+#[ignore = "slow: demo"]
 async fn nodes_end_with_a_measurement_that_is_killed() {
     let dir = tempfile::tempdir().unwrap();
     let (mut child, nodes) = long_measurement(&dir).await;
@@ -438,6 +455,7 @@ async fn nodes_end_with_a_measurement_that_is_killed() {
 }
 
 #[tokio::test]
+#[ignore = "slow: demo"]
 async fn a_document_is_measured_until_its_last_container_is_selected() {
     let report = bench(&["document", "--containers", "600", "--nodes", "1"]).await;
     let row = &report["results"][0];

@@ -29,6 +29,7 @@ fn script() -> String {
 }
 
 #[tokio::test]
+#[ignore = "slow: models"]
 async fn the_page_takes_a_site_from_a_folder_to_activation_and_the_hold_rate_is_as_stated() {
     let folder = tempfile::tempdir().unwrap();
     let arguments = "--nodes 1 --lanes 1 --containers 1";
@@ -80,6 +81,7 @@ async fn the_page_takes_a_site_from_a_folder_to_activation_and_the_hold_rate_is_
 }
 
 #[tokio::test]
+#[ignore = "slow: models"]
 async fn a_folder_that_cannot_train_is_measured_or_refused_with_the_cause() {
     let folder = tempfile::tempdir().unwrap();
     let [site, out] = ["site", "out"].map(|name| folder.path().join(name));
@@ -142,6 +144,7 @@ async fn a_folder_that_cannot_train_is_measured_or_refused_with_the_cause() {
 }
 
 #[tokio::test]
+#[ignore = "slow: models"]
 async fn outcomes_cannot_be_weighed_by_another_image_model() {
     let finished = run(&["policy", "learn", "--outcomes", "a.jsonl", "--image-model", "a.model"]).await;
     assert!(

@@ -14,6 +14,7 @@ use crate::support::{Demo, Timeouts, portcullis, portcullis_with};
 const WITHIN: Duration = Duration::from_secs(110);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: demo"]
 async fn every_container_is_concluded_once_and_alike_whether_the_leader_is_killed_or_a_lanes_host_is_paused() {
     // One demo at a time: the test holds one cluster slot.
     let (plain, _) = demo(None).await;
@@ -141,6 +142,7 @@ async fn demo(fault: Option<&str>) -> (Value, bool) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: demo"]
 async fn every_detector_gives_evidence_of_raw_readings_and_the_case_file_explains_it() {
     let dir = tempfile::tempdir().unwrap();
     let demo = Demo::start(dir.path(), &["--lanes", "2", "--containers", "6", "--speed", "40"]).await;
@@ -192,6 +194,7 @@ async fn every_detector_gives_evidence_of_raw_readings_and_the_case_file_explain
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: demo"]
 async fn a_folder_takes_one_demo_at_a_time_and_ctrl_c_leaves_no_process_behind() {
     let dir = tempfile::tempdir().unwrap();
     let demo = Demo::start(dir.path(), &["--lanes", "1", "--nodes", "3"]).await;

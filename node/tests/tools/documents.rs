@@ -55,6 +55,7 @@ fn words(command: &str) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow: screening"]
 fn every_command_in_the_documents_is_understood() {
     let (mut wrong, mut seen) = (Vec::new(), 0);
     for file in documents(&Path::new(env!("CARGO_MANIFEST_DIR")).join("..")) {

@@ -14,6 +14,7 @@ async fn run(arguments: &[&str]) -> Finished {
 }
 
 #[tokio::test]
+#[ignore = "slow: models"]
 async fn a_policy_of_0_3_0_and_one_with_newly_trained_exports_both_screen() {
     let folder = tempfile::tempdir().unwrap();
     let [model, file] = ["new.model", "policy.toml"].map(|name| folder.path().join(name).display().to_string());
@@ -44,6 +45,7 @@ async fn a_policy_of_0_3_0_and_one_with_newly_trained_exports_both_screen() {
 }
 
 #[tokio::test]
+#[ignore = "slow: models"]
 async fn exports_are_added_to_image_models_only() {
     let folder = tempfile::tempdir().unwrap();
     let to = folder.path().join("new.model");

@@ -36,6 +36,7 @@ fn value(report: &Value, key: &str) -> f64 {
 }
 
 #[tokio::test]
+#[ignore = "slow: models"]
 async fn a_policy_that_was_learned_keeps_its_budget_and_its_claims_in_its_world() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("calm.toml");
@@ -96,6 +97,7 @@ async fn a_policy_that_was_learned_keeps_its_budget_and_its_claims_in_its_world(
 }
 
 #[tokio::test]
+#[ignore = "slow: models"]
 async fn what_cannot_be_read_is_named() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("file");

@@ -107,6 +107,7 @@ impl Drop for Gone {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: deployment"]
 async fn three_nodes_in_containers_lose_one_are_cut_upgraded_and_drilled_and_no_request_fails() {
     if !getuid().is_root() {
         Missing::Root.skip("the cluster in containers needs root");

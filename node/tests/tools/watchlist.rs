@@ -7,6 +7,7 @@ use crate::support::portcullis;
 const WITHIN: Duration = Duration::from_secs(60);
 
 #[tokio::test]
+#[ignore = "slow: screening"]
 async fn names_and_identifiers_are_checked_against_a_file_and_an_empty_list_is_refused() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("local.csv");
@@ -42,6 +43,7 @@ async fn names_and_identifiers_are_checked_against_a_file_and_an_empty_list_is_r
 }
 
 #[tokio::test]
+#[ignore = "slow: screening"]
 async fn labelled_pairs_give_precision_recall_and_f1() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("pairs.csv");

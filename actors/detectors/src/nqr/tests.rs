@@ -145,6 +145,7 @@ fn two_kilograms_are_found_nearly_always_and_weigh_much() {
 }
 
 #[test]
+#[ignore = "slow: statistics"]
 fn noise_alone_raises_no_more_false_alarms_than_stated() {
     const TRIALS: u64 = 2_000;
     let mut alarms = 0;

@@ -36,7 +36,7 @@ fn interpreted(samples: &[RadiationSample], background: &[RadiationSample]) -> I
 /// Only sources that were measured for both durations count, so that the two can be compared. `SPECTRA` may list parts of paths,
 /// between commas, to which the run is limited.
 #[test]
-#[ignore = "prints rates by detector; takes minutes"]
+#[ignore = "manual: prints rates by detector; takes minutes"]
 #[allow(clippy::print_stdout, reason = "the figures are its result")]
 fn measure_labelled_spectra() {
     let folder = PathBuf::from(std::env::var_os("PORTCULLIS_TEST_DATA").unwrap_or_default()).join("recorded");

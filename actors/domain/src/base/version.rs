@@ -65,6 +65,7 @@ versions! {
     2 V2 "0.2.0" "Rules, kinds of commands and snapshots follow the version of the cluster.",
     3 V3 "0.3.0" "Policies have tagged sections, and all recorded evidence is weighed.",
     4 V4 "0.4.0" "Every release passes one gate.",
+    5 V5 "0.5.0" "The rules and formats that changed after 0.4.0.",
 }
 
 rules! {

@@ -244,7 +244,7 @@ fn a_closed_inspection_leaves_nothing_but_its_spent_requests() {
 
 /// `cargo test -p portcullis-domain growth -- --ignored --nocapture`
 #[test]
-#[ignore = "a measurement of a minute: memory and snapshot of a million closed inspections"]
+#[ignore = "manual: a measurement of a minute: memory and snapshot of a million closed inspections"]
 fn a_million_closed_inspections() {
     let mut port = Port::new();
     let before = resident();

@@ -58,6 +58,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow: statistics"]
     fn a_model_learns_from_which_origins_narcotics_come() {
         let records = declarations(ThreatFamily::Narcotics, 40_000, 5).unwrap();
         let model = train(&records, &TrainOptions::default(), &|_, _| ()).unwrap();

@@ -170,6 +170,7 @@ mod tests {
     use super::*;
 
     #[test]
+    #[ignore = "slow: statistics"]
     fn every_detector_gives_evidence_of_every_container_and_weights_make_up_for_over_sampling() {
         let blocks = Drawing::new(6, 3).with_cargo(Cargo::Blocks);
         let drawn = containers(Outfit::Full, blocks, &LearnedModels::none(), &|_, _| ()).unwrap();

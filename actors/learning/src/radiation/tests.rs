@@ -29,6 +29,7 @@ fn settings() -> Settings {
 }
 
 #[test]
+#[ignore = "slow: statistics"]
 fn a_report_is_the_same_for_the_same_seed_and_another_for_another() {
     let table = table();
     let run = |seed| evaluate(&table, &Settings { seed, ..settings() }, &|_, _| {}).unwrap();

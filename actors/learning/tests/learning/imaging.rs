@@ -328,6 +328,7 @@ fn real_honest_scans_are_released_and_do_not_weigh_for_undeclared_goods() {
 }
 
 #[test]
+#[ignore = "slow: statistics"]
 fn half_of_the_bags_and_dense_blocks_projected_into_real_scans_are_held_with_the_mark_on_them() {
     let (mut random, model) = (ChaCha8Rng::seed_from_u64(SEED), shipped());
     let (mut projected, mut found, mut corroborated) = (0, 0, 0);

@@ -96,6 +96,7 @@ fn suspicion(world: &World, drawn: &Drawn) -> i32 {
 }
 
 #[test]
+#[ignore = "slow: statistics"]
 fn a_file_drawn_from_a_world_teaches_what_the_world_teaches() {
     let world = calm();
     let from_file = learned(&file(&world, 21, |_| ("random", 1.0)));
@@ -120,6 +121,7 @@ fn a_file_drawn_from_a_world_teaches_what_the_world_teaches() {
 }
 
 #[test]
+#[ignore = "slow: statistics"]
 fn exams_aimed_at_suspects_teach_the_truth_if_the_chance_of_selection_is_given_and_else_they_do_not() {
     let world = calm();
     // Every suspect is opened, and of the others one in four by lot.
@@ -180,6 +182,7 @@ fn targeted_exams_alone_teach_nothing_and_it_is_said_what_is_missing() {
 }
 
 #[test]
+#[ignore = "slow: statistics"]
 fn families_without_examples_keep_their_rules_if_there_is_a_policy_to_keep_them_from() {
     let world = calm();
     let text: String = file(&world, 24, |_| ("random", 1.0))

@@ -83,6 +83,7 @@ fn every_family_is_held_from_the_same_odds_on() {
 }
 
 #[test]
+#[ignore = "slow: statistics"]
 fn a_container_that_could_not_be_seen_is_never_released() {
     let (learned, report) = calm();
     let required = &learned.policy.required;
@@ -97,6 +98,7 @@ fn a_container_that_could_not_be_seen_is_never_released() {
 }
 
 #[test]
+#[ignore = "slow: statistics"]
 fn the_naive_sum_claims_5_percent_and_is_9_9_where_sensors_share_errors() {
     let correlated = world("correlated");
     let options = LearnOptions {
@@ -141,6 +143,7 @@ fn the_same_seed_gives_the_same_policy_and_the_same_report() {
 }
 
 #[test]
+#[ignore = "slow: statistics"]
 fn drift_is_noticed_where_there_is_drift_and_nowhere_else() {
     let policy = &calm().0;
     let report = evaluated(&world("drifting"), policy, 20_000);
@@ -192,6 +195,7 @@ fn what_a_policy_expects_is_what_the_world_is_like() {
 }
 
 #[test]
+#[ignore = "slow: statistics"]
 fn threats_that_begin_to_shield_themselves_are_noticed_and_none_is_released_for_it() {
     let (learned, calm) = calm();
     let adversary = world("adversary");
@@ -260,6 +264,7 @@ fn a_report_has_the_keys_that_its_readers_know() {
 }
 
 #[test]
+#[ignore = "slow: statistics"]
 fn a_policy_without_claims_is_asked_for_those_of_its_table() {
     let (learned, _) = calm();
     let calm = world("calm");
@@ -367,7 +372,7 @@ fn bad_options_and_samples_are_refused_by_name() {
 
 /// `cargo test -p portcullis-learning policies -- --ignored --nocapture`
 #[test]
-#[ignore = "a measurement of a minute: false alarms in a million containers of a world that does not change"]
+#[ignore = "manual: a measurement of a minute: false alarms in a million containers of a world that does not change"]
 fn false_alarms_of_a_million_containers() {
     let (learned, _) = calm();
     let world = world("calm");

@@ -20,6 +20,7 @@ fn load(name: &str) -> Option<Vec<Record>> {
 }
 
 #[test]
+#[ignore = "slow: statistics"]
 fn a_model_of_one_year_ranks_and_is_calibrated_in_the_next_quarter() {
     let (Some(year), Some(quarter)) = (load("df_syn_train_eng.csv"), load("df_syn_valid_eng.csv")) else {
         return;
@@ -62,6 +63,7 @@ fn a_model_of_one_year_ranks_and_is_calibrated_in_the_next_quarter() {
 }
 
 #[test]
+#[ignore = "slow: statistics"]
 fn a_scan_budget_is_kept_finds_more_than_random_selection_and_estimates_the_fraud_rate() {
     let Some(mut records) = load("df_syn_train_eng.csv") else {
         return;

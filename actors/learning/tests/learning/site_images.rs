@@ -245,6 +245,7 @@ fn too_few_shipments_and_black_loads_give_no_model() {
 }
 
 #[test]
+#[ignore = "slow: statistics"]
 fn shapes_that_were_not_trained_on_are_found_in_other_shipments_with_the_first_mark_on_them() {
     let Site { model, held_out, .. } = site();
     let results = held_out
@@ -276,6 +277,7 @@ fn shapes_that_were_not_trained_on_are_found_in_other_shipments_with_the_first_m
 }
 
 #[test]
+#[ignore = "slow: statistics"]
 fn a_site_model_is_small_needs_cluster_version_3_and_is_refused_when_damaged() {
     let bytes = to_bytes(&*site().model);
     assert!(bytes.len() < MODEL_BYTES_MAX / 4);
@@ -352,6 +354,7 @@ fn the_recorded_signatures_of_like_goods_are_the_most_similar() {
 }
 
 #[test]
+#[ignore = "slow: statistics"]
 fn real_finds_raise_the_score_of_what_looks_like_them() {
     let Site {
         model,
@@ -377,6 +380,7 @@ fn real_finds_raise_the_score_of_what_looks_like_them() {
 }
 
 #[test]
+#[ignore = "slow: statistics"]
 fn a_model_of_three_real_scans_finds_objects_in_the_fourth() {
     let folder =
         std::env::var_os("PORTCULLIS_TEST_DATA").map(|root| PathBuf::from(root).join("recorded/xray-original"));

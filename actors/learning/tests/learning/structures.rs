@@ -130,6 +130,7 @@ fn model_of<'a>(scans: impl Iterator<Item = &'a Empty> + Clone) -> ImageWeighing
 }
 
 #[test]
+#[ignore = "slow: statistics"]
 fn packages_in_real_reefer_units_are_told_from_honest_units() {
     let scans = empties("empty_reefer");
     let (mut honest, mut found) = (0, 0);
@@ -154,6 +155,7 @@ fn packages_in_real_reefer_units_are_told_from_honest_units() {
 }
 
 #[test]
+#[ignore = "slow: statistics"]
 fn packages_in_real_floors_and_end_walls_are_told_from_honest_ones() {
     let scans = empties("empty");
     // Every third run of four scans was kept out of tuning.

@@ -108,6 +108,7 @@ fn the_exact_test_gives_the_probability_of_fishers_tea_tasting() {
 }
 
 #[test]
+#[ignore = "slow: statistics"]
 fn an_injected_route_is_found_and_months_without_one_raise_nothing() {
     let with = routes(0..20, 0.5);
     assert!(with.found >= 19 && with.false_alarms <= 1, "{with:?}");

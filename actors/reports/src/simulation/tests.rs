@@ -37,6 +37,7 @@ fn kpis(source: &MemorySource, month: Scenario) -> Document {
 }
 
 #[test]
+#[ignore = "slow: statistics"]
 fn intervals_cover_the_truth_and_only_months_with_a_bias_raise_the_alarm() {
     let document = evaluation::without_ledger(
         Settings {
@@ -67,6 +68,7 @@ fn intervals_cover_the_truth_and_only_months_with_a_bias_raise_the_alarm() {
 }
 
 #[test]
+#[ignore = "slow: statistics"]
 fn the_log_of_the_real_ledger_gives_the_true_counts_and_times() {
     let month = Scenario {
         containers: 3000,

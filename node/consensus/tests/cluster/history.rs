@@ -434,7 +434,7 @@ async fn a_snapshot_that_breaks_off_or_is_damaged_leaves_nothing_behind_and_the_
 /// How fast a node starts with a long history, and how fast a new one gets it, with three nodes on one disk:
 /// `cargo test --release -p portcullis-consensus --test cluster -- --ignored --nocapture measure`
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "measures; takes a minute and 2 GB of disk"]
+#[ignore = "manual: measures; takes a minute and 2 GB of disk"]
 async fn measure_start_and_catch_up() {
     let folders: Vec<_> = (0..3).map(|_| tempfile::tempdir().unwrap()).collect();
     let addresses: Vec<_> = (0..3).map(|_| address()).collect();

@@ -24,6 +24,7 @@ pub struct Nodes {
 }
 
 impl Nodes {
+    /// Connects lazily to these nodes.
     pub fn new(addresses: &[String]) -> Self {
         Self {
             channels: addresses
@@ -108,6 +109,7 @@ impl Nodes {
     }
 }
 
+/// The request context of a simulated write.
 pub fn demo_context(request_id: &str) -> pb::RequestContext {
     pb::RequestContext {
         source: "simulated-terminal".to_owned(),

@@ -35,12 +35,17 @@ const FLOOD: u32 = 50;
 
 /// What all devices of a demo share.
 pub struct Port {
+    /// The visits, with their ground truth.
     pub plan: PortPlan,
+    /// Generates the readings.
     pub source: ReadingSource,
+    /// The port's clock.
     pub clock: PortTime,
+    /// The cluster.
     pub nodes: Nodes,
     /// Barrier orders that were older than one seen before, and so refused.
     pub stale_orders: AtomicU64,
+    /// Stops all devices.
     pub stop: CancellationToken,
     /// Containers that somebody else announced are driven up, too.
     strangers: bool,

@@ -27,6 +27,7 @@ pub struct Scene {
 }
 
 impl Scene {
+    /// A scene in which one sensor may be faulty.
     pub fn new(wrong: Option<(Modality, Wrong)>) -> Self {
         Self {
             wrong,
@@ -52,6 +53,7 @@ impl Scene {
         self.over.run_until_cancelled(self.reached.cancelled()).await.is_some()
     }
 
+    /// Lets the lanes continue.
     pub fn go_on(&self) {
         self.goes_on.cancel();
     }

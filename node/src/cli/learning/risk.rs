@@ -19,9 +19,9 @@ use portcullis_wire::policy::decode_policy;
 use serde_json::json;
 
 use super::figures::Progress;
+use crate::cli::GlobalOptions;
 use crate::cli::examination::outcomes;
 use crate::cli::files;
-use crate::cli::global::GlobalOptions;
 use crate::cli::search::Period;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};

@@ -4,7 +4,7 @@ use portcullis_domain::drift::ChartKey;
 use portcullis_proto::v1;
 use serde_json::json;
 
-use crate::cli::global::GlobalOptions;
+use crate::cli::GlobalOptions;
 use crate::cli::json::to_json;
 use crate::cli::request::{RequestOptions, context, encode, report};
 use crate::cli::words;

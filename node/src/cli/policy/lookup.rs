@@ -7,8 +7,8 @@ use portcullis_proto::v1;
 use portcullis_wire::policy::decode_policy;
 
 use super::registry::list;
+use crate::cli::GlobalOptions;
 use crate::cli::digest::DigestPrefix;
-use crate::cli::global::GlobalOptions;
 use crate::cli::learning::read_policy;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};

@@ -9,8 +9,8 @@ use portcullis_wire::policy::encode_policy;
 use serde_json::json;
 
 use super::show::value;
+use crate::cli::GlobalOptions;
 use crate::cli::files;
-use crate::cli::global::GlobalOptions;
 use crate::cli::json::to_json;
 use crate::cli::request::{RequestOptions, context, encode, report};
 use crate::client::Cluster;

@@ -4,7 +4,7 @@ use portcullis_domain::policy::Policy;
 use portcullis_proto::v1;
 use portcullis_wire::policy::encode_policy;
 
-use crate::cli::global::GlobalOptions;
+use crate::cli::GlobalOptions;
 use crate::cli::json::to_json;
 use crate::cli::words;
 use crate::failure::{Exit, Failure};

@@ -9,8 +9,8 @@ use portcullis_watchlist::{MAX_FILES, MAX_IMPORT_BYTES};
 use serde_json::json;
 
 use super::offline;
+use crate::cli::GlobalOptions;
 use crate::cli::files;
-use crate::cli::global::GlobalOptions;
 use crate::cli::request::{RequestOptions, context, encode, report};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure, plain};

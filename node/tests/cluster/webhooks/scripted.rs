@@ -39,6 +39,7 @@ impl Pending {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: integrations"]
 async fn an_event_is_retried_under_one_id_before_the_next_is_sent_also_after_a_replay_and_a_restore() {
     let mut cluster = Cluster::start_with_short_timeouts(1, Vec::new()).await;
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 pub(super) use self::args::{CandidateArgs, RolloutCommand};
 use super::lookup::PolicyName;
-use crate::cli::global::GlobalOptions;
+use crate::cli::GlobalOptions;
 use crate::cli::learning::upload_models;
 use crate::cli::request::{RequestOptions, context, encode, report};
 use crate::client::Cluster;
