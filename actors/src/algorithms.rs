@@ -11,18 +11,20 @@ use crate::ports::Algorithms;
 
 /// The readings of one sensor, and the algorithms that wait for them.
 #[derive(Debug)]
-pub(crate) struct Readings {
-    pub(crate) algorithms: Vec<Algorithm>,
+pub struct AlgorithmInput {
+    /// Those that read this sensor.
+    pub algorithms: Vec<Algorithm>,
     /// The sensor's own evidence.
-    pub(crate) sensor: Evidence,
-    pub(crate) contents: Vec<ReadingContent>,
+    pub sensor: Evidence,
+    /// Its readings.
+    pub contents: Vec<ReadingContent>,
 }
 
 /// One piece of evidence for each algorithm and sensor, whether it succeeded or not. All run at once, so the longest timeout
 /// bounds the time.
-pub(crate) async fn evaluate(servers: &dyn Algorithms, manifest: &Manifest, sensors: Vec<Readings>) -> Vec<Evidence> {
-    let of_sensor = |readings: Readings| async move {
-        let Readings {
+pub async fn evaluate(servers: &dyn Algorithms, manifest: &Manifest, sensors: Vec<AlgorithmInput>) -> Vec<Evidence> {
+    let of_sensor = |readings: AlgorithmInput| async move {
+        let AlgorithmInput {
             algorithms,
             sensor,
             contents,

@@ -167,16 +167,19 @@ fn needs(ledger: &Ledger, case: &Inspection, now: Timestamp) -> bool {
         Stage::UnderReview => portcullis_domain::mutant!(ConcludedTwice, true, false),
         Stage::Queued => {
             let exhausted = |(_, policy): (_, &Arc<Policy>)| case.passes.0 >= policy.passes_max;
-            ledger.policy().is_some_and(exhausted) || ledger.gave_up_second_look(case, now)
+            ledger.policy().is_some_and(exhausted)
+                || ledger.gave_up_second_look(case, now)
+                || ledger.is_satisfied_by_scans(case)
         }
-        Stage::Profiled => ledger.gave_up_second_look(case, now),
+        Stage::Profiled => ledger.gave_up_second_look(case, now) || ledger.is_satisfied_by_scans(case),
         _ => false,
     }
 }
 
-/// Whether it waits for a second look. That ends by itself, without any change of the case.
+/// Whether it waits for a second look, or for further sensors than its scans have. That can end without any change of the case.
 fn waits_again(case: &Inspection) -> bool {
-    case.second_look.is_some() && matches!(case.stage, Stage::Queued | Stage::Profiled)
+    let is_scanned = !case.scans.is_empty() && !case.is_unannounced();
+    (case.second_look.is_some() || is_scanned) && matches!(case.stage, Stage::Queued | Stage::Profiled)
 }
 
 impl FusionActor {

@@ -36,12 +36,16 @@ mod tests;
 mod wake_flag;
 mod watcher;
 
+#[doc(hidden)]
+pub use algorithms::{AlgorithmInput, evaluate};
 pub use block_in_place::block_in_place;
 pub use config::{HostConfig, Identity};
 pub use device::{AttachRefused, Attachment, DevicePort, PortClosed};
 pub use directory::Refused;
 pub use host::{Host, StartError};
 pub use liveness::Liveness;
+#[doc(hidden)]
+pub use models::Models;
 pub use ports::{
     Algorithms, BlobError, Blobs, BoxFuture, Clock, LedgerView, Link, LinkError, Ports, ProposeError, Proposer, Quorum,
     ReadingDecoder,

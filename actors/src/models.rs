@@ -12,11 +12,11 @@ use crate::block_in_place::block_in_place;
 
 /// Models as they were read for the policy that was active last. A policy's models never change, so its digest tells.
 #[derive(Debug, Default)]
-pub(crate) struct Models(Mutex<Option<(Digest, Arc<LearnedModels>)>>);
+pub struct Models(Mutex<Option<(Digest, Arc<LearnedModels>)>>);
 
 impl Models {
     /// What manifests and images are weighed with now.
-    pub(crate) fn of(&self, ledger: &Ledger) -> Arc<LearnedModels> {
+    pub fn of(&self, ledger: &Ledger) -> Arc<LearnedModels> {
         let Some((digest, policy)) = ledger.policy() else {
             return Arc::new(LearnedModels::none());
         };

@@ -12,6 +12,7 @@ use portcullis_domain::id::{DeviceId, Digest, InspectionNo, PassNo, SampleNo, Ti
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::policy::Policy;
 use portcullis_domain::reading::SignedReading;
+use portcullis_domain::scans::FIRST_SCAN_PASS;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 use tokio::time::error::Elapsed;
@@ -43,6 +44,8 @@ pub(crate) struct Pass {
     pub(crate) phase: Phase,
     /// It waits for external algorithms. Their timeout applies meanwhile, and not that of the pass.
     pub(crate) scoring: bool,
+    /// Its evidence is on its way to the ledger, or there.
+    pub(crate) submitted: bool,
     /// Readings that are being kept while others still come.
     pub(crate) on_their_way: Vec<JoinHandle<Result<(), Elapsed>>>,
     /// About the whole pass, such as sensors that were not there.
@@ -50,6 +53,11 @@ pub(crate) struct Pass {
 }
 
 impl Pass {
+    /// It scans a container that needs no pass. The ledger learns of it only by its evidence.
+    pub(crate) fn is_repeat(&self) -> bool {
+        self.pass >= FIRST_SCAN_PASS
+    }
+
     /// Every sensor has said everything.
     pub(crate) fn is_complete(&self) -> bool {
         self.sources.values().all(|source| source.ended)

@@ -17,7 +17,7 @@ use portcullis_domain::message::{DeviceReason, PassReport, RefusedReadings};
 use portcullis_domain::policy::Policy;
 use portcullis_domain::reading::{RadiationSample, Reading, ReadingContent, SignedReading, Untaken};
 
-use crate::algorithms::Readings;
+use crate::algorithms::AlgorithmInput;
 use crate::block_in_place::{block_in_place, block_in_place_if};
 
 /// All evidence of a pass goes into one entry of the decision log, which has a limit (64 KiB): so many steps of 29 bytes
@@ -168,11 +168,11 @@ impl Source {
     }
 
     /// What its algorithms are to score; none without an algorithm or without evidence. Call it after [`Self::take_readings`].
-    pub(crate) fn take_input(&mut self) -> Option<Readings> {
+    pub(crate) fn take_input(&mut self) -> Option<AlgorithmInput> {
         if self.algorithms.is_empty() {
             return None;
         }
-        Some(Readings {
+        Some(AlgorithmInput {
             sensor: self.evidence()?,
             algorithms: std::mem::take(&mut self.algorithms),
             contents: std::mem::take(&mut self.input),

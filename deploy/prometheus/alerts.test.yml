@@ -136,6 +136,19 @@ tests:
   - interval: 1m
     input_series:
       - { series: 'portcullis_raft_has_leader{instance="a:7401",job="portcullis"}', values: '1x400' }
+      - { series: 'portcullis_alarms{about="scan",instance="a:7401",job="portcullis"}', values: '1x400' }
+      - { series: 'portcullis_alarms{about="scanner",instance="a:7401",job="portcullis"}', values: '1x400' }
+      - { series: 'portcullis_alarms{about="record",instance="a:7401",job="portcullis"}', values: '1x400' }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 2m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="PortcullisSuspiciousScan",alertstate="firing",severity="critical"}', value: 1 }
+          - { labels: 'ALERTS{alertname="PortcullisScannerQuiet",alertstate="firing",severity="warning"}', value: 1 }
+          - { labels: 'ALERTS{alertname="PortcullisScanUnreadable",alertstate="firing",severity="warning"}', value: 1 }
+  - interval: 1m
+    input_series:
+      - { series: 'portcullis_raft_has_leader{instance="a:7401",job="portcullis"}', values: '1x400' }
       - { series: 'portcullis_alarms{about="selection",instance="a:7401",job="portcullis"}', values: '1x400' }
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}

@@ -119,6 +119,33 @@ groups:
           summary: "A container's collector failed the identity check, is on a watch list or was not screened"
           description: "Unacknowledged collector alarms: {{ $value }}."
           runbook_url: docs/runbook.md#portculliscollector
+      - alert: PortcullisSuspiciousScan
+        expr: max(portcullis_alarms{about="scan"}) > 0
+        for: 0m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A container with a suspicious scan still waits for its manifest or a lane"
+          description: "Such containers: {{ $value }}."
+          runbook_url: docs/runbook.md#portcullissuspiciousscan
+      - alert: PortcullisScannerQuiet
+        expr: max(portcullis_alarms{about="scanner"}) > 0
+        for: 0m
+        labels:
+          severity: warning
+        annotations:
+          summary: "An installed scanner delivers no scans"
+          description: "Quiet scanners: {{ $value }}."
+          runbook_url: docs/runbook.md#portcullisscannerquiet
+      - alert: PortcullisScanUnreadable
+        expr: max(portcullis_alarms{about="record"}) > 0
+        for: 0m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A scanner's record cannot be read in full"
+          description: "Scanners with such records: {{ $value }}."
+          runbook_url: docs/runbook.md#portcullisscanunreadable
       - alert: PortcullisSelectionStalled
         expr: max(portcullis_alarms{about="selection"}) > 0
         for: 0m

@@ -95,6 +95,7 @@ fn inspection(apart: bool) -> Inspection {
         second_look: None,
         rollout: Default::default(),
         visit: Default::default(),
+        scans: Vec::new(),
         targeting: Default::default(),
     }
 }

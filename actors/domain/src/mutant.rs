@@ -99,6 +99,8 @@ mutants! {
     GateOverlooksSeizure "gate-overlooks-seizure" "P19" "One officer can release a seized container.";
     GateOverlooksDecision "gate-overlooks-decision" "P7" "A container that only waits for an officer's decision may leave.";
     GateOverlooksArrival "gate-overlooks-arrival" "P19" "An export is selected and released before its gate-in.";
+    GateOverlooksSuspiciousScan "gate-overlooks-suspicious-scan" "P19" "A suspicious scan neither revokes nor prevents a release.";
+    LaterScanDropped "later-scan-dropped" "P22" "The scan of a container that is already decided is acknowledged and not recorded.";
     PersonalDataOnOneNode "personal-data-on-one-node" "P21" "Personal data is acknowledged without being sent to other nodes.";
     PersonalDataNotCounted "personal-data-not-counted" "P21" "A node reports that it lacks no personal records.";
     PersonalDataNotFetched "personal-data-not-fetched" "P21" "A node does not store the personal records that it has fetched.";

@@ -36,9 +36,7 @@ pub mod policy;
 pub mod projection;
 pub mod radiation;
 pub mod recorded;
-pub mod recording;
 pub mod risk;
-pub mod scan_file;
 pub mod schedule;
 pub mod screening;
 pub mod selection;
@@ -47,3 +45,4 @@ pub mod world;
 
 pub use estimate::Estimate;
 pub use portcullis_detectors::table::{Place, TableError};
+pub use portcullis_scans::{recording, scan_file};

@@ -1,15 +1,15 @@
 //! One container screened without a cluster, by the interpreters and the fusion rule that a lane runs.
 
 use portcullis_detectors::algorithm::{self, Scorer};
-use portcullis_detectors::radiography::ImageWeighing;
-use portcullis_detectors::{Declared, Interpreter, LearnedModels, Trajectory, manifest};
+use portcullis_detectors::{Declared, LearnedModels, Trajectory, manifest};
 use portcullis_domain::equipment::EquipmentId;
-use portcullis_domain::evidence::{Ability, Evidence, Modality, ReadingRange};
+use portcullis_domain::evidence::{Ability, Evidence, Modality};
 use portcullis_domain::fusion::{Case, FusionRule, Verdict};
-use portcullis_domain::id::{DeviceId, Digest, SampleNo, Timestamp};
+use portcullis_domain::id::{SampleNo, Timestamp};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::policy::Policy;
 use portcullis_domain::reading::ReadingContent;
+use portcullis_scans::{evidence_of, numbered, sensor_evidence};
 
 /// What is known about a container.
 #[derive(Debug, Clone, Default)]
@@ -94,12 +94,7 @@ pub(crate) fn evidence(
     let papers = given.declared.then(|| manifest_evidence(declared, models, now));
     let mut evidence = Vec::from_iter(papers.flatten());
     for (modality, readings) in &given.sensors {
-        let mut sample = 0;
-        let numbered = readings.iter().map(|content| {
-            sample += u32::from(!content.precedes_pass());
-            (SampleNo(sample), content)
-        });
-        let Some(sensor) = sensor_evidence(*modality, numbered, declared, &models.images, now) else {
+        let Some(sensor) = sensor_evidence(*modality, numbered(readings), declared, &models.images, now) else {
             continue;
         };
         let scored = algorithm::screen(policy, scorer, &sensor, readings, &given.manifest);
@@ -141,60 +136,6 @@ pub(crate) fn manifest_evidence(declared: Declared<'_>, models: &LearnedModels, 
     let interpretation = manifest::interpret_at(declared.manifest, declared.equipment, &models.manifests, at);
     known.learn(SampleNo(0), interpretation, Ability::Clear);
     evidence_of(&known, Modality::Manifest, models.manifests.version(), at)
-}
-
-/// What the readings of one sensor say; none if they say nothing.
-pub(crate) fn sensor_evidence(
-    modality: Modality,
-    readings: impl IntoIterator<Item = (SampleNo, impl std::borrow::Borrow<ReadingContent>)>,
-    declared: Declared<'_>,
-    images: &ImageWeighing,
-    at: Timestamp,
-) -> Option<Evidence> {
-    let mut interpreter = Interpreter::new(modality).weighing_images(images.clone());
-    let mut known = Trajectory::default();
-    let mut last = SampleNo(0);
-    for (sample, content) in readings {
-        let content = content.borrow();
-        if let ReadingContent::SourceDocument(document) = content {
-            document
-                .findings
-                .iter()
-                .for_each(|finding| known.note(last, finding.clone()));
-        } else if content.precedes_pass() {
-            interpreter.take_prelude(content);
-        } else {
-            last = sample;
-            if let Some(next) = interpreter.push(content, declared) {
-                known.learn(sample, next, Ability::Clear);
-            }
-        }
-    }
-    if let Some(whole) = interpreter.finish(declared) {
-        known.learn(last, whole, Ability::Clear);
-    }
-    evidence_of(&known, modality, interpreter.version(), at)
-}
-
-fn evidence_of(known: &Trajectory, modality: Modality, version: &str, at: Timestamp) -> Option<Evidence> {
-    known.latest()?;
-    let device = DeviceId::new(modality.as_str()).ok().filter(|_| modality.is_measured());
-    Some(Evidence {
-        modality,
-        readings: device.map(|device| ReadingRange {
-            device,
-            boot: 1,
-            first: 1,
-            last: 1,
-        }),
-        // The readings are not stored.
-        digest: Digest([0; 32]),
-        interpreter: version.to_owned(),
-        score: None,
-        captured_at: at,
-        findings: known.findings().to_vec(),
-        steps: known.steps().to_vec(),
-    })
 }
 
 #[cfg(test)]

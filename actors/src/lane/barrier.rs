@@ -1,11 +1,12 @@
-//! The barrier: it is ordered once for each conclusion that is committed, and once for a second look, which is elsewhere.
+//! The barrier: it is ordered once for each conclusion or repeat pass that is committed, and once for a second look, which is elsewhere.
 
-use portcullis_domain::id::{EntryNo, InspectionNo};
+use portcullis_domain::id::{EntryNo, InspectionNo, Timestamp};
 use portcullis_domain::inspection::{Inspection, Stage};
 use portcullis_domain::lane::Lane;
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::message::ToDevice;
 use portcullis_domain::policy::Tier;
+use tokio::time::Instant;
 use tracing::info;
 
 use super::LaneActor;
@@ -14,9 +15,23 @@ use super::LaneActor;
 pub(super) struct BarrierOrder {
     pub(super) inspection: InspectionNo,
     pub(super) sent: bool,
+    pub(super) since: Timestamp,
+    pub(super) since_real: Instant,
+    /// The entry of the repeat pass that it follows, and the stage before that pass.
+    pub(super) repeat: Option<(EntryNo, Stage)>,
 }
 
 impl LaneActor {
+    pub(super) fn new_order(&self, inspection: InspectionNo) -> BarrierOrder {
+        BarrierOrder {
+            inspection,
+            sent: false,
+            since: self.context.now(),
+            since_real: Instant::now(),
+            repeat: None,
+        }
+    }
+
     /// A container that has left the lane in the ledger has a conclusion, is to be looked at again, or its pass broke off.
     pub(super) fn follow_conclusion(&mut self, ledger: &Ledger, lane: &Lane) {
         if self.on_lane == lane.current {
@@ -25,10 +40,7 @@ impl LaneActor {
         if let Some(no) = std::mem::replace(&mut self.on_lane, lane.current)
             && ledger.inspection(no).is_some_and(|case| ordered_by(case).is_some())
         {
-            self.order = Some(BarrierOrder {
-                inspection: no,
-                sent: false,
-            });
+            self.order = Some(self.new_order(no));
         }
     }
 
@@ -47,8 +59,21 @@ impl LaneActor {
             self.order = None;
             return;
         }
-        let Some(entry) = ordered_by(case) else { return };
-        let tier = case.conclusion.as_ref().map(|conclusion| conclusion.verdict.tier);
+        let (entry, tier) = match (order.repeat, ordered_by(case)) {
+            // It opens only for a container that was released before the pass, and that this scan has not stopped.
+            (Some((entry, before)), _) => {
+                let scan = case.scans.iter().find(|scan| scan.entry == entry);
+                (
+                    entry,
+                    scan.filter(|_| before == Stage::Released).map(|scan| scan.verdict.tier),
+                )
+            }
+            (None, Some(entry)) => (
+                entry,
+                case.conclusion.as_ref().map(|conclusion| conclusion.verdict.tier),
+            ),
+            (None, None) => return,
+        };
         let ends = self.barrier_ends(lane);
         if ends.is_empty() || !self.has_quorum() {
             return;

@@ -8,6 +8,7 @@ mod call_up;
 mod devices;
 mod load;
 mod readings;
+mod repeat;
 mod running;
 mod standing;
 

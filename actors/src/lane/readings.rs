@@ -145,7 +145,13 @@ impl LaneActor {
         sources: u32,
         last: bool,
     ) -> Option<Feature> {
-        let source = self.pass.as_ref()?.sources.get(device)?;
+        // A repeat pass is never cut short.
+        let source = self
+            .pass
+            .as_ref()
+            .filter(|pass| !pass.is_repeat())?
+            .sources
+            .get(device)?;
         let (ability, weights) = source.knowledge();
         Some(Feature {
             lane: self.id,

@@ -39,9 +39,9 @@ async fn keep(blobs: Arc<dyn Blobs>, inspection: InspectionNo, readings: Vec<(Di
 }
 
 impl LaneActor {
-    fn begin_pass(&mut self, ledger: &Ledger, lane: &Lane, case: Arc<Inspection>) {
+    pub(super) fn begin_pass(&mut self, ledger: &Ledger, lane: &Lane, case: Arc<Inspection>, number: PassNo) {
         let wanted = std::mem::take(&mut self.starting);
-        self.begun = Some((case.no, case.passes));
+        self.begun = Some((case.no, number));
         self.standing = self
             .standing
             .take()
@@ -83,11 +83,11 @@ impl LaneActor {
                 Finding::new(FindingCode::DeviceLost, device.id.as_str(), detail)
             })
             .collect();
-        info!(inspection = %case.no, pass = case.passes.0, sensors = sources.len(), "pass starts");
+        info!(inspection = %case.no, pass = number.0, sensors = sources.len(), "pass starts");
         let start = ToDevice::Start {
             inspection: case.no,
             equipment: case.equipment.clone(),
-            pass: case.passes,
+            pass: number,
             lane_epoch: self.context.epoch,
         };
         let ids: Vec<DeviceId> = sources.keys().cloned().collect();
@@ -97,7 +97,7 @@ impl LaneActor {
         }
         self.pass = Some(Pass {
             inspection: case.no,
-            pass: case.passes,
+            pass: number,
             equipment: case.equipment.clone(),
             case,
             started_at: self.context.now(),
@@ -106,6 +106,7 @@ impl LaneActor {
             stop_sent: false,
             phase: Phase::Measuring,
             scoring: false,
+            submitted: false,
             on_their_way: Vec::new(),
             findings,
         });
@@ -117,13 +118,15 @@ impl LaneActor {
     }
 
     pub(super) fn follow_pass(&mut self, ledger: &Ledger, lane: &Lane) {
+        let repeats = self.pass.as_ref().is_some_and(Pass::is_repeat) && self.follow_repeat_pass(ledger);
         if let Some(pass) = &self.pass {
-            let runs = ledger.inspection(pass.inspection).is_some_and(|case| {
-                case.stage == Stage::InPass { lane: self.id }
-                    && case.passes == pass.pass
-                    && case.pass_epoch == self.context.epoch
-                    && !case.pass_complete
-            });
+            let runs = repeats
+                || ledger.inspection(pass.inspection).is_some_and(|case| {
+                    case.stage == Stage::InPass { lane: self.id }
+                        && case.passes == pass.pass
+                        && case.pass_epoch == self.context.epoch
+                        && !case.pass_complete
+                });
             let aborting = match pass.phase {
                 Phase::Aborting(cause) => Some(cause),
                 Phase::Measuring | Phase::Recording => None,
@@ -159,7 +162,7 @@ impl LaneActor {
         };
         let mine = case.stage == Stage::InPass { lane: self.id } && case.pass_epoch == self.context.epoch;
         if mine && !case.pass_complete && self.begun != Some((case.no, case.passes)) {
-            self.begin_pass(ledger, lane, Arc::clone(case));
+            self.begin_pass(ledger, lane, Arc::clone(case), case.passes);
         }
     }
 
@@ -286,10 +289,11 @@ impl LaneActor {
         if (pass.inspection, pass.pass) != (inspection, no) {
             return;
         }
-        pass.scoring = false;
+        (pass.scoring, pass.submitted) = (false, true);
         let mut evidence = pass.evidence();
         algorithm::merge(&mut evidence, scored);
-        if evidence.is_empty() && pass.sources.values().any(|source| !source.all_refused().is_empty()) {
+        let was_refused = pass.sources.values().any(|source| !source.all_refused().is_empty());
+        if evidence.is_empty() && (was_refused || pass.is_repeat()) {
             // Nothing is known of the container but that somebody spoke in the name of its sensors.
             return self.break_off(AbortCause::DeviceLost);
         }
@@ -333,11 +337,19 @@ impl LaneActor {
         }
         pass.phase = Phase::Aborting(cause);
         let inspection = pass.inspection;
+        let body = match pass.is_repeat() {
+            true => ActorBody::RecordEvidence {
+                inspection,
+                pass: pass.pass,
+                evidence: Vec::new(),
+                completes_pass: true,
+            },
+            false => ActorBody::Abort { inspection, cause },
+        };
         warn!(%inspection, pass = pass.pass.0, cause = cause.as_str(), "aborting the pass");
         self.stop_sensors();
         self.report_pass(true);
-        self.context
-            .submit(ActorBody::Abort { inspection, cause }, LaneTicket::Abort);
+        self.context.submit(body, LaneTicket::Abort);
     }
 
     fn stop_sensors(&mut self) {

@@ -1,6 +1,7 @@
 //! The container that stands before the lane: its pass starts, it waits, or whoever reported it is told why not.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 use portcullis_domain::command::ActorBody;
@@ -79,12 +80,30 @@ impl LaneActor {
         };
         if lane.current == Some(case.no) {
             self.standing = None;
+        } else if let Some(pass) = self.pass.as_ref().filter(|pass| pass.is_repeat()) {
+            // Another container waits until the lane is free.
+            self.standing.take_if(|_| pass.inspection == case.no);
+        } else if lane.open
+            && !ledger.is_observe_only(self.id)
+            && ledger.takes_repeat_pass(case)
+            && !self.has_not_moved(ledger, lane, case)
+            && self.may_scan()
+        {
+            if let Some(present) = self.ready_sensors(lane).filter(|_| lane.current.is_none()) {
+                self.starting = present;
+                self.begin_pass(ledger, lane, Arc::clone(case), case.next_scan_pass());
+            }
+        } else if let Some(order) = self
+            .order
+            .as_mut()
+            .filter(|order| order.inspection == case.no && order.repeat.is_some())
+        {
+            order.sent = false;
+            self.standing = None;
+            self.order_barrier(ledger, lane);
         } else if case.conclusion.is_some() {
             // It was concluded while the lane changed hands: the order is due again, whoever was called up since.
-            self.order = Some(BarrierOrder {
-                inspection: case.no,
-                sent: false,
-            });
+            self.order = Some(self.new_order(case.no));
             self.standing = None;
             self.order_barrier(ledger, lane);
         } else if lane.current.is_some() {
@@ -144,8 +163,15 @@ impl LaneActor {
         }
     }
 
-    fn start_pass(&mut self, lane: &Lane, inspection: InspectionNo) {
-        let Some(standing) = &self.standing else { return };
+    /// Whether a sensor is attached, or may still come.
+    fn may_scan(&self) -> bool {
+        let waits = |one: &Arrival| !self.is_past(one.since, one.since_real, self.context.config.sensors_ms);
+        self.sensors().next().is_some() || self.standing.as_ref().is_some_and(waits)
+    }
+
+    /// The sensors with which a pass can start now.
+    fn ready_sensors(&self, lane: &Lane) -> Option<BTreeSet<DeviceId>> {
+        let standing = self.standing.as_ref()?;
         let present: BTreeSet<DeviceId> = self.sensors().map(|(id, ..)| id.clone()).collect();
         let all = lane
             .spec
@@ -155,12 +181,14 @@ impl LaneActor {
             .all(|device| present.contains(&device.id));
         // A pass without one of its sensors may end in a needless review, so a lane that has just moved waits for them.
         let waited = self.is_past(standing.since, standing.since_real, self.context.config.sensors_ms);
-        if present.is_empty() || !(all || waited) || !self.has_quorum() {
-            return;
-        }
-        if self
-            .context
-            .submit(ActorBody::StartPass { inspection }, LaneTicket::StartPass)
+        (!present.is_empty() && (all || waited) && self.has_quorum()).then_some(present)
+    }
+
+    fn start_pass(&mut self, lane: &Lane, inspection: InspectionNo) {
+        if let Some(present) = self.ready_sensors(lane)
+            && self
+                .context
+                .submit(ActorBody::StartPass { inspection }, LaneTicket::StartPass)
         {
             self.starting = present;
         }

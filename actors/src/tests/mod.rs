@@ -7,5 +7,6 @@ mod pass_reports;
 mod policies;
 mod port;
 mod refused_scans;
+mod repeat_passes;
 mod second_looks;
 mod waking;

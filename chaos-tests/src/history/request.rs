@@ -11,6 +11,7 @@ use portcullis_proto::v1::log_service_client::LogServiceClient;
 use portcullis_proto::v1::policy_service_client::PolicyServiceClient;
 use portcullis_proto::v1::reading_service_client::ReadingServiceClient;
 use portcullis_proto::v1::rollout_service_client::RolloutServiceClient;
+use portcullis_proto::v1::scan_service_client::ScanServiceClient;
 use portcullis_proto::v1::targeting_service_client::TargetingServiceClient;
 use portcullis_proto::v1::visit_service_client::VisitServiceClient;
 use portcullis_proto::v1::watchlist_service_client::WatchlistServiceClient;
@@ -81,6 +82,8 @@ requests! {
     ReportNqr(pb::ReportNqrRequest) ExaminationServiceClient.report_nqr "report_nqr" "An NQR check is ordered, or has a result.",
     Examine(pb::RecordExaminationRequest) ExaminationServiceClient.record_examination "examine" "An examination is recorded.",
     ReverseSeizure(pb::ReverseSeizureRequest) ExaminationServiceClient.reverse_seizure "reverse_seizure" "An officer asks or agrees to reverse a seizure.",
+    DefineScanner(pb::DefineScannerRequest) ScanServiceClient.define_scanner "define_scanner" "A scanner is registered.",
+    SubmitScan(pb::SubmitScanRequest) ScanServiceClient.submit_scan "submit_scan" "An installed scanner reports a container.",
     DefineLane(pb::DefineLaneRequest) LaneServiceClient.define_lane "define_lane" "A lane is configured.",
     OpenLane(pb::OpenLaneRequest) LaneServiceClient.open_lane "open_lane" "A lane takes containers.",
     CloseLane(pb::CloseLaneRequest) LaneServiceClient.close_lane "close_lane" "A lane takes no more containers.",
@@ -140,7 +143,11 @@ impl Request {
 
     /// It changes something when it succeeds.
     pub fn writes(&self) -> bool {
-        self.context().is_some() || matches!(self, Self::TransferLeader(_))
+        self.context().is_some()
+            || matches!(
+                self,
+                Self::TransferLeader(_) | Self::DefineScanner(_) | Self::SubmitScan(_)
+            )
     }
 
     /// The command and entry that an answer to this write names; nothing for reads, or for bytes that are no answer.

@@ -1,4 +1,4 @@
-//! Checks of the invariants P1 to P10, P13, P15 and P19 after a run, against the clients' history and the nodes' state.
+//! Checks of the invariants P1 to P10, P13, P15, P19 and P22 after a run, against the clients' history and the nodes' state.
 //!
 //! A check only reads evidence and makes no requests. The runner collects a [`crate::history::History`] from its workload, the
 //! logs from the nodes, and facts that only it knows, such as when all faults were healed.
@@ -11,6 +11,7 @@ mod idempotency;
 mod lane_exclusivity;
 mod linearizable_reads;
 mod liveness;
+mod nothing_discarded;
 mod reading_retention;
 mod release_gate;
 mod replica_agreement;
@@ -89,6 +90,7 @@ pub fn check(evidence: &Evidence) -> Vec<Violation> {
         reading_retention::check(evidence, &record),
         selection::check(&record),
         release_gate::check(&record),
+        nothing_discarded::check(evidence, &record),
     ];
     found.into_iter().flat_map(|found| found.violations).collect()
 }

@@ -22,6 +22,7 @@ mod papers;
 mod reader;
 mod rollout;
 mod rule_writer;
+mod scanner;
 mod sensor;
 mod shared;
 mod targeter;
@@ -128,6 +129,7 @@ impl Port {
             spawn.spawn(targeter::run(client("targeter".to_owned())));
             spawn.spawn(evader::run(client("evader".to_owned())));
             spawn.spawn(agency::run(client("agency".to_owned())));
+            spawn.spawn(scanner::run(client("scanner".to_owned())));
             spawn.spawn(yard::run(client("yard".to_owned())));
             spawn.spawn(yard::admit_exports(client("export-gate".to_owned())));
             if shared.options.watch_list {

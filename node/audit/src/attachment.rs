@@ -130,8 +130,8 @@ impl Attachment {
         if let Some(document) = manifest.and_then(|manifest| manifest.document.as_ref()) {
             add(Kind::Documents, document.digest);
         }
-        if let Event::EvidenceRecorded { evidence, .. } | Event::EvidenceAfterConclusion { evidence, .. } = event {
-            evidence.iter().for_each(|one| add(Kind::Readings, one.digest));
+        for digest in event.readings() {
+            add(Kind::Readings, digest);
         }
         match event {
             Event::DocumentStored(document) => add(Kind::Documents, document.digest),
@@ -143,6 +143,7 @@ impl Attachment {
             | Event::Collected { .. }
             | Event::ExaminationRecorded { .. }
             | Event::PhotoAdded { .. }
+            | Event::ScanRecorded { .. }
             | Event::NoteAdded { .. } => {
                 for (_, record) in event.personal_records() {
                     add(Kind::Personal, record);

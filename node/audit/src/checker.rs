@@ -7,6 +7,7 @@ use portcullis_domain::codec::from_bytes;
 use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::ledger::{Ledger, Proved};
+use portcullis_domain::scans::FIRST_SCAN_PASS;
 
 use crate::attachment::{Attachment, Kind, Omission};
 use crate::pack::{Content, Pack};
@@ -105,7 +106,14 @@ impl<'a> Checker<'a> {
             };
             *self.files.entry((attachment.kind, omitted)).or_default() += 1;
         }
-        for range in event.evidence().iter().filter_map(|one| one.readings.as_ref()) {
+        // An installed scanner signs no readings.
+        let is_signed = !matches!(event, Event::ScanRecorded { scan, .. } if scan.origin.scanner().is_some());
+        for range in event
+            .evidence()
+            .iter()
+            .filter(|_| is_signed)
+            .filter_map(|one| one.readings.as_ref())
+        {
             self.keys.used(&range.device);
         }
         Ok(())
@@ -128,9 +136,16 @@ impl<'a> Checker<'a> {
         let (no, pass) = match *event {
             Event::EvidenceRecorded { inspection, pass, .. } => (inspection, Some(pass)),
             Event::EvidenceAfterConclusion { inspection, .. } => (inspection, None),
+            Event::ScanRecorded {
+                inspection, ref scan, ..
+            } if scan.origin.scanner().is_none() => (inspection, None),
             _ => return Ok(None),
         };
-        let case = before.inspection(no).ok_or_else(|| format!("{no} is not open"))?;
+        let case = match (before.inspection(no), event) {
+            (Some(case), _) => (no, &case.equipment, case.passes),
+            (None, Event::ScanRecorded { equipment, .. }) => (no, equipment, FIRST_SCAN_PASS),
+            (None, _) => return Err(format!("{no} is not open")),
+        };
         // An external algorithm names the readings of its sensor once more.
         let evidence = event.evidence().iter().filter(|one| one.digest == attachment.digest);
         let mut ranges: Vec<_> = evidence.filter_map(|one| one.readings.as_ref()).collect();

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::{Digest, InspectionNo, LaneId, RuleNo};
+use portcullis_domain::scan::Origin;
 use portcullis_domain::selection::Ground;
 
 /// Whether a text has the number of another container: a word of four letters that ends in U, J, Z or K, then six digits, with or
@@ -90,6 +91,12 @@ impl Configuration {
                 | Event::Observed { policy, .. }
                 | Event::CanaryAssessed { policy, .. } => {
                     named.insert(*policy);
+                }
+                Event::ScanRecorded { scan, result, .. } => {
+                    named.insert(result.policy);
+                    if let Origin::Lane(lane) = scan.origin {
+                        lanes.insert(lane, Vec::new());
+                    }
                 }
                 _ => {}
             }

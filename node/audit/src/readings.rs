@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 
 use ed25519_dalek::{Signature, VerifyingKey};
 use portcullis_domain::codec::from_bytes;
+use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::ReadingRange;
-use portcullis_domain::id::{DeviceId, PassNo};
-use portcullis_domain::inspection::Inspection;
+use portcullis_domain::id::{DeviceId, InspectionNo, PassNo};
+
 use portcullis_domain::lane::LaneSpec;
 use portcullis_domain::reading::{InLane, SignedReading};
 use portcullis_wire::reading::decode_reading;
@@ -37,7 +38,7 @@ impl DeviceKeys {
         &self,
         kept: &[u8],
         range: &ReadingRange,
-        case: &Inspection,
+        (no, equipment, passes): (InspectionNo, &EquipmentId, PassNo),
         pass: Option<PassNo>,
     ) -> Result<u64, String> {
         let device = &range.device;
@@ -61,12 +62,12 @@ impl DeviceKeys {
                 return Err(wrong("is from another device, or another start of it".to_owned()));
             }
             let in_lane = InLane {
-                inspection: case.no,
-                pass: pass.or(header.pass).unwrap_or(case.passes),
-                equipment: &case.equipment,
+                inspection: no,
+                pass: pass.or(header.pass).unwrap_or(passes),
+                equipment,
             };
             if !reading.content.precedes_pass() && in_lane.check(header).is_err() {
-                let what = format!("is not about this pass of {} ({})", case.equipment, case.no);
+                let what = format!("is not about this pass of {equipment} ({no})");
                 return Err(wrong(what));
             }
             sequences.push(header.sequence);

@@ -29,6 +29,8 @@ Examples:
     Inspect(InspectArgs),
     /// Measure a vessel's document from the file to the last selection, while lanes keep working.
     Document(DocumentBenchArgs),
+    /// Measure the intake of an installed scanner: one record to its case, and a backlog.
+    Scan(ScanBenchArgs),
     /// Measure startup with a long history: time until ready, catch-up time and memory.
     Restart(RestartArgs),
     /// Measure search over a long history, and writes while the search index is rebuilt.
@@ -340,6 +342,19 @@ pub struct DocumentBenchArgs {
     /// Containers per second that pass the lanes meanwhile.
     #[arg(long, default_value_t = 4.0, value_name = "PER_S", value_parser = parse_rate)]
     pub rate: f64,
+}
+
+/// `portcullis bench scan`.
+#[derive(Debug, Clone, Args)]
+pub struct ScanBenchArgs {
+    #[command(flatten)]
+    pub(crate) bed: NodesArgs,
+    /// Directory of X-ray images, which are used in turn.
+    #[arg(long, value_name = "DIR")]
+    pub(crate) images: PathBuf,
+    /// Scans in the backlog.
+    #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u32).range(2..=100_000))]
+    pub(crate) scans: u32,
 }
 
 /// `portcullis bench restart`.

@@ -288,7 +288,7 @@ async fn measure(harness: &mut Harness, args: &DocumentBenchArgs, files: &[Vec<u
 }
 
 /// A 5 % budget with the shipped manifest models. Every container passes a radiation portal, which keeps the lanes busy.
-async fn activate_selection(nodes: &Nodes) -> anyhow::Result<()> {
+pub(super) async fn activate_selection(nodes: &Nodes) -> anyhow::Result<()> {
     for model in shipped_models() {
         nodes.add_model(model).await.context("adding a model")?;
     }

@@ -26,6 +26,7 @@ mod read;
 mod report;
 mod reporting;
 mod restart;
+mod scan;
 mod search;
 mod single_node;
 mod stages;
@@ -70,6 +71,10 @@ pub fn run(global: &GlobalOptions, command: BenchCommand) -> anyhow::Result<Exit
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
             runtime.block_on(LocalSet::new().run_until(document::run(global, &args)))
         }
+        BenchCommand::Scan(args) => {
+            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+            runtime.block_on(LocalSet::new().run_until(scan::run(global, &args)))
+        }
         BenchCommand::Month(args) => {
             let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
             runtime.block_on(month::run(global, &args))
@@ -105,6 +110,7 @@ async fn measure(global: &GlobalOptions, command: BenchCommand) -> anyhow::Resul
         BenchCommand::Ceiling(args) => args.dir.as_deref(),
         BenchCommand::Month(_)
         | BenchCommand::Document(_)
+        | BenchCommand::Scan(_)
         | BenchCommand::Report(_)
         | BenchCommand::Search(_)
         | BenchCommand::Audit(_)
@@ -152,6 +158,7 @@ async fn on(harness: &mut Harness, global: &GlobalOptions, command: &BenchComman
         BenchCommand::Ceiling(args) => ceiling::run(harness, args).await,
         BenchCommand::Month(_)
         | BenchCommand::Document(_)
+        | BenchCommand::Scan(_)
         | BenchCommand::Report(_)
         | BenchCommand::Search(_)
         | BenchCommand::Audit(_)

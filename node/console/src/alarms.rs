@@ -90,7 +90,7 @@ fn one(frame: &Frame, alarm: &pb::Alarm, instruction: Option<&str>) -> Markup {
             @if kind != "node" && !title.contains(&detail) { p.m lang="en" { (detail) } }
             p {
                 (remedy(alarm))
-                @if matches!(kind, "radiation" | "exit" | "late" | "alone" | "transit" | "manifest" | "storage") { " " a href=(format!("/log?find={about}")) { (say!("open-the-case")) " " (container(about)) } }
+                @if matches!(kind, "radiation" | "exit" | "late" | "alone" | "transit" | "manifest" | "storage" | "scan") { " " a href=(format!("/log?find={about}")) { (say!("open-the-case")) " " (container(about)) } }
                 // Its visit has usually ended.
                 @if kind == "collector" { " " a href=(format!("/search?in=container&q={about}")) { (say!("open-the-case")) " " (container(about)) } }
             }

@@ -18,6 +18,7 @@ use portcullis_proto::v1::login_service_client::LoginServiceClient;
 use portcullis_proto::v1::policy_service_client::PolicyServiceClient;
 use portcullis_proto::v1::privacy_service_client::PrivacyServiceClient;
 use portcullis_proto::v1::reading_service_client::ReadingServiceClient;
+use portcullis_proto::v1::scan_service_client::ScanServiceClient;
 use portcullis_proto::v1::search_service_client::SearchServiceClient;
 use portcullis_proto::v1::targeting_service_client::TargetingServiceClient;
 use portcullis_proto::v1::visit_service_client::VisitServiceClient;
@@ -95,6 +96,11 @@ impl ApiClient {
 
     pub(crate) fn examinations(&self) -> ExaminationServiceClient<Self> {
         ExaminationServiceClient::new(self.clone())
+    }
+
+    /// An original file has up to 30 MiB.
+    pub(crate) fn scans(&self) -> ScanServiceClient<Self> {
+        ScanServiceClient::new(self.clone()).max_decoding_message_size(32 << 20)
     }
 
     pub(crate) fn search(&self) -> SearchServiceClient<Self> {

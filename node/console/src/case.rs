@@ -62,6 +62,7 @@ async fn page(api: ApiClient, frame: Frame, Path(inspection): Path<u64>) -> Resp
     );
     let links = html! {
         @if !casework.notes.is_empty() { a href="#notes" { (say!("notes-count", count = casework.notes.len())) } }
+        @if !case.scans.is_empty() { a href="#scans" { (say!("scans-title", count = case.scans.len())) } }
         @if case.visit.is_some() { a href="#visit" { (say!("visit-title")) } }
         @if case.explanation.is_some() { a href="#why" { (say!("score-breakdown")) } }
         @if !scans.is_empty() { a href=(format!("/case/{inspection}/compare")) { (say!("compare-title")) } }
@@ -94,6 +95,7 @@ async fn page(api: ApiClient, frame: Frame, Path(inspection): Path<u64>) -> Resp
                 @for scan in scans.iter().skip(1) {
                     (image(api, case, scan, &casework.notes, tools(scan)).await) (image_findings(scan))
                 }
+                (Box::pin(crate::scans::section(api, &frame, case)).await)
                 (visit::section(&frame, case))
                 (history::decisions(case, &found.timeline))
                 (examined.section)

@@ -53,7 +53,7 @@ async fn chart(api: &ApiClient, case: &pb::Inspection, evidence: &pb::Evidence) 
     let Some(draw) = chart_of(evidence) else {
         return score(evidence);
     };
-    match readings::of(api, case.number, device(evidence)).await {
+    match readings::of(api, case.number, device(evidence), evidence.pass).await {
         Ok(contents) => draw(&contents).unwrap_or_default(),
         Err(status) => missing(&status),
     }

@@ -113,6 +113,8 @@ fn link(frame: &Frame, case: &pb::Inspection, kind: &str) -> Option<(String, Str
         "decision" if examines && unexamined => examination(),
         "hold" if decides => ("#decide".to_owned(), say!("action-lift-hold")),
         "agency_hold" | "other_port" if case.visit.is_some() => ("#visit".to_owned(), say!("visit-title")),
+        "identity" => ("#scans".to_owned(), say!("scan-identify")),
+        "suspicious_scan" => ("#scans".to_owned(), say!("scans-title", count = case.scans.len())),
         "related_find" => {
             let find = case.visit.as_ref()?.related_find.as_ref()?;
             (format!("/case/{}", find.inspection), say!("release-gate-find"))

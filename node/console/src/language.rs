@@ -304,7 +304,8 @@ mod tests {
     use super::*;
 
     /// Texts for codes that the contract explains in English.
-    const OF_CODES: [&str; 7] = [
+    const OF_CODES: [&str; 8] = [
+        "scan-flaw-",
         "substance-",
         "finding-",
         "refusal-",

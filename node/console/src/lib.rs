@@ -62,6 +62,7 @@ mod readings;
 mod report;
 mod reports;
 mod rollout;
+mod scans;
 mod score_breakdown;
 mod search;
 mod selection;
@@ -137,6 +138,7 @@ pub fn pages(backend: Backend) -> Router {
         .merge(vessels::routes())
         .merge(bills::routes())
         .merge(visit::routes())
+        .merge(scans::routes())
         .merge(rollout::routes())
         .merge(reports::routes())
         .with_state(backend)

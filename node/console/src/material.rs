@@ -83,7 +83,37 @@ pub(crate) fn classify(low: &[f32], high: &[f32], width: usize, endpoints_mev: [
 
 #[cfg(test)]
 mod tests {
+    use portcullis_test_support::Missing;
+
     use super::*;
+
+    /// A NumPy file of version 1 with 64-bit values, or none.
+    fn outside(name: &str) -> Option<Vec<f32>> {
+        let folder = std::path::PathBuf::from(std::env::var_os("PORTCULLIS_TEST_DATA")?);
+        let bytes = std::fs::read(folder.join("dual-energy").join(name)).ok()?;
+        let values = &bytes[10 + usize::from(u16::from_le_bytes([bytes[8], bytes[9]]))..];
+        Some(
+            values
+                .as_chunks()
+                .0
+                .iter()
+                .map(|one| f64::from_le_bytes(*one) as f32)
+                .collect(),
+        )
+    }
+
+    #[test]
+    fn the_calibration_targets_of_another_simulation_get_their_colours() {
+        let Some((low, high)) = outside("alpha_L_calib.npy").zip(outside("alpha_H_calib.npy")) else {
+            return Missing::OutsideData.skip("dual-energy/alpha_L_calib.npy");
+        };
+        assert_eq!(low.len(), 300);
+        // Carbon, iron and lead, for each of 100 detector rows.
+        for (at, expected) in (0..low.len()).zip([1..=40, 96..=160, 216..=255].iter().cycle()) {
+            let seen = classify(&low[at..=at], &high[at..=at], 1, [6.0, 9.0])[0];
+            assert!(expected.contains(&seen), "target {at}: {seen}");
+        }
+    }
 
     #[test]
     fn carbon_iron_and_lead_are_told_apart_and_air_and_opaque_parts_are_unknown() {

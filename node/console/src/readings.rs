@@ -10,12 +10,12 @@ use tonic::Status;
 use crate::api_client::ApiClient;
 use crate::material;
 
-/// The readings of one device in the last pass that it spoke in.
-pub(crate) async fn of(api: &ApiClient, inspection: u64, device: &str) -> Result<Vec<Content>, Status> {
+/// The readings of one device in a pass; for pass 0, in the last one that it spoke in.
+pub(crate) async fn of(api: &ApiClient, inspection: u64, device: &str, pass: u32) -> Result<Vec<Content>, Status> {
     let source = pb::ReadingSource {
         inspection,
         device: device.to_owned(),
-        pass: 0,
+        pass,
     };
     let request = pb::GetReadingRequest {
         target: Some(pb::get_reading_request::Target::Source(source)),

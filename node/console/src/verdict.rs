@@ -124,6 +124,9 @@ fn control(headline: &pb::Headline) -> Option<String> {
         Control::NotScanned => say!("control-not-scanned"),
         Control::LeftUnreleased => say!("control-left-unreleased"),
         Control::SeizureReversed => say!("control-seizure-reversed"),
+        Control::Unannounced => say!("control-unannounced"),
+        Control::Unidentified => say!("control-unidentified"),
+        Control::ScanDetached => say!("control-scan-detached"),
         Control::Unspecified => return None,
     };
     let kinds = headline.grounds.iter();

@@ -37,12 +37,48 @@ pub(crate) struct Mark {
     weak: bool,
 }
 
-/// The evidence of the last pass, and of the pass before a rescan.
+/// The evidence that the headline rests on: that of the last pass and of the pass before a rescan, or that of scans.
 pub(crate) fn measured(case: &pb::Inspection) -> impl Iterator<Item = &pb::Evidence> {
     let last = case.evidence.iter().map(|one| one.pass).max().unwrap_or(0);
     let first = case.second_look.as_ref().map(|look| look.after_pass);
-    let counts = move |one: &&pb::Evidence| one.pass > 0 && (one.pass == last || first == Some(one.pass));
-    case.evidence.iter().filter(counts)
+    let leading = case
+        .scans
+        .iter()
+        .find(|scan| scan.leading)
+        .and_then(|scan| scan.verdict.as_ref());
+    let verdict = leading.or(case.conclusion.as_ref()).filter(|_| !case.scans.is_empty());
+    let counts = move |(at, one): &(u32, &pb::Evidence)| match verdict {
+        Some(verdict) => verdict.evidence.contains(at),
+        None => case.scans.iter().all(|scan| scan.pass != one.pass) && (one.pass == last || first == Some(one.pass)),
+    };
+    (0..)
+        .zip(&case.evidence)
+        .filter(counts)
+        .map(|(_, one)| one)
+        .filter(|one| one.pass > 0)
+}
+
+/// The current measurements of a scan.
+pub(crate) fn of_scan<'a>(case: &'a pb::Inspection, scan: &'a pb::Scan) -> impl Iterator<Item = &'a pb::Evidence> {
+    let positions = scan.verdict.iter().flat_map(|verdict| &verdict.evidence);
+    positions
+        .filter_map(|at| case.evidence.get(*at as usize))
+        .filter(|one| one.pass > 0)
+}
+
+/// The images of the conclusion and of all scans, but for those of these passes. They have no marks.
+pub(crate) fn other_images<'a>(case: &'a pb::Inspection, shown: &[u32]) -> Vec<Scan<'a>> {
+    let concluded = case.conclusion.iter().flat_map(|one| &one.evidence);
+    let concluded = concluded.filter_map(|at| case.evidence.get(*at as usize));
+    let of_lane = concluded.filter(|one| case.scans.iter().all(|scan| scan.pass != one.pass));
+    let all = case.scans.iter().flat_map(|scan| of_scan(case, scan)).chain(of_lane);
+    let others = all.filter(|one| is_image(one.modality()) && !shown.contains(&one.pass));
+    others
+        .map(|evidence| Scan {
+            evidence,
+            marks: Vec::new(),
+        })
+        .collect()
 }
 
 pub(crate) fn is_image(modality: pb::Modality) -> bool {
@@ -167,14 +203,19 @@ pub(crate) async fn figure(
     notes: &[pb::CaseNote],
     tools: Tools,
 ) -> Markup {
-    let picture = match readings::of(api, case.number, device(scan.evidence)).await {
+    let picture = match readings::of(api, case.number, device(scan.evidence), scan.evidence.pass).await {
         Ok(contents) => Picture::of(&contents),
         Err(status) => return missing(&status),
     };
     let Some(picture) = picture else {
         return html! { p.s.m { (say!("no-drawing")) } };
     };
-    let address = format!("/case/{}/image?device={}", case.number, escape(device(scan.evidence)));
+    let address = format!(
+        "/case/{}/image?device={}&pass={}",
+        case.number,
+        escape(device(scan.evidence)),
+        scan.evidence.pass
+    );
     let image = marked_image(&picture, scan, notes, &address);
     let (across, down) = picture.stretch();
     html! {
@@ -338,7 +379,14 @@ pub(crate) async fn image(
     Query(query): Query<Vec<(String, String)>>,
 ) -> Response {
     let asked = Fields(query);
-    let contents = match readings::of(&api, inspection, asked.get("device")).await {
+    let contents = match readings::of(
+        &api,
+        inspection,
+        asked.get("device"),
+        asked.get("pass").parse().unwrap_or(0),
+    )
+    .await
+    {
         Ok(contents) => contents,
         Err(status) => return (StatusCode::NOT_FOUND, sentence(status.message())).into_response(),
     };

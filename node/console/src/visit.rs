@@ -172,6 +172,7 @@ pub(crate) fn confirmation(frame: &Frame) -> Option<String> {
         Some(Act::CancelPermit) => say!("permit-done-cancelled"),
         Some(Act::Close) => say!("visit-done-closed"),
         None if done == "requested" => say!("approvals-done-requested"),
+        None if done == "identified" => say!("scan-identified"),
         None if done == "approved" => say!("approvals-done"),
         None => return None,
     })
@@ -267,7 +268,7 @@ fn facts(case: &pb::Inspection, linked: bool) -> Markup {
             @for one in &visit.collectors { dt { (say!("collector")) } dd { (collector(one)) } }
             @if let Some(closure) = &visit.closure {
                 dt { @if case.stage() == pb::Stage::Closed { (say!("status-closed")) } @else { (say!("visit-closed")) } }
-                dd { @if closure.later_visit { (say!("visit-closed-later")) } @else { (say!("visit-closed-by-officer")) " " span.typed { (closure.reason) } } }
+                dd { @if closure.later_visit { (say!("visit-closed-later")) } @else if closure.unannounced { (say!("visit-closed-unannounced")) } @else if closure.identified { (say!("visit-closed-identified")) } @else { (say!("visit-closed-by-officer")) " " span.typed { (closure.reason) } } }
             }
         }
     }

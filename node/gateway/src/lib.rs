@@ -2,3 +2,5 @@
 //! `portcullis` binary: not a stable API.
 
 pub mod edi;
+pub mod scanner;
+mod state;

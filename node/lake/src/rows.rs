@@ -244,6 +244,8 @@ fn closure(closure: &Closure) -> &'static str {
     match closure {
         Closure::Officer(_) => "officer",
         Closure::LaterVisit => "later_visit",
+        Closure::Unannounced => "unannounced",
+        Closure::Identified => "identified",
     }
 }
 
@@ -285,7 +287,11 @@ impl Decision {
             }
             Event::Approved { action, .. } => (decision.kind, decision.four_eyes) = (action.kind(), true),
             Event::RelatedFindNoted { .. } => decision.automatic = true,
-            Event::VisitClosed { closure, .. } => decision.automatic = *closure == Closure::LaterVisit,
+            Event::VisitClosed { closure, .. } => decision.automatic = !matches!(closure, Closure::Officer(_)),
+            Event::ScanRecorded { result, .. } => {
+                (decision.policy, decision.verdict) = (Some(result.policy), Some(result.verdict.clone()));
+                decision.automatic = true;
+            }
             Event::HoldPlaced { .. }
             | Event::RemovalAuthorized { .. }
             | Event::StopApplied { .. }

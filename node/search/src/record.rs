@@ -18,6 +18,7 @@ pub(crate) fn encode(case: &Inspection) -> Vec<u8> {
     case.targeting.put(&mut bytes);
     case.rollout.observed.put(&mut bytes);
     case.visit.put(&mut bytes);
+    case.scans.put(&mut bytes);
     let digest = Digest::of(&bytes);
     bytes.extend(&digest.0[..CHECKSUM]);
     bytes
@@ -39,5 +40,6 @@ fn take(from: &mut Reader<'_>) -> Result<Inspection, CodecError> {
     case.targeting = Canonical::take(from)?;
     case.rollout.observed = Canonical::take(from)?;
     case.visit = Canonical::take(from)?;
+    case.scans = Canonical::take(from)?;
     Ok(case)
 }

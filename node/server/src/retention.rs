@@ -11,7 +11,7 @@ use portcullis_consensus::Consensus;
 use portcullis_domain::command::{ClusterCommand, CommandBody};
 use portcullis_domain::id::{Digest, EntryNo, InspectionNo, NodeId, Timestamp};
 use portcullis_domain::outcome::{Applied, Outcome};
-use portcullis_domain::replica_placement::{Mention, mentioned};
+use portcullis_domain::replica_placement::{Mention, mentioned, readings_of};
 use portcullis_domain::retention::{DELETED_MAX, DeletionRule, Fate, Retention};
 use portcullis_domain::version::Rule;
 use tokio::time::Instant;
@@ -353,7 +353,17 @@ async fn readings(consensus: &Consensus, inspection: InspectionNo, fate: Fate) -
     if Fate::of(&closed) != fate || deletion(&course).is_some() {
         return Ok(Vec::new());
     }
-    let evidence = closed.evidence.iter().map(|one| &one.evidence);
-    let measured = evidence.filter(|evidence| evidence.readings.is_some());
-    Ok(measured.map(|evidence| evidence.digest).collect())
+    // The log also names the files that an update of a scan has replaced.
+    let mut digests = Vec::new();
+    for (_, leaf) in &course {
+        digests.extend(
+            readings_of(leaf)
+                .map_err(|error| error.to_string())?
+                .into_iter()
+                .flat_map(|(_, named)| named),
+        );
+    }
+    digests.sort_unstable();
+    digests.dedup();
+    Ok(digests)
 }

@@ -206,6 +206,8 @@ Examples:
     /// Exchange EDIFACT files with terminals and carriers through inbox and outbox directories.
     #[command(subcommand)]
     Edi(super::EdiCommand),
+    /// Connect installed scanners, submit their scans, and assign scans to containers.
+    Scanner(super::ScannerArgs),
     /// Show and change how long raw readings are kept.
     #[command(subcommand)]
     Retention(RetentionCommand),

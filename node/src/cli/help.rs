@@ -84,6 +84,7 @@ const GROUPS: [(&str, &[Entry]); 6] = [
             ("events", "follow the decision log"),
             ("webhook", "deliver events over HTTPS"),
             ("edi", "exchange EDIFACT files"),
+            ("scanner", "connect installed scanners"),
             ("device", "test a detector driver"),
             ("algorithm", "scans for other algorithms"),
         ],

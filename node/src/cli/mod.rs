@@ -58,6 +58,7 @@ mod retention;
 mod risk;
 mod rule;
 mod ruling;
+mod scanner;
 mod screen;
 mod search;
 mod selection;
@@ -137,6 +138,7 @@ pub use retention::RetentionCommand;
 pub use risk::RiskCommand;
 pub use rule::RuleCommand;
 pub use ruling::Ruling;
+pub use scanner::ScannerArgs;
 pub use screen::ScreenArgs;
 pub use search::{Period, SearchArgs};
 pub use selection::SelectionCommand;
@@ -249,6 +251,7 @@ async fn run(global: &GlobalOptions, command: ClientCommand, flags: Flags) -> Re
         ClientCommand::Audit(command) => return Box::pin(audit::run(global, output, command)).await,
         ClientCommand::Watchlist(command) => return Box::pin(watchlist::run(global, output, command)).await,
         ClientCommand::Edi(command) => return Box::pin(edi::run(global, output, command)).await,
+        ClientCommand::Scanner(args) => return Box::pin(scanner::run(global, output, args)).await,
         ClientCommand::Risk(command) => return Box::pin(risk::run(global, output, command)).await,
         _ => {}
     }
@@ -280,6 +283,7 @@ async fn run(global: &GlobalOptions, command: ClientCommand, flags: Flags) -> Re
         | ClientCommand::Pki(_)
         | ClientCommand::Doctor(_)
         | ClientCommand::Edi(_)
+        | ClientCommand::Scanner(_)
         | ClientCommand::Shell(_)
         | ClientCommand::Errors(_)
         | ClientCommand::Screen(_)

@@ -9,6 +9,7 @@ mod past;
 mod progress;
 mod report;
 mod run;
+mod scanner;
 mod selective;
 mod showcase;
 mod vessels;

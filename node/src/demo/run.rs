@@ -1,5 +1,6 @@
 //! The course of a demo: lay out, start, announce, measure, break, heal, report.
 
+use std::cell::RefCell;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -26,6 +27,7 @@ use super::pace::choose_speed;
 use super::past;
 use super::progress::Progress;
 use super::report::{Containers, Latency, Report, Truth, decisions, replica};
+use super::scanner;
 use super::selective::Selective;
 use super::showcase::Showcase;
 use super::vessels::on_vessel;
@@ -155,6 +157,19 @@ impl<'a> Demo<'a> {
         }
         self.ready(Instant::now()).await?;
         self.choose_policy().await?;
+        // A demo that reports counts only its own containers.
+        let has_scanner = !self.args.until_done;
+        if has_scanner {
+            let registered = scanner::register(&self.cluster.addresses()).await;
+            registered.map_err(|failure| anyhow::anyhow!("registering the scanner: {}", failure.what))?;
+            std::fs::create_dir_all(scanner::folder(&self.cluster.dir)).context("creating the scanner's folder")?;
+        }
+        let scanned = RefCell::default();
+        let mut watching = Box::pin(scanner::run(
+            self.cluster.addresses(),
+            self.cluster.dir.clone(),
+            &scanned,
+        ));
         let ready_s = started.elapsed().as_secs_f64();
         self.introduce(ready_s).await?;
 
@@ -181,7 +196,9 @@ impl<'a> Demo<'a> {
                         injected.notice(&event);
                     }
                 }
+                Err(failure) = &mut watching, if has_scanner => bail!("watching the scanner's folder: {}", failure.what),
                 _ = ticks.tick() => {
+                    scanned.take().iter().for_each(|line| self.progress.say(line));
                     self.progress.show(&self.course, self.clock.rate.speed, started.elapsed());
                     self.restart_ended()?;
                     self.collect_examinations()?;
@@ -337,6 +354,13 @@ impl<'a> Demo<'a> {
             "open lane  {spare} has no device: `portcullis lane replay --lane {}` brings one",
             spare.0
         ));
+        if !self.args.until_done {
+            let folder = scanner::folder(&self.cluster.dir);
+            self.progress.say(&format!(
+                "scanner    copy an X-ray image or a scanner's record into {}",
+                folder.display()
+            ));
+        }
         if let days @ 1.. = past::days(self.args) {
             self.progress.say(&format!(
                 "history    {days} simulated days, with container numbers from SIMU and lanes from 901"

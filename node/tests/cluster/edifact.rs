@@ -60,7 +60,7 @@ async fn files_are_answered_once_and_holds_follow_releases_across_restarts_and_a
     last_code(&python, &outbox, COFFEE, "4").await;
     last_code(&python, &outbox, ETHANOL, "4").await;
     let second = port.by("system-tos-1", &once).await;
-    assert!(second.stderr.contains("another portcullis edi run"), "{second:?}");
+    assert!(second.stderr.contains("another gateway uses"), "{second:?}");
 
     // The node that the gateway asks first dies; then the gateway does.
     port.nodes[0].kill().await.unwrap();

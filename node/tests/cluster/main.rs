@@ -50,6 +50,7 @@ mod restore;
 mod rolling_restart;
 mod rolling_upgrade;
 mod rollout;
+mod scanners;
 mod search;
 mod security;
 mod sensor_kinds;

@@ -282,7 +282,6 @@ async fn keeps_all_personal_data_and_keys(binary: &str, image_model: Option<&str
     }
     assert_eq!(screen("CSQU3054383").await, draw_key);
     at(&node, "cluster wait").await.good();
-    println!("{} announcements during the upgrade", acknowledged.len());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -70,7 +70,11 @@ impl Audience {
             | E::HoldPlaced {
                 inspection: Some(_), ..
             } => Disclosure::PublicFields,
-            E::Approved { .. } | E::ExaminationRecorded { .. } | E::NqrReported { .. }
+            E::Approved { .. }
+            | E::ExaminationRecorded { .. }
+            | E::NqrReported { .. }
+            | E::ScanRecorded { .. }
+            | E::ScanDetached { .. }
                 if event.clearance().is_some() =>
             {
                 Disclosure::Clearance
@@ -91,6 +95,8 @@ impl Audience {
             | E::Approved { .. }
             | E::ExaminationRecorded { .. }
             | E::NqrReported { .. }
+            | E::ScanRecorded { .. }
+            | E::ScanDetached { .. }
             | E::NoteAdded { .. }
             | E::NoteRetracted { .. }
             | E::Reassigned { .. }
@@ -124,6 +130,8 @@ impl Audience {
             | E::Placed { .. }
             | E::VersionActivated { .. }
             | E::LaneDefined { .. }
+            | E::ScannerDefined { .. }
+            | E::ScannerRemoved { .. }
             | E::LaneOpened { .. }
             | E::LaneClosed { .. }
             | E::PolicyActivated { .. }
@@ -198,6 +206,7 @@ pub(crate) fn is_confidential_alarm(alarm: &AlarmKey) -> bool {
             | AlarmKey::Late(_)
             | AlarmKey::Alone(_)
             | AlarmKey::Collector(_)
+            | AlarmKey::Scan(_)
     )
 }
 
@@ -390,12 +399,29 @@ mod tests {
         let confidential = Vec::from_iter(targeting.iter().map(Event::kind));
         for event in samples::events()
             .into_iter()
-            .filter(|event| !confidential.contains(&event.kind()) && !matches!(event, Event::Observed { .. }))
+            .filter(|event| !confidential.contains(&event.kind()))
+            .filter(|event| {
+                !matches!(
+                    event,
+                    Event::Observed { .. } | Event::ScanRecorded { .. } | Event::ScanDetached { .. }
+                )
+            })
         {
             assert_eq!(
                 entry(Audience::Logistics, event.clone()),
                 entry(Audience::Customs, event)
             );
+        }
+    }
+
+    #[test]
+    fn a_terminal_learns_of_a_scan_only_that_it_revokes_a_release() {
+        for event in samples::events() {
+            if matches!(event, Event::ScanRecorded { .. } | Event::ScanDetached { .. }) {
+                let (may_leave, shown) = (event.clearance(), entry(Audience::Logistics, event));
+                let event = shown.event.unwrap();
+                assert!(shown.leaf.is_empty() && event.details.is_none() && event.may_leave == may_leave);
+            }
         }
     }
 

@@ -15,6 +15,7 @@ mod retention;
 mod rollout;
 mod ruling;
 mod scan;
+mod scanner;
 mod stop;
 mod targeting;
 mod visit;
@@ -86,6 +87,7 @@ fn encode_details(entry: EntryNo, leaf: &Leaf, audience: Audience) -> Option<pb:
         events_in!(Movement) => movement::encode_details(event, audience),
         events_in!(Stop) => stop::encode_details(event),
         events_in!(Scan) => scan::encode_details(entry, leaf),
+        events_in!(Scanner) => scanner::encode_details(entry, leaf),
         events_in!(Ruling) => ruling::encode_details(event),
         events_in!(Alarm) => alarm::encode_details(event, audience),
         events_in!(Retention) => retention::encode_details(event),

@@ -2,6 +2,7 @@
 
 mod gate;
 mod headline;
+pub(crate) mod scans;
 
 use std::collections::BTreeSet;
 
@@ -66,8 +67,9 @@ pub fn encode_with_policy(
     view: InspectionView,
     audience: Audience,
 ) -> pb::Inspection {
-    let policy = match &case.conclusion {
-        Some(conclusion) => ledger.policy_of(&conclusion.policy),
+    let explained = case.leading_scan().map(|scan| &scan.policy);
+    let policy = match explained.or(case.conclusion.as_ref().map(|conclusion| &conclusion.policy)) {
+        Some(digest) => ledger.policy_of(digest),
         None => ledger.policy().map(|(_, active)| active),
     };
     pb::Inspection {
@@ -163,6 +165,11 @@ pub fn encode_inspection_for(
         examination: encode_examination_result(inspection, audience).into(),
         release_gate: Vec::new(),
         visit: encode_visit(audience, inspection, full),
+        scans: if full {
+            scans::encode_scans(inspection)
+        } else {
+            Vec::new()
+        },
     }
 }
 

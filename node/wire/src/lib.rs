@@ -40,6 +40,7 @@ pub mod report_request;
 pub mod retention;
 pub mod rollout;
 pub mod routing;
+pub mod scan;
 pub mod search;
 pub mod selection;
 pub mod selection_record;

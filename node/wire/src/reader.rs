@@ -114,6 +114,7 @@ impl Reader {
         };
         pb::Inspection {
             evidence: Vec::new(),
+            scans: Vec::new(),
             explanation: None,
             reservation: None,
             awaited: None,
@@ -155,9 +156,9 @@ impl Reader {
     }
 
     /// The name of a `late:` alarm would tell a terminal that customs is after a container that has left, and that of a `collector:`
-    /// alarm that a driver is on a watch list.
+    /// alarm that a driver is on a watch list, and that of a `scan:` alarm that a scan is suspicious.
     fn knows_of_alarm(&self, key: &AlarmKey) -> bool {
-        !self.is_restricted() || !matches!(key, AlarmKey::Late(_) | AlarmKey::Collector(_))
+        !self.is_restricted() || !matches!(key, AlarmKey::Late(_) | AlarmKey::Collector(_) | AlarmKey::Scan(_))
     }
 
     /// The texts of other alarms can name containers of any terminal.
@@ -169,7 +170,14 @@ impl Reader {
         );
         let about_equipment = matches!(
             key,
-            A::Node(_) | A::Clock(_) | A::Disk(_) | A::Lane(_) | A::Archive(_) | A::Algorithm(_) | A::Witness(_)
+            A::Node(_)
+                | A::Clock(_)
+                | A::Disk(_)
+                | A::Lane(_)
+                | A::Archive(_)
+                | A::Algorithm(_)
+                | A::Witness(_)
+                | A::Scanner(_)
         );
         !self.status_only && (self.terminals.is_none() || about_one_container || about_equipment)
     }

@@ -3,6 +3,7 @@
 #[path = "../../../actors/domain/tests/domain/golden_events.rs"]
 mod golden_events;
 mod rollout;
+mod scan;
 mod targeting;
 mod visit;
 
@@ -39,6 +40,7 @@ use portcullis_domain::retention::{DeletionRule, Fate};
 
 use self::golden_events::golden_events;
 pub(crate) use self::rollout::{candidate_events, observing_events};
+pub(crate) use self::scan::scan_events;
 pub(crate) use self::targeting::{SECRET, examined, selective_policy, targeting_events};
 pub(crate) use self::visit::visit_events;
 use crate::context::Context;
@@ -749,6 +751,7 @@ pub(crate) fn concluded(policy: &Policy) -> Inspection {
         rollout: Default::default(),
         targeting: portcullis_domain::selection::Targeting::default(),
         visit: Default::default(),
+        scans: Vec::new(),
     }
 }
 
@@ -763,6 +766,7 @@ pub(crate) fn events() -> Vec<Event> {
         candidate_events(),
         crate::webhook::tests::events(),
         visit_events(),
+        scan_events(),
     ]
     .concat()
 }

@@ -72,6 +72,7 @@ fn kind(reason: RefusalReason) -> Kind {
         R::UnknownRule => Kind::Absent("rule"),
         R::UnknownList => Kind::Absent("list"),
         R::UnknownWebhook => Kind::Absent("webhook"),
+        R::UnknownScanner => Kind::Absent("scanner"),
         R::DestinationNotAllowed => Kind::Precondition,
         R::TooMany | R::QuotaSpent => Kind::Limit,
         R::NotFounded

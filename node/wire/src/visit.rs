@@ -202,6 +202,8 @@ pub(crate) fn encode_collector(audience: Audience, collector: &Collector) -> pb:
 pub(crate) fn encode_closure(audience: Audience, closure: &Closure) -> pb::Closure {
     pb::Closure {
         later_visit: *closure == Closure::LaterVisit,
+        unannounced: *closure == Closure::Unannounced,
+        identified: *closure == Closure::Identified,
         reason: match closure {
             Closure::Officer(reason) if audience == Audience::Customs => reason.clone(),
             _ => String::new(),

@@ -102,6 +102,11 @@ impl Exits {
             {
                 self.free.remove(inspection);
             }
+            Event::ScanRecorded { inspection, .. } | Event::ScanDetached { inspection, .. }
+                if leaf.event.clearance() == Some(false) =>
+            {
+                self.free.remove(inspection);
+            }
             // A find that turns up after the release.
             Event::ExaminationRecorded {
                 inspection,

@@ -39,6 +39,9 @@ struct Visit {
     nqr_alarm: bool,
     exercise: bool,
     stops: BTreeSet<StopKey>,
+    /// Its scans, and whether each is suspicious and no officer has released the container since.
+    scans: BTreeMap<Digest, bool>,
+    unannounced: bool,
     /// Two officers have disagreed, so the next ruling is a third one's.
     disagreed: bool,
     /// It may leave. A selection that changes nothing about that repeats the stage.
@@ -70,6 +73,7 @@ impl Gate {
             } => {
                 let mut visit = Visit {
                     exercise: is_exercise(findings),
+                    unannounced: findings.iter().any(|one| one.code == FindingCode::Unannounced),
                     on_board: announcement.manifest.routing.direction == Some(Direction::RemainingOnBoard),
                     declared: is_exercise(findings) || declares(&announcement.manifest),
                     ..Visit::default()
@@ -98,6 +102,7 @@ impl Gate {
                 } = event
                 {
                     visit.related_find = false;
+                    visit.scans.values_mut().for_each(|suspicious| *suspicious = false);
                 }
                 if let Event::Adjudicated { ruling, .. } | Event::Ruled { ruling, .. } = event {
                     visit.seized = *ruling == Ruling::Seize;
@@ -120,6 +125,7 @@ impl Visit {
                 declaration, findings, ..
             } => {
                 self.on_board = false;
+                self.unannounced &= declaration.is_none();
                 self.declared |= declaration.as_ref().is_some_and(|one| declares(one));
                 self.note(findings);
             }
@@ -143,6 +149,14 @@ impl Visit {
                     self.neutrons |= noted.finding.code == FindingCode::NeutronAlarm;
                     self.gamma |= noted.finding.code == FindingCode::GammaAlarm;
                 }
+            }
+            Event::ScanRecorded { scan, result, .. } => {
+                // The first documents may explain what a scan shows, and an officer may have cleared an earlier revision.
+                let flagged = result.verdict.tier > Tier::Release;
+                let suspicious = self.scans.entry(scan.id).or_insert(flagged);
+                *suspicious = (*suspicious && flagged) || result.suspicion > Tier::Release;
+                let stays_cleared = matches!(result.stage, Some(Stage::Released | Stage::Observed));
+                return (*suspicious && stays_cleared).then_some(By::System);
             }
             Event::Moved { routing, .. } => self.on_board &= routing.is_none(),
             Event::LeftUnreleased { .. } => self.left_unreleased = true,
@@ -217,6 +231,11 @@ impl Visit {
                 self.left_unreleased && unreviewed,
                 "without a review of its unreleased exit",
             ),
+            (
+                self.scans.values().any(|suspicious| *suspicious) && unreviewed,
+                "without a review of its suspicious scan",
+            ),
+            (self.unannounced, "although no document has named it"),
             (self.unread && unreviewed, "without a review of its unread text"),
             (self.on_board && unreviewed, "although its cargo is for another port"),
             (!self.hits.is_subset(&self.dismissed), "past an open watch-list hit"),

@@ -23,6 +23,7 @@ use crate::base::id::{CommandNo, InspectionNo};
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::Proved;
 use crate::log::event::{Event, Leaf};
+use crate::screening::inspection::Stage;
 use crate::screening::policy::Tier;
 
 /// What an audit looks for.
@@ -170,9 +171,14 @@ impl Audit {
 
 /// Whether a barrier may open for a container by this leaf (P7).
 pub fn releases(leaf: &Leaf, no: InspectionNo, container: &EquipmentId) -> bool {
-    matches!(
-        &leaf.event,
-        Event::Concluded { inspection, equipment, verdict, .. }
-            if *inspection == no && equipment == container && verdict.tier == Tier::Release
-    )
+    let opens = match &leaf.event {
+        Event::Concluded { verdict, .. } => verdict.tier == Tier::Release,
+        // A repeat pass of a container that stays released.
+        Event::ScanRecorded { result, .. } => {
+            result.stage == Some(Stage::Released) && result.suspicion == Tier::Release
+        }
+        _ => false,
+    };
+    let subjects = leaf.event.subjects();
+    opens && subjects.inspections == [no] && subjects.equipment.as_ref() == Some(container)
 }

@@ -135,6 +135,8 @@ finding_codes! {
     144 LeftUnreleased "LEFT_UNRELEASED" "The container left the port without being released.",
     145 HiddenInExercise "HIDDEN_IN_EXERCISE" "The true contents of an exercise, shown to officers after they decide.",
     146 DepartureUnreported "DEPARTURE_UNREPORTED" "The container arrived again, and the end of its earlier visit was never reported.",
+    147 Unannounced "UNANNOUNCED" "A scanner saw the container, and no document has named it.",
+    148 ScanUnreadable "SCAN_UNREADABLE" "A scanner's record, or one of its files, is missing or cannot be read.",
     // About quadrupole resonance.
     160 NqrUnusable "NQR_UNUSABLE" "A quadrupole resonance (NQR) reading is unusable.",
     161 NqrMetalLoad "NQR_METAL_LOAD" "Metal in the coil lowered its quality factor, so goods may be shielded.",
@@ -170,6 +172,8 @@ finding_codes! {
     214 RowsDead "ROWS_DEAD" "Detector rows are dead, and were interpolated.",
     215 GoodsMismatch "GOODS_MISMATCH" "The load does not look like earlier scans of the declared goods.",
     216 LoadSignature "LOAD_SIGNATURE" "The appearance of the load was recorded, to find similar scans.",
+    217 ImageCopied "IMAGE_COPIED" "The image is a copy of an earlier scan of another visit.",
+    218 SharedImage "SHARED_IMAGE" "Several containers share the image.",
     // About trace detection.
     220 CalibrantMissing "CALIBRANT_MISSING" "The calibrant ion, the reference for drift times, was not found.",
     221 BlankMissing "BLANK_MISSING" "No blank was analysed before the swab.",
@@ -225,6 +229,7 @@ impl FindingCode {
             | Self::AlgorithmFailed
             | Self::OnHold => Version::V3,
             Self::ReleaseBlocked | Self::TextUnread | Self::GoodsVague | Self::DepartureUnreported => Version::V4,
+            Self::Unannounced | Self::ScanUnreadable | Self::ImageCopied | Self::SharedImage => Version::V5,
             _ => Version::V1,
         }
     }
@@ -292,6 +297,8 @@ impl FindingCode {
                 | Self::DensityAnomaly
                 | Self::ImageWeighed
                 | Self::RecognitionAlarm
+                | Self::ImageCopied
+                | Self::SharedImage
                 | Self::LoadInEmpty
                 | Self::GoodsMismatch
                 | Self::SubstanceFound
@@ -464,6 +471,11 @@ mod tests {
             F::AlgorithmScored,
             F::AlgorithmRegion,
             F::AlgorithmFailed,
+            // These occur only with scans, which need version 5.
+            F::Unannounced,
+            F::ScanUnreadable,
+            F::ImageCopied,
+            F::SharedImage,
         ];
         for version in Version::ALL {
             for code in FindingCode::ALL {

@@ -87,6 +87,7 @@ reasons! {
     55 UnknownWebhook "UNKNOWN_WEBHOOK" "There is no such webhook.",
     56 DestinationNotAllowed "DESTINATION_NOT_ALLOWED" "The URL is not on the allow list for webhooks.",
     59 OtherAgency "OTHER_AGENCY" "The hold belongs to an agency that the caller does not work for.",
+    60 UnknownScanner "UNKNOWN_SCANNER" "There is no such scanner.",
 }
 
 impl fmt::Display for RefusalReason {

@@ -11,7 +11,7 @@ use imbl::OrdMap;
 
 use crate::base::codec::canonical;
 use crate::base::id::WitnessName;
-use crate::base::id::{EntryNo, InvalidId, LaneId, ListName, NodeId, Principal, Timestamp, WebhookName};
+use crate::base::id::{DeviceId, EntryNo, InvalidId, LaneId, ListName, NodeId, Principal, Timestamp, WebhookName};
 use crate::base::version::Version;
 use crate::freight::equipment::EquipmentId;
 use crate::screening::chart_key::ChartKey;
@@ -82,6 +82,12 @@ pub enum AlarmKey {
     Selection,
     /// This many records of the personal data store are on no node any more. A further loss is a new alarm.
     LostPersonal(u64),
+    /// A scanner has delivered nothing for longer than its limit.
+    Scanner(DeviceId),
+    /// A scanner's record could not be read or recorded in full.
+    Record(DeviceId),
+    /// A container has a suspicious scan, and waits for documents or a lane instead of an officer.
+    Scan(EquipmentId),
 }
 
 /// What happened in a rollout.
@@ -137,7 +143,8 @@ canonical!(enum AlarmKey {
     18 => Webhook(name),
     12 => List(name),
     22 => Late(equipment), 23 => Manifest(equipment), 24 => Storage(equipment), 25 => Transit(equipment),
-    26 => Collector(equipment), 27 => Selection, 33 => LostPersonal(records)
+    26 => Collector(equipment), 27 => Selection, 33 => LostPersonal(records),
+    34 => Scanner(scanner), 35 => Record(scanner), 36 => Scan(equipment)
 });
 
 impl AlarmKey {
@@ -172,6 +179,9 @@ impl AlarmKey {
             Self::Collector(_) => "collector",
             Self::Selection => "selection",
             Self::LostPersonal(_) => "lost-personal",
+            Self::Scanner(_) => "scanner",
+            Self::Record(_) => "record",
+            Self::Scan(_) => "scan",
         }
     }
 
@@ -184,6 +194,7 @@ impl AlarmKey {
                 | Self::Radiation(_)
                 | Self::Late(_)
                 | Self::Collector(_)
+                | Self::Record(_)
                 | Self::Security(_)
                 | Self::Draw
                 | Self::Rollout(_)
@@ -212,6 +223,7 @@ impl AlarmKey {
             Self::Fairness => Version::V3,
             Self::Late(_) | Self::Manifest(_) | Self::Storage(_) => Version::V4,
             Self::Transit(_) | Self::Collector(_) | Self::Selection => Version::V4,
+            Self::Scanner(_) | Self::Record(_) | Self::Scan(_) => Version::V5,
             _ => Version::V2,
         }
     }
@@ -223,7 +235,8 @@ impl fmt::Display for AlarmKey {
         match self {
             Self::Exit(equipment) | Self::Alone(equipment) | Self::Radiation(equipment) => write!(f, "{equipment}"),
             Self::Late(equipment) | Self::Manifest(equipment) | Self::Storage(equipment) => write!(f, "{equipment}"),
-            Self::Transit(equipment) | Self::Collector(equipment) => write!(f, "{equipment}"),
+            Self::Transit(equipment) | Self::Collector(equipment) | Self::Scan(equipment) => write!(f, "{equipment}"),
+            Self::Scanner(scanner) | Self::Record(scanner) => write!(f, "{scanner}"),
             Self::Selection => f.write_str("stalled"),
             Self::Drift(chart) => write!(f, "{chart}"),
             Self::Node(node) | Self::Clock(node) | Self::Disk(node) | Self::Archive(node) | Self::Algorithm(node) => {
@@ -253,6 +266,7 @@ impl FromStr for AlarmKey {
                        lane:<id>, lost:<count>, security:<kind>, list:<name>, algorithm:<id>, observe:<lane>, rollout:canary, \
                        rollout:checkpoints, witness:<name>, partner:<name>, webhook:<name>, revocation:<id>, radiation:<container>, \
                        late:<container>, manifest:<container>, storage:<container>, transit:<container>, collector:<container>, \
+                       scan:<container>, scanner:<name>, record:<scanner>, \
                        lost-personal:<count>, selection:stalled, fairness:disparity or draw:changed";
             InvalidId::new("alarm", text, why)
         };
@@ -265,6 +279,9 @@ impl FromStr for AlarmKey {
             Some(("storage", equipment)) => EquipmentId::new(equipment).map(Self::Storage),
             Some(("transit", equipment)) => EquipmentId::new(equipment).map(Self::Transit),
             Some(("collector", equipment)) => EquipmentId::new(equipment).map(Self::Collector),
+            Some(("scan", equipment)) => EquipmentId::new(equipment).map(Self::Scan),
+            Some(("scanner", name)) => name.parse().map(Self::Scanner),
+            Some(("record", name)) => name.parse().map(Self::Record),
             Some(("selection", "stalled")) => Ok(Self::Selection),
             Some(("drift", chart)) => chart.parse().map(Self::Drift),
             Some(("node", node)) => node.parse().map(Self::Node),

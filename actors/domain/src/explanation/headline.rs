@@ -85,6 +85,12 @@ pub enum Control {
     LeftUnreleased,
     /// Two officers reversed its seizure.
     SeizureReversed,
+    /// A scanner saw it, and no document has named it.
+    Unannounced,
+    /// A scanner saw it, and its number is missing or misread.
+    Unidentified,
+    /// The scan that it was judged by turned out to show another container.
+    ScanDetached,
 }
 
 /// Who reads a headline.
@@ -100,14 +106,12 @@ pub enum Reader {
 pub fn headline(case: &Inspection, explanation: Option<&Explanation>, reader: Reader) -> Headline {
     // A terminal system must not act on the proposal of an observe-only lane.
     let disclosed = reader == Reader::Customs || !case.rollout.observed;
-    let cause = case
-        .conclusion
-        .as_ref()
-        .filter(|_| disclosed)
-        .map(|concluded| match explanation {
-            Some(explanation) => explanation.cause.clone(),
-            None => Cause::of(&concluded.verdict, &[], &[]),
-        });
+    let verdict = case.leading_scan().map(|scan| &scan.verdict);
+    let verdict = verdict.or(case.conclusion.as_ref().map(|concluded| &concluded.verdict));
+    let cause = verdict.filter(|_| disclosed).map(|verdict| match explanation {
+        Some(explanation) => explanation.cause.clone(),
+        None => Cause::of(verdict, &[], &[]),
+    });
     let flagged = cause.as_ref().is_some_and(|one| one.reason != Reason::NothingAgainst);
     let control = control(case, reader, flagged);
     let examined = case.targeting.examinations.last();
@@ -211,6 +215,16 @@ fn control(case: &Inspection, reader: Reader, flagged: bool) -> Option<Control> 
         _ if pending && check => Control::DocumentCheck,
         Some(false) => Control::NothingFound,
         None if case.stage == Stage::Held && last_ruling(case) == Some(Ruling::Hold) => Control::Referred,
+        None if pending && case.is_unidentified() => Control::Unidentified,
+        None if pending && case.is_unannounced() => Control::Unannounced,
+        None if waits
+            && case
+                .scans
+                .iter()
+                .any(|one| one.detached && one.suspicion > Tier::Release) =>
+        {
+            Control::ScanDetached
+        }
         None if waits && case.findings.iter().any(is_contradiction) => Control::GoodsChanged,
         None if waits && reader == Reader::Customs && case.has_related_find() => Control::RelatedFind,
         None if waits && case.needs_officer() && !flagged => Control::DocumentCheck,

@@ -15,6 +15,7 @@ use crate::inspection::Inspection;
 use crate::manifest::Manifest;
 use crate::policy::{Policy, Tier};
 use crate::rescan::SecondLook;
+use crate::scans::RecordedScan;
 
 pub use decisive::{Cause, Decisive, Observed};
 pub use headline::{Control, Headline, Reader, Status, headline};
@@ -89,6 +90,9 @@ pub struct Term {
 
 /// Explains the conclusion of an inspection under the policy it was judged by; none without a conclusion.
 pub fn explain(policy: &Policy, inspection: &Inspection) -> Option<Explanation> {
+    if let Some(scan) = inspection.leading_scan() {
+        return Some(explain_scan(policy, inspection, scan));
+    }
     let conclusion = inspection.conclusion.as_ref()?;
     let evidence = inspection.evidence_at(&conclusion.evidence);
     Some(explain_verdict(
@@ -97,6 +101,20 @@ pub fn explain(policy: &Policy, inspection: &Inspection) -> Option<Explanation> 
         &evidence,
         &conclusion.verdict,
     ))
+}
+
+/// Explains the verdict on one scan, under the policy that gave it.
+pub fn explain_scan(policy: &Policy, inspection: &Inspection, scan: &RecordedScan) -> Explanation {
+    let unrequired = Policy {
+        required: Vec::new(),
+        ..policy.clone()
+    };
+    explain_verdict(
+        &unrequired,
+        &inspection.manifest,
+        &inspection.evidence_at(&scan.evidence),
+        &scan.verdict,
+    )
 }
 
 /// Explains the verdict that a policy gave on this evidence.

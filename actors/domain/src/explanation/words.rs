@@ -237,6 +237,9 @@ fn control(control: Control, grounds: &[&str]) -> String {
         Control::NotScanned => "No scan was required",
         Control::LeftUnreleased => "A gate reported that it left without a release",
         Control::SeizureReversed => "Two officers reversed its seizure",
+        Control::Unannounced => "It was scanned, and no document has named it yet",
+        Control::Unidentified => "Its number is missing or misread",
+        Control::ScanDetached => "Its scan turned out to show another container",
     };
     let names = grounds.iter().map(|kind| match *kind {
         "rule" => "targeting rule",

@@ -7,7 +7,7 @@ use crate::auth::access::{Grant, Name, NameKind, Role};
 use crate::base::id::TerminalId;
 use crate::freight::document::DocumentKind;
 use crate::freight::manifest::Announcement;
-use crate::log::command::{DocumentCommand, ExternalBody, TargetingCommand, VisitCommand};
+use crate::log::command::{DocumentCommand, ExternalBody, ScanCommand, TargetingCommand, VisitCommand};
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
 use crate::screening::inspection::Inspection;
@@ -53,11 +53,12 @@ impl Ledger {
     pub fn scopes_of(&self, body: &ExternalBody) -> Vec<Scope> {
         let of_container = |equipment| self.open_inspection(equipment).map(|case| &case.terminal);
         let of_lane = |lane| self.lane(lane).map(|lane| &lane.spec.terminal);
+        let of_scanner = |id| self.scanner(id).map(|scanner| &scanner.spec.terminal);
         let terminals = match body {
             ExternalBody::Announce(announcement)
             | ExternalBody::Document(DocumentCommand::Declare { announcement, .. }) => {
                 let open = self.open_inspection(&announcement.equipment);
-                let own = open.filter(|open| !self.comes_to(open, announcement));
+                let own = open.filter(|open| !open.is_unannounced() && !self.comes_to(open, announcement));
                 [Some(&announcement.terminal), own.map(|open| &open.terminal)]
             }
             ExternalBody::Visit(VisitCommand::RecordArrival {
@@ -78,6 +79,8 @@ impl Ledger {
             ExternalBody::Amend {
                 equipment, amendment, ..
             } => [of_container(equipment), amendment.terminal.as_ref()],
+            ExternalBody::Scan(ScanCommand::Define(spec)) => [Some(&spec.terminal), of_scanner(&spec.id)],
+            ExternalBody::Scan(ScanCommand::Remove(id)) => [of_scanner(id), None],
             ExternalBody::DefineLane(spec) => [Some(&spec.terminal), of_lane(spec.id)],
             ExternalBody::Adjudicate { inspection, .. }
             | ExternalBody::Decide { inspection, .. }

@@ -11,6 +11,7 @@ use crate::log::outcome::{Answer, Outcome, Refusal, RefusalReason};
 use crate::screening::fusion::Verdict;
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::Policy;
+use crate::screening::scans::FIRST_SCAN_PASS;
 use crate::sensing::evidence::{Evidence, Modality};
 use crate::sensing::lane::{DeviceKind, Lane};
 
@@ -187,6 +188,9 @@ impl Ledger {
             );
         }
         at_stage(case, case.stage == Stage::Queued, "queued")?;
+        if case.scan_to_reanalyse().is_some() || self.is_satisfied_by_scans(case) {
+            return stale("inspection", format!("{no} is about to be judged by its scans"));
+        }
         let lane = self.known_lane(id)?;
         self.takes(lane, case)?;
         if !lane.spec.scheduled {
@@ -304,8 +308,12 @@ impl Ledger {
         completes_pass: bool,
     ) -> Result<Decision, Refusal> {
         let (id, lane) = self.own_lane(key)?;
-        let case = self.known_inspection(no)?;
-        if case.evidence.len() + evidence.len() > EVIDENCE_MAX {
+        let is_repeat = pass >= FIRST_SCAN_PASS && self.holds(Rule::ScansAreRecorded);
+        let recorded = match self.known_inspection(no) {
+            Err(_) if is_repeat => 0,
+            case => case?.evidence.len(),
+        };
+        if recorded + evidence.len() > EVIDENCE_MAX {
             return Err(Refusal::new(
                 RefusalReason::TooMany,
                 "evidence",
@@ -315,6 +323,10 @@ impl Ledger {
         for (index, one) in evidence.iter().enumerate() {
             self.check_evidence(lane, one, &evidence[..index])?;
         }
+        if is_repeat {
+            return self.record_repeat_pass(id, no, evidence);
+        }
+        let case = self.known_inspection(no)?;
         if case.conclusion.is_some() {
             if evidence.is_empty() {
                 return Decision::nothing_new(Answer::Done);
@@ -422,6 +434,7 @@ impl Ledger {
         let case = &*case.as_judged_by(active);
         let exhausted = case.stage == Stage::Queued && case.passes.0 >= policy.passes_max;
         let scanned = matches!(case.stage, Stage::InPass { .. }) && case.pass_complete;
+        let scanned = scanned || self.is_satisfied_by_scans(case);
         let again = mutant!(ConcludedTwice, case.stage == Stage::UnderReview, false);
         let in_vain = self.gave_up_second_look(case, self.now);
         at_stage(case, scanned || exhausted || again || in_vain, "scanned completely")?;

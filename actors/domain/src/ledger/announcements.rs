@@ -22,6 +22,7 @@ use crate::log::event::{Amendment, Event};
 use crate::log::outcome::{AnnouncedField, Answer, Outcome, Refusal, RefusalReason};
 use crate::screening::gate::{is_contradiction, needs_review};
 use crate::screening::inspection::{Inspection, Stage};
+use crate::screening::policy::Tier;
 
 /// The most declarations that one container may have, and how often its manifest is weighed anew.
 const DECLARATIONS_MAX: usize = 64;
@@ -43,6 +44,9 @@ impl Ledger {
         }
         if let Some(open) = self.open_inspection(&announcement.equipment) {
             check_exercise(open, &announcement)?;
+            if open.is_unannounced() {
+                return self.adopt(open, announcement);
+            }
             if self.holds(Rule::DocumentsAreCombined)
                 && let Some(placing) = self.placing(open, &announcement.manifest)
             {
@@ -106,6 +110,7 @@ impl Ledger {
     /// A port without any lane is still being set up, and nothing is odd about a terminal then.
     fn unknown_terminal(&self, terminal: &TerminalId) -> Option<Finding> {
         let known = self.lanes.is_empty() || self.lanes.values().any(|lane| lane.spec.terminal == *terminal);
+        let known = known || self.scanners().any(|scanner| scanner.spec.terminal == *terminal);
         (!known).then(|| {
             let with_lanes: Vec<String> = self.terminals().iter().map(ToString::to_string).collect();
             let detail = format!("no lane is at {terminal}; there are lanes at {}", with_lanes.join(", "));
@@ -362,8 +367,10 @@ impl Ledger {
             false => one.code == FindingCode::GoodsLate,
         });
         let relabelled = is_relabelled(case.each_declaration(), declaration.as_ref(), replaces);
-        let weighed_again = redeclared && !relabelled && is_changeable(case);
-        let reopened = self.is_revocable(case) && (late || weighed_again);
+        // This is the first that its terminal hears of a container that a scan found.
+        let adopted = declaration.is_some() && case.is_unannounced() && is_changeable(case);
+        let weighed_again = adopted || (redeclared && !relabelled && is_changeable(case));
+        let reopened = adopted || (self.is_revocable(case) && (late || weighed_again));
         let after = match reopened {
             _ if weighed_again => Stage::Announced,
             true => Stage::UnderReview,
@@ -441,6 +448,7 @@ impl Ledger {
         let case = self.announced(&equipment)?;
         // What has been on a lane is in the port, and leaves it through a gate. An exercise is nowhere.
         let seen = !case.adjudications.is_empty() || case.targeting.found().is_some() || case.visit.nqr.is_some();
+        let seen = seen || case.usable_scans().next().is_some() || case.suspicion() > Tier::Release;
         if (case.visit.arrival.is_some() || case.visit.is_in_transit()) && !case.is_simulated() {
             let why = format!(
                 "{equipment} ({}) has arrived; report its exit, or ask customs to close its visit",
@@ -466,7 +474,8 @@ impl Ledger {
     }
 
     pub(super) fn announced(&self, equipment: &EquipmentId) -> Result<&Inspection, Refusal> {
-        self.open_inspection(equipment).map(AsRef::as_ref).ok_or_else(|| {
+        let open = self.open_inspection(equipment).filter(|case| !case.is_unannounced());
+        open.map(AsRef::as_ref).ok_or_else(|| {
             Refusal::new(
                 RefusalReason::UnknownContainer,
                 "equipment_id",

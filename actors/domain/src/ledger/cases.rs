@@ -195,6 +195,14 @@ impl Cases {
         self.take_besides(from, |case| &mut case.visit)
     }
 
+    pub(super) fn put_scans(&self, out: &mut Vec<u8>) {
+        self.put_besides(out, |case| &case.scans);
+    }
+
+    pub(super) fn take_scans(&mut self, from: &mut Reader<'_>) -> Result<(), CodecError> {
+        self.take_besides(from, |case| &mut case.scans)
+    }
+
     fn put_besides<T: Canonical + Default + PartialEq>(&self, out: &mut Vec<u8>, part: fn(&Inspection) -> &T) {
         let some: Vec<_> = self
             .from(InspectionNo(0))

@@ -12,6 +12,7 @@ use crate::log::outcome::Answer;
 use crate::log::transitions::Spot;
 use crate::screening::casework::{ImageMark, NOTE_BYTES_MAX, NOTES_MAX};
 use crate::screening::inspection::Stage;
+use crate::screening::policy::Tier;
 use crate::screening::ruling::RESERVED_MAX_MS;
 
 const OFFICERS: &[Role] = &[Role::Officer, Role::SeniorOfficer];
@@ -137,10 +138,9 @@ impl Ledger {
 
     /// An exercise raises none: it must not start a real response.
     pub(super) fn raise_radiation_alarm(&mut self, spot: Spot, no: InspectionNo) {
-        let stopped = self
-            .cases
-            .get(no)
-            .filter(|case| matches!(case.stage, Stage::UnderReview | Stage::Held | Stage::Observed));
+        let stopped = self.cases.get(no).filter(|case| {
+            matches!(case.stage, Stage::UnderReview | Stage::Held | Stage::Observed) || case.suspicion() > Tier::Release
+        });
         if let Some(case) = stopped.filter(|case| self.holds(Rule::RadiationRaisesAlarm) && !case.is_simulated())
             && let Some(alarm) = case.radiation_alarm()
         {

@@ -100,6 +100,12 @@ impl Ledger {
                 pass,
                 evidence,
             } => self.assess(*run, *inspection, *pass, evidence),
+            ClusterCommand::ReanalyseScan {
+                inspection,
+                scan,
+                analysis,
+            } => self.reanalyse_scan(*inspection, *scan, analysis.clone()),
+            ClusterCommand::LapseVisit { inspection } => self.lapse(*inspection),
             ClusterCommand::SetZone { node, zone } => self.set_zone(*node, zone),
             ClusterCommand::DeleteReadings {
                 fate,

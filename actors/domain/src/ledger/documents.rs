@@ -74,7 +74,9 @@ impl Ledger {
         mut announcement: Announcement,
         revision: Revision,
     ) -> Result<Decision, Refusal> {
-        let open = self.open_inspection(&announcement.equipment);
+        let open = self
+            .open_inspection(&announcement.equipment)
+            .filter(|case| !case.is_unannounced());
         let Some(open) = open.filter(|_| revision != Revision::Original && announcement.manifest.check().is_ok())
         else {
             return self.announce(source, announcement);

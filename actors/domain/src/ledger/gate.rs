@@ -32,7 +32,12 @@ impl Ledger {
 
     /// Whether a container's selection waits for its goods to be declared, so that it is ranked by them. A hold does not wait.
     pub fn awaits_manifest(&self, case: &Inspection) -> bool {
-        self.may_defer(case) && case.lacks_goods()
+        (self.may_defer(case) && case.lacks_goods()) || (self.awaits_selection(case) && self.awaits_announcement(case))
+    }
+
+    /// Whether only a scan has opened its visit, and no hold asks for a selection without documents.
+    pub(super) fn awaits_announcement(&self, case: &Inspection) -> bool {
+        case.is_unannounced() && case.targeting.selection.is_none() && self.hold_on(&case.equipment).is_none()
     }
 
     /// Whether an export's selection waits for its gate-in, so that nobody learns of a control while the load can still be changed.
@@ -41,9 +46,9 @@ impl Ledger {
         case.targeting.selection.is_none() && self.may_defer(case) && self.expects_gate_in(case) && !case.manifest.empty
     }
 
-    /// Whether a container's selection waits for its manifest or its arrival.
+    /// Whether a container's selection waits for its manifest, its arrival, or the comparison of a scan with its documents.
     pub fn defers_selection(&self, case: &Inspection) -> bool {
-        self.awaits_manifest(case) || self.awaits_arrival(case)
+        self.awaits_manifest(case) || self.awaits_arrival(case) || case.scan_to_reanalyse().is_some()
     }
 
     fn may_defer(&self, case: &Inspection) -> bool {

@@ -8,6 +8,7 @@ mod inverse;
 
 use std::collections::VecDeque;
 
+use super::announcements::is_changeable;
 use super::{Decision, Ledger};
 use crate::base::id::{Digest, EntryNo, InspectionNo};
 use crate::base::refusal::{Refusal, RefusalReason};
@@ -176,6 +177,18 @@ impl Ledger {
                     false => Err(format!("it ends the visit of a container that is {}", case.stage)),
                 };
             }
+            Event::VisitClosed {
+                inspection,
+                closure: closure @ (Closure::Unannounced | Closure::Identified),
+                ..
+            } => {
+                let case = self.known_inspection(*inspection).map_err(refused)?;
+                let may = self.may_lapse(case) || (*closure == Closure::Identified && self.is_only_scanned(case));
+                return match may && self.end_unannounced(case, closure.clone()) == leaf.event {
+                    true => Ok(()),
+                    false => Err("it ends a visit that has more than clean scans".to_owned()),
+                };
+            }
             Event::Moved {
                 inspection, released, ..
             } => {
@@ -210,7 +223,7 @@ impl Ledger {
 
     fn check_reopened(&self, no: InspectionNo) -> Result<(), String> {
         let case = self.known_inspection(no).map_err(refused)?;
-        match self.is_revocable(case) {
+        match self.is_revocable(case) || (case.is_unannounced() && is_changeable(case)) {
             true => Ok(()),
             false => Err(format!("it revokes a release, but the container is {}", case.stage)),
         }

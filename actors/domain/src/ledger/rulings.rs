@@ -150,7 +150,8 @@ impl Ledger {
             Channel::Release => Some(Tier::Release),
         });
         let pairs = self.policy().map_or(&[][..], |(_, policy)| &policy.two_officers);
-        let mut tiers = concluded.into_iter().chain(selected);
+        let suspected = Some(inspection.suspicion()).filter(|tier| *tier > Tier::Release);
+        let mut tiers = concluded.into_iter().chain(selected).chain(suspected);
         self.holds(Rule::OfficersConfirm) && tiers.any(|concluded| pairs.contains(&TwoOfficers { concluded, ruling }))
     }
 

@@ -7,6 +7,7 @@ use super::Ledger;
 use super::exits::Departures;
 use super::four_eyes::Origins;
 use super::rollout::Rollout;
+use super::scans::Registry;
 use super::targeting::{Sharing, Targets};
 use super::visits::{AgencyHolds, History};
 use crate::auth::session::Sessions;
@@ -126,6 +127,10 @@ impl Canonical for Ledger {
             self.stops.put(out);
             self.history.put(out);
         }
+        if self.holds(Rule::ScansAreRecorded) {
+            self.cases.put_scans(out);
+            self.scans.put(out);
+        }
     }
 
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
@@ -194,6 +199,7 @@ impl Canonical for Ledger {
             webhooks: Webhooks::default(),
             stops: AgencyHolds::default(),
             history: History::default(),
+            scans: Registry::default(),
         };
         if version.is_some() != (ledger.version > Version::V1.number()) {
             let why = format!("a snapshot of version {} does not have this format", ledger.version);
@@ -265,6 +271,10 @@ impl Canonical for Ledger {
             ledger.cases.take_visits(from)?;
             ledger.stops = Canonical::take(from)?;
             ledger.history = Canonical::take(from)?;
+        }
+        if ledger.holds(Rule::ScansAreRecorded) {
+            ledger.cases.take_scans(from)?;
+            ledger.scans = Canonical::take(from)?;
         }
         ledger.restore_pinned_responses();
         Ok(ledger)

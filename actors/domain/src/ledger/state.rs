@@ -104,6 +104,8 @@ pub struct Ledger {
     /// Only from cluster version 4 on.
     pub(super) stops: AgencyHolds,
     pub(super) history: History,
+    /// Only from cluster version 5 on.
+    pub(super) scans: super::scans::Registry,
 }
 
 impl Ledger {

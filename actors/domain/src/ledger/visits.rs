@@ -66,13 +66,18 @@ impl Ledger {
         mut body: ExternalBody,
         leaves: &mut Leaves,
     ) -> Outcome {
+        let mut undo = None;
+        if let Some(event) = self.lapse_at_exit(&body) {
+            undo = Some((self.clone(), leaves.next()));
+            self.carry_out(by.clone(), Decision::event(event), leaves);
+            self.take_number();
+        }
         let (first, report) = match self.holds(Rule::VisitsAreTracked) {
             true => (self.first_event(principal, &mut body), self.report(&body)),
             false => (None, None),
         };
-        let mut undo = None;
         if let Some(event) = first {
-            undo = Some((self.clone(), leaves.next()));
+            undo.get_or_insert_with(|| (self.clone(), leaves.next()));
             if let Some(alarm) = self.foreign_closure(&event, report.as_ref(), principal) {
                 self.carry_out(by.clone(), Decision::event(alarm), leaves);
                 self.take_number();

@@ -17,8 +17,8 @@ use crate::auth::webhook::WebhookChange;
 use crate::base::codec::canonical;
 use crate::base::finding::Finding;
 use crate::base::id::{
-    BootId, ClusterId, Digest, EntryNo, Epoch, Incarnation, InspectionNo, LaneId, ListName, NodeId, PassNo, Principal,
-    RuleNo, TerminalId, Timestamp, WebhookName,
+    BootId, ClusterId, DeviceId, Digest, EntryNo, Epoch, Incarnation, InspectionNo, LaneId, ListName, NodeId, PassNo,
+    Principal, RuleNo, TerminalId, Timestamp, WebhookName,
 };
 use crate::cluster::alarm::AlarmKey;
 use crate::cluster::drill::DrillVerdict;
@@ -38,6 +38,7 @@ use crate::screening::privacy::{PrivacyRetention, Record};
 use crate::screening::retention::{DeletionRule, Fate, Retention};
 use crate::screening::rollout::{Canary, Comparison, Evaluation, FairnessCheck, Requirements, Side};
 use crate::screening::ruling::FirstRuling;
+use crate::screening::scans::ScanResult;
 use crate::screening::selection::draw::PublicKey;
 use crate::screening::selection::{Controls, Hold, Selection};
 use crate::screening::sharing;
@@ -45,6 +46,7 @@ use crate::screening::targeting::{Action, ListVersion, RuleSpec};
 use crate::screening::visit::{Closure, Collector, NqrStatus, Stop, StopKey};
 use crate::sensing::evidence::{Evidence, Modality};
 use crate::sensing::lane::LaneSpec;
+use crate::sensing::scan::{Analysis, Scan, ScannerSpec};
 
 pub use crate::auth::actor::Actor;
 pub use crate::freight::amendment::Amendment;
@@ -520,6 +522,45 @@ events! {
             evidence: Vec<Evidence>,
             /// The container is under review because of it.
             reopened: bool,
+        },
+    }
+
+    Scanner {
+        /// An installed scanner was registered or changed.
+        153 => ScannerDefined as "scanner_defined" about [] {
+            /// How it is configured.
+            spec: ScannerSpec,
+        },
+        /// An installed scanner was removed.
+        154 => ScannerRemoved as "scanner_removed" about [] {
+            /// Which.
+            scanner: DeviceId,
+        },
+        /// A scan was recorded, revised, or analysed again against new documents.
+        155 => ScanRecorded as "scan_recorded" about [inspection, equipment] personal [scan] {
+            /// The inspection, open or closed.
+            inspection: InspectionNo,
+            /// The container.
+            equipment: EquipmentId,
+            /// The record.
+            scan: Arc<Scan>,
+            /// What the interpreters make of it.
+            analysis: Analysis,
+            /// Its verdict, and what follows.
+            result: ScanResult,
+        },
+        /// A scan turned out to show another container.
+        156 => ScanDetached as "scan_detached" about [inspection, equipment] {
+            /// The inspection, open or closed.
+            inspection: InspectionNo,
+            /// The container.
+            equipment: EquipmentId,
+            /// The id of the scan.
+            scan: Digest,
+            /// The stage from now on; none if the visit has ended.
+            stage: Option<Stage>,
+            /// The container could leave until now.
+            revokes: bool,
         },
     }
 

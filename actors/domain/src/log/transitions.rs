@@ -1,6 +1,7 @@
 //! State transitions: the effect of each event on its inspection. The ledger applies them live and [`crate::rebuilding`] replays
 //! them later; both call this code, so they cannot diverge.
 
+mod scans;
 mod targeting;
 mod visit;
 
@@ -71,6 +72,7 @@ impl Inspection {
             targeting: Targeting::default(),
             rollout: CaseRollout::default(),
             visit: Visit::default(),
+            scans: Vec::new(),
         }
     }
 
@@ -96,6 +98,10 @@ impl Inspection {
             self.attention.facts = Some(facts);
             return self.follow_visit(spot, by, event);
         }
+        if self.is_routine_revision(&event) {
+            self.attention.facts = Some(facts);
+            return self.follow_scans(spot, event);
+        }
         self.attention.facts = None;
         let awaited = self.attention.awaited.take().filter(|one| spot.at < one.ends());
         match event {
@@ -112,12 +118,14 @@ impl Inspection {
                 reopened,
                 ..
             } => {
+                let first = declaration.as_ref().filter(|_| self.is_unannounced());
+                let adopted = first.is_some_and(|first| self.adopt(by, first));
                 self.announced_again(by, findings);
                 self.amend(spot, amendment);
                 if declaration.is_some() || replaces.is_some() {
                     let relabelled = is_relabelled(self.each_declaration(), declaration.as_ref(), replaces);
                     self.declare(declaration, replaces);
-                    if !relabelled && (self.is_waiting() || self.is_on_documents()) {
+                    if adopted || (!relabelled && (self.is_waiting() || self.is_on_documents())) {
                         // The manifest has to be weighed again.
                         self.stage = Stage::Announced;
                     }
@@ -190,6 +198,7 @@ impl Inspection {
                 ..
             } => {
                 self.stage = match verdict.tier {
+                    Tier::Review if self.suspicion() == Tier::Exam => Stage::Held,
                     Tier::Release => Stage::Released,
                     Tier::Review => Stage::UnderReview,
                     Tier::Exam => Stage::Held,
@@ -245,6 +254,7 @@ impl Inspection {
             }
             Event::Withdrawn { .. } => self.stage = Stage::Withdrawn,
             events_in!(Movement) | events_in!(Stop) => self.follow_visit(spot, by, event),
+            events_in!(Scanner) => self.follow_scans(spot, event),
             other => self.follow_targeting(spot, by, other),
         }
     }
@@ -331,6 +341,9 @@ impl Inspection {
         };
         self.attention.reservation = None;
         self.targeting.review_due &= ruling != Ruling::Release;
+        for scan in self.scans.iter_mut().filter(|_| ruling == Ruling::Release) {
+            scan.suspicion = Tier::Release;
+        }
         match (ruling, &mut self.visit.related_find) {
             (Ruling::Release, Some(related)) => Arc::make_mut(related).reviewed = Some(spot.entry),
             (Ruling::Release, None) => {}

@@ -1,4 +1,4 @@
-//! Visits that have lasted too long: their manifest has not come, their storage deadline has passed, or a move has not ended.
+//! Whatever has lasted too long: a missing manifest, a storage deadline, a move, a suspicious scan without an officer, a quiet scanner.
 
 use std::collections::BTreeMap;
 
@@ -9,12 +9,16 @@ use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
 use crate::log::command::ClusterCommand;
 use crate::screening::inspection::{Inspection, Stage};
+use crate::screening::policy::Tier;
 
 /// The most unacknowledged alarms of one kind: a vessel without a manifest must not bury the others. Further ones follow as these are
 /// acknowledged or cleared.
 const UNACKNOWLEDGED_MAX: usize = 20;
 /// The most alarms of one kind, which leaves room for those about exits.
 const STANDING_MAX: usize = ALARMS_MAX / 4;
+
+/// The most unannounced visits that one check ends.
+const LAPSES_MAX: usize = 256;
 
 /// How long a visit may last, in milliseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -25,16 +29,25 @@ pub struct Deadlines {
     pub storage_ms: u64,
 }
 
-/// The commands that raise and clear the alarms about overdue visits at `now`.
+/// The commands that raise and clear the alarms about overdue visits at `now`, and end those that have lapsed.
 pub fn alarm_changes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> Vec<ClusterCommand> {
     let causes = causes(ledger, deadlines, now);
     let over = ledger.alarms().iter().filter(|(key, _)| {
-        let own = matches!(key, AlarmKey::Manifest(_) | AlarmKey::Storage(_) | AlarmKey::Transit(_));
+        use AlarmKey::{Manifest, Scan, Scanner, Storage, Transit};
+        let own = matches!(key, Manifest(_) | Storage(_) | Transit(_) | Scan(_) | Scanner(_));
         own && ledger.alarms().stands(key) && !causes.contains_key(key)
     });
     let mut commands = Vec::from_iter(over.map(|(alarm, _)| ClusterCommand::ClearAlarm { alarm: alarm.clone() }));
     let new = causes.into_iter().filter(|(key, _)| !ledger.alarms().stands(key));
     commands.extend(new.map(|(alarm, detail)| ClusterCommand::RaiseAlarm { alarm, detail }));
+    let lapsed = ledger
+        .inspections_from(InspectionNo(0))
+        .filter(|case| ledger.has_lapsed(case, now));
+    commands.extend(
+        lapsed
+            .map(|case| ClusterCommand::LapseVisit { inspection: case.no })
+            .take(LAPSES_MAX),
+    );
     commands
 }
 
@@ -46,8 +59,23 @@ fn causes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> BTreeMap<Ala
     let (mut undeclared, mut stored) = (Vec::new(), Vec::new());
     for case in ledger.inspections_from(InspectionNo(0)) {
         let ready_at = case.ready_at.max(case.announced_at);
-        if now.millis_since(ready_at) > deadlines.manifest_ms && ledger.awaits_manifest(case) {
+        if now.millis_since(ready_at) > deadlines.manifest_ms && ledger.awaits_manifest(case) && !case.is_unannounced()
+        {
             undeclared.push(&**case);
+        }
+        let is_judged_next = || case.scan_to_reanalyse().is_some() || ledger.is_satisfied_by_scans(case);
+        if case.is_waiting() && case.suspicion() > Tier::Release && !is_judged_next() {
+            let (equipment, no) = (&case.equipment, case.no);
+            let detail =
+                format!("{equipment} ({no}) has a suspicious scan, and still waits for its manifest or a lane");
+            causes.insert(AlarmKey::Scan(equipment.clone()), detail);
+        }
+        if case.rests_on_old_scan() {
+            let (equipment, no) = (&case.equipment, case.no);
+            let detail = format!(
+                "{equipment} ({no}) was released on a scan from long before its arrival; hold it, or confirm the release"
+            );
+            causes.insert(AlarmKey::Scan(equipment.clone()), detail);
         }
         if let Some(permit) = &case.visit.permit
             && permit.due_at().is_some_and(|at| at < now)
@@ -60,6 +88,12 @@ fn causes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> BTreeMap<Ala
         if now.millis_since(case.announced_at) > deadlines.storage_ms && is_stored() {
             stored.push(&**case);
         }
+    }
+    for scanner in ledger.scanners().filter(|scanner| scanner.is_quiet(now)) {
+        let (id, minutes) = (&scanner.spec.id, scanner.spec.quiet_ms.div_ceil(60_000));
+        let detail =
+            format!("{id} has delivered no scan for over {minutes} min; check the scanner, its folder and its gateway");
+        causes.insert(AlarmKey::Scanner(id.clone()), detail);
     }
     causes.extend(alarms(ledger, &undeclared, AlarmKey::Manifest, "has no manifest"));
     causes.extend(alarms(

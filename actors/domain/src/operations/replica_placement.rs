@@ -13,7 +13,6 @@ use crate::base::version::Version;
 use crate::cluster::placement::attraction;
 use crate::ledger::Ledger;
 use crate::log::event::{Actor, Event};
-use crate::sensing::evidence::Evidence;
 
 pub use crate::cluster::replicas::{COPIES, COPIES_MAX, check_zone};
 
@@ -172,15 +171,9 @@ pub fn mentioned(leaf: &[u8]) -> Result<Option<Mention>, CodecError> {
         return Ok(None);
     }
     Ok(Some(match Event::take(from)? {
-        Event::EvidenceRecorded {
-            inspection, evidence, ..
-        }
-        | Event::EvidenceAfterConclusion {
-            inspection, evidence, ..
-        } => {
-            let measured = |evidence: &Evidence| evidence.readings.is_some().then_some(evidence.digest);
-            Mention::Recorded(inspection, evidence.iter().filter_map(measured).collect())
-        }
+        ref event @ (Event::EvidenceRecorded { inspection, .. }
+        | Event::EvidenceAfterConclusion { inspection, .. }
+        | Event::ScanRecorded { inspection, .. }) => Mention::Recorded(inspection, event.readings()),
         Event::ReadingsDeleted {
             inspections, archived, ..
         } => Mention::Deleted { inspections, archived },
@@ -212,7 +205,7 @@ mod tests {
     use crate::log::event::Leaf;
     use crate::screening::policy::Policy;
     use crate::screening::retention::{DeletionRule, Fate};
-    use crate::sensing::evidence::{Ability, Modality, ReadingRange, Step, Weights};
+    use crate::sensing::evidence::{Ability, Evidence, Modality, ReadingRange, Step, Weights};
 
     fn nodes(ids: &[u64]) -> Vec<NodeId> {
         ids.iter().copied().map(NodeId).collect()

@@ -119,6 +119,12 @@ blockers! {
     WatchlistHit "watchlist_hit" TwoOfficers EmergencyOnly
         "A watch-list hit is open."
         "Two officers have to dismiss it (`watchlist dismiss`); if it is a true match, hold or seize the container.";
+    Identity "identity" Officer Refused
+        "A scanner saw it, and its number is missing or misread."
+        "Name the container (`scanner identify`), or close the visit if there is none (`inspection close`).";
+    SuspiciousScan "suspicious_scan" Officer Closes
+        "One of its scans is suspicious."
+        "Look at that scan, then decide.";
     RelatedFind "related_find" Officer Closes
         "Another container on its bill of lading had a find."
         "Examine it, or decide that it is not involved.";
@@ -216,6 +222,7 @@ fn is_overlooked(blocker: Blocker) -> bool {
         Blocker::Contradiction => Mutant::GateOverlooksContradiction,
         Blocker::UnreadText => Mutant::GateOverlooksUnreadText,
         Blocker::OtherPort => Mutant::GateOverlooksOtherPort,
+        Blocker::SuspiciousScan => Mutant::GateOverlooksSuspiciousScan,
         Blocker::Examination => Mutant::GateOverlooksExamination,
         _ => return false,
     })
@@ -271,6 +278,8 @@ impl Inspection {
             Blocker::NqrAlarm => self.visit.nqr == Some(NqrStatus::Alarm),
             Blocker::NqrCheck => self.visit.nqr == Some(NqrStatus::Ordered),
             Blocker::Stop => !self.visit.stops.is_empty(),
+            Blocker::Identity => self.is_unidentified(),
+            Blocker::SuspiciousScan => self.suspicion() > Tier::Release,
             Blocker::RelatedFind => self.has_related_find(),
             Blocker::UnreadText => self.findings.iter().any(|one| one.code == FindingCode::TextUnread),
             Blocker::OtherPort => self.routing().direction == Some(Direction::RemainingOnBoard),
@@ -278,7 +287,7 @@ impl Inspection {
             Blocker::WatchlistHit => self.open_hits().next().is_some(),
             Blocker::UnreleasedExit => self.left_unreleased(),
             Blocker::Contradiction => self.findings.iter().any(is_contradiction),
-            Blocker::Manifest => (drawn || pending == Pending::Manifest) && self.lacks_goods(),
+            Blocker::Manifest => (drawn || pending == Pending::Manifest || self.is_unannounced()) && self.lacks_goods(),
             Blocker::Arrival => pending == Pending::Arrival,
             Blocker::Screening => unscreened && !matches!(pending, Pending::Manifest | Pending::Arrival),
             Blocker::Scan => !unscreened && (self.is_waiting() || self.stage.lane().is_some()),
@@ -296,7 +305,7 @@ impl Inspection {
     }
 
     /// Whether it may be laden, and no manifest or declaration names its goods. An exercise has no carrier who could send one.
-    pub(crate) fn lacks_goods(&self) -> bool {
+    pub fn lacks_goods(&self) -> bool {
         mutant!(GateOverlooksManifest, return false);
         !self.manifest.empty && !self.is_simulated() && !self.each_declaration().iter().any(|one| declares_goods(one))
     }

@@ -16,6 +16,7 @@ use crate::screening::policy::Policy;
 use crate::screening::rescan::SecondLook;
 use crate::screening::rollout::CaseRollout;
 use crate::screening::ruling::{Attention, Awaited, Reservation};
+use crate::screening::scans::{FIRST_SCAN_PASS, RecordedScan};
 use crate::screening::selection::{Channel, Ground, Targeting};
 use crate::screening::visit::Visit;
 use crate::sensing::evidence::{Evidence, Modality};
@@ -195,18 +196,23 @@ pub struct Inspection {
     pub rollout: CaseRollout,
     /// Its arrival, permit, stops and collectors.
     pub visit: Visit,
+    /// The scans of installed scanners and repeat passes, in order of recording.
+    pub scans: Vec<RecordedScan>,
 }
 
 canonical!(struct Inspection {
     no, version, equipment, terminal, source, other_sources, announced_at, ready_at, due_at, priority, manifest,
     findings, stage, passes, pass_epoch, pass_complete, evidence, conclusion, adjudications, departed_at
-} besides { declarations, attention, second_look, rollout, targeting, visit });
+} besides { declarations, attention, second_look, rollout, targeting, visit, scans });
 
 impl Inspection {
     /// Positions of the evidence that counts for a conclusion: the manifest's, as it was weighed last, that of the pass that
-    /// completed, and that of the one before a second look.
+    /// completed, and that of the one before a second look. Without such a pass, that of its usable scans.
     pub fn evidence_set(&self) -> Vec<u32> {
         let manifest = self.weighed_manifest();
+        if let Some(set) = self.evidence_set_of_scans(manifest) {
+            return set;
+        }
         let first = self.second_look.as_ref().map(|look| look.after);
         self.evidence
             .iter()
@@ -217,6 +223,23 @@ impl Inspection {
             })
             .filter_map(|(index, _)| u32::try_from(index).ok())
             .collect()
+    }
+
+    fn evidence_set_of_scans(&self, manifest: Option<usize>) -> Option<Vec<u32>> {
+        if self.scans.is_empty() || self.pass_complete || self.second_look.is_some() {
+            return None;
+        }
+        let mut set = match &self.conclusion {
+            Some(conclusion) => conclusion.evidence.clone(),
+            None => self.usable_evidence(),
+        };
+        set.retain(|at| self.evidence[*at as usize].pass >= FIRST_SCAN_PASS);
+        if set.is_empty() {
+            return None;
+        }
+        set.extend(manifest.and_then(|at| u32::try_from(at).ok()));
+        set.sort_unstable();
+        Some(set)
     }
 
     /// The evidence at the given positions.
@@ -363,7 +386,14 @@ impl Inspection {
         let told = self.evidence.iter().map(|one| one.at);
         let selected = self.targeting.selected.map(|(_, at)| at);
         let selected = selected.filter(|_| matches!(self.stage, Stage::UnderReview | Stage::Held));
-        let asked = self.conclusion.as_ref().map(|conclusion| conclusion.at).max(selected)?;
+        let scanned = self.scans.last().map(|one| one.at);
+        let scanned = scanned.filter(|_| matches!(self.stage, Stage::UnderReview | Stage::Held));
+        let asked = self
+            .conclusion
+            .as_ref()
+            .map(|conclusion| conclusion.at)
+            .max(selected)
+            .max(scanned)?;
         let told = told
             .chain([asked])
             .chain(examined.map(|at| at.max(ruled.unwrap_or(at))))

@@ -15,6 +15,7 @@ pub mod rescan;
 pub mod retention;
 pub mod rollout;
 pub mod ruling;
+pub mod scans;
 pub mod schedule;
 pub mod search;
 pub mod selection;

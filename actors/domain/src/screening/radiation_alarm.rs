@@ -19,8 +19,19 @@ pub struct RadiationAlarm {
 impl Inspection {
     /// Some if the portal detected neutrons, unexplained gamma rays, or gamma rays with a nuclear score above its threshold.
     pub fn radiation_alarm(&self) -> Option<RadiationAlarm> {
-        let reasons = &self.conclusion.as_ref()?.verdict.reasons;
-        let evidence = self.evidence.iter().map(|recorded| &recorded.evidence);
+        if self.conclusion.is_none() && self.scans.is_empty() {
+            return None;
+        }
+        let verdicts = self.conclusion.iter().map(|one| &one.verdict);
+        let mut reasons = verdicts
+            .chain(self.scans.iter().filter(|one| !one.detached).map(|one| &one.verdict))
+            .flat_map(|one| &one.reasons);
+        let is_detached = |pass| self.scans.iter().any(|one| one.detached && one.pass == pass);
+        let evidence = self
+            .evidence
+            .iter()
+            .filter(|one| !is_detached(one.pass))
+            .map(|recorded| &recorded.evidence);
         let portal = evidence.filter(|one| one.modality == Modality::Radiation);
         let findings = portal.flat_map(|one| &one.findings).map(|noted| &noted.finding);
         let has = |code| findings.clone().any(|finding| finding.code == code);
@@ -34,8 +45,7 @@ impl Inspection {
             )
         };
         let neutrons = has(FindingCode::NeutronAlarm);
-        let gamma =
-            has(FindingCode::GammaUnexplained) || has(FindingCode::GammaAlarm) && reasons.iter().any(is_nuclear);
+        let gamma = has(FindingCode::GammaUnexplained) || has(FindingCode::GammaAlarm) && reasons.any(is_nuclear);
         (neutrons || gamma).then(|| RadiationAlarm {
             nuclides: nuclides(findings),
             neutrons,

@@ -62,8 +62,15 @@ impl Fate {
             .conclusion
             .as_ref()
             .is_some_and(|conclusion| conclusion.verdict.tier == Tier::Exam);
+        let opened = opened
+            || closed
+                .scans
+                .iter()
+                .any(|one| one.verdict.tier == Tier::Exam || one.suspicion > Tier::Release);
+        let lapsed = closed.visit.closure.as_deref() == Some(&crate::screening::visit::Closure::Unannounced);
         match () {
             () if seized => Self::Seized,
+            () if lapsed => Self::Released,
             () if held
                 || opened
                 || left

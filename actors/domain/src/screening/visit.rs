@@ -224,9 +224,13 @@ pub enum Closure {
     Officer(String),
     /// The container arrived again.
     LaterVisit,
+    /// Only a scan had opened it, and the container left or no document came.
+    Unannounced,
+    /// Only a scan had opened it, and that scan now belongs to another container.
+    Identified,
 }
 
-canonical!(enum Closure { 1 => Officer(reason), 2 => LaterVisit });
+canonical!(enum Closure { 1 => Officer(reason), 2 => LaterVisit, 3 => Unannounced, 4 => Identified });
 
 /// Empty before cluster version 4.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -295,6 +299,11 @@ impl Inspection {
 
     /// Whether a terminal, a gate, a lane or an examiner has had the container.
     pub(crate) fn was_seen(&self) -> bool {
+        self.was_handled() || self.usable_scans().next().is_some()
+    }
+
+    /// The same without scans: a scanner may stand outside the gate.
+    pub(crate) fn was_handled(&self) -> bool {
         let moved = self.visit.arrival.is_some() || self.visit.is_in_transit();
         let examined = self.targeting.found().is_some() || self.visit.nqr.is_some();
         moved || self.passes.0 > 0 || examined || self.left_unreleased()

@@ -9,3 +9,4 @@ pub mod lane;
 pub(crate) mod modality;
 pub mod model;
 pub mod reading;
+pub mod scan;

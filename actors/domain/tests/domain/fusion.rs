@@ -250,6 +250,7 @@ fn inspection(manifest: Manifest, evidence: Vec<Evidence>, policy: &Policy, verd
         second_look: None,
         rollout: Default::default(),
         visit: Default::default(),
+        scans: Vec::new(),
         targeting: Default::default(),
     }
 }

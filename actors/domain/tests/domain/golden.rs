@@ -887,6 +887,7 @@ fn external_body(index: usize) -> Option<(&'static str, ExternalBody)> {
         ExternalBody::Targeting(_) => unreachable!("pinned in selection.rs"),
         ExternalBody::Document(_) => unreachable!("pinned in documents.rs"),
         ExternalBody::Visit(_) => unreachable!("pinned in visits.rs"),
+        ExternalBody::Scan(_) => unreachable!("pinned in scans.rs"),
         ExternalBody::Rollout(_) => unreachable!("pinned in rollout.rs"),
         ExternalBody::Webhook { .. } => unreachable!("pinned in webhooks.rs"),
     };
@@ -1033,6 +1034,7 @@ fn cluster_command(index: usize) -> Option<(&'static str, ClusterCommand)> {
         ClusterCommand::AdvanceWebhooks { .. } | ClusterCommand::SuspendWebhook { .. } => {
             unreachable!("pinned in webhooks.rs")
         }
+        ClusterCommand::ReanalyseScan { .. } | ClusterCommand::LapseVisit { .. } => unreachable!("pinned in scans.rs"),
         ClusterCommand::CompareShadow { .. }
         | ClusterCommand::RecordFairness { .. }
         | ClusterCommand::AssessCanary { .. } => {

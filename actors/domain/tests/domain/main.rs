@@ -16,6 +16,7 @@ mod parts;
 mod properties;
 mod replay;
 mod rollout;
+mod scans;
 mod scenarios;
 mod selection;
 mod sensor_kinds;

@@ -7,7 +7,8 @@ use portcullis_domain::id::Timestamp;
 use portcullis_domain::reading::ReadingContent;
 use portcullis_simulator::{Outfit, ReadingSource, Visit};
 
-use crate::screening::{manifest_evidence, sensor_evidence};
+use crate::screening::manifest_evidence;
+use portcullis_scans::sensor_evidence;
 
 /// When the pass is over, on the port's clock: without a queue, after the way to the lane.
 pub(super) fn ends_at(visit: &Visit) -> Timestamp {

@@ -89,7 +89,7 @@ impl Visit {
 }
 
 impl Folder {
-    /// Lists a directory and those below it. Files belong to one container if the labels say so, if their names contain the same
+    /// Lists a directory and those below it. Files belong to one container if the labels or a scanner's record say so, if their names contain the same
     /// container number, or if their paths differ only in the extension.
     ///
     /// # Errors
@@ -100,10 +100,13 @@ impl Folder {
             unreadable: listing.unreadable.clone(),
             ..Self::default()
         };
-        let labels = match listing.labels()? {
+        let mut labels = match listing.labels()? {
             Some(file) => folder.labelled(directory, file, &listing)?,
             None => unlabelled(&listing, &mut folder.unused),
         };
+        for label in labels.iter_mut().filter(|label| label.container.is_none()) {
+            label.container = listing.containers.get(&label.file).cloned();
+        }
         let declared = folder.declarations(directory, &listing);
         folder.sort_into_visits(labels, &declared);
         Ok(folder)
@@ -298,6 +301,22 @@ mod tests {
     }
 
     const DECLARATION: &[u8] = include_bytes!("../../../../docs/samples/declaration.xml");
+
+    #[test]
+    fn a_scanners_record_says_which_picture_is_the_scan_and_of_which_container() {
+        let mapping = "containers = ['no']\nimages = ['side']\nfiles = ['photo', 'portal']";
+        let record = r#"{"no": "MSKU1234565", "side": "a.jpg", "photo": "b.jpg", "portal": "c.n42"}"#;
+        let read = folder(&[
+            ("mapping.toml", mapping.as_bytes()),
+            ("1.json", record.as_bytes()),
+            ("2.json", &record.as_bytes()[..20]),
+            ("a.jpg", b""),
+            ("b.jpg", b""),
+            ("c.n42", b""),
+        ]);
+        assert_eq!(files(&read), [["a.jpg", "c.n42"]]);
+        assert_eq!(Vec::from_iter(read.unreadable.iter().map(|one| &*one.file)), ["2.json"]);
+    }
 
     #[test]
     fn files_of_one_container_are_joined_by_its_number_or_by_their_path() {

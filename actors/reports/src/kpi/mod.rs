@@ -3,6 +3,7 @@
 mod costs;
 mod lanes;
 mod misses;
+mod scanners;
 mod scope;
 mod tables;
 mod tally;
@@ -14,6 +15,7 @@ use crate::document::Document;
 use crate::source::{Error, Source};
 
 pub use costs::CostRates;
+pub use scanners::scanners;
 pub use scope::{Comparison, Request};
 
 /// The default period, in days up to now.

@@ -37,6 +37,7 @@ pub(crate) fn inspection(manifest: Manifest) -> Inspection {
         rollout: Default::default(),
         targeting: Targeting::default(),
         visit: Default::default(),
+        scans: Vec::new(),
     }
 }
 

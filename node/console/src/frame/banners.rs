@@ -82,7 +82,7 @@ pub(crate) fn subject(alarm: &pb::Alarm) -> (&str, &str) {
 
 fn rank(alarm: &pb::Alarm) -> u8 {
     match subject(alarm).0 {
-        "exit" | "late" | "radiation" | "transit" | "collector" => 1,
+        "exit" | "late" | "radiation" | "transit" | "collector" | "scan" => 1,
         "drift" | "storage" => 3,
         _ => 2,
     }
@@ -136,6 +136,9 @@ pub(crate) fn remedy(alarm: &pb::Alarm) -> String {
         "storage" => say!("remedy-storage"),
         "transit" => say!("remedy-transit"),
         "collector" => say!("remedy-collector"),
+        "scan" => say!("remedy-scan"),
+        "scanner" => say!("remedy-scanner"),
+        "record" => say!("remedy-record"),
         "selection" => say!("remedy-selection"),
         "drift" => say!("remedy-drift"),
         "node" => say!("remedy-node"),

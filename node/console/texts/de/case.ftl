@@ -216,6 +216,9 @@ control-goods-changed = Die angemeldeten Waren haben sich geändert
 control-ended = Der Container wurde zuvor angehalten; die Entscheidung steht noch aus
 control-left-unreleased = Ein Tor hat die Ausfahrt ohne Freigabe gemeldet
 control-seizure-reversed = Zwei Personen haben die Beschlagnahme aufgehoben
+control-unannounced = Er wurde gescannt, und bisher nennt ihn kein Dokument
+control-unidentified = Seine Nummer fehlt oder wurde falsch gelesen
+control-scan-detached = Sein Scan zeigt einen anderen Container
 headline-found = Gefunden: { $finds }.
 step-left-unreleased = Verbleib des Containers klären und den Alarm bearbeiten.
 substance-cocaine = Kokain
@@ -303,6 +306,10 @@ gate-nqr_check = NQR-Prüfung angeordnet
 gate-step-nqr_check = Ein eindeutiges Ergebnis erfassen oder den Container zu zweit freigeben.
 gate-related_find = Fund im selben Konnossement
 gate-step-related_find = Container beschauen oder entscheiden, dass er nicht betroffen ist.
+gate-identity = Nummer fehlt oder falsch gelesen
+gate-step-identity = Container benennen oder den Aufenthalt abschließen, wenn der Scan keinen zeigt.
+gate-suspicious_scan = Auffälliger Scan
+gate-step-suspicious_scan = Diesen Scan ansehen, dann entscheiden.
 gate-unread_text = Ungeprüfter Text
 gate-step-unread_text = Ein Dokument enthält Text, der Beteiligte oder Waren nennen kann. Das Original lesen, dann entscheiden.
 gate-other_port = Ladung für einen anderen Hafen
@@ -491,6 +498,10 @@ finding-RELEASE_BLOCKED = Die Durchleuchtung war unauffällig, aber vor der Frei
 finding-TEXT_UNREAD = Text, der Beteiligte oder Waren nennen kann, wurde nicht gelesen und daher nicht geprüft.
 finding-GOODS_VAGUE = Eine Warenbeschreibung ist zu ungenau, um die Ware zu erkennen.
 finding-DEPARTURE_UNREPORTED = Der Container kam erneut an; das Ende seines früheren Aufenthalts wurde nie gemeldet.
+finding-UNANNOUNCED = Ein Scanner hat den Container erfasst, und kein Dokument nennt ihn.
+finding-SCAN_UNREADABLE = Der Datensatz eines Scanners oder eine seiner Dateien fehlt oder ist unlesbar.
+finding-IMAGE_COPIED = Das Bild ist die Kopie eines früheren Scans aus einem anderen Aufenthalt.
+finding-SHARED_IMAGE = Mehrere Container teilen sich das Bild.
 finding-TERMINAL_UNKNOWN = An dem genannten Terminal gibt es keine Spur, die ihn durchleuchten könnte.
 finding-XML_DECLARATION_MISSING = Dem Dokument fehlt die XML-Deklaration.
 finding-BYTE_ORDER_MARK = Das Dokument beginnt mit einer Bytereihenfolge-Marke.
@@ -616,3 +627,35 @@ finding-SENSOR_SCORED = Der Sensor hat einen Messwert gemeldet.
 finding-ALGORITHM_SCORED = Ein externer Algorithmus hat die Messwerte bewertet.
 finding-ALGORITHM_REGION = Ein externer Algorithmus hat einen Bildbereich markiert.
 finding-ALGORITHM_FAILED = Ein externer Algorithmus hat kein verwertbares Ergebnis geliefert.
+
+## Scans installierter Scanner
+
+scans-title = Scans ({ $count })
+scan-by-lane = erneute Durchfahrt auf Spur { $lane }
+scan-lane-pass = Durchfahrt auf einer Spur
+scan-signed = { $scanner }, von seinem Gateway signiert
+scan-unsigned = { $scanner }, unsigniert
+scan-result = Ergebnis
+scan-clean = Unauffällig
+scan-does-not-count = Zählt nicht
+scan-flaw-detached = Er wurde einem anderen Container zugeordnet.
+scan-flaw-copy = Sein Bild ist die Kopie eines früheren.
+scan-flaw-unreadable = Er hat kein lesbares Bild und keine lesbare Portalmessung.
+scan-flaw-too_old = Er wurde vor diesem Aufenthalt aufgenommen.
+scan-flaw-future = Seine Aufnahmezeit liegt in der Zukunft; prüfen Sie die Uhr des Scanners.
+scan-flaw-other_terminal = Sein Absender darf nur Scans für ein anderes Terminal einreichen.
+scan-read-as = Gelesen als
+scan-containers = Container im Scan
+scan-plates = Kennzeichen
+scan-staff = Personal am Scanner
+scan-files = Originaldateien
+scan-photos = Fotos ({ $count })
+scan-candidates = Es könnte einer von diesen sein:
+scan-differs = { $count ->
+    [one] weicht in einem Zeichen ab
+   *[other] weicht in { $count } Zeichen ab
+}
+scan-awaited = wartet an diesem Terminal auf einen Scan
+scan-identify = Einem Container zuordnen
+scan-right-container = Der Container, den dieser Scan zeigt
+scan-identified = Der Scan ist jetzt bei diesem Container erfasst.

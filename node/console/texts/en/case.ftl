@@ -216,6 +216,9 @@ control-goods-changed = The declared goods changed
 control-ended = It was stopped earlier and still needs a decision
 control-left-unreleased = A gate reported that it left without a release
 control-seizure-reversed = Two officers reversed its seizure
+control-unannounced = It was scanned, and no document has named it yet
+control-unidentified = Its number is missing or misread
+control-scan-detached = Its scan turned out to show another container
 headline-found = Found: { $finds }.
 step-left-unreleased = find out where the container is, and answer its alarm.
 control-not-scanned = No scan was required
@@ -297,6 +300,10 @@ gate-nqr_check = NQR check ordered
 gate-step-nqr_check = Record a conclusive result, or have two officers release the container.
 gate-related_find = Find on the same bill of lading
 gate-step-related_find = Examine the container, or decide that it is not involved.
+gate-identity = Number missing or misread
+gate-step-identity = Name the container, or close the visit if the scan shows none.
+gate-suspicious_scan = Suspicious scan
+gate-step-suspicious_scan = Look at that scan, then decide.
 gate-unread_text = Unscreened text
 gate-step-unread_text = A document has text that may name a party or goods. Read the original, then decide.
 gate-other_port = Cargo for another port
@@ -469,3 +476,35 @@ practice-means = This container has left the port. Nothing you do here is record
 nobody-decided = No officer decided this case.
 chart-unseen = Containers with inconclusive scans
 chart-hiding = Shielded containers
+
+## Scans of installed scanners
+
+scans-title = Scans ({ $count })
+scan-by-lane = repeat pass on lane { $lane }
+scan-lane-pass = pass on a lane
+scan-signed = { $scanner }, signed by its gateway
+scan-unsigned = { $scanner }, unsigned
+scan-result = Result
+scan-clean = Nothing suspicious
+scan-does-not-count = Does not count
+scan-flaw-detached = It was assigned to another container.
+scan-flaw-copy = Its image is a copy of an earlier one.
+scan-flaw-unreadable = It has no readable image or portal record.
+scan-flaw-too_old = It was captured before this visit.
+scan-flaw-future = Its capture time is in the future; check the scanner's clock.
+scan-flaw-other_terminal = Its sender may submit scans only for another terminal.
+scan-read-as = Read as
+scan-containers = Containers in the scan
+scan-plates = Plates
+scan-staff = Scanner staff
+scan-files = Original files
+scan-photos = Photos ({ $count })
+scan-candidates = It may be one of these:
+scan-differs = { $count ->
+    [one] differs in one character
+   *[other] differs in { $count } characters
+}
+scan-awaited = waits for a scan at this terminal
+scan-identify = Assign to a container
+scan-right-container = The container that this scan shows
+scan-identified = The scan is now recorded with this container.

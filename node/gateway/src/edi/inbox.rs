@@ -21,8 +21,9 @@ use serde_json::json;
 
 use super::Gateway;
 use super::answer::Answer;
-use super::outbox::{Outbox, at, create_private, sync, write_durably};
+use super::outbox::Outbox;
 use super::partners::Partner;
+use crate::state::{at, create_private, sync, write_durably};
 
 const PROCESSED: &str = "processed";
 const REJECTED: &str = "rejected";

@@ -8,31 +8,27 @@ mod statuses;
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
-use std::fs::File;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Subcommand;
-use fs4::fs_std::FileExt;
 use futures::future::try_join_all;
 use portcullis_client::signal::asked_to_stop;
 use portcullis_command::client::Cluster;
 use portcullis_command::failure::{Exit, Failure, plain};
-use portcullis_command::files;
 use portcullis_command::global::GlobalOptions;
 use portcullis_command::output::{Output, remark};
 use portcullis_command::time;
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
-use self::outbox::{Outbox, at, create_private};
+use self::outbox::Outbox;
 use self::partners::Settings;
 use self::statuses::Follower;
+use crate::state::{lock, repeat};
 
 /// Between two looks at an inbox or at the decision log.
 const POLL: Duration = Duration::from_millis(500);
-/// After a failure.
-const RETRY: Duration = Duration::from_secs(3);
 /// Between two deletions of expired copies.
 const PRUNE: Duration = Duration::from_secs(3_600);
 
@@ -89,43 +85,6 @@ pub async fn run(global: &GlobalOptions, output: &mut Output, command: &EdiComma
     tokio::select! {
         result = Box::pin(work) => result.map(|()| Exit::Ok),
         () = stop => Ok(if *once { Exit::Interrupted } else { Exit::Ok }),
-    }
-}
-
-/// Two gateways on one state directory would send every status twice.
-fn lock(state_dir: &Path) -> Result<File, Failure> {
-    create_private(state_dir)?;
-    let path = state_dir.join(".lock");
-    let file = at(&path, "open the file", File::create(&path))?;
-    match at(&path, "lock the file", FileExt::try_lock_exclusive(&file))? {
-        true => Ok(file),
-        false => {
-            Err(files::failure(state_dir, "another portcullis edi run uses this state directory").next("stop it first"))
-        }
-    }
-}
-
-/// Repeats a round for ever. A failure is reported when it first occurs, and retried.
-async fn repeat(pause: Duration, mut round: impl AsyncFnMut() -> Result<(), Failure>) -> Result<(), Failure> {
-    let mut last = None;
-    loop {
-        match round().await {
-            Ok(()) => {
-                if last.take().is_some() {
-                    remark("Recovered.");
-                }
-                sleep(pause).await;
-            }
-            // Nobody reads the output any more.
-            Err(failure) if failure.what.is_empty() => return Err(failure),
-            Err(failure) => {
-                if last.as_ref() != Some(&failure.what) {
-                    remark(format!("{failure}\n  Retrying every {} s.", RETRY.as_secs()));
-                }
-                last = Some(failure.what);
-                sleep(RETRY).await;
-            }
-        }
     }
 }
 

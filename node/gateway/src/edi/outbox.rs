@@ -4,9 +4,8 @@
 //! recorded file that is still staged is exactly one that the partner has not seen.
 
 use std::collections::BTreeMap;
-use std::fs::{self, DirBuilder, File};
-use std::io::{self, Write as _};
-use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
+use std::fs::{self};
+use std::io;
 use std::path::{Path, PathBuf};
 
 use portcullis_command::failure::Failure;
@@ -16,6 +15,7 @@ use portcullis_edifact::Outgoing;
 use serde::{Deserialize, Serialize};
 
 use super::partners::Partner;
+use crate::state::{at, create_private, sync, write_durably};
 
 /// Inside the outbox, because only a rename within one file system is atomic.
 const STAGING: &str = ".staging";
@@ -57,42 +57,6 @@ pub(super) struct Outbox {
     record: Record,
     /// The record in memory matches the files.
     recovered: bool,
-}
-
-/// Names the file in an error.
-pub(super) fn at<T>(path: &Path, action: &str, result: io::Result<T>) -> Result<T, Failure> {
-    result.map_err(|error| files::failure(path, format!("cannot {action}: {error}")))
-}
-
-/// Creates a directory that only this user can enter.
-pub(super) fn create_private(directory: &Path) -> Result<(), Failure> {
-    at(
-        directory,
-        "create the directory",
-        DirBuilder::new().recursive(true).mode(0o700).create(directory),
-    )
-}
-
-pub(super) fn write_durably(path: &Path, bytes: &[u8], mode: u32) -> Result<(), Failure> {
-    let file = File::options()
-        .write(true)
-        .create(true)
-        .truncate(true)
-        .mode(mode)
-        .open(path);
-    at(
-        path,
-        "write the file",
-        file.and_then(|mut file| file.write_all(bytes).and_then(|()| file.sync_all())),
-    )
-}
-
-pub(super) fn sync(directory: &Path) -> Result<(), Failure> {
-    at(
-        directory,
-        "sync the directory",
-        File::open(directory).and_then(|directory| directory.sync_all()),
-    )
 }
 
 impl Record {

@@ -11,6 +11,7 @@ use portcullis_client::identity;
 use portcullis_command::client::Cluster;
 use portcullis_command::failure::{CallKind, Exit, Failure};
 use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::finding::FindingCode;
 use portcullis_edifact::{Status, StatusReport, cusres};
 use portcullis_proto::v1::get_inspection_request::Target;
 use portcullis_proto::v1::inspection_service_client::InspectionServiceClient;
@@ -235,7 +236,7 @@ fn differences(outbox: &Outbox, latest: &Latest) -> (Vec<(StatusReport, Option<S
         let concerns = |one: &&v1::Inspection| {
             let known = before.is_some_and(|sent| sent.inspection == one.number);
             let follows = known && (partner.statuses != Scope::Terminal || is_theirs(one));
-            one.exercise.is_none() && (follows || (is_theirs(one) && is_open(one)))
+            one.exercise.is_none() && (follows || (is_theirs(one) && is_open(one) && !is_only_scanned(one)))
         };
         let (number, status, open) = match (inspection.as_ref().filter(concerns), before) {
             (Some(one), _) => (one.number, status_of(one), is_open(one)),
@@ -260,6 +261,13 @@ fn differences(outbox: &Outbox, latest: &Latest) -> (Vec<(StatusReport, Option<S
         }
     }
     (reports, unsent)
+}
+
+/// A terminal must not block a container only because a scanner has seen it, and cannot block one without a number.
+fn is_only_scanned(inspection: &v1::Inspection) -> bool {
+    let has = |code: FindingCode| inspection.findings.iter().any(|one| one.code == code.as_str());
+    let waits = matches!(inspection.stage(), Stage::Announced | Stage::Profiled);
+    has(FindingCode::Unannounced) && (waits || has(FindingCode::EquipmentIdShape))
 }
 
 fn send(gateway: &Gateway<'_>, outbox: &mut Outbox, latest: &Latest) -> Result<(), Failure> {
@@ -373,6 +381,25 @@ mod tests {
         assert_eq!(codes(Scope::Terminal, vec![elsewhere, exercise]), ["", ""]);
         let theirs = changed(|one| one.other_sources = vec!["edi-north".to_owned()]);
         assert_eq!(codes(Scope::Announced, vec![changed(|_| ()), theirs]), ["", "4"]);
+    }
+
+    #[test]
+    fn a_container_that_only_a_scanner_has_seen_is_reported_once_it_is_stopped() {
+        let scanned = |stage| {
+            let code = FindingCode::Unannounced.as_str().to_owned();
+            let findings = vec![v1::Finding {
+                code,
+                ..Default::default()
+            }];
+            Some(v1::Inspection {
+                findings,
+                ..at(1, stage)
+            })
+        };
+        assert_eq!(
+            codes(Scope::Terminal, [Stage::Profiled, Stage::Held].map(scanned).to_vec()),
+            ["", "7"]
+        );
     }
 
     #[test]

@@ -1,10 +1,12 @@
 //! Which role may call which method: the one table. A method of the contract without a row fails a test, and is for nobody but nodes.
 
 use portcullis_domain::access::Role::{
-    self, Administrator, Analyst, Auditor, FoodSafety, Monitor, Observer, Officer, Operator, Police, PrivacyOfficer,
-    SeniorOfficer, System, Viewer,
+    self, Administrator, Analyst, Auditor, Device, FoodSafety, Monitor, Observer, Officer, Operator, Police,
+    PrivacyOfficer, SeniorOfficer, System, Viewer,
 };
-use portcullis_domain::command::{ExternalBody, RolloutCommand, TargetingCommand, VisitCommand, WebhookCommand};
+use portcullis_domain::command::{
+    ExternalBody, RolloutCommand, ScanCommand, TargetingCommand, VisitCommand, WebhookCommand,
+};
 use portcullis_domain::sharing::ChangeKind;
 use portcullis_domain::targeting::Action;
 use portcullis_domain::visit::Agency;
@@ -69,7 +71,7 @@ const LOG_READERS: &[Role] = &[
     Analyst,
     Administrator,
 ];
-const JUDGES: &[Role] = &[Officer, SeniorOfficer];
+pub(crate) const JUDGES: &[Role] = &[Officer, SeniorOfficer];
 /// Who may know why containers are selected, and read names and notes.
 pub(crate) const CUSTOMS: &[Role] = &[Officer, SeniorOfficer, Analyst, Auditor];
 /// Who places and lifts holds, and who lists them. The handlers limit each agency to its own.
@@ -79,6 +81,8 @@ const HOLD_READERS: &[Role] = &[Officer, SeniorOfficer, Analyst, Auditor, FoodSa
 const TARGETERS: &[Role] = &[Analyst, SeniorOfficer];
 const NAME_READERS: &[Role] = &[Officer, SeniorOfficer, Analyst, Auditor, PrivacyOfficer];
 const GATES: &[Role] = &[System, Operator];
+/// Who submits the records of installed scanners.
+pub(crate) const SUBMITTERS: &[Role] = &[Device, Operator];
 const RUNS: &[Role] = &[Operator, Administrator];
 const ANSWERS: &[Role] = &[Operator, Officer, SeniorOfficer];
 
@@ -258,6 +262,25 @@ pub const METHODS: &[(&str, Who)] = &[
         "RolloutService/StopRollout",
         Who::Roles(&[Analyst, SeniorOfficer, Operator, Administrator]),
     ),
+    ("ScanService/DefineScanner", Who::Roles(RUNS)),
+    ("ScanService/GetScanFile", Who::Roles(CUSTOMS)),
+    ("ScanService/GetScanRecords", Who::Roles(CUSTOMS)),
+    ("ScanService/IdentifyScan", Who::Roles(JUDGES)),
+    (
+        "ScanService/ListScanners",
+        Who::Roles(&[
+            Viewer,
+            Officer,
+            SeniorOfficer,
+            Operator,
+            Auditor,
+            Analyst,
+            Administrator,
+            Device,
+        ]),
+    ),
+    ("ScanService/RemoveScanner", Who::Roles(RUNS)),
+    ("ScanService/SubmitScan", Who::Roles(SUBMITTERS)),
     ("SearchService/SearchInspections", Who::Roles(READERS)),
     ("SharingService/AddPartner", Who::Roles(TARGETERS)),
     // The share names its one caller, who needs no role.
@@ -420,6 +443,10 @@ pub fn of_command(body: &ExternalBody) -> Who {
         },
         ExternalBody::OpenLane { .. } | ExternalBody::SwitchLane { open: true, .. } => "LaneService/OpenLane",
         ExternalBody::CloseLane { .. } | ExternalBody::SwitchLane { open: false, .. } => "LaneService/CloseLane",
+        ExternalBody::Scan(ScanCommand::Define(_)) => "ScanService/DefineScanner",
+        ExternalBody::Scan(ScanCommand::Remove(_)) => "ScanService/RemoveScanner",
+        // Steps of `SubmitScan` and `IdentifyScan`, which check the role at the terminal themselves.
+        ExternalBody::Scan(_) => return Who::Devices,
         ExternalBody::DefineLane(_) => "LaneService/DefineLane",
         ExternalBody::RemoveLane { .. } => "LaneService/RemoveLane",
         ExternalBody::AddModel(_) => "PolicyService/AddModel",

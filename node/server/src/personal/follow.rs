@@ -133,6 +133,9 @@ pub(crate) fn changes_of(event: &Event) -> Vec<Change> {
         }
         | Event::PhotoAdded {
             inspection, equipment, ..
+        }
+        | Event::ScanRecorded {
+            inspection, equipment, ..
         } if !records.is_empty() => {
             vec![visit(inspection, equipment, false)]
         }

@@ -32,6 +32,7 @@ use portcullis_proto::v1::privacy_service_server::PrivacyServiceServer;
 use portcullis_proto::v1::reading_service_server::ReadingServiceServer;
 use portcullis_proto::v1::report_service_server::ReportServiceServer;
 use portcullis_proto::v1::rollout_service_server::RolloutServiceServer;
+use portcullis_proto::v1::scan_service_server::ScanServiceServer;
 use portcullis_proto::v1::search_service_server::SearchServiceServer;
 use portcullis_proto::v1::sharing_service_server::SharingServiceServer;
 use portcullis_proto::v1::targeting_service_server::TargetingServiceServer;
@@ -118,6 +119,7 @@ pub(super) fn serve(
         .add_service(public!(PolicyServiceServer))
         .add_service(public!(ReportServiceServer))
         .add_service(public!(RolloutServiceServer))
+        .add_service(public!(ScanServiceServer))
         .add_service(public!(SearchServiceServer))
         .add_service(public!(SharingServiceServer))
         .add_service(public!(TargetingServiceServer))
@@ -202,7 +204,7 @@ const ALONE: [&str; 7] = [
     VisitServiceServer::<Gateway>::NAME,
 ];
 /// The node as a whole, and services that are of little use without a majority.
-const TOGETHER: [&str; 17] = [
+const TOGETHER: [&str; 18] = [
     "",
     AccessServiceServer::<Gateway>::NAME,
     AlarmServiceServer::<Gateway>::NAME,
@@ -217,6 +219,7 @@ const TOGETHER: [&str; 17] = [
     PolicyServiceServer::<Gateway>::NAME,
     PrivacyServiceServer::<Gateway>::NAME,
     RolloutServiceServer::<Gateway>::NAME,
+    ScanServiceServer::<Gateway>::NAME,
     SharingServiceServer::<Gateway>::NAME,
     WatchlistServiceServer::<Gateway>::NAME,
     WebhookServiceServer::<Gateway>::NAME,

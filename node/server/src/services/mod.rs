@@ -34,6 +34,7 @@ mod reports;
 mod request;
 mod rollout;
 mod rules;
+mod scans;
 mod search;
 mod selections;
 mod sharing;
@@ -92,6 +93,7 @@ pub struct Gateway {
     node: Arc<cluster::LocalNode>,
     queries: Arc<search::Queries>,
     readings: Arc<readings::Readings>,
+    scans: Arc<scans::Scans>,
     sessions: Arc<login::Sessions>,
     watchers: Arc<watch::Watchers>,
     webhooks: crate::webhooks::Webhooks,
@@ -220,6 +222,11 @@ impl Gateway {
             );
         }
         let core = || Arc::clone(&shared);
+        let readings = Arc::new(readings::Readings {
+            core: core(),
+            archive: parts.archive.clone(),
+            readers: Arc::new(Semaphore::new(readings::READERS)),
+        });
         Self {
             access_log: Arc::new(looks::AccessLog {
                 core: core(),
@@ -268,11 +275,8 @@ impl Gateway {
                 started,
             }),
             queries: Arc::new(search::Queries { core: core(), index }),
-            readings: Arc::new(readings::Readings {
-                core: core(),
-                archive: parts.archive,
-                readers: Arc::new(Semaphore::new(readings::READERS)),
-            }),
+            scans: scans::Scans::start(core(), Arc::clone(&readings), parts.inference),
+            readings,
             sessions: Arc::new(login::Sessions {
                 core: core(),
                 logins: parts.logins,

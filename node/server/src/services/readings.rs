@@ -198,7 +198,7 @@ pub(super) struct Readings {
 
 impl Readings {
     /// From this node, another one, or the archive.
-    async fn reading(&self, digest: Digest) -> Result<Option<Bytes>, Status> {
+    pub(super) async fn reading(&self, digest: Digest) -> Result<Option<Bytes>, Status> {
         let on_disks = self.core.consensus.reading(digest).await;
         if let (Ok(None) | Err(_), Some(archive)) = (&on_disks, &self.archive) {
             match archive.get(digest).await {

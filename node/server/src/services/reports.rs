@@ -90,7 +90,11 @@ fn compute(
     by_officer: bool,
 ) -> Result<Document, Error> {
     match request {
-        ReportRequest::Kpi(request) => kpi::report(source, &request, cost_rates(&config.costs).as_ref(), now),
+        ReportRequest::Kpi(request) => {
+            let mut document = kpi::report(source, &request, cost_rates(&config.costs).as_ref(), now)?;
+            document.sections.extend(kpi::scanners(ledger, request.period, now));
+            Ok(document)
+        }
         ReportRequest::Fairness(period) => {
             let candidates = candidates(ledger);
             fairness::report(

@@ -254,8 +254,8 @@ impl Counted {
             Event::PassStarted { inspection, .. } => {
                 self.change(*inspection, |times| times.in_pass = Some(leaf.at));
             }
-            Event::EvidenceRecorded { evidence, .. } | Event::EvidenceAfterConclusion { evidence, .. } => {
-                for finding in evidence.iter().flat_map(|evidence| &evidence.findings) {
+            Event::EvidenceRecorded { .. } | Event::EvidenceAfterConclusion { .. } | Event::ScanRecorded { .. } => {
+                for finding in leaf.event.evidence().iter().flat_map(|evidence| &evidence.findings) {
                     *self.findings.entry(finding.finding.code.as_str()).or_default() += 1;
                 }
             }

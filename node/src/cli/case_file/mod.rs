@@ -1,6 +1,7 @@
 //! `portcullis inspection show`: everything about one inspection, and the sum behind its conclusion.
 
 mod gate;
+pub(super) mod scans;
 mod selection;
 mod visit;
 mod why;
@@ -28,6 +29,7 @@ pub(super) fn text(answer: &v1::GetInspectionResponse, parties: &[v1::NamedParty
         layout.section("Why", |layout| why::text(&inspection, layout)),
         layout.section("Selection", |layout| selection::text(&inspection, layout)),
         layout.section("Visit", |layout| visit::text(&inspection, layout)),
+        layout.section("Scans", |layout| scans::text(&inspection, &[], layout)),
         layout.section("Second look", |layout| second_look(&inspection, layout)),
         layout.section("Goods", |layout| goods(&inspection, layout)),
         layout.section("Parties", |layout| selection::parties(parties, layout)),

@@ -196,6 +196,7 @@ pub(super) async fn replay(cluster: &Cluster, output: &mut Output, args: ReplayA
             lane: args.lane,
             equipment: equipment.clone(),
             inspection: case.number,
+            before: &case,
             crew: &crew,
             leads: at == 0,
             prelude: part.prelude,
@@ -256,7 +257,25 @@ fn is_concluded(case: &v1::Inspection) -> bool {
     case.conclusion.is_some() || case.stage() == v1::Stage::Observed
 }
 
-/// The inspection of a container that has no conclusion yet.
+/// Whether a lane would record its pass as a further scan.
+fn is_decided(case: &v1::Inspection) -> bool {
+    use v1::Stage::{Held, Observed, Released, UnderReview};
+    matches!(case.stage(), Released | Observed | UnderReview | Held) && case.exercise.is_none()
+}
+
+/// Whether a lane has recorded a pass of the container since it was in the state `before`.
+fn has_passed(before: &v1::Inspection, case: &v1::Inspection) -> bool {
+    let repeats = |case: &v1::Inspection| {
+        let complete = case
+            .scans
+            .iter()
+            .filter(|scan| scan.lane.is_some() && scan.flaw != "unreadable");
+        complete.count()
+    };
+    (is_concluded(case) && !is_concluded(before)) || repeats(case) > repeats(before)
+}
+
+/// The inspection of a container that a lane would scan.
 async fn open_case(cluster: &Cluster, equipment: &EquipmentId) -> Result<v1::Inspection, Failure> {
     let found = get(
         cluster,
@@ -269,7 +288,7 @@ async fn open_case(cluster: &Cluster, equipment: &EquipmentId) -> Result<v1::Ins
         _ => failure,
     })?;
     let case = found.inspection.unwrap_or_default();
-    if !is_concluded(&case) {
+    if !is_concluded(&case) || (is_decided(&case) && cluster.status().await?.cluster_version >= 5) {
         return Ok(case);
     }
     let what = format!(
@@ -403,8 +422,9 @@ fn text(played: &[Played], case: &v1::Inspection, layout: Layout) -> String {
         ("why", why.unwrap_or_default()),
     ]);
     let conclusion = layout.section("Conclusion", |layout| case_file::conclusion(case, layout));
+    let scans = layout.section("Scans", |layout| case_file::scans::text(case, &[], layout));
     format!(
-        "{facts}\n{conclusion}\nMore: portcullis inspection show {}",
+        "{facts}\n{conclusion}{scans}\nMore: portcullis inspection show {}",
         case.number
     )
 }

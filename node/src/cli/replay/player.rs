@@ -85,6 +85,8 @@ pub(super) struct Player<'a> {
     pub(super) equipment: EquipmentId,
     /// The open inspection of the container.
     pub(super) inspection: u64,
+    /// That inspection before the replay.
+    pub(super) before: &'a v1::Inspection,
     pub(super) crew: &'a Crew,
     /// This device tells the lane that the container has arrived.
     pub(super) leads: bool,
@@ -238,7 +240,7 @@ impl Player<'_> {
                     let target = Target::Inspection(self.inspection);
                     // While the cluster changes its leader nobody may answer; the next look is soon.
                     if let Ok(case) = get(self.cluster, target, v1::InspectionView::Full).await
-                        && case.inspection.as_ref().is_some_and(super::is_concluded)
+                        && case.inspection.as_ref().is_some_and(|case| super::has_passed(self.before, case))
                     {
                         return Ok(Ended::Concluded(Box::new(case)));
                     }

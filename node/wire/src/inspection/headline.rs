@@ -105,5 +105,8 @@ fn encode_control(control: Control) -> pb::headline::Control {
         Control::NotScanned => To::NotScanned,
         Control::LeftUnreleased => To::LeftUnreleased,
         Control::SeizureReversed => To::SeizureReversed,
+        Control::Unannounced => To::Unannounced,
+        Control::Unidentified => To::Unidentified,
+        Control::ScanDetached => To::ScanDetached,
     }
 }

@@ -69,7 +69,7 @@ impl Ledger {
         raised
     }
 
-    fn mark_devices(&mut self, evidence: &[Evidence]) {
+    pub(in crate::ledger) fn mark_devices(&mut self, evidence: &[Evidence]) {
         for range in evidence.iter().filter_map(|one| one.readings.as_ref()) {
             let mark = DeviceMark {
                 boot: range.boot,

@@ -2,7 +2,7 @@
 //!
 //! The scan budget, the drift charts and the share of a canary depend on other containers. They are taken from the entries.
 
-use super::{Proved, refused};
+use super::{Proved, compare, refused};
 use crate::base::id::{Digest, EntryNo, InspectionNo};
 use crate::ledger::Ledger;
 use crate::log::event::{Actor, Event, Leaf};
@@ -79,6 +79,18 @@ impl Ledger {
                 verdict,
                 ..
             } => self.check_verdict(*inspection, Some((*policy, evidence)), verdict),
+            // Whether its image is a copy depends on other containers.
+            Event::ScanRecorded {
+                inspection,
+                equipment,
+                scan,
+                analysis,
+                result,
+            } => {
+                let (no, copy_of) = (*inspection, result.copy_of);
+                let derived = self.scan_event(no, equipment.clone(), scan.clone(), analysis.clone(), copy_of);
+                compare(derived, &leaf.event)
+            }
             Event::SecondLookGranted {
                 inspection, verdict, ..
             } => self.check_verdict(*inspection, None, verdict),

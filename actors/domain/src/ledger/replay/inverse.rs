@@ -8,7 +8,8 @@ use crate::cluster::placement::ActorKey;
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::{Decision, Ledger};
 use crate::log::command::{
-    ActorBody, ActorCommand, ClusterCommand, ExternalBody, RolloutCommand, Summary, TargetingCommand, VisitCommand,
+    ActorBody, ActorCommand, ClusterCommand, ExternalBody, RolloutCommand, ScanCommand, Summary, TargetingCommand,
+    VisitCommand,
 };
 use crate::log::event::{Actor, Event, Leaf};
 use crate::log::outcome::Answer;
@@ -43,6 +44,17 @@ impl Ledger {
         ) = (&leaf.actor, event)
         {
             Some(self.select_again(*inspection, selection))
+        } else if let (
+            Actor::Cluster,
+            Event::ScanRecorded {
+                inspection,
+                scan,
+                analysis,
+                ..
+            },
+        ) = (&leaf.actor, event)
+        {
+            Some(self.reanalyse_scan(*inspection, scan.id, analysis.clone()))
         } else if let Some(command) = self.cluster_command(event) {
             (leaf.actor == Actor::Cluster).then(|| self.decide_cluster(&command))
         } else if let Some(body) = external_command(event) {
@@ -116,6 +128,17 @@ impl Ledger {
                 pass: self.passes_of(inspection),
                 evidence: evidence.clone(),
                 completes_pass: false,
+            },
+            Event::ScanRecorded {
+                inspection,
+                ref scan,
+                ref analysis,
+                ..
+            } if scan.origin.scanner().is_none() => ActorBody::RecordEvidence {
+                inspection,
+                pass: self.scan_pass_of(inspection),
+                evidence: analysis.evidence.clone(),
+                completes_pass: true,
             },
             Event::Aborted { inspection, cause, .. } => ActorBody::Abort { inspection, cause },
             Event::SecondLookGranted {
@@ -246,6 +269,28 @@ fn external_command(event: &Event) -> Option<ExternalBody> {
             inspection: *inspection,
             reason: reason.clone(),
         },
+        Event::ScanRecorded {
+            inspection,
+            equipment,
+            scan,
+            analysis,
+            ..
+        } => ExternalBody::Scan(ScanCommand::Record {
+            inspection: *inspection,
+            equipment: equipment.clone(),
+            scan: Arc::clone(scan),
+            analysis: analysis.clone(),
+        }),
+        Event::ScanDetached {
+            inspection,
+            equipment,
+            scan,
+            ..
+        } => ExternalBody::Scan(ScanCommand::Detach {
+            inspection: *inspection,
+            equipment: equipment.clone(),
+            scan: *scan,
+        }),
         Event::LaneDefined { spec } => ExternalBody::DefineLane(spec.clone()),
         Event::PolicyAdded { policy } => ExternalBody::AddPolicy(Arc::clone(policy)),
         Event::PolicyActivated { policy } => ExternalBody::ActivatePolicy { policy: *policy },

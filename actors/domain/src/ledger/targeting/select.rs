@@ -71,6 +71,7 @@ impl Ledger {
         let unattached_hold = || case.targeting.hold.is_none() && self.hold_on(&case.equipment).is_some();
         case.targeting.selection.is_some()
             || (case.passes.0 == 0 && (self.is_selective() || unattached_hold() || self.carried(case).is_some()))
+            || case.is_unannounced()
     }
 
     /// Whether a container cannot go on until it is selected. This can be so without [`Self::is_selective`].
@@ -109,7 +110,10 @@ impl Ledger {
         inputs: &Inputs,
         proved: Option<&Draw>,
     ) -> Result<Option<Event>, Refusal> {
-        if matches!(case.stage, Stage::Announced | Stage::Seized) || self.defers_selection(case) {
+        if matches!(case.stage, Stage::Announced | Stage::Seized)
+            || self.defers_selection(case)
+            || self.awaits_announcement(case)
+        {
             return Ok(None);
         }
         let (digest, policy) = self.policy_in_force()?;
@@ -292,7 +296,7 @@ impl Ledger {
         }
     }
 
-    /// Whether a lane of its terminal has these further sensors, along with all that the container needs already.
+    /// Whether a lane or the scanners of its terminal have these further sensors, along with all that the container needs already.
     fn can_scan(&self, case: &Inspection, policy: &Policy, selection: &Selection, further: &[Modality]) -> bool {
         let required = required_of(policy, &case.manifest).map(|one| &one.modality);
         let needs: Vec<_> = required
@@ -302,7 +306,12 @@ impl Ledger {
             .map(|modality| policy.sensor_for(*modality))
             .collect();
         let mut lanes = self.lanes.values().filter(|lane| lane.spec.terminal == case.terminal);
-        further.is_empty() || lanes.any(|lane| needs.iter().all(|need| lane.spec.modalities().contains(need)))
+        let scanners = || self.scanners().filter(|one| one.spec.terminal == case.terminal);
+        further.is_empty()
+            || lanes.any(|lane| needs.iter().all(|need| lane.spec.modalities().contains(need)))
+            || needs
+                .iter()
+                .all(|need| scanners().any(|one| one.modalities.contains(need)))
     }
 
     /// Whether a finding about its documents forbids a release, or the manifest alone reaches a threshold for examination.
@@ -446,7 +455,7 @@ impl Ledger {
                 true => Stage::Queued,
                 false => Stage::Profiled,
             }
-        } else if held {
+        } else if held || case.suspicion() == Tier::Exam {
             Stage::Held
         } else if review || self.needs_review(case) {
             Stage::UnderReview

@@ -10,6 +10,7 @@ use crate::log::event::{Actor, Event};
 use crate::log::transitions::Spot;
 use crate::screening::gate::Blocker;
 use crate::screening::inspection::Inspection;
+use crate::screening::policy::Tier;
 use crate::screening::visit::Closure;
 
 impl Ledger {
@@ -50,6 +51,8 @@ impl Ledger {
         }
         let blocker = self.release_gate(case).into_iter().find(|one| match one {
             Blocker::Seizure => self.awaits_removal_order(case) || !is_free(self, case),
+            // Without a number it can be neither released nor reported as gone.
+            Blocker::Radiation if case.is_unidentified() => false,
             other => matches!(
                 other,
                 Blocker::Find | Blocker::Radiation | Blocker::NqrAlarm | Blocker::NqrCheck
@@ -69,6 +72,9 @@ impl Ledger {
         let Some(case) = self.cases.get(no).cloned() else {
             return;
         };
+        for one in case.scans.iter().filter(|_| *closure == Closure::Identified) {
+            self.scans.detach(one.scan.id, no);
+        }
         let real = !case.is_simulated();
         let has_left = cleared || case.left_unreleased();
         self.keep_documents(no, if has_left { End::PresumedLeft } else { End::Closed }, None);
@@ -83,11 +89,18 @@ impl Ledger {
         }
         let is_stopped =
             case.targeting.is_on_hold() || !case.visit.stops.is_empty() || case.open_hits().next().is_some();
+        // One officer decides on a review anyway, and a scan that nobody announced stops no container by itself.
+        let was_seen = match case.is_unannounced() {
+            true => {
+                case.suspicion() == Tier::Exam || case.radiation_alarm().is_some() || !case.adjudications.is_empty()
+            }
+            false => case.was_seen() || case.suspicion() > Tier::Release,
+        };
         // The container may still be in the port, and one officer has ended what stopped it.
         if let (Closure::Officer(reason), Actor::External { principal, .. }) = (closure, by)
             && real
             && !cleared
-            && (case.was_seen() || is_stopped)
+            && (was_seen || is_stopped)
             && !case.left_unreleased()
         {
             let what = format!("{principal} closed {no} while it was {}, because {reason}", case.stage);

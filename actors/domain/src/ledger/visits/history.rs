@@ -128,7 +128,11 @@ impl Ledger {
     /// Keeps the declarations of an open inspection: all, or the one at a position.
     pub(in crate::ledger) fn keep_documents(&mut self, no: InspectionNo, end: End, only: Option<u32>) {
         let tracked = self.holds(Rule::VisitsAreTracked);
-        let Some(case) = self.cases.get(no).filter(|case| tracked && !case.is_simulated()) else {
+        let Some(case) = self
+            .cases
+            .get(no)
+            .filter(|case| tracked && !case.is_simulated() && !self.is_only_scanned(case))
+        else {
             return;
         };
         let each = (0..).zip(case.each_declaration());
@@ -155,6 +159,21 @@ impl Ledger {
     fn departed(&self, equipment: &EquipmentId) -> impl Iterator<Item = Documents> {
         let records = self.records(equipment, &[End::Left, End::PresumedLeft]);
         records.filter_map(Record::documents)
+    }
+
+    /// The visits of a container that ended with its departure, oldest first: when, and whether that was reported.
+    pub(in crate::ledger) fn departures_of(
+        &self,
+        equipment: &EquipmentId,
+    ) -> impl Iterator<Item = (InspectionNo, Timestamp, bool)> {
+        let records = self.records(equipment, &[End::Left, End::PresumedLeft]);
+        records.map(|one| (one.inspection, one.at, one.end == End::Left))
+    }
+
+    /// The container of a visit that has ended recently.
+    pub(in crate::ledger) fn container_of_ended(&self, no: InspectionNo) -> Option<&EquipmentId> {
+        let mut latest_first = self.history.expiring.iter().rev().map(|(_, equipment)| equipment);
+        latest_first.find(|equipment| self.departures_of(equipment).any(|(ended, ..)| ended == no))
     }
 
     /// The routing of a container whose departure was reported within the last day.

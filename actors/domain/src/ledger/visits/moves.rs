@@ -85,7 +85,9 @@ impl Ledger {
     /// Whether it is an export whose gate-in is still to be reported. The mere passing of time never changes this.
     pub(in crate::ledger) fn expects_gate_in(&self, case: &Inspection) -> bool {
         let last = self.history.gate_ins.get(&case.terminal);
-        last.is_some_and(|at| case.announced_at <= at.plus_millis(REPORTING_MS)) && !case.was_seen() && is_export(case)
+        last.is_some_and(|at| case.announced_at <= at.plus_millis(REPORTING_MS))
+            && !case.was_handled()
+            && is_export(case)
     }
 
     pub(in crate::ledger) fn is_destination(&self, case: &Inspection, terminal: &TerminalId) -> bool {

@@ -211,6 +211,20 @@ pub enum ClusterCommand {
         /// The evidence that differs from the recorded evidence.
         evidence: Vec<Evidence>,
     },
+    /// Judges a scan again, against the documents that have come since.
+    ReanalyseScan {
+        /// The inspection.
+        inspection: InspectionNo,
+        /// The id of the scan.
+        scan: Digest,
+        /// What the interpreters make of it now.
+        analysis: crate::sensing::scan::Analysis,
+    },
+    /// Ends a visit that only a scan has opened, and for which no document has come.
+    LapseVisit {
+        /// The inspection.
+        inspection: InspectionNo,
+    },
 }
 
 canonical!(enum ClusterCommand {
@@ -226,5 +240,6 @@ canonical!(enum ClusterCommand {
     26 => RecordFairness { policy, check },
     20 => AdvanceWebhooks { progress }, 21 => SuspendWebhook { name, run },
     22 => ChargeShare { share, secret, rotations, identifiers },
-    16 => CompareShadow { run, comparisons }, 17 => AssessCanary { run, inspection, pass, evidence }
+    16 => CompareShadow { run, comparisons }, 17 => AssessCanary { run, inspection, pass, evidence },
+    27 => ReanalyseScan { inspection, scan, analysis }, 28 => LapseVisit { inspection }
 });

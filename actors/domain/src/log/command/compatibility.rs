@@ -128,6 +128,8 @@ impl CommandBody {
                 body: E::Visit(_) | E::Document(DocumentCommand::GateOut { .. } | DocumentCommand::Restow(_)),
                 ..
             }) => Version::V4,
+            Self::External(ExternalCommand { body: E::Scan(_), .. })
+            | Self::Cluster(C::ReanalyseScan { .. } | C::LapseVisit { .. }) => Version::V5,
             Self::External(ExternalCommand {
                 body: E::Targeting(TargetingCommand::AddRule(spec)),
                 ..

@@ -340,6 +340,8 @@ pub enum ExternalBody {
     Document(super::DocumentCommand),
     /// A command about a container's movements, stops or the end of its visit.
     Visit(VisitCommand),
+    /// A command about a scanner or a scan.
+    Scan(super::ScanCommand),
     /// A command about a webhook.
     Webhook {
         /// Its name.
@@ -367,5 +369,6 @@ canonical!(enum ExternalBody {
     38 => BindAccount { name, account, reason }, 39 => AuthorizeRemoval { inspection, reason }, 40 => SetCopies { copies, reason },
     47 => Webhook { name, command },
     49 => RetireLogKey { lost, reason },
-    41 => Targeting(command), 42 => Rollout(command), 45 => Document(command), 50 => Visit(command)
+    41 => Targeting(command), 42 => Rollout(command), 45 => Document(command), 50 => Visit(command),
+    51 => Scan(command)
 });

@@ -1,8 +1,10 @@
 //! The effect of an event on the clearance of its container.
 
 use super::Event;
+use crate::base::finding::FindingCode;
 use crate::screening::inspection::{Ruling, Stage};
 use crate::screening::policy::Tier;
+use crate::screening::visit::Closure;
 
 impl Event {
     /// Whether the event's container may leave from now on; none if the event does not change that. A seized container is never
@@ -26,6 +28,14 @@ impl Event {
             } => amendment.terminal.as_ref().map(|_| *released),
             Self::StopRemoved { released: true, .. } => Some(true),
             Self::NqrReported { status, .. } => status.stops_container().then_some(false),
+            Self::ScanRecorded { result, .. } => result.revokes.then_some(false),
+            Self::ScanDetached { revokes, .. } => revokes.then_some(false),
+            // A terminal must not block a container only because a scanner has seen it.
+            Self::Announced { findings, .. } if findings.iter().any(|one| one.code == FindingCode::Unannounced) => None,
+            Self::VisitClosed {
+                closure: Closure::Unannounced | Closure::Identified,
+                ..
+            } => None,
             Self::StopApplied { .. }
             | Self::RelatedFindNoted { .. }
             | Self::VisitClosed { .. }

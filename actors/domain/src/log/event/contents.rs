@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::Event;
 use crate::auth::actor::Actor;
 use crate::base::codec::{Canonical as _, CodecError, Reader};
-use crate::base::id::{CommandNo, InspectionNo, Timestamp};
+use crate::base::id::{CommandNo, Digest, InspectionNo, Timestamp};
 use crate::screening::policy::Policy;
 use crate::sensing::evidence::Evidence;
 
@@ -15,7 +15,7 @@ const CONFIGURATION: [u8; 10] = [1, 5, 10, 13, 14, 15, 81, 82, 90, 96];
 
 impl Event {
     /// The tags of the events that say something about readings: see [`mentioned`](crate::replica_placement::mentioned).
-    pub(crate) const MENTION_READINGS: [u8; 6] = [26, 29, 31, 33, 61, 145];
+    pub(crate) const MENTION_READINGS: [u8; 7] = [26, 29, 31, 33, 61, 145, 155];
 
     /// The inspection that it closes, if any.
     pub fn closes(&self) -> Option<InspectionNo> {
@@ -45,8 +45,23 @@ impl Event {
             Self::EvidenceRecorded { evidence, .. }
             | Self::EvidenceAfterConclusion { evidence, .. }
             | Self::CanaryAssessed { evidence, .. } => evidence,
+            Self::ScanRecorded { analysis, .. } => &analysis.evidence,
             _ => &[],
         }
+    }
+
+    /// The raw readings that it records.
+    pub fn readings(&self) -> Vec<Digest> {
+        let originals = match self {
+            Self::EvidenceRecorded { .. } | Self::EvidenceAfterConclusion { .. } => None,
+            Self::ScanRecorded { scan, .. } => Some(scan.readings()),
+            _ => return Vec::new(),
+        };
+        let measured = self.evidence().iter().filter(|one| one.readings.is_some());
+        measured
+            .map(|one| one.digest)
+            .chain(originals.into_iter().flatten())
+            .collect()
     }
 
     /// Whether a leaf sets a version, a policy, a lane, a targeting rule or the key of the draw. The event is not decoded.

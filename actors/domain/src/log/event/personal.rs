@@ -13,6 +13,7 @@ use crate::screening::selection::{Hold, Selection};
 use crate::screening::sharing;
 use crate::screening::targeting::{ListVersion, RuleSpec};
 use crate::screening::visit::Collector;
+use crate::sensing::scan::Scan;
 
 /// The type of a field that the event table lists under `personal`.
 pub(super) trait PersonalRecords {
@@ -43,6 +44,12 @@ impl PersonalRecords for PackedManifest {
 impl PersonalRecords for Arc<Collector> {
     fn add_records(&self, inspection: Option<InspectionNo>, records: &mut Vec<Record>) {
         self.parties.add_records(inspection, records);
+    }
+}
+
+impl PersonalRecords for Arc<Scan> {
+    fn add_records(&self, inspection: Option<InspectionNo>, records: &mut Vec<Record>) {
+        records.extend(self.personal().map(|record| (inspection, record)));
     }
 }
 

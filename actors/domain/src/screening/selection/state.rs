@@ -140,9 +140,9 @@ impl Inspection {
         verdict
     }
 
-    /// Whether only its selection or a hold has put it where it is: no lane and no officer has dealt with it.
+    /// Whether only its selection, a hold or a scan has put it where it is: no lane and no officer has dealt with it.
     pub fn is_on_documents(&self) -> bool {
-        self.targeting.selection.is_some()
+        (self.targeting.selection.is_some() || self.is_unannounced())
             && matches!(self.stage, Stage::Released | Stage::UnderReview | Stage::Held)
             && self.conclusion.is_none()
             && self.passes.0 == 0

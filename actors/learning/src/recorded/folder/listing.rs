@@ -1,17 +1,23 @@
 //! The files below a directory, by what they contain.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io::{self, Read as _};
 use std::path::Path;
 
 use portcullis_detectors::file_type;
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::scan::FileKind;
+use portcullis_domain::text_file;
+use portcullis_scans::record::{Mapping, RECORD_BYTES_MAX, Record, RecordError};
 
 use super::FolderError;
 use crate::recorded::Unreadable;
 
 /// The most files of a folder.
 pub const FILES_MAX: usize = 500_000;
+/// At the top of the folder, for records of a layout that is not built in.
+const MAPPING: &str = "mapping.toml";
 /// Bytes that tell the type of a file whose extension does not.
 const HEAD: u64 = 16 << 10;
 
@@ -22,6 +28,8 @@ pub(super) enum Content {
     Record,
     Declaration,
     Labels,
+    /// XML or JSON that may be a scanner's record.
+    Text,
 }
 
 /// The files of a folder that are of use. Hidden ones are left out.
@@ -30,6 +38,8 @@ pub(super) struct Listing {
     /// Paths from the folder, sorted.
     files: Vec<(String, Content)>,
     pub(super) unreadable: Vec<Unreadable>,
+    /// For each image or portal record that a scanner's record names, the key of its container.
+    pub(super) containers: BTreeMap<String, String>,
 }
 
 impl Listing {
@@ -64,8 +74,65 @@ impl Listing {
             }
         }
         listing.files.sort();
+        listing.follow_records(root)?;
         listing.unreadable.sort_by(|a, b| a.file.cmp(&b.file));
         Ok(listing)
+    }
+
+    /// Keeps of the files that a scanner's record names only its first image and its portal records: the others are photos or backgrounds.
+    fn follow_records(&mut self, root: &Path) -> Result<(), FolderError> {
+        let path = root.join(MAPPING);
+        let mapping = path.exists().then(|| {
+            let text = text_file::decode(&fs::read(&path)?)
+                .map_err(io::Error::other)?
+                .into_owned();
+            Mapping::parse(&text).map_err(io::Error::other)
+        });
+        let mapping = mapping.transpose().map_err(|why| FolderError::Io { path, why })?;
+        let known = BTreeMap::from_iter(self.files.iter().map(|(file, _)| (file.to_lowercase(), file.clone())));
+        let mut photos = BTreeSet::new();
+        for file in Vec::from_iter(self.with(Content::Text).map(str::to_owned)) {
+            let mut bytes = Vec::new();
+            let read = File::open(root.join(&file))
+                .and_then(|one| one.take(RECORD_BYTES_MAX as u64 + 1).read_to_end(&mut bytes));
+            let record = match read.map(|_| Record::read(&bytes, mapping.as_ref())) {
+                Ok(Ok(record)) => record,
+                // Such files need not be records at all.
+                Ok(Err(RecordError::UnknownLayout | RecordError::TooLarge)) => continue,
+                Ok(Err(why)) => {
+                    self.refuse(file, why.to_string());
+                    continue;
+                }
+                Err(why) => {
+                    self.refuse(file, why.to_string());
+                    continue;
+                }
+            };
+            // No one declaration fits an image of two containers.
+            let key = match &record.containers[..] {
+                [only] => EquipmentId::new(only).map_or_else(|_| file.clone(), |number| number.to_string()),
+                _ => file.clone(),
+            };
+            let (directory, mut has_image) = (&file[..file.rfind('/').map_or(0, |at| at + 1)], false);
+            for (name, kind) in &record.files {
+                let name = name.replace('\\', "/");
+                let find = |name: &str| known.get(&format!("{directory}{name}").to_lowercase());
+                let is_used =
+                    *kind == FileKind::Portal || (*kind == FileKind::Image && !std::mem::replace(&mut has_image, true));
+                match find(&name).or_else(|| find(name.rsplit('/').next()?)) {
+                    Some(found) if is_used => drop(self.containers.insert(found.clone(), key.clone())),
+                    Some(found) => drop(photos.insert(found)),
+                    None if is_used => {
+                        self.refuse(file.clone(), format!("it names {name}, which is not in the directory"))
+                    }
+                    None => {}
+                }
+            }
+        }
+        let is_pass = |file: &String| !photos.contains(file) || self.containers.contains_key(file);
+        self.files
+            .retain(|(file, content)| !matches!(content, Content::Scan | Content::Record) || is_pass(file));
+        Ok(())
     }
 
     pub(super) fn with(&self, wanted: Content) -> impl Iterator<Item = &str> {
@@ -125,6 +192,6 @@ fn content(path: &Path, name: &str) -> io::Result<Option<Content>> {
             Err(io::Error::other(format!("the file is {kind}; provide an N42 record")))
         }
         Some(kind) if kind.ends_with(" archive") => Err(io::Error::other(format!("the file is {kind}; unpack it"))),
-        _ => Ok(None),
+        _ => Ok((name.ends_with(".xml") || name.ends_with(".json")).then_some(Content::Text)),
     }
 }

@@ -23,6 +23,7 @@ use portcullis_domain::reading::{
 };
 
 use self::overlays::Edge;
+pub(crate) use self::pages::two_pages;
 
 /// The largest file, after decompression, and the most memory for its pixels.
 pub const BYTES_MAX: u64 = 256 << 20;
@@ -33,6 +34,8 @@ const SIDE: std::ops::RangeInclusive<u32> = 32..=65_535;
 /// Larger images are binned, so that they fit into [`STRIPS`] strips.
 const PIXELS_KEPT: u64 = 12_000_000;
 const STRIPS: u32 = 30;
+/// With two energies, more pixels do not fit into one piece of the store of readings.
+const TWO_ENERGIES_PIXELS_MAX: usize = 8_000_000;
 /// The usual beam of a cargo scanner, keV.
 const ENDPOINT_KEV: u32 = 6_000;
 const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
@@ -192,8 +195,23 @@ impl Scan {
     /// # Errors
     /// When the geometry cannot be used, or the pixel size is not stated and no container is found.
     pub fn strips(&self, geometry: &Geometry) -> Result<Vec<ImageStrip>, ScanError> {
+        self.strips_with(geometry, None)
+    }
+
+    /// The same with an image of this size at a lower energy, in keV. That is left out if both would be too large to store.
+    pub(crate) fn strips_with(
+        &self,
+        geometry: &Geometry,
+        low: Option<(&Self, u32)>,
+    ) -> Result<Vec<ImageStrip>, ScanError> {
         self.check_size()?;
-        self.cut(geometry, self.pitch(geometry)?)
+        let low = low.filter(|_| self.pixels.len() <= TWO_ENERGIES_PIXELS_MAX);
+        self.cut(geometry, self.pitch(geometry)?, low)
+    }
+
+    /// Why [`Self::strips`] would fail.
+    pub(crate) fn check(&self, geometry: &Geometry) -> Result<(), ScanError> {
+        self.strips(geometry).map(drop)
     }
 
     /// The size and type code that the pixel size rests on, if neither was stated and a container is found.
@@ -213,7 +231,7 @@ impl Scan {
         sound.then_some(()).ok_or(ScanError::Size(self.width, self.height))
     }
 
-    fn cut(&self, geometry: &Geometry, pitch: Pitch) -> Result<Vec<ImageStrip>, ScanError> {
+    fn cut(&self, geometry: &Geometry, pitch: Pitch, low: Option<(&Self, u32)>) -> Result<Vec<ImageStrip>, ScanError> {
         let Pitch { column_um, row_um } = pitch;
         let endpoint_kev = geometry.endpoint_kev.unwrap_or(ENDPOINT_KEV);
         if !ENDPOINTS_KEV.contains(&endpoint_kev) {
@@ -238,9 +256,14 @@ impl Scan {
         let kept = self.columns_kept(column_um);
         let length = kept.len() as u32;
         let columns = length.div_ceil(STRIPS).max(32);
-        let columns = columns.min(STRIP_SAMPLES_MAX as u32 / self.height);
+        let columns = columns.min(STRIP_SAMPLES_MAX as u32 / self.height / (1 + u32::from(low.is_some())));
         let strip = |first_column: u32| {
             let width = columns.min(length - first_column);
+            let energy = |(scan, endpoint_kev): (&Self, u32)| EnergyImage {
+                endpoint_kev,
+                references: None,
+                pixels: scan.transposed(kept.start + first_column as usize, width as usize),
+            };
             ImageStrip {
                 first_column,
                 columns_planned: Some(length),
@@ -249,11 +272,7 @@ impl Scan {
                 column_um,
                 row_um,
                 container_rows,
-                energies: vec![EnergyImage {
-                    endpoint_kev,
-                    references: None,
-                    pixels: self.transposed(kept.start + first_column as usize, width as usize),
-                }],
+                energies: low.into_iter().chain([(self, endpoint_kev)]).map(energy).collect(),
             }
         };
         Ok((0..length).step_by(columns as usize).map(strip).collect())
@@ -298,6 +317,17 @@ impl Scan {
             binning,
             ..self
         }
+    }
+}
+
+/// Whether an image file lacks its end, as while it is being written.
+pub(crate) fn ends_early(bytes: &[u8]) -> bool {
+    match image::guess_format(bytes) {
+        Ok(ImageFormat::Jpeg) => pages::jpeg_end(bytes).is_none(),
+        _ => matches!(
+            Scan::read(bytes),
+            Err(ScanError::Damaged(_) | ScanError::OtherType(None))
+        ),
     }
 }
 

@@ -16,7 +16,10 @@ pub(super) fn account(bytes: &[u8], format: ImageFormat, decoded: usize) -> Resu
     let end = match format {
         ImageFormat::Tiff => return tiff(bytes),
         ImageFormat::Png => png_end(bytes)?,
-        ImageFormat::Jpeg => jpeg_end(bytes),
+        // The decoder fills a missing part with grey, which would pass for cargo.
+        ImageFormat::Jpeg => {
+            jpeg_end(bytes).ok_or_else(|| ScanError::Damaged("the JPEG file is truncated".to_owned()))?
+        }
         _ => decoded,
     };
     let rest = bytes.get(end..).unwrap_or_default();
@@ -55,17 +58,34 @@ fn png_end(bytes: &[u8]) -> Result<usize, ScanError> {
 }
 
 /// Segments are skipped by their length, because one may hold a thumbnail with an end marker of its own.
-fn jpeg_end(bytes: &[u8]) -> usize {
+pub(super) fn jpeg_end(bytes: &[u8]) -> Option<usize> {
     let mut at = 2;
     loop {
         at += match bytes.get(at..).unwrap_or_default() {
-            [] => return at,
-            [0xff, 0xd9, ..] => return at + 2,
-            [0xff, 0xd8, ..] => return at,
+            [] => return None,
+            [0xff, 0xd9, ..] => return Some(at + 2),
+            [0xff, 0xd8, ..] => return Some(at),
             [0xff, 0xc0..=0xcf | 0xda..=0xfe, high, low, ..] => 2 + usize::from(u16::from_be_bytes([*high, *low])),
             _ => 1,
         };
     }
+}
+
+/// Each page of a TIFF file with two as a file of its own; none for any other file.
+pub(crate) fn two_pages(bytes: &[u8]) -> Option<[Vec<u8>; 2]> {
+    let tiff = Tiff::of(bytes)?;
+    let first = tiff.first()?;
+    let (_, further) = tiff.directory(first)?;
+    let entries = tiff.number(first, tiff.count_size())?;
+    let link = first + tiff.count_size() + entries * (4 + 2 * tiff.wide);
+    let second = tiff.number(link, tiff.wide).filter(|second| further == [*second])?;
+    if tiff.directory(second)? != (false, Vec::new()) {
+        return None;
+    }
+    let (mut one, mut other) = (bytes.to_vec(), bytes.to_vec());
+    one[link..][..tiff.wide].fill(0);
+    other.copy_within(link..link + tiff.wide, tiff.wide);
+    Some([one, other])
 }
 
 fn tiff(bytes: &[u8]) -> Result<Option<Finding>, ScanError> {

@@ -98,6 +98,12 @@ impl Scan {
         Some(self.size_type_of(geometry, &self.outline(geometry, self.rough_pitch()).ok()?))
     }
 
+    /// How many containers it shows, up to two.
+    pub(crate) fn containers(&self) -> usize {
+        let outline = self.outline(&Geometry::default(), self.rough_pitch());
+        outline.map_or(0, |outline| outline.boxes.len())
+    }
+
     fn rough_pitch(&self) -> Pitch {
         let rough = |whole_um: u32, pixels: u32| (whole_um / pixels).clamp(*PITCH_UM.start(), *PITCH_UM.end());
         Pitch {
@@ -109,7 +115,7 @@ impl Scan {
     /// Where the container is, if pixels have this size.
     fn outline(&self, geometry: &Geometry, pitch: Pitch) -> Result<Outline, ScanError> {
         let mut interpreter = RadiographyInterpreter::new();
-        for strip in self.cut(geometry, pitch)? {
+        for strip in self.cut(geometry, pitch, None)? {
             interpreter.push_strip(&strip);
         }
         interpreter.finish();

@@ -1,0 +1,350 @@
+//! Scans as records of their own (P22): the visit that each belongs to, its verdict, and its effect on the release.
+
+mod evolve;
+mod registry;
+mod visits;
+
+use std::sync::Arc;
+
+pub(super) use self::registry::Registry;
+pub use self::registry::{Downtime, Scanner};
+pub use self::visits::ScanTarget;
+use super::validation::{invalid, refuse};
+use super::{Decision, Ledger};
+use crate::base::codec::to_bytes;
+use crate::base::finding::{Finding, FindingCode};
+use crate::base::id::{Digest, InspectionNo, LaneId, PassNo};
+use crate::base::refusal::{Refusal, RefusalReason};
+use crate::base::version::Rule;
+use crate::cluster::alarm::AlarmKey;
+use crate::freight::equipment::EquipmentId;
+use crate::freight::manifest::Manifest;
+use crate::log::command::ScanCommand;
+use crate::log::event::Event;
+use crate::log::outcome::Answer;
+use crate::screening::fusion::Case;
+use crate::screening::inspection::{Inspection, Stage};
+use crate::screening::policy::Tier;
+use crate::screening::scans::{FIRST_SCAN_PASS, ScanResult, judge};
+use crate::screening::visit::Closure;
+use crate::sensing::evidence::Evidence;
+use crate::sensing::scan::{Analysis, FILES_MAX, FINDINGS_MAX, NAMES_MAX, Origin, Scan, Setup};
+
+/// The most scans of one visit.
+const SCANS_MAX: usize = 32;
+/// Scans leave the rest of an inspection's evidence to its manifest and its lane.
+const EVIDENCE_MAX: usize = 160;
+
+impl Ledger {
+    pub(super) fn decide_scan(&self, command: ScanCommand) -> Result<Decision, Refusal> {
+        match command {
+            ScanCommand::Define(spec) => self.define_scanner(spec),
+            ScanCommand::Remove(scanner) => {
+                self.known_scanner(&scanner)?;
+                Decision::event(Event::ScannerRemoved { scanner })
+            }
+            ScanCommand::OpenVisit { scanner, equipment } => self.open_visit(&scanner, equipment),
+            ScanCommand::Record {
+                inspection,
+                equipment,
+                scan,
+                analysis,
+            } => self.record_scan(inspection, equipment, scan, analysis),
+            ScanCommand::Detach {
+                inspection,
+                equipment,
+                scan,
+            } => self.detach_scan(inspection, equipment, scan),
+        }
+    }
+
+    fn record_scan(
+        &self,
+        no: InspectionNo,
+        equipment: EquipmentId,
+        scan: Arc<Scan>,
+        analysis: Analysis,
+    ) -> Result<Decision, Refusal> {
+        let Some(scanner) = scan.origin.scanner() else {
+            return refuse(
+                RefusalReason::InvalidArgument,
+                "scanner",
+                "a lane records its own passes",
+            );
+        };
+        if scan.files.len() > FILES_MAX || scan.findings.len() > FINDINGS_MAX || scan.names.len() > NAMES_MAX {
+            let why = format!("at most {FILES_MAX} files, {FINDINGS_MAX} findings and {NAMES_MAX} names are accepted");
+            return refuse(RefusalReason::TooMany, "record", why);
+        }
+        if self.scans.has(&scan, no) {
+            return Decision::nothing_new(Answer::Done);
+        }
+        let case = self.visit_of(no, &equipment)?;
+        mutant!(LaterScanDropped, {
+            if case.is_some_and(|case| case.conclusion.is_some() || case.stage == Stage::Released) {
+                return Decision::nothing_new(Answer::Done);
+            }
+        });
+        if case.is_some_and(|case| !has_room(case, scan.id, &analysis)) {
+            return Decision::event(Event::AlarmRaised {
+                alarm: AlarmKey::Record(scanner.clone()),
+                detail: format!(
+                    "a scan of {equipment} was not recorded, because {no} has too many; look at the scanner's files"
+                ),
+            });
+        }
+        // An image that was submitted before its record came is no other scan.
+        let is_same_scan = |other: &Inspection| {
+            let is_bare = |first: &Scan| first.files.len() == 1 && scan.files.len() > 1;
+            let mut scans = other.scans.iter().map(|one| &*one.scan);
+            other.is_unidentified() && scans.all(|first| first.origin.scanner() == Some(scanner) && is_bare(first))
+        };
+        let copy_of = self.scans.copy_of(&scan, no);
+        let copy_of = copy_of.filter(|other| self.cases.get(*other).is_none_or(|other| !is_same_scan(other)));
+        self.scan_event(no, equipment, scan, analysis, copy_of)
+    }
+
+    /// The open inspection, or none for a visit that has ended recently.
+    fn visit_of(&self, no: InspectionNo, equipment: &EquipmentId) -> Result<Option<&Inspection>, Refusal> {
+        match self.cases.get(no) {
+            Some(case) if case.equipment == *equipment && !case.is_simulated() => Ok(Some(case)),
+            None if self.departures_of(equipment).any(|(ended, ..)| ended == no) => Ok(None),
+            _ => refuse(
+                RefusalReason::StalePlan,
+                "inspection",
+                format!("{no} is no open or recent visit of {equipment}"),
+            ),
+        }
+    }
+
+    /// Judges a scan again, against the documents that have come since.
+    pub(super) fn reanalyse_scan(&self, no: InspectionNo, id: Digest, analysis: Analysis) -> Result<Decision, Refusal> {
+        let case = self.known_inspection(no)?;
+        let Some(known) = case.scan_to_reanalyse().filter(|known| known.scan.id == id) else {
+            return refuse(
+                RefusalReason::StalePlan,
+                "scan",
+                format!("{no} has no such scan to analyse again"),
+            );
+        };
+        let analysis = match has_room(case, id, &analysis) {
+            true => analysis,
+            false => Analysis {
+                evidence: Vec::new(),
+                ..analysis
+            },
+        };
+        self.scan_event(
+            no,
+            case.equipment.clone(),
+            Arc::clone(&known.scan),
+            analysis,
+            known.copy_of,
+        )
+    }
+
+    /// Whether a lane scans a container that stands before it, although that needs no further pass.
+    pub fn takes_repeat_pass(&self, case: &Inspection) -> bool {
+        let is_decided = matches!(
+            case.stage,
+            Stage::Released | Stage::Observed | Stage::UnderReview | Stage::Held
+        );
+        let has_room = case.scans.len() < SCANS_MAX && case.evidence.len() < EVIDENCE_MAX;
+        self.holds(Rule::ScansAreRecorded) && is_decided && has_room && !case.is_simulated()
+    }
+
+    /// Records a lane's repeat pass as a scan, also if the container's exit was reported meanwhile. It has no evidence if it was aborted.
+    pub(super) fn record_repeat_pass(
+        &self,
+        lane: LaneId,
+        no: InspectionNo,
+        evidence: &[Evidence],
+    ) -> Result<Decision, Refusal> {
+        let (equipment, manifest) = match self.known_inspection(no) {
+            Ok(case) => (&case.equipment, case.manifest_digest()),
+            Err(unknown) => (self.container_of_ended(no).ok_or(unknown)?, Digest([0; 32])),
+        };
+        let id = Digest::of(&to_bytes(&(no, self.number)));
+        let aborted = Finding::new(
+            FindingCode::DeviceLost,
+            "lane",
+            format!("the pass on {lane} was aborted"),
+        );
+        let scan = Scan {
+            id,
+            revision: id,
+            origin: Origin::Lane(lane),
+            limited_to: None,
+            captured_at: evidence.iter().map(|one| one.captured_at).max().unwrap_or(self.now),
+            named: equipment.clone(),
+            position: 0,
+            containers: 1,
+            setup: Setup::default(),
+            fingerprint: None,
+            files: Vec::new(),
+            record: None,
+            names: Vec::new(),
+            findings: Vec::from_iter(evidence.is_empty().then_some(aborted)),
+        };
+        let analysis = Analysis {
+            evidence: evidence.to_vec(),
+            manifest,
+        };
+        self.scan_event(no, equipment.clone(), Arc::new(scan), analysis, None)
+    }
+
+    /// The pass number under which a scan's event is decided again.
+    pub(super) fn scan_pass_of(&self, no: InspectionNo) -> PassNo {
+        self.cases.get(no).map_or(FIRST_SCAN_PASS, |case| case.next_scan_pass())
+    }
+
+    /// The event that records a scan with its verdict.
+    pub(super) fn scan_event(
+        &self,
+        inspection: InspectionNo,
+        equipment: EquipmentId,
+        scan: Arc<Scan>,
+        analysis: Analysis,
+        copy_of: Option<InspectionNo>,
+    ) -> Result<Decision, Refusal> {
+        for one in &analysis.evidence {
+            one.check().map_err(|error| invalid("evidence", &error))?;
+            if !one.modality.is_measured() {
+                return refuse(
+                    RefusalReason::InvalidArgument,
+                    "evidence",
+                    "a scan has only measurements",
+                );
+            }
+        }
+        let case = self.cases.get(inspection);
+        if case.is_some_and(|case| case.manifest_digest() != analysis.manifest) {
+            let why = format!("what is declared about {inspection} has changed since the scan was analysed");
+            return refuse(RefusalReason::StalePlan, "manifest", why);
+        }
+        let (digest, policy) = self.policy_in_force()?;
+        let documents = case.and_then(|case| case.current_manifest_evidence());
+        let documents = documents.filter(|_| !analysis.evidence.is_empty());
+        let (evidence, undeclared) = (
+            Vec::from_iter(documents.into_iter().chain(&analysis.evidence)),
+            Manifest::default(),
+        );
+        let judged = Case {
+            manifest: case.map_or(&undeclared, |case| &*case.manifest),
+            evidence: &evidence,
+            passes: 0,
+            now: self.now,
+            adrift: &[],
+            findings: &[],
+        };
+        let verdict = judge(policy, &scan, &judged, copy_of.is_some());
+        let suspicion = match case.and_then(|case| Some((case, case.scan(scan.id)?))) {
+            Some((case, known)) => known.suspicion_after(&scan, &verdict, case.adjudications.is_empty()),
+            None => verdict.tier,
+        };
+        let stage = case.map(|case| stage_under(case, suspicion));
+        // Its terminal was told nothing when the visit opened.
+        let stops = |case: &Inspection| case.is_waiting() && !case.is_unidentified();
+        let result = ScanResult {
+            policy: digest,
+            verdict,
+            with_manifest: documents.is_some(),
+            copy_of,
+            suspicion,
+            stage,
+            revokes: case.is_some_and(|case| stage != Some(case.stage) && (self.is_revocable(case) || stops(case))),
+        };
+        Decision::event(Event::ScanRecorded {
+            inspection,
+            equipment,
+            scan,
+            analysis,
+            result,
+        })
+    }
+
+    fn detach_scan(&self, inspection: InspectionNo, equipment: EquipmentId, id: Digest) -> Result<Decision, Refusal> {
+        let Some(case) = self.cases.get(inspection) else {
+            let has_left = self.departures_of(&equipment).any(|(ended, ..)| ended == inspection);
+            let is_attached = self.scans.slots_of(id).any(|(_, slot)| slot.inspection == inspection);
+            let event = (has_left && is_attached).then_some(Event::ScanDetached {
+                inspection,
+                equipment,
+                scan: id,
+                stage: None,
+                revokes: false,
+            });
+            let answer = Answer::Done;
+            return Ok(Decision { event, answer });
+        };
+        let Some(scan) = case.scan(id).filter(|scan| !scan.detached) else {
+            return Decision::nothing_new(Answer::Done);
+        };
+        if case.scans.len() == 1 && self.is_only_scanned(case) {
+            return Decision::event(self.end_unannounced(case, Closure::Identified));
+        }
+        let stage = stage_under(
+            case,
+            if case.rests_on(scan) {
+                Tier::Review
+            } else {
+                Tier::Release
+            },
+        );
+        Decision::event(Event::ScanDetached {
+            inspection,
+            equipment: case.equipment.clone(),
+            scan: id,
+            stage: Some(stage),
+            revokes: self.is_revocable(case) && stage != case.stage,
+        })
+    }
+
+    /// Whether a container is concluded on its scans instead of a lane pass: they have every sensor that it needs, or some of
+    /// them, and no lane or other scanner will bring the rest.
+    pub fn is_satisfied_by_scans(&self, case: &Inspection) -> bool {
+        let waits = matches!(case.stage, Stage::Profiled | Stage::Queued) && case.second_look.is_none();
+        if !waits || case.usable_scans().next().is_none() || case.conclusion.is_some() {
+            return false;
+        }
+        let Some((_, policy)) = self.policy() else { return false };
+        if self.awaits_selection(case) || case.scan_to_reanalyse().is_some() {
+            return false;
+        }
+        let (mut needs, lacking) = (case.needs(policy), case.sensors_lacking(policy));
+        needs.retain(|need| need.is_measured());
+        let mut lanes = self.lanes.values().filter(|lane| lane.spec.terminal == case.terminal);
+        let mut by_lane = || lanes.any(|lane| needs.iter().all(|need| lane.spec.modalities().contains(need)));
+        let is_near = |scanner: &&Scanner| {
+            let mut used = case
+                .usable_scans()
+                .filter_map(|one| self.scanner(one.scan.origin.scanner()?));
+            scanner.spec.terminal == case.terminal || used.any(|one| one.spec.terminal == scanner.spec.terminal)
+        };
+        let by_scanner = |need| self.scanners().filter(is_near).any(|one| one.modalities.contains(need));
+        lacking.is_empty() || (lacking.len() < needs.len() && !by_lane() && !lacking.iter().all(by_scanner))
+    }
+}
+
+fn has_room(case: &Inspection, id: Digest, analysis: &Analysis) -> bool {
+    match case.scan(id) {
+        Some(known) if case.scan_evidence(known).into_iter().eq(&analysis.evidence) => true,
+        None if case.scans.len() >= SCANS_MAX => false,
+        _ => case.evidence.len() + analysis.evidence.len() <= EVIDENCE_MAX,
+    }
+}
+
+/// The stage of a container with a scan of this suspicion. One that is still to be selected or scanned keeps waiting: the release
+/// gate stops it afterwards.
+fn stage_under(case: &Inspection, suspicion: Tier) -> Stage {
+    let is_decided = matches!(case.stage, Stage::Released | Stage::Observed | Stage::UnderReview);
+    let only_scanned = case.is_unannounced() && case.is_waiting() && case.targeting.selection.is_none();
+    mutant!(GateOverlooksSuspiciousScan, return case.stage);
+    match suspicion {
+        _ if !is_decided && !only_scanned => case.stage,
+        Tier::Exam => Stage::Held,
+        Tier::Review => Stage::UnderReview,
+        Tier::Release if only_scanned && case.is_unidentified() => Stage::UnderReview,
+        Tier::Release => case.stage,
+    }
+}

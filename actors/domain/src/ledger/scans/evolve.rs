@@ -1,0 +1,118 @@
+//! Applies events about scanners and scans, and raises their alarms.
+
+use super::visits::MISREAD_MAX;
+use crate::base::id::InspectionNo;
+use crate::cluster::alarm::AlarmKey;
+use crate::freight::equipment::EquipmentId;
+use crate::ledger::Ledger;
+use crate::log::event::{Actor, Event, events_outside};
+use crate::log::transitions::Spot;
+use crate::screening::inspection::Stage;
+use crate::screening::policy::Tier;
+use crate::screening::scans::ScanResult;
+use crate::sensing::evidence::Modality;
+use crate::sensing::scan::{Origin, Scan, differences};
+
+impl Ledger {
+    pub(in crate::ledger) fn evolve_scanner(&mut self, spot: Spot, actor: &Actor, event: Event) {
+        match &event {
+            Event::ScannerDefined { spec } => self.scans.define(spec.clone(), spot.at),
+            Event::ScannerRemoved { scanner } => {
+                self.scans.remove(scanner);
+                self.alarms.forget(&AlarmKey::Scanner(scanner.clone()));
+            }
+            Event::ScanRecorded {
+                inspection,
+                equipment,
+                scan,
+                analysis,
+                result,
+            } => {
+                let no = *inspection;
+                let known = self.cases.get(no).and_then(|case| case.scan(scan.id));
+                let rises = result.suspicion > known.map_or(Tier::Release, |known| known.suspicion);
+                let radiates = rises && analysis.evidence.iter().any(|one| one.modality == Modality::Radiation);
+                match (&scan.origin, actor) {
+                    (Origin::Lane(_), _) => {
+                        self.mark_devices(&analysis.evidence);
+                        if result.stage.is_none() && result.verdict.tier > Tier::Release {
+                            self.raise_late(spot, no, equipment, "a suspicious scan");
+                        }
+                    }
+                    (_, Actor::External { .. }) => {
+                        self.alert(spot, actor, (no, equipment), scan, result);
+                        self.scans.count(scan, &analysis.evidence, spot.at);
+                        self.scans
+                            .insert(scan, (no, equipment), result.verdict.tier, result.copy_of.is_some());
+                    }
+                    _ => {}
+                }
+                self.follow(spot, no, actor, event);
+                if radiates {
+                    self.raise_radiation_alarm(spot, no);
+                }
+            }
+            &Event::ScanDetached {
+                inspection,
+                ref equipment,
+                scan,
+                stage,
+                ..
+            } => {
+                if stage.is_none() {
+                    self.raise_late(spot, inspection, equipment, "a correction that takes a scan from it");
+                }
+                self.scans.detach(scan, inspection);
+                self.follow(spot, inspection, actor, event);
+            }
+            events_outside!(Scanner) => {}
+        }
+    }
+
+    /// Raises the alarms about a submitted scan, which is not applied yet.
+    fn alert(
+        &mut self,
+        spot: Spot,
+        by: &Actor,
+        (no, equipment): (InspectionNo, &EquipmentId),
+        scan: &Scan,
+        result: &ScanResult,
+    ) {
+        let earlier = self.scans.slot(scan.id, &scan.named).cloned();
+        let case = self.cases.get(no).cloned();
+        let has_left = case.as_ref().is_none_or(|case| {
+            case.left_unreleased() || (case.is_unannounced() && self.recent_departure(equipment).is_some())
+        });
+        let is_attached = earlier.as_ref().filter(|slot| slot.inspection == no);
+        if has_left && result.verdict.tier > is_attached.map_or(Tier::Release, |slot| slot.tier) {
+            self.raise_late(spot, no, equipment, "a suspicious scan");
+        }
+        let known = case.as_ref().and_then(|case| case.scan(scan.id));
+        if let (Some(scanner), Some(finding)) = (scan.origin.scanner(), scan.unreadable())
+            && known.is_none_or(|known| known.scan.unreadable() != Some(finding))
+        {
+            let detail = format!("a record of {scanner} cannot be read in full; see {no}");
+            self.raise(AlarmKey::Record(scanner.clone()), spot.entry, spot.at, detail);
+        }
+        // Or one officer could get rid of a suspicion, or satisfy any selection with the clean scan of another container (P15).
+        let reassigned = earlier.filter(|slot| slot.inspection != no && slot.revision == scan.revision);
+        let (Actor::External { principal, .. }, Some(from)) = (by, reassigned) else {
+            return;
+        };
+        if from.tier > Tier::Release && from.equipment.findings().is_empty() {
+            let what = format!(
+                "{principal} moved a suspicious scan from {} to {no}; check the photos",
+                from.inspection
+            );
+            self.raise_alone(spot, &from.equipment, &[principal], what);
+        }
+        if let Some(case) = case
+            && differences(&scan.named, equipment) > MISREAD_MAX
+            && case.conclusion.is_none()
+            && case.stage != Stage::Released
+        {
+            let what = format!("{principal} assigned a scan to {no} that does not show its number; check the photos");
+            self.raise_alone(spot, equipment, &[principal], what);
+        }
+    }
+}

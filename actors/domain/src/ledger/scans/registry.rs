@@ -1,0 +1,239 @@
+//! The installed scanners, and an index of recent scans: to record each once, and to recognise a copied image.
+
+use imbl::{OrdMap, Vector};
+
+use crate::base::codec::canonical;
+use crate::base::id::{DeviceId, Digest, InspectionNo, Timestamp};
+use crate::base::refusal::{Refusal, RefusalReason};
+use crate::freight::equipment::EquipmentId;
+use crate::ledger::validation::refuse;
+use crate::ledger::{Decision, Ledger};
+use crate::log::event::Event;
+use crate::log::outcome::Answer;
+use crate::screening::policy::Tier;
+use crate::sensing::evidence::{Evidence, Modality};
+use crate::sensing::scan::{Fingerprint, Scan, ScannerSpec};
+
+const SCANNERS_MAX: usize = 1000;
+/// The index keeps this many containers' scans, at about 300 bytes each. The oldest give way.
+const SLOTS_MAX: usize = 100_000;
+const HOUR_MS: u64 = 3600 * 1000;
+/// Hourly counts are kept for 400 days.
+const HOURS_KEPT: u64 = 400 * 24;
+
+/// A registered scanner, and what it has delivered.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Scanner {
+    /// How it is configured.
+    pub spec: ScannerSpec,
+    /// When it was registered.
+    pub since: Timestamp,
+    /// When its latest new scan was recorded.
+    pub last_recorded: Option<Timestamp>,
+    /// The sensors that its scans have had.
+    pub modalities: Vec<Modality>,
+    /// Its scans by hour of capture, counted from 1970.
+    hours: OrdMap<u64, u32>,
+}
+
+canonical!(struct Scanner { spec, since, last_recorded, modalities, hours });
+
+/// A run of whole hours in which a scanner captured nothing.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Downtime {
+    /// Its start.
+    pub from: Timestamp,
+    /// Its end.
+    pub until: Timestamp,
+}
+
+impl Scanner {
+    /// Whether it has delivered nothing for longer than its limit.
+    pub fn is_quiet(&self, now: Timestamp) -> bool {
+        self.spec.quiet_ms > 0 && now.millis_since(self.last_recorded.unwrap_or(self.since)) > self.spec.quiet_ms
+    }
+
+    /// The scans captured in the hours that a period touches.
+    pub fn volume(&self, from: Timestamp, until: Timestamp) -> u64 {
+        let hours = from.0 / HOUR_MS..until.0.max(from.0).div_ceil(HOUR_MS);
+        self.hours.range(hours).map(|(_, count)| u64::from(*count)).sum()
+    }
+
+    /// The gaps of at least its quiet limit, as far as they lie in a period. They go by capture time, so a gateway that catches up
+    /// closes them.
+    pub fn downtime(&self, from: Timestamp, until: Timestamp, now: Timestamp) -> Vec<Downtime> {
+        let last = now.0 / HOUR_MS;
+        let mut idle_since = self.since.0.div_ceil(HOUR_MS).max(last.saturating_sub(HOURS_KEPT));
+        let mut gaps = Vec::new();
+        for busy in self.hours.keys().map(|hour| last.min(*hour)).chain([last]) {
+            let (start, end) = (idle_since * HOUR_MS, busy * HOUR_MS);
+            let (clipped_start, clipped_end) = (start.max(from.0), end.min(until.0));
+            if self.spec.quiet_ms > 0 && end.saturating_sub(start) >= self.spec.quiet_ms && clipped_start < clipped_end
+            {
+                let (from, until) = (Timestamp(clipped_start), Timestamp(clipped_end));
+                gaps.push(Downtime { from, until });
+            }
+            idle_since = idle_since.max(busy + 1);
+        }
+        gaps
+    }
+}
+
+/// Where one container's part in a scan is recorded.
+#[derive(Debug, Clone, PartialEq)]
+pub(super) struct Slot {
+    pub(super) inspection: InspectionNo,
+    pub(super) equipment: EquipmentId,
+    pub(super) revision: Digest,
+    /// The worst verdict of its revisions.
+    pub(super) tier: Tier,
+    fingerprint: Option<Fingerprint>,
+}
+
+canonical!(struct Slot { inspection, equipment, revision, tier, fingerprint });
+
+/// Empty before cluster version 5. Cloning is O(1).
+#[derive(Debug, Clone, PartialEq, Default)]
+pub(in crate::ledger) struct Registry {
+    scanners: OrdMap<DeviceId, Scanner>,
+    /// By the id of the scan and the number that it names.
+    slots: OrdMap<(Digest, EquipmentId), Slot>,
+    oldest_first: Vector<(Digest, EquipmentId)>,
+}
+
+canonical!(struct Registry { scanners, slots, oldest_first });
+
+impl Registry {
+    pub(super) fn slot(&self, id: Digest, named: &EquipmentId) -> Option<&Slot> {
+        self.slots.get(&(id, named.clone()))
+    }
+
+    pub(super) fn slots_of(&self, id: Digest) -> impl Iterator<Item = (&EquipmentId, &Slot)> {
+        let least = EquipmentId::new("0").expect("a digit is an id");
+        let from = self.slots.range((id, least)..);
+        from.take_while(move |((scan, _), _)| *scan == id)
+            .map(|((_, named), slot)| (named, slot))
+    }
+
+    /// Whether this revision is recorded with this inspection.
+    pub(super) fn has(&self, scan: &Scan, no: InspectionNo) -> bool {
+        let slot = self.slot(scan.id, &scan.named);
+        slot.is_some_and(|slot| (slot.revision, slot.inspection) == (scan.revision, no))
+    }
+
+    /// The first other inspection that has this image under another record. A record that was an original stays one.
+    pub(super) fn copy_of(&self, scan: &Scan, no: InspectionNo) -> Option<InspectionNo> {
+        let fingerprint = scan.fingerprint.as_ref()?;
+        let is_same = |slot: &Slot| slot.fingerprint.is_some_and(|other| other.matches(fingerprint));
+        let mut same: Vec<_> = self.slots.iter().filter(|(_, slot)| is_same(slot)).collect();
+        // Only originals keep their fingerprint.
+        if same
+            .iter()
+            .any(|((id, _), slot)| *id == scan.id || slot.inspection == no)
+        {
+            same.clear();
+        }
+        same.into_iter().map(|(_, slot)| slot.inspection).min()
+    }
+
+    pub(super) fn define(&mut self, spec: ScannerSpec, at: Timestamp) {
+        let scanner = self.scanners.entry(spec.id.clone()).or_insert_with(|| Scanner {
+            spec: spec.clone(),
+            since: at,
+            last_recorded: None,
+            modalities: Vec::new(),
+            hours: OrdMap::new(),
+        });
+        scanner.spec = spec;
+    }
+
+    pub(super) fn remove(&mut self, id: &DeviceId) {
+        self.scanners.remove(id);
+    }
+
+    /// Counts a scan for its scanner, once for all its containers and revisions.
+    pub(super) fn count(&mut self, scan: &Scan, evidence: &[Evidence], at: Timestamp) {
+        let is_new = self.slots_of(scan.id).next().is_none();
+        let Some(scanner) = scan.origin.scanner().and_then(|id| self.scanners.get_mut(id)) else {
+            return;
+        };
+        scanner.modalities.extend(evidence.iter().map(|one| one.modality));
+        scanner.modalities.sort_unstable();
+        scanner.modalities.dedup();
+        if is_new {
+            scanner.last_recorded = Some(at);
+            *scanner.hours.entry(scan.captured_at.min(at).0 / HOUR_MS).or_default() += 1;
+            while let Some(&(oldest, _)) = scanner.hours.get_min()
+                && oldest + HOURS_KEPT < at.0 / HOUR_MS
+            {
+                scanner.hours.remove(&oldest);
+            }
+        }
+    }
+
+    pub(super) fn insert(
+        &mut self,
+        scan: &Scan,
+        (inspection, equipment): (InspectionNo, &EquipmentId),
+        tier: Tier,
+        is_copy: bool,
+    ) {
+        let key = (scan.id, scan.named.clone());
+        let slot = Slot {
+            inspection,
+            equipment: equipment.clone(),
+            revision: scan.revision,
+            tier: self.slots.get(&key).map_or(tier, |known| known.tier.max(tier)),
+            fingerprint: scan.fingerprint.filter(|_| !is_copy),
+        };
+        if self.slots.insert(key.clone(), slot).is_none() {
+            self.oldest_first.push_back(key);
+        }
+        while self.oldest_first.len() > SLOTS_MAX
+            && let Some(oldest) = self.oldest_first.pop_front()
+        {
+            self.slots.remove(&oldest);
+        }
+    }
+
+    pub(in crate::ledger) fn detach(&mut self, id: Digest, no: InspectionNo) {
+        let attached = self.slots_of(id).filter(|(_, slot)| slot.inspection == no);
+        for named in Vec::from_iter(attached.map(|(named, _)| named.clone())) {
+            self.slots.remove(&(id, named));
+        }
+    }
+}
+
+impl Ledger {
+    /// The registered scanners, by name.
+    pub fn scanners(&self) -> impl Iterator<Item = &Scanner> {
+        self.scans.scanners.values()
+    }
+
+    /// A registered scanner.
+    pub fn scanner(&self, id: &DeviceId) -> Option<&Scanner> {
+        self.scans.scanners.get(id)
+    }
+
+    /// A registered scanner.
+    ///
+    /// # Errors
+    /// When there is none of this name.
+    pub fn known_scanner(&self, id: &DeviceId) -> Result<&Scanner, Refusal> {
+        self.scanner(id).ok_or_else(|| {
+            let why = format!("there is no scanner {id}; register it with `scanner add`");
+            Refusal::new(RefusalReason::UnknownScanner, "scanner", why)
+        })
+    }
+
+    pub(super) fn define_scanner(&self, spec: ScannerSpec) -> Result<Decision, Refusal> {
+        match self.scanner(&spec.id) {
+            Some(known) if known.spec == spec => Decision::nothing_new(Answer::Done),
+            None if self.scans.scanners.len() >= SCANNERS_MAX => {
+                let why = format!("there are {SCANNERS_MAX} scanners; remove those that are out of use");
+                refuse(RefusalReason::TooMany, "scanner", why)
+            }
+            _ => Decision::event(Event::ScannerDefined { spec }),
+        }
+    }
+}

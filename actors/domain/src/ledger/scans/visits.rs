@@ -1,0 +1,224 @@
+//! Which visit a scan belongs to, and the visits that only a scan has opened.
+
+use std::sync::Arc;
+
+use crate::base::finding::{Finding, FindingCode};
+use crate::base::id::{DeviceId, Digest, InspectionNo, Timestamp};
+use crate::base::refusal::{Refusal, RefusalReason};
+use crate::freight::amendment::Amendment;
+use crate::freight::equipment::EquipmentId;
+use crate::freight::manifest::{Announcement, Manifest};
+use crate::ledger::announcements::Change;
+use crate::ledger::validation::refuse;
+use crate::ledger::{Decision, Ledger};
+use crate::log::command::{DocumentCommand, ExternalBody, VisitCommand};
+use crate::log::event::Event;
+use crate::log::outcome::Answer;
+use crate::screening::fusion::CLOCKS_APART_MS;
+use crate::screening::inspection::{Inspection, Stage};
+use crate::screening::policy::Tier;
+use crate::screening::visit::Closure;
+use crate::sensing::scan::{differences, placeholder};
+
+/// A scanner may stand beyond the gate that reports the departure: 1 hour, in milliseconds.
+const AFTER_DEPARTURE_MS: u64 = 3600 * 1000;
+/// A visit that only a scan has opened waits this long for documents: 7 days.
+const DOCUMENTS_WITHIN_MS: u64 = 7 * 24 * 3600 * 1000;
+/// A number is a likely misreading of another if at most this many characters differ.
+pub(super) const MISREAD_MAX: usize = 2;
+const CANDIDATES_MAX: usize = 10;
+
+/// Where one container's part in a scan goes.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ScanTarget {
+    /// This revision is recorded there already.
+    Recorded(InspectionNo, EquipmentId),
+    /// To this visit, open or ended.
+    Visit(InspectionNo, EquipmentId),
+    /// To a visit that has to be opened under this number.
+    Unannounced(EquipmentId),
+}
+
+impl Ledger {
+    /// The visit of a scan: that of its earlier revision, else the one during which it was captured, else a new one.
+    pub fn scan_target(
+        &self,
+        (id, revision): (Digest, Digest),
+        position: u8,
+        named: &EquipmentId,
+        captured_at: Timestamp,
+    ) -> ScanTarget {
+        match self.scans.slot(id, named) {
+            Some(slot) if slot.revision == revision => {
+                return ScanTarget::Recorded(slot.inspection, slot.equipment.clone());
+            }
+            Some(slot) if self.visit_of(slot.inspection, &slot.equipment).is_ok() => {
+                return ScanTarget::Visit(slot.inspection, slot.equipment.clone());
+            }
+            _ => {}
+        }
+        self.visit_at(named, captured_at).unwrap_or_else(|| {
+            // Texts such as NOREAD stand for many containers, and an exercise keeps its number for itself.
+            let mut flaws = named.findings().into_iter();
+            let is_number = flaws.all(|flaw| flaw.code != FindingCode::EquipmentIdShape);
+            ScanTarget::Unannounced(match is_number && self.open_inspection(named).is_none() {
+                true => named.clone(),
+                false => placeholder(id, position),
+            })
+        })
+    }
+
+    /// The open or recently ended visit of a container at a time.
+    pub fn visit_at(&self, equipment: &EquipmentId, at: Timestamp) -> Option<ScanTarget> {
+        let open = self.open_inspection(equipment).filter(|case| !case.is_simulated());
+        let ended = self.departures_of(equipment).find(|(_, left_at, reported)| match open {
+            Some(_) => *reported && at <= *left_at,
+            None => at <= left_at.plus_millis(AFTER_DEPARTURE_MS),
+        });
+        let no = ended.map(|(no, ..)| no).or(open.map(|case| case.no))?;
+        Some(ScanTarget::Visit(no, equipment.clone()))
+    }
+
+    /// The inspections that have a recent scan, open or closed.
+    pub fn inspections_with_scan(&self, id: Digest) -> impl Iterator<Item = InspectionNo> {
+        self.scans.slots_of(id).map(|(_, slot)| slot.inspection)
+    }
+
+    /// The open inspection of another container in the same scan.
+    pub fn sharing_scan(&self, id: Digest, no: InspectionNo) -> Option<&Arc<Inspection>> {
+        self.inspection(self.inspections_with_scan(id).find(|other| *other != no)?)
+    }
+
+    /// The visits that have a scan, and that none of the numbers in its latest revision leads to.
+    pub fn misattached(&self, id: Digest, named: &[EquipmentId]) -> Vec<(InspectionNo, EquipmentId)> {
+        let (right, wrong): (Vec<_>, Vec<_>) = self.scans.slots_of(id).partition(|(number, _)| named.contains(number));
+        let wrong = wrong.into_iter().map(|(_, slot)| slot);
+        wrong
+            .filter(|slot| right.iter().all(|(_, one)| one.inspection != slot.inspection))
+            .map(|slot| (slot.inspection, slot.equipment.clone()))
+            .collect()
+    }
+
+    /// The announced containers that the scans of an unannounced one may show, each with the number of characters that differ:
+    /// similar numbers first, then those that wait for a scan at its terminal.
+    pub fn scan_candidates(&self, case: &Inspection) -> Vec<(&Inspection, Option<usize>)> {
+        let distance = |other: &Inspection| {
+            let each = case
+                .scans
+                .iter()
+                .map(|one| differences(&one.scan.named, &other.equipment));
+            each.min().filter(|count| *count <= MISREAD_MAX)
+        };
+        let waits = |other: &Inspection| {
+            case.is_unidentified() && other.terminal == case.terminal && other.stage == Stage::Queued
+        };
+        let others = self.cases.from(InspectionNo(0)).map(|other| &**other);
+        let mut found: Vec<_> = others
+            .filter(|other| case.is_unannounced() && !other.is_unannounced() && !other.is_simulated())
+            .map(|other| (other, distance(other)))
+            .filter(|(other, distance)| distance.is_some() || waits(other))
+            .collect();
+        found.sort_by_key(|(other, distance)| (distance.unwrap_or(usize::MAX), !waits(other), other.ready_at));
+        found.truncate(CANDIDATES_MAX);
+        found
+    }
+
+    pub(super) fn open_visit(&self, scanner: &DeviceId, equipment: EquipmentId) -> Result<Decision, Refusal> {
+        if let Some(open) = self.open_inspection(&equipment) {
+            let (inspection, known) = (open.no, true);
+            return Decision::nothing_new(Answer::Inspection { inspection, known });
+        }
+        let terminal = self.known_scanner(scanner)?.spec.terminal.clone();
+        let (inspection, known) = (InspectionNo(self.number.0), false);
+        let mut findings = equipment.findings();
+        findings.push(Finding::new(
+            FindingCode::Unannounced,
+            "announcement",
+            format!("{scanner} scanned it"),
+        ));
+        let announcement = Announcement {
+            equipment,
+            terminal,
+            ready_at: None,
+            due_at: None,
+            priority: 0,
+            manifest: Manifest::default().into(),
+            findings: Vec::new(),
+        };
+        let event = Event::Announced {
+            inspection,
+            announcement,
+            findings,
+        };
+        Decision::answered(event, Answer::Inspection { inspection, known })
+    }
+
+    /// The first document about a container that a scan found counts as its announcement.
+    pub(in crate::ledger) fn adopt(&self, open: &Inspection, announcement: Announcement) -> Result<Decision, Refusal> {
+        let findings = Vec::from_iter(self.contradicts_history(&announcement));
+        let change = Change {
+            amendment: Amendment {
+                terminal: Some(announcement.terminal).filter(|terminal| *terminal != open.terminal),
+                ready_at: announcement.ready_at,
+                due_at: announcement.due_at,
+                priority: Some(announcement.priority),
+            },
+            declaration: Some(announcement.manifest.sealed()),
+            replaces: Some(0),
+            of_document: announcement.findings,
+            unchanged: Vec::new(),
+        };
+        self.change(open, change, findings)
+    }
+
+    /// Whether a visit has nothing but scans, so that ending it takes no container out of a control.
+    pub(in crate::ledger) fn is_only_scanned(&self, case: &Inspection) -> bool {
+        let targeting = &case.targeting;
+        let is_untouched = case.adjudications.is_empty() && targeting.examinations.is_empty();
+        let is_stopped = targeting.selection.is_some() || targeting.hold.is_some() || !case.visit.stops.is_empty();
+        case.is_unannounced() && is_untouched && !is_stopped && !case.left_unreleased()
+    }
+
+    /// Whether such a visit ends without an officer.
+    pub(in crate::ledger) fn may_lapse(&self, case: &Inspection) -> bool {
+        self.is_only_scanned(case) && case.is_waiting() && case.suspicion() == Tier::Release
+    }
+
+    /// Whether it has waited for documents long enough.
+    pub fn has_lapsed(&self, case: &Inspection, now: Timestamp) -> bool {
+        now.millis_since(case.announced_at) > DOCUMENTS_WITHIN_MS && self.may_lapse(case)
+    }
+
+    pub(in crate::ledger) fn lapse(&self, no: InspectionNo) -> Result<Decision, Refusal> {
+        let case = self.known_inspection(no)?;
+        match self.has_lapsed(case, self.now) {
+            true => Decision::event(self.end_unannounced(case, Closure::Unannounced)),
+            false => refuse(RefusalReason::StalePlan, "inspection", format!("{no} has not lapsed")),
+        }
+    }
+
+    /// Ends such a visit when its container leaves, so that the exit counts as that of any unannounced container.
+    pub(in crate::ledger) fn lapse_at_exit(&self, body: &ExternalBody) -> Option<Event> {
+        let (equipment, latest) = match body {
+            ExternalBody::RecordExit { equipment, .. }
+            | ExternalBody::Visit(VisitCommand::RecordExit { equipment, .. }) => (equipment, None),
+            ExternalBody::Document(
+                DocumentCommand::Exit { equipment, latest, .. } | DocumentCommand::GateOut { equipment, latest, .. },
+            ) => (equipment, *latest),
+            _ => return None,
+        };
+        let case = self.open_inspection(equipment).filter(|case| self.may_lapse(case))?;
+        let mut captured = case.scans.iter().map(|one| one.scan.captured_at);
+        let is_earlier = latest.is_some_and(|left_at| captured.any(|at| at.millis_since(left_at) > CLOCKS_APART_MS));
+        (!is_earlier).then(|| self.end_unannounced(case, Closure::Unannounced))
+    }
+
+    pub(in crate::ledger) fn end_unannounced(&self, case: &Inspection, closure: Closure) -> Event {
+        Event::VisitClosed {
+            inspection: case.no,
+            equipment: case.equipment.clone(),
+            closure,
+            cleared: false,
+        }
+    }
+}

@@ -1,0 +1,49 @@
+//! Commands about installed scanners and their scans.
+
+use std::sync::Arc;
+
+use crate::base::codec::canonical;
+use crate::base::id::{DeviceId, Digest, InspectionNo};
+use crate::freight::equipment::EquipmentId;
+use crate::sensing::scan::{Analysis, Scan, ScannerSpec};
+
+/// A command about a scanner or a scan. All need cluster version 5, and all are idempotent by their content.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ScanCommand {
+    /// Registers a scanner, or changes it.
+    Define(ScannerSpec),
+    /// Removes a scanner. Its scans stay.
+    Remove(DeviceId),
+    /// Opens a visit for a container that a scanner has seen, unless it has one.
+    OpenVisit {
+        /// The scanner.
+        scanner: DeviceId,
+        /// The container, or a placeholder.
+        equipment: EquipmentId,
+    },
+    /// Records one container's part in a scan, or a new revision of it.
+    Record {
+        /// The visit, open or ended.
+        inspection: InspectionNo,
+        /// Its container.
+        equipment: EquipmentId,
+        /// The record.
+        scan: Arc<Scan>,
+        /// What the interpreters make of it.
+        analysis: Analysis,
+    },
+    /// Takes a scan from a visit, once it is recorded with the right one.
+    Detach {
+        /// The visit, open or ended.
+        inspection: InspectionNo,
+        /// Its container.
+        equipment: EquipmentId,
+        /// The id of the scan.
+        scan: Digest,
+    },
+}
+
+canonical!(enum ScanCommand {
+    1 => Define(spec), 2 => Remove(scanner), 3 => OpenVisit { scanner, equipment },
+    4 => Record { inspection, equipment, scan, analysis }, 5 => Detach { inspection, equipment, scan }
+});

@@ -1,0 +1,109 @@
+//! The effect of scans on an inspection.
+
+use std::sync::Arc;
+
+use super::Spot;
+use crate::base::finding::FindingCode;
+use crate::base::id::{Digest, PassNo};
+use crate::freight::manifest::packed::PackedManifest;
+use crate::log::event::{Actor, Event};
+use crate::screening::inspection::{Inspection, Stage};
+use crate::screening::policy::Tier;
+use crate::screening::scans::{RecordedScan, ScanResult};
+use crate::sensing::scan::{Analysis, Scan};
+
+impl Inspection {
+    /// Whether an event only revises a scan's record, so that a pending ruling stays.
+    pub(super) fn is_routine_revision(&self, event: &Event) -> bool {
+        let Event::ScanRecorded {
+            scan, analysis, result, ..
+        } = event
+        else {
+            return false;
+        };
+        let known = self.scan(scan.id);
+        known.is_some_and(|known| known.suspicion == result.suspicion && self.has_analysis(known, analysis))
+    }
+
+    fn has_analysis(&self, known: &RecordedScan, analysis: &Analysis) -> bool {
+        self.scan_evidence(known).into_iter().eq(&analysis.evidence)
+    }
+
+    /// Other events change nothing.
+    pub(super) fn follow_scans(&mut self, spot: Spot, event: Event) {
+        match event {
+            Event::ScanRecorded {
+                scan, analysis, result, ..
+            } => self.record_scan(spot, scan, analysis, result),
+            Event::ScanDetached { scan, stage, .. } => self.detach_scan(scan, stage),
+            _ => {}
+        }
+    }
+
+    fn record_scan(&mut self, spot: Spot, scan: Arc<Scan>, analysis: Analysis, result: ScanResult) {
+        let known = self.scan(scan.id).cloned();
+        let pass = known.as_ref().map_or(self.next_scan_pass(), |known| known.pass);
+        let manifest = result.with_manifest.then_some(analysis.manifest);
+        let weighed = self.evidence.iter().rposition(|one| one.pass == PassNo(0));
+        let mut evidence = Vec::from_iter(weighed.filter(|_| result.with_manifest).map(|at| at as u32));
+        match known.as_ref().filter(|known| self.has_analysis(known, &analysis)) {
+            Some(known) => evidence.extend(
+                known
+                    .evidence
+                    .iter()
+                    .filter(|at| self.evidence[**at as usize].pass == pass),
+            ),
+            None => {
+                evidence.extend((self.evidence.len() as u32..).take(analysis.evidence.len()));
+                self.record(spot, pass, analysis.evidence);
+            }
+        }
+        let recorded = RecordedScan {
+            scan,
+            entry: spot.entry,
+            at: known.as_ref().map_or(spot.at, |known| known.at),
+            pass,
+            evidence,
+            policy: result.policy,
+            verdict: result.verdict,
+            manifest,
+            provisional: self.lacks_goods()
+                || (!result.with_manifest && known.as_ref().is_none_or(|one| one.provisional)),
+            copy_of: result.copy_of,
+            detached: false,
+            suspicion: result.suspicion,
+        };
+        if result.suspicion > known.map_or(Tier::Release, |known| known.suspicion) {
+            self.cancel_unused_permit();
+        }
+        match self.scans.iter_mut().find(|one| one.pass == pass) {
+            Some(known) => *known = recorded,
+            None => self.scans.push(recorded),
+        }
+        self.stage = result.stage.unwrap_or(self.stage);
+    }
+
+    fn detach_scan(&mut self, id: Digest, stage: Option<Stage>) {
+        let relied_on = self.scan(id).is_some_and(|scan| self.rests_on(scan));
+        for scan in self.scans.iter_mut().filter(|one| one.scan.id == id) {
+            scan.detached = true;
+            if relied_on {
+                scan.suspicion = scan.suspicion.max(Tier::Review);
+            }
+        }
+        self.stage = stage.unwrap_or(self.stage);
+    }
+
+    /// The first document about a container that a scan found makes it an announced one. Returns whether it has to be profiled.
+    pub(super) fn adopt(&mut self, by: &Actor, declaration: &PackedManifest) -> bool {
+        let changeable = self.is_waiting() || self.is_on_documents();
+        // One that officers have dealt with is not selected any more, so it waits for its goods here.
+        if changeable || declaration.empty || crate::freight::declarations::declares_goods(declaration) {
+            self.findings.retain(|one| one.code != FindingCode::Unannounced);
+        }
+        if let Actor::External { source, .. } = by {
+            self.source = source.clone();
+        }
+        changeable
+    }
+}

@@ -1,0 +1,330 @@
+//! The scans of one visit: which of them can satisfy its selection, and which raise a suspicion.
+
+use std::sync::Arc;
+
+use crate::base::codec::canonical;
+use crate::base::finding::FindingCode;
+use crate::base::id::{Digest, EntryNo, InspectionNo, PassNo, Timestamp};
+use crate::freight::routing::Direction;
+use crate::screening::fusion::{CLOCKS_APART_MS, Case, FusionRule, Reason, Verdict};
+use crate::screening::inspection::{Inspection, Stage};
+use crate::screening::policy::{Policy, Tier};
+use crate::sensing::evidence::{Evidence, Modality};
+use crate::sensing::scan::{Origin, Scan};
+
+/// The evidence of a visit's first scan has this pass number. Those of lane passes start at 1.
+pub const FIRST_SCAN_PASS: PassNo = PassNo(1001);
+/// A scan may precede the arrival or ready time by this long, in milliseconds: reports are late, and so are scanners' links.
+const EARLY_MAX_MS: u64 = 36 * 3600 * 1000;
+/// The same before an export's gate-in: until then, its load can be changed.
+const EXPORT_EARLY_MAX_MS: u64 = 6 * 3600 * 1000;
+/// These findings need an officer under every policy.
+const ALWAYS_SUSPICIOUS: [FindingCode; 3] = [
+    FindingCode::RecognitionAlarm,
+    FindingCode::NeutronAlarm,
+    FindingCode::ImageCopied,
+];
+
+/// What the ledger makes of a scan.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ScanResult {
+    /// The policy that judged it.
+    pub policy: Digest,
+    /// The verdict on this scan by itself. It requires no sensor: only a selection does that.
+    pub verdict: Verdict,
+    /// The verdict also weighs the manifest's evidence.
+    pub with_manifest: bool,
+    /// The inspection that has the same image in another scan.
+    pub copy_of: Option<InspectionNo>,
+    /// The suspicion that stands from now on; [`Tier::Release`] for none.
+    pub suspicion: Tier,
+    /// The stage from now on; none if the visit has ended.
+    pub stage: Option<Stage>,
+    /// The container could leave until now.
+    pub revokes: bool,
+}
+
+canonical!(struct ScanResult { policy, verdict, with_manifest, copy_of, suspicion, stage, revokes });
+
+/// A scan in its latest revision, as its inspection has it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RecordedScan {
+    /// The record.
+    pub scan: Arc<Scan>,
+    /// The entry of its latest analysis.
+    pub entry: EntryNo,
+    /// When it was first recorded.
+    pub at: Timestamp,
+    /// The pass number of its evidence.
+    pub pass: PassNo,
+    /// Its current evidence: positions in [`Inspection::evidence`], with the manifest's first if that was weighed.
+    pub evidence: Vec<u32>,
+    /// The policy that judged it.
+    pub policy: Digest,
+    /// The verdict on this scan by itself.
+    pub verdict: Verdict,
+    /// The digest of the declarations that the verdict rests on; none for the scan alone.
+    pub manifest: Option<Digest>,
+    /// It was judged before any declared goods were weighed, so the first declaration may explain what it shows.
+    pub provisional: bool,
+    /// The inspection that has the same image in another scan.
+    pub copy_of: Option<InspectionNo>,
+    /// It turned out to show another container.
+    pub detached: bool,
+    /// The suspicion that no officer has cleared; [`Tier::Release`] for none.
+    pub suspicion: Tier,
+}
+
+canonical!(struct RecordedScan {
+    scan, entry, at, pass, evidence, policy, verdict, manifest, provisional, copy_of, detached, suspicion
+});
+
+/// Why a scan cannot satisfy a selection.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Flaw {
+    /// It shows another container.
+    Detached,
+    /// Its image is a copy of an earlier one.
+    Copy,
+    /// None of its files gave evidence.
+    Unreadable,
+    /// It was captured before this visit.
+    TooOld,
+    /// Its capture time is in the future.
+    Future,
+    /// Its sender serves only a terminal where the container is not.
+    OtherTerminal,
+}
+
+impl Flaw {
+    /// The word in the API.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Detached => "detached",
+            Self::Copy => "copy",
+            Self::Unreadable => "unreadable",
+            Self::TooOld => "too_old",
+            Self::Future => "future",
+            Self::OtherTerminal => "other_terminal",
+        }
+    }
+
+    /// In one sentence.
+    pub fn description(self) -> &'static str {
+        match self {
+            Self::Detached => "It was reassigned to another container.",
+            Self::Copy => "Its image is a copy of an earlier one.",
+            Self::Unreadable => "It has no readable image or portal record.",
+            Self::TooOld => "It was captured before this visit.",
+            Self::Future => "Its capture time is in the future; check the scanner's clock and time zone.",
+            Self::OtherTerminal => "Its sender may submit scans only for another terminal.",
+        }
+    }
+}
+
+/// The verdict on one scan. `case` has its evidence, and perhaps the manifest's.
+pub(crate) fn judge(policy: &Policy, scan: &Scan, case: &Case<'_>, is_copy: bool) -> Verdict {
+    let unrequired = Policy {
+        required: Vec::new(),
+        ..policy.clone()
+    };
+    let mut verdict = FusionRule::AllEvidence.judge(&unrequired, case);
+    let measured = case.evidence.iter().filter(|one| one.modality.is_measured());
+    let of_evidence = measured.flat_map(|one| &one.findings).map(|noted| &noted.finding);
+    let codes: Vec<FindingCode> = of_evidence
+        .chain(&scan.findings)
+        .map(|finding| finding.code)
+        .chain(is_copy.then_some(FindingCode::ImageCopied))
+        .collect();
+    // Findings about the documents had their effect at the selection.
+    verdict.reasons.retain(|reason| match reason {
+        Reason::Found { code, .. } => codes.contains(code),
+        other => *other != Reason::NothingAgainst,
+    });
+    for code in codes {
+        let least = ALWAYS_SUSPICIOUS.contains(&code).then_some(Tier::Review);
+        let tier = policy.tier_of(code).max(least);
+        verdict.reasons.extend(tier.map(|tier| Reason::Found { code, tier }));
+    }
+    let worst_first = |a: &Reason, b: &Reason| b.tier().cmp(&a.tier()).then_with(|| a.cmp(b));
+    verdict.reasons.sort_by(worst_first);
+    verdict.reasons.dedup();
+    if verdict.reasons.is_empty() {
+        verdict.reasons.push(Reason::NothingAgainst);
+    }
+    (verdict.tier, verdict.stopped) = (verdict.reasons[0].tier(), false);
+    verdict
+}
+
+impl RecordedScan {
+    /// The suspicion after another analysis of this scan. Only the first declared goods lower it, and only a new reason raises it.
+    pub(crate) fn suspicion_after(&self, scan: &Scan, verdict: &Verdict, is_undecided: bool) -> Tier {
+        let same_input = self.scan.readings().eq(scan.readings()) && self.scan.findings == scan.findings;
+        if self.provisional && is_undecided && same_input && self.suspicion <= self.verdict.tier {
+            return verdict.tier;
+        }
+        let is_known = |new: &Reason| {
+            self.verdict.reasons.iter().any(|old| match (old, new) {
+                (Reason::Score { family, tier, .. }, Reason::Score { family: again, .. }) => {
+                    family == again && *tier >= new.tier() && self.scan.fingerprint == scan.fingerprint
+                }
+                _ => old == new,
+            })
+        };
+        let new = verdict.reasons.iter().filter(|reason| !is_known(reason));
+        new.map(Reason::tier).fold(self.suspicion, Tier::max)
+    }
+}
+
+impl Inspection {
+    /// Whether a scan opened this visit, and no document has named the container since.
+    pub fn is_unannounced(&self) -> bool {
+        self.findings.iter().any(|one| one.code == FindingCode::Unannounced)
+    }
+
+    /// Whether a scan opened this visit under a number that is missing or cannot be right.
+    pub fn is_unidentified(&self) -> bool {
+        self.is_unannounced() && !self.equipment.findings().is_empty()
+    }
+
+    /// The scan with this id.
+    pub fn scan(&self, id: Digest) -> Option<&RecordedScan> {
+        self.scans.iter().find(|one| one.scan.id == id)
+    }
+
+    /// The pass number that the evidence of a further scan gets.
+    pub fn next_scan_pass(&self) -> PassNo {
+        self.scans
+            .last()
+            .map_or(FIRST_SCAN_PASS, |last| PassNo(last.pass.0 + 1))
+    }
+
+    /// The strongest suspicion of its scans that no officer has cleared; [`Tier::Release`] for none.
+    pub fn suspicion(&self) -> Tier {
+        let each = self.scans.iter().map(|one| one.suspicion);
+        each.max().unwrap_or(Tier::Release)
+    }
+
+    /// What the sensors of a scan say.
+    pub fn scan_evidence<'a>(&'a self, scan: &RecordedScan) -> Vec<&'a Evidence> {
+        let mut evidence = self.evidence_at(&scan.evidence);
+        evidence.retain(|one| one.modality.is_measured());
+        evidence
+    }
+
+    /// Why a scan cannot satisfy this visit's selection.
+    pub fn flaw_of(&self, one: &RecordedScan) -> Option<Flaw> {
+        let began = self.visit.arrival.map_or(self.ready_at, |arrival| arrival.at);
+        let early_ms = began.millis_since(one.scan.captured_at);
+        let has_gated_in = || {
+            let arrived = self.visit.arrival.is_some() && self.visit.transferred.is_none();
+            arrived && self.routing().direction == Some(Direction::Export)
+        };
+        let is_early = early_ms > EARLY_MAX_MS || (early_ms > EXPORT_EARLY_MAX_MS && has_gated_in());
+        let mut places = [
+            Some(&self.terminal),
+            self.visit.permit.as_ref().map(|permit| &permit.destination),
+            self.visit.transferred.as_ref().map(|(_, from)| from),
+        ]
+        .into_iter()
+        .flatten();
+        let is_foreign = one
+            .scan
+            .limited_to
+            .as_ref()
+            .is_some_and(|own| places.all(|place| place != own));
+        let flaws = [
+            (one.detached, Flaw::Detached),
+            (one.copy_of.is_some(), Flaw::Copy),
+            (self.scan_evidence(one).is_empty(), Flaw::Unreadable),
+            (is_foreign, Flaw::OtherTerminal),
+            (is_early, Flaw::TooOld),
+            (
+                one.scan.captured_at.millis_since(one.at) > CLOCKS_APART_MS,
+                Flaw::Future,
+            ),
+        ];
+        flaws.into_iter().find_map(|(has, flaw)| has.then_some(flaw))
+    }
+
+    /// The scans of installed scanners that can satisfy its selection.
+    pub(crate) fn usable_scans(&self) -> impl Iterator<Item = &RecordedScan> {
+        let installed = self.scans.iter().filter(|one| one.scan.origin.scanner().is_some());
+        installed.filter(|one| self.flaw_of(one).is_none())
+    }
+
+    /// The evidence that its usable scans offer for a conclusion: for each sensor the clearest, and of those the latest.
+    pub(crate) fn usable_evidence(&self) -> Vec<u32> {
+        let mut offered: Vec<(&RecordedScan, u32, &Evidence)> = Vec::new();
+        for scan in self.usable_scans() {
+            let each = scan.evidence.iter().copied().zip(self.evidence_at(&scan.evidence));
+            let measured = each.filter(|(_, one)| one.modality.is_measured());
+            offered.extend(measured.map(|(at, one)| (scan, at, one)));
+        }
+        offered.sort_by_key(|(scan, _, one)| {
+            let latest = std::cmp::Reverse((scan.scan.captured_at, scan.scan.id));
+            (one.modality, one.total().map(|step| step.ability), latest)
+        });
+        offered.dedup_by_key(|(_, _, one)| one.modality);
+        let mut positions = Vec::from_iter(offered.into_iter().map(|(_, at, _)| at));
+        positions.sort_unstable();
+        positions
+    }
+
+    /// Whether its conclusion rests on this scan.
+    pub fn rests_on(&self, scan: &RecordedScan) -> bool {
+        let mut weighed = self.conclusion.iter().flat_map(|one| &one.evidence);
+        weighed.any(|at| self.evidence.get(*at as usize).is_some_and(|one| one.pass == scan.pass))
+    }
+
+    /// Whether it was released on a scan that its arrival, reported since, shows to be too old.
+    pub(crate) fn rests_on_old_scan(&self) -> bool {
+        let is_automatic = self.stage == Stage::Released && self.adjudications.is_empty();
+        let is_old = |one| self.rests_on(one) && self.flaw_of(one) == Some(Flaw::TooOld);
+        is_automatic
+            && self.visit.arrival.is_some()
+            && self.visit.transferred.is_none()
+            && self.scans.iter().any(is_old)
+    }
+
+    /// The manifest's evidence, unless the declarations have changed since or no document has come.
+    pub(crate) fn current_manifest_evidence(&self) -> Option<&Evidence> {
+        let weighed = self.manifest_evidence().filter(|_| !self.is_unannounced())?;
+        (weighed.digest == self.manifest_digest()).then_some(weighed)
+    }
+
+    /// The next scan that has to be analysed again, because documents have come since. Selection and conclusion wait for that.
+    pub fn scan_to_reanalyse(&self) -> Option<&RecordedScan> {
+        let waits = matches!(self.stage, Stage::Profiled | Stage::Queued) && self.conclusion.is_none();
+        if self.scans.is_empty() || !waits {
+            return None;
+        }
+        let current = self.current_manifest_evidence()?.digest;
+        self.scans.iter().find(|one| {
+            let is_readable = matches!(one.scan.origin, Origin::Scanner { .. }) && !self.scan_evidence(one).is_empty();
+            is_readable && !one.detached && one.manifest != Some(current)
+        })
+    }
+
+    /// The scan that explains the case better than its conclusion: the most suspicious one, or else the latest.
+    pub fn leading_scan(&self) -> Option<&RecordedScan> {
+        let worst = |one: &&RecordedScan| (one.verdict.tier, !one.evidence.is_empty(), one.scan.captured_at);
+        let scan = self.scans.iter().filter(|one| !one.detached).max_by_key(worst)?;
+        let Some(conclusion) = &self.conclusion else {
+            // A clean scan says nothing about a container that is still to pass its lane.
+            let speaks = scan.verdict.tier > Tier::Release || self.is_unannounced() || !self.is_waiting();
+            return (speaks && (scan.verdict.tier > Tier::Release || !scan.evidence.is_empty())).then_some(scan);
+        };
+        let concluded = conclusion.verdict.without_outstanding().tier;
+        let is_open = scan.suspicion > Tier::Release && !self.rests_on(scan);
+        (scan.verdict.tier > concluded || (is_open && scan.verdict.tier == concluded)).then_some(scan)
+    }
+
+    /// The sensors that its next scan needs, and that no usable scan has.
+    pub fn sensors_lacking(&self, policy: &Policy) -> Vec<Modality> {
+        let has = self.evidence_at(&self.usable_evidence());
+        let mut needs = self.needs(policy);
+        needs.retain(|need| need.is_measured() && has.iter().all(|one| one.modality != *need));
+        needs
+    }
+}

@@ -1,0 +1,274 @@
+//! Scans as records of their own: what an installed scanner, or a lane's repeat pass, reports about one container.
+
+use crate::base::codec::canonical;
+use crate::base::finding::{Finding, FindingCode};
+use crate::base::id::{DeviceId, Digest, LaneId, TerminalId, Timestamp};
+use crate::freight::equipment::EquipmentId;
+use crate::sensing::evidence::Evidence;
+
+/// The most files of one record.
+pub const FILES_MAX: usize = 64;
+/// The most containers of one record.
+pub const CONTAINERS_MAX: usize = 8;
+/// The most findings about one record.
+pub const FINDINGS_MAX: usize = 32;
+/// The most plates and staff names of one record.
+pub const NAMES_MAX: usize = 32;
+/// Two fingerprints that differ in at most this many bits are of one image. `docs/adr/scans.md` has the measurement.
+const COPY_BITS_MAX: u32 = 128;
+
+/// An installed scanner or portal, which delivers records and takes no orders.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ScannerSpec {
+    /// Its name.
+    pub id: DeviceId,
+    /// Where an unannounced container that it scans is taken to be.
+    pub terminal: TerminalId,
+    /// The Ed25519 key of its gateway. Without one, the caller's role is the only check.
+    pub public_key: Option<[u8; 32]>,
+    /// It counts as down after this long without a scan, in milliseconds; 0 for never.
+    pub quiet_ms: u64,
+}
+
+canonical!(struct ScannerSpec { id, terminal, public_key, quiet_ms });
+
+/// Who made a scan, and who vouches for it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Origin {
+    /// An installed scanner. The device itself signs nothing.
+    Scanner {
+        /// Its name.
+        id: DeviceId,
+        /// Its gateway signed the record.
+        signed: bool,
+    },
+    /// A lane's repeat pass, whose devices signed their readings.
+    Lane(LaneId),
+}
+
+canonical!(enum Origin { 1 => Scanner { id, signed }, 2 => Lane(lane) });
+
+impl Origin {
+    /// The installed scanner, unless it is a lane.
+    pub fn scanner(&self) -> Option<&DeviceId> {
+        match self {
+            Self::Scanner { id, .. } => Some(id),
+            Self::Lane(_) => None,
+        }
+    }
+}
+
+/// What a file of a record holds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum FileKind {
+    /// An X-ray image from the side; that of the high energy, if there are two.
+    Image,
+    /// The same view at the low energy.
+    LowEnergyImage,
+    /// A portal's N42 record of the pass.
+    Portal,
+    /// An N42 record of the empty portal.
+    Background,
+    /// A vendor's own format, which is kept unread.
+    Raw,
+    /// A camera photo.
+    Photo,
+    /// The scanner's record itself, or another text that may name people.
+    Record,
+}
+
+canonical!(enum FileKind {
+    1 => Image, 2 => LowEnergyImage, 3 => Portal, 4 => Background, 5 => Raw, 6 => Photo, 7 => Record
+});
+
+impl FileKind {
+    /// Whether it is kept in the personal data store, and not among the raw readings.
+    pub fn is_personal(self) -> bool {
+        matches!(self, Self::Photo | Self::Record)
+    }
+
+    /// Whether the interpreters read it.
+    pub fn is_interpreted(self) -> bool {
+        !self.is_personal() && self != Self::Raw
+    }
+}
+
+/// An original file. Its name is in the scan's personal record.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ScanFile {
+    /// What it holds.
+    pub kind: FileKind,
+    /// Its length in bytes.
+    pub size: u64,
+    /// Its raw readings or its personal record; none if it stayed at the scanner.
+    pub stored: Option<Digest>,
+}
+
+canonical!(struct ScanFile { kind, size, stored });
+
+/// How the containers of a record lie in its image.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum Order {
+    /// Each container answers for every part.
+    #[default]
+    Unknown,
+    /// The first is on the left.
+    LeftToRight,
+    /// The first is on the right.
+    RightToLeft,
+}
+
+canonical!(enum Order { 1 => Unknown, 2 => LeftToRight, 3 => RightToLeft });
+
+/// What an image file does not say about itself.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct Setup {
+    /// The order of the containers.
+    pub order: Order,
+    /// The distance of two columns, in micrometres.
+    pub column_um: Option<u32>,
+    /// The distance of two rows, in micrometres.
+    pub row_um: Option<u32>,
+    /// The endpoint of the beam, or of the high one, in keV.
+    pub endpoint_kev: Option<u32>,
+    /// The endpoint of the low beam, in keV, if the scanner has two.
+    pub low_endpoint_kev: Option<u32>,
+}
+
+canonical!(struct Setup { order, column_um, row_um, endpoint_kev, low_endpoint_kev });
+
+/// A perceptual hash of an image, which survives a change of format, compression or contrast.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Fingerprint(pub [u8; 64]);
+
+canonical!(newtype Fingerprint);
+
+impl Fingerprint {
+    /// The Hamming distance, of 512 bits.
+    pub fn distance(&self, other: &Self) -> u32 {
+        let words =
+            |bytes: &[u8; 64]| -> [u64; 8] { std::array::from_fn(|at| u64::from_le_bytes(bytes.as_chunks().0[at])) };
+        let pairs = words(&self.0).into_iter().zip(words(&other.0));
+        pairs.map(|(one, other)| (one ^ other).count_ones()).sum()
+    }
+
+    /// Whether both are of one image.
+    pub fn matches(&self, other: &Self) -> bool {
+        self.distance(other) <= COPY_BITS_MAX
+    }
+}
+
+/// One container's part in a scan.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Scan {
+    /// The same for every container and revision of one record.
+    pub id: Digest,
+    /// Changes when the scanner rewrites the record.
+    pub revision: Digest,
+    /// Who made it.
+    pub origin: Origin,
+    /// The only terminal that its sender serves; none for the whole port.
+    pub limited_to: Option<TerminalId>,
+    /// When, by the scanner's clock.
+    pub captured_at: Timestamp,
+    /// The number as the scanner read it, or a [`placeholder`].
+    pub named: EquipmentId,
+    /// The container's position in the record, from 0.
+    pub position: u8,
+    /// How many containers share the scan.
+    pub containers: u8,
+    /// How to read the image.
+    pub setup: Setup,
+    /// That of the whole image, if there is one.
+    pub fingerprint: Option<Fingerprint>,
+    /// The originals.
+    pub files: Vec<ScanFile>,
+    /// The commitment to the record as it was submitted, with its signature.
+    pub record: Option<Digest>,
+    /// Commitments to its plates and staff names.
+    pub names: Vec<Digest>,
+    /// About the record, such as what the vendor's algorithms report.
+    pub findings: Vec<Finding>,
+}
+
+canonical!(struct Scan {
+    id, revision, origin, limited_to, captured_at, named, position, containers, setup, fingerprint, files, record, names,
+    findings
+});
+
+impl Scan {
+    /// Its originals among the raw readings.
+    pub fn readings(&self) -> impl Iterator<Item = Digest> {
+        let files = self.files.iter().filter(|file| !file.kind.is_personal());
+        files.filter_map(|file| file.stored)
+    }
+
+    /// Its records in the personal data store.
+    pub fn personal(&self) -> impl Iterator<Item = Digest> {
+        let files = self.files.iter().filter(|file| file.kind.is_personal());
+        let files = files.filter_map(|file| file.stored);
+        self.record.into_iter().chain(self.names.iter().copied()).chain(files)
+    }
+
+    /// Why its record or a file could not be read.
+    pub fn unreadable(&self) -> Option<&Finding> {
+        self.findings.iter().find(|one| one.code == FindingCode::ScanUnreadable)
+    }
+}
+
+/// What the interpreters make of a scan.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Analysis {
+    /// One piece for each sensor and external algorithm; none if nothing could be read.
+    pub evidence: Vec<Evidence>,
+    /// The digest of the declarations that the readings were compared with.
+    pub manifest: Digest,
+}
+
+canonical!(struct Analysis { evidence, manifest });
+
+/// The number under which a container is kept that the scanner did not identify.
+pub fn placeholder(scan: Digest, position: u8) -> EquipmentId {
+    let text = format!("NOID{:.12}{:X}", scan.to_string(), position & 0xf);
+    EquipmentId::new(&text).expect("17 letters and digits")
+}
+
+/// The edit distance of two numbers.
+pub(crate) fn differences(one: &EquipmentId, other: &EquipmentId) -> usize {
+    let other = other.as_str().as_bytes();
+    let mut row: Vec<usize> = (0..=other.len()).collect();
+    for (count, letter) in one.as_str().bytes().enumerate() {
+        let mut diagonal = std::mem::replace(&mut row[0], count + 1);
+        for (at, theirs) in other.iter().enumerate() {
+            let cost = (diagonal + usize::from(letter != *theirs)).min(row[at].min(row[at + 1]) + 1);
+            diagonal = std::mem::replace(&mut row[at + 1], cost);
+        }
+    }
+    row[other.len()]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_wrong_a_missing_and_an_added_character_each_count_once() {
+        let from = |other: &str| differences(&"MSKU1234565".parse().unwrap(), &other.parse().unwrap());
+        let others = [
+            "MSKU1234565",
+            "MSKU1284565",
+            "MSKU123456",
+            "XMSKU1234565",
+            "SKU1234S65",
+            "A",
+        ];
+        assert_eq!(others.map(from), [0, 1, 1, 1, 2, 11]);
+    }
+
+    #[test]
+    fn a_placeholder_is_no_container_number_and_differs_by_position() {
+        let [first, second] = [0, 1].map(|position| placeholder(Digest::of(b"scan"), position));
+        assert_ne!(first, second);
+        assert_eq!(first.findings()[0].code, FindingCode::EquipmentIdShape);
+    }
+}

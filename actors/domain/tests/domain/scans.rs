@@ -1,0 +1,512 @@
+//! Scans as records of their own (P22): selections, revocations, unannounced and misread containers, and the order of arrival.
+
+use std::sync::Arc;
+
+use portcullis_domain::codec::to_bytes;
+use portcullis_domain::command::{ActorBody, ClusterCommand, CommandBody, ExternalBody, ScanCommand};
+use portcullis_domain::event::Leaf;
+use portcullis_domain::evidence::{Evidence, Modality, ReadingRange};
+use portcullis_domain::finding::{Finding, FindingCode};
+use portcullis_domain::gate::Blocker;
+use portcullis_domain::id::{Digest, InspectionNo, Timestamp};
+use portcullis_domain::inspection::{Ruling, Stage};
+use portcullis_domain::ledger::ScanTarget;
+use portcullis_domain::manifest::Announcement;
+use portcullis_domain::overdue::{Deadlines, alarm_changes};
+use portcullis_domain::placement::{ActorKey, shard_of};
+use portcullis_domain::policy::{Coefficient, Tier};
+use portcullis_domain::scan::{Analysis, Fingerprint, Origin, Scan, ScannerSpec, Setup};
+use portcullis_domain::scans::Flaw;
+use portcullis_domain::selection::{Channel, SelectionPolicy};
+use portcullis_domain::version::Version;
+use proptest::prelude::*;
+
+use crate::documents::{announcement, cuscar};
+use crate::golden::{compare, damage};
+use crate::selection::port::{Port, SCANNING, id, policy};
+
+const BOX: &str = "MSKU1234565";
+const MISREAD: &str = "MSKU1284565";
+const SECOND: &str = "TCLU7654320";
+const HOUR_MS: u64 = 3600 * 1000;
+const CLEAN: i32 = -1000;
+const CONTRABAND: i32 = 60_000;
+
+/// A port that needs only an X-ray image. Without a selection section it scans everything.
+fn port(selection: Option<SelectionPolicy>) -> Port {
+    let mut port = Port::at(Version::V5, selection.clone());
+    let mut only = policy(selection);
+    only.required.retain(|one| one.modality == Modality::Radiography);
+    only.coefficients.retain(|one| one.modality != Modality::Radiography);
+    only.coefficients.push(Coefficient {
+        modality: Modality::Radiography,
+        permille: 1000,
+    });
+    only.coefficients.sort_by_key(|one| one.modality);
+    port.adopt(only);
+    let spec = ScannerSpec {
+        id: "north-1".parse().unwrap(),
+        terminal: "north".parse().unwrap(),
+        public_key: None,
+        quiet_ms: 2 * HOUR_MS,
+    };
+    command(&mut port, ScanCommand::Define(spec));
+    port
+}
+
+fn command(port: &mut Port, command: ScanCommand) {
+    port.external("gateway", ExternalBody::Scan(command)).unwrap();
+}
+
+/// A record whose image depends on `number`.
+fn record(port: &Port, number: u8, container: &str) -> Scan {
+    let digest = Digest::of(&[number]);
+    Scan {
+        id: digest,
+        revision: digest,
+        origin: Origin::Scanner {
+            id: "north-1".parse().unwrap(),
+            signed: true,
+        },
+        limited_to: None,
+        captured_at: port.ledger.now(),
+        named: id(container),
+        position: 0,
+        containers: 1,
+        setup: Setup::default(),
+        fingerprint: Some(Fingerprint(std::array::from_fn(|at| digest.0[at % 32]))),
+        files: Vec::new(),
+        record: None,
+        names: Vec::new(),
+        findings: Vec::new(),
+    }
+}
+
+fn image(port: &Port, device: &str, weight: i32) -> Evidence {
+    let number = port.commands.len() as u64;
+    Evidence {
+        readings: Some(ReadingRange {
+            device: device.parse().unwrap(),
+            boot: 1,
+            first: number,
+            last: number,
+        }),
+        ..port.evidence(Modality::Radiography, 1, weight)
+    }
+}
+
+fn record_with(port: &mut Port, no: InspectionNo, container: &str, scan: &Scan, weight: i32) {
+    let analysis = Analysis {
+        evidence: vec![image(port, "north-1", weight)],
+        manifest: port
+            .ledger
+            .inspection(no)
+            .map_or(Digest([0; 32]), |case| case.manifest_digest()),
+    };
+    let (inspection, equipment, scan) = (no, id(container), Arc::new(scan.clone()));
+    command(
+        port,
+        ScanCommand::Record {
+            inspection,
+            equipment,
+            scan,
+            analysis,
+        },
+    );
+}
+
+/// Does what the node does with a submitted record.
+fn submit(port: &mut Port, scan: &Scan, weight: i32) {
+    match port
+        .ledger
+        .scan_target((scan.id, scan.revision), 0, &scan.named, scan.captured_at)
+    {
+        ScanTarget::Recorded(..) => {}
+        ScanTarget::Visit(no, equipment) => record_with(port, no, equipment.as_str(), scan, weight),
+        ScanTarget::Unannounced(equipment) => {
+            let scanner = "north-1".parse().unwrap();
+            command(
+                port,
+                ScanCommand::OpenVisit {
+                    scanner,
+                    equipment: equipment.clone(),
+                },
+            );
+            record_with(port, port.case(equipment.as_str()).no, equipment.as_str(), scan, weight);
+        }
+    }
+}
+
+fn scan(port: &mut Port, number: u8, container: &str, weight: i32) {
+    submit(port, &record(port, number, container), weight);
+}
+
+fn declare(port: &mut Port, container: &str, document: &str) {
+    let announcement = Announcement {
+        equipment: id(container),
+        terminal: "north".parse().unwrap(),
+        ..announcement(cuscar(document, "090111", 12))
+    };
+    port.external("tos", ExternalBody::Announce(announcement)).unwrap();
+}
+
+/// Does what the fusion engine, the reanalysis and the selector would.
+fn settle(port: &mut Port, container: &str) -> Stage {
+    port.profile(container);
+    while let case = port.case(container)
+        && let Some(known) = case.scan_to_reanalyse()
+    {
+        let analysis = Analysis {
+            evidence: case.scan_evidence(known).into_iter().cloned().collect(),
+            manifest: case.manifest_digest(),
+        };
+        let (inspection, scan) = (case.no, known.scan.id);
+        port.cluster(ClusterCommand::ReanalyseScan {
+            inspection,
+            scan,
+            analysis,
+        })
+        .unwrap();
+    }
+    port.settle(container);
+    let (case, (digest, policy)) = (port.case(container), port.ledger.policy().unwrap());
+    if port.ledger.is_satisfied_by_scans(&case) {
+        let conclude = ActorBody::Conclude {
+            inspection: case.no,
+            policy: digest,
+            evidence: case.evidence_set(),
+            verdict: port.ledger.verdict_of(&case, policy),
+        };
+        port.actor(ActorKey::Fusion(shard_of(case.no)), conclude).unwrap();
+    }
+    port.stage(container)
+}
+
+fn released(container: &str) -> Port {
+    let mut port = port(None);
+    declare(&mut port, container, "M");
+    scan(&mut port, 1, container, CLEAN);
+    assert_eq!(settle(&mut port, container), Stage::Released);
+    port
+}
+
+fn gate(port: &Port, container: &str) -> Vec<Blocker> {
+    port.ledger.release_gate(&port.case(container))
+}
+
+/// The standing alarms, after the leader's periodic check.
+fn alarms(port: &mut Port) -> Vec<String> {
+    let deadlines = Deadlines {
+        manifest_ms: u64::MAX,
+        storage_ms: u64::MAX,
+    };
+    for change in alarm_changes(&port.ledger, deadlines, port.ledger.now()) {
+        port.cluster(change).unwrap();
+    }
+    let alarms = port.ledger.alarms();
+    alarms
+        .iter()
+        .filter(|(key, _)| alarms.stands(key))
+        .map(|(key, _)| key.to_string())
+        .collect()
+}
+
+#[test]
+fn a_later_scan_revokes_a_release_and_a_clean_one_lifts_no_suspicion() {
+    let mut port = released(BOX);
+    scan(&mut port, 2, BOX, CONTRABAND);
+    assert_eq!(
+        (port.stage(BOX), port.leaves.last().unwrap().event.clearance()),
+        (Stage::Held, Some(false))
+    );
+    scan(&mut port, 3, BOX, CLEAN);
+    let rewritten = Scan {
+        revision: Digest([9; 32]),
+        ..record(&port, 2, BOX)
+    };
+    submit(&mut port, &rewritten, CLEAN);
+    assert_eq!((settle(&mut port, BOX), port.case(BOX).scans.len()), (Stage::Held, 3));
+    assert!(gate(&port, BOX).contains(&Blocker::SuspiciousScan) && port.depart(BOX).is_err());
+    port.check();
+}
+
+#[test]
+fn a_vendors_alarm_needs_an_officer_once_and_its_failure_stops_nothing() {
+    for (code, stage) in [
+        (FindingCode::RecognitionIncomplete, Stage::Released),
+        (FindingCode::RecognitionAlarm, Stage::UnderReview),
+    ] {
+        let mut port = released(BOX);
+        let mut flagged = record(&port, 2, BOX);
+        flagged.findings.push(Finding::new(code, "record", "ARD"));
+        submit(&mut port, &flagged, CLEAN);
+        assert_eq!(port.stage(BOX), stage);
+        let _ = port.rule(BOX, Ruling::Release);
+        flagged.revision = Digest([9; 32]);
+        submit(&mut port, &flagged, CLEAN);
+        assert_eq!(port.stage(BOX), Stage::Released, "an update that shows nothing new");
+        port.check();
+    }
+}
+
+#[test]
+fn a_suspicious_scan_after_the_departure_raises_an_alarm() {
+    for (weight, expected) in [(CLEAN, vec![]), (CONTRABAND, vec![format!("late:{BOX}")])] {
+        let mut port = released(BOX);
+        let late = record(&port, 2, BOX);
+        port.depart(BOX).unwrap();
+        submit(&mut port, &late, weight);
+        assert_eq!(
+            (alarms(&mut port), port.ledger.open_inspection(&id(BOX))),
+            (expected, None)
+        );
+        port.check();
+    }
+}
+
+#[test]
+fn an_old_a_future_a_foreign_and_a_copied_scan_satisfy_no_selection() {
+    let changes: [(fn(&mut Scan), _); 4] = [
+        (|scan| scan.limited_to = "south".parse().ok(), Flaw::OtherTerminal),
+        (|scan| scan.captured_at.0 -= 48 * HOUR_MS, Flaw::TooOld),
+        (|scan| scan.captured_at.0 += 3 * HOUR_MS, Flaw::Future),
+        (
+            |scan| scan.fingerprint = Some(Fingerprint(std::array::from_fn(|at| Digest::of(&[1]).0[at % 32] ^ 1))),
+            Flaw::Copy,
+        ),
+    ];
+    for (change, flaw) in changes {
+        let mut port = released(SECOND);
+        declare(&mut port, BOX, "M");
+        let mut flawed = record(&port, 2, BOX);
+        change(&mut flawed);
+        submit(&mut port, &flawed, CLEAN);
+        let stage = settle(&mut port, BOX);
+        let case = port.case(BOX);
+        assert_eq!((stage, case.flaw_of(&case.scans[0])), (Stage::Queued, Some(flaw)));
+        scan(&mut port, 3, BOX, CLEAN);
+        let expected = if flaw == Flaw::Copy {
+            Stage::UnderReview
+        } else {
+            Stage::Released
+        };
+        assert_eq!(settle(&mut port, BOX), expected);
+        port.check();
+    }
+}
+
+#[test]
+fn an_unannounced_container_is_kept_until_its_documents_come_or_for_a_week() {
+    let mut port = port(None);
+    scan(&mut port, 1, BOX, CLEAN);
+    scan(&mut port, 2, SECOND, CLEAN);
+    let no = port.case(BOX).no;
+    assert!(settle(&mut port, BOX) != Stage::Released && gate(&port, BOX).contains(&Blocker::Manifest));
+    declare(&mut port, BOX, "M");
+    assert_eq!((settle(&mut port, BOX), port.case(BOX).no), (Stage::Released, no));
+    port.wait(8 * 24 * HOUR_MS);
+    assert_eq!(alarms(&mut port), ["scanner:north-1"]);
+    assert_eq!(port.ledger.open_inspection(&id(SECOND)), None);
+    let of_leader = port
+        .commands
+        .iter()
+        .filter(|one| matches!(one.body, CommandBody::Cluster(_)) && one.body.needs() == Version::V5);
+    compare(
+        "scan-leader-commands.hex",
+        &Vec::from_iter(
+            (0..)
+                .zip(of_leader)
+                .map(|(at, one)| (format!("command-{at}"), one.clone())),
+        ),
+    );
+    port.check();
+}
+
+#[test]
+fn a_misread_number_goes_to_an_officer_with_its_candidate() {
+    let mut port = port(None);
+    let (first_leaf, first_command) = (port.leaves.len() - 1, port.commands.len() - 1);
+    declare(&mut port, BOX, "M");
+    settle(&mut port, BOX);
+    let misread = record(&port, 1, MISREAD);
+    submit(&mut port, &misread, CLEAN);
+    let (wrong, right) = (port.case(MISREAD), port.case(BOX).no);
+    assert!(wrong.stage == Stage::UnderReview && port.rule(MISREAD, Ruling::Release).is_err());
+    let candidates = port.ledger.scan_candidates(&wrong);
+    assert_eq!(
+        Vec::from_iter(candidates.iter().map(|(case, count)| (case.no, *count))),
+        [(right, Some(1))]
+    );
+    let detach = |inspection, container| ScanCommand::Detach {
+        inspection,
+        equipment: id(container),
+        scan: misread.id,
+    };
+    record_with(&mut port, right, BOX, &misread, CLEAN);
+    command(&mut port, detach(wrong.no, MISREAD));
+    assert_eq!(
+        (settle(&mut port, BOX), port.ledger.open_inspection(&id(MISREAD))),
+        (Stage::Released, None)
+    );
+    let count = port.leaves.len();
+    submit(&mut port, &misread, CLEAN);
+    assert_eq!(port.leaves.len(), count, "the gateway's retry finds it recorded");
+
+    // The release rested on that scan.
+    command(&mut port, detach(right, BOX));
+    assert_eq!(port.stage(BOX), Stage::UnderReview);
+    command(&mut port, ScanCommand::Remove("north-1".parse().unwrap()));
+    port.check();
+
+    let leaves = port.leaves[first_leaf..]
+        .iter()
+        .filter(|leaf| to_bytes(&leaf.event)[0] >= 153);
+    let leaves = Vec::from_iter(
+        (0..)
+            .zip(leaves)
+            .map(|(at, leaf)| (format!("{}-{at}", leaf.event.kind()), leaf.clone())),
+    );
+    compare("scan-leaves.hex", &leaves);
+    leaves
+        .iter()
+        .for_each(|(name, leaf)| damage::<Leaf>(name, &leaf.bytes()));
+    let commands = port.commands[first_command..]
+        .iter()
+        .filter(|one| one.body.needs() == Version::V5);
+    compare(
+        "scan-commands.hex",
+        &Vec::from_iter(
+            (0..)
+                .zip(commands)
+                .map(|(at, one)| (format!("command-{at}"), one.clone())),
+        ),
+    );
+}
+
+#[test]
+fn a_repeat_pass_on_a_lane_can_revoke_a_release() {
+    for (weight, stage) in [(CLEAN, Stage::Released), (CONTRABAND, Stage::Held)] {
+        let mut port = released(BOX);
+        let case = port.case(BOX);
+        let body = ActorBody::RecordEvidence {
+            inspection: case.no,
+            pass: case.next_scan_pass(),
+            evidence: vec![image(&port, &format!("{SCANNING}-radiography"), weight)],
+            completes_pass: true,
+        };
+        port.actor(ActorKey::Lane(SCANNING), body).unwrap();
+        assert_eq!(port.stage(BOX), stage);
+        port.check();
+    }
+}
+
+#[test]
+fn volume_and_downtime_go_by_capture_time_so_catching_up_closes_a_gap() {
+    let mut port = released(BOX);
+    port.wait(10 * HOUR_MS);
+    let figures = |port: &Port| {
+        let (scanner, now) = (port.ledger.scanners().next().unwrap(), port.ledger.now());
+        let gaps = scanner.downtime(Timestamp(0), now, now);
+        (
+            scanner.volume(Timestamp(0), now),
+            Vec::from_iter(gaps.iter().map(|gap| gap.until.millis_since(gap.from) / HOUR_MS)),
+        )
+    };
+    assert_eq!(
+        (figures(&port), alarms(&mut port)),
+        ((1, vec![9]), vec!["scanner:north-1".to_owned()])
+    );
+    let mut buffered = record(&port, 2, BOX);
+    buffered.captured_at.0 -= 8 * HOUR_MS;
+    submit(&mut port, &buffered, CLEAN);
+    assert_eq!((figures(&port), alarms(&mut port)), ((2, vec![7]), vec![]));
+}
+
+/// Every order of so many steps.
+fn orders(count: usize) -> Vec<Vec<usize>> {
+    (0..count).fold(vec![Vec::new()], |shorter, step| {
+        let insert = |order: &Vec<usize>, at| [&order[..at], &[step], &order[at..]].concat();
+        shorter
+            .iter()
+            .flat_map(|order| (0..=step).map(move |at| insert(order, at)))
+            .collect()
+    })
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { rng_seed: prop::test_runner::RngSeed::Fixed(22), ..ProptestConfig::with_cases(32) })]
+
+    /// The steps are two scans, an update of the first, and the manifest twice. The cluster may or may not act between them.
+    #[test]
+    fn scans_and_documents_give_the_same_controls_in_every_order(
+        weights in prop::array::uniform2(prop_oneof![Just(CLEAN), 12_000..18_000, 0..CONTRABAND]),
+        rule in prop::option::of(prop::sample::select(vec![Channel::DocumentCheck, Channel::Scan, Channel::Examination])),
+        selective in any::<bool>(),
+        acts in any::<[bool; 5]>(),
+    ) {
+        let mut results = std::collections::BTreeMap::new();
+        for order in orders(5) {
+            let mut port = port(selective.then(|| SelectionPolicy::with_budget(0)));
+            rule.inspect(|channel| drop(port.add_rule("", *channel)));
+            for &step in &order {
+                match step {
+                    0 | 1 => scan(&mut port, step as u8, BOX, weights[step]),
+                    2 => {
+                        let update = Scan { revision: Digest([9; 32]), ..record(&port, 0, BOX) };
+                        submit(&mut port, &update, weights[0]);
+                    }
+                    _ => declare(&mut port, BOX, "M"),
+                }
+                if acts[step] {
+                    settle(&mut port, BOX);
+                }
+            }
+            let (stage, case) = (settle(&mut port, BOX), port.case(BOX));
+            let controls = case.targeting.selection.as_ref().map(|one| one.channel());
+            prop_assert_eq!(stage == Stage::Released, gate(&port, BOX).is_empty());
+            prop_assert!(case.suspicion() == Tier::Release || stage != Stage::Released);
+            results.insert(format!("{stage} {controls:?} {} {}", case.suspicion(), case.scans.len()), order);
+        }
+        prop_assert_eq!(results.len(), 1, "{:?}", results);
+    }
+}
+
+#[test]
+fn a_terminal_hears_of_an_unannounced_container_when_it_is_stopped_or_announced() {
+    let mut port = port(None);
+    let told = |port: &Port| port.leaves.last().unwrap().event.clearance();
+    scan(&mut port, 1, BOX, CLEAN);
+    assert_eq!(told(&port), None);
+    declare(&mut port, BOX, "M");
+    assert_eq!(told(&port), Some(false));
+    scan(&mut port, 2, SECOND, CONTRABAND);
+    assert_eq!(told(&port), Some(false));
+    port.check();
+}
+
+#[test]
+fn moving_a_suspicious_scan_away_from_a_valid_number_raises_an_alarm() {
+    let mut port = released(SECOND);
+    let suspicious = record(&port, 2, BOX);
+    submit(&mut port, &suspicious, CONTRABAND);
+    let to = port.case(SECOND).no;
+    record_with(&mut port, to, SECOND, &suspicious, CONTRABAND);
+    assert!(alarms(&mut port).contains(&format!("alone:{BOX}")));
+    port.check();
+}
+
+#[test]
+fn a_repeat_pass_that_an_exit_overtakes_is_recorded_and_raises_an_alarm() {
+    let mut port = released(BOX);
+    let case = port.case(BOX);
+    port.depart(BOX).unwrap();
+    let body = ActorBody::RecordEvidence {
+        inspection: case.no,
+        pass: case.next_scan_pass(),
+        evidence: vec![image(&port, &format!("{SCANNING}-radiography"), CONTRABAND)],
+        completes_pass: true,
+    };
+    port.actor(ActorKey::Lane(SCANNING), body).unwrap();
+    assert_eq!(alarms(&mut port), [format!("late:{BOX}")]);
+    port.check();
+}

@@ -1,0 +1,44 @@
+//! The volume and the downtime of each installed scanner.
+
+use portcullis_domain::id::Timestamp;
+use portcullis_domain::ledger::{Ledger, Scanner};
+
+use crate::document::{Cell, Column, Measure, Row, Section, Unit};
+use crate::period::Period;
+
+/// The section on installed scanners; none if the port has none.
+pub fn scanners(ledger: &Ledger, period: Period, now: Timestamp) -> Option<Section> {
+    let row = |scanner: &Scanner| {
+        let gaps = scanner.downtime(period.from, period.until, now);
+        let down_ms: u64 = gaps.iter().map(|gap| gap.until.millis_since(gap.from)).sum();
+        let if_watched = |cell| if scanner.spec.quiet_ms > 0 { cell } else { Cell::Empty };
+        let cells = vec![
+            Cell::Count(scanner.volume(period.from, period.until)),
+            if_watched(Cell::Count(gaps.len() as u64)),
+            if_watched(Cell::Measure(Measure::new(down_ms as f64 / 1000.0, Unit::Seconds))),
+        ];
+        Row::new(scanner.spec.id.as_str(), scanner.spec.id.as_str(), cells)
+    };
+    let rows = Vec::from_iter(ledger.scanners().map(row));
+    (!rows.is_empty()).then(|| Section {
+        id: "scanners".to_owned(),
+        title: "Installed scanners".to_owned(),
+        notes: vec!["All scanners of the port, by whole hours of capture time, for at most 400 days.".to_owned()],
+        columns: vec![
+            Column::new(
+                "scans",
+                "Scans",
+                "Records of the scanner, each counted once for all its containers and updates.",
+            ),
+            Column::new(
+                "outages",
+                "Outages",
+                "Runs of hours without a scan that reach the scanner's quiet limit.",
+            ),
+            Column::new("downtime", "Downtime", "The total length of those outages."),
+        ],
+        label: "Scanner".to_owned(),
+        rows,
+        chart: None,
+    })
+}

@@ -1,0 +1,71 @@
+//! Recorded readings as evidence, by the interpreters that a lane runs.
+
+use portcullis_detectors::radiography::ImageWeighing;
+use portcullis_detectors::{Declared, Interpreter, Trajectory};
+use portcullis_domain::evidence::{Ability, Evidence, Modality, ReadingRange};
+use portcullis_domain::id::{DeviceId, Digest, SampleNo, Timestamp};
+use portcullis_domain::reading::ReadingContent;
+
+/// Readings with the sample numbers that a device would give them.
+pub fn numbered(readings: &[ReadingContent]) -> impl Iterator<Item = (SampleNo, &ReadingContent)> {
+    let mut sample = 0;
+    readings.iter().map(move |content| {
+        sample += u32::from(!content.precedes_pass());
+        (SampleNo(sample), content)
+    })
+}
+
+/// What the readings of one sensor say; none if they say nothing.
+pub fn sensor_evidence(
+    modality: Modality,
+    readings: impl IntoIterator<Item = (SampleNo, impl std::borrow::Borrow<ReadingContent>)>,
+    declared: Declared<'_>,
+    images: &ImageWeighing,
+    at: Timestamp,
+) -> Option<Evidence> {
+    let mut interpreter = Interpreter::new(modality).weighing_images(images.clone());
+    let mut known = Trajectory::default();
+    let mut last = SampleNo(0);
+    for (sample, content) in readings {
+        let content = content.borrow();
+        if let ReadingContent::SourceDocument(document) = content {
+            document
+                .findings
+                .iter()
+                .for_each(|finding| known.note(last, finding.clone()));
+        } else if content.precedes_pass() {
+            interpreter.take_prelude(content);
+        } else {
+            last = sample;
+            if let Some(next) = interpreter.push(content, declared) {
+                known.learn(sample, next, Ability::Clear);
+            }
+        }
+    }
+    if let Some(whole) = interpreter.finish(declared) {
+        known.learn(last, whole, Ability::Clear);
+    }
+    evidence_of(&known, modality, interpreter.version(), at)
+}
+
+/// A trajectory as evidence whose readings are not stored; none if it is empty.
+pub fn evidence_of(known: &Trajectory, modality: Modality, version: &str, at: Timestamp) -> Option<Evidence> {
+    known.latest()?;
+    let device = DeviceId::new(modality.as_str()).ok().filter(|_| modality.is_measured());
+    Some(Evidence {
+        modality,
+        readings: device.map(|device| ReadingRange {
+            device,
+            boot: 1,
+            first: 1,
+            last: 1,
+        }),
+        // The readings are not stored.
+        digest: Digest([0; 32]),
+        interpreter: version.to_owned(),
+        score: None,
+        captured_at: at,
+        findings: known.findings().to_vec(),
+        steps: known.steps().to_vec(),
+    })
+}

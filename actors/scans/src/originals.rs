@@ -1,0 +1,283 @@
+//! The original files of one record, and what they say about each of its containers.
+
+use portcullis_detectors::radiography::{ImageWeighing, SizeType};
+use portcullis_detectors::{Declared, n42};
+use portcullis_domain::evidence::{Ability, EVIDENCE_FINDINGS_MAX, Evidence, Modality, Noted};
+use portcullis_domain::finding::{Finding, FindingCode};
+use portcullis_domain::fusion::{Case, FusionRule};
+use portcullis_domain::id::{SampleNo, Timestamp};
+use portcullis_domain::manifest::Manifest;
+use portcullis_domain::policy::{Policy, Tier};
+use portcullis_domain::reading::{ImageStrip, ReadingContent};
+use portcullis_domain::scan::{FileKind, Fingerprint, Order, Setup};
+
+use crate::recording::{Background, Recording};
+use crate::scan_file::{Geometry, Scan, ScanError, ends_early, two_pages};
+use crate::{fingerprint, numbered, sensor_evidence, trailer};
+
+/// A container of at least this length does not share a trailer, in millimetres.
+const LONG_MM: f64 = 9_000.0;
+
+/// The decoded images and portal records of one record.
+#[derive(Debug)]
+pub struct Originals {
+    setup: Setup,
+    /// Each with its low energy, if it has one.
+    images: Vec<(Scan, Option<Scan>)>,
+    passes: Vec<Recording>,
+    /// About the files that could not be used.
+    pub findings: Vec<Finding>,
+}
+
+/// One container of a record, and what its part is judged by.
+#[derive(Debug, Clone, Copy)]
+pub struct Subject<'a> {
+    /// Its number and manifest.
+    pub declared: Declared<'a>,
+    /// The same for the other container on the trailer, if its goods are declared.
+    pub neighbour: Option<Declared<'a>>,
+    /// Its position in the record, from 0.
+    pub position: u8,
+    /// How many containers share the record.
+    pub containers: u8,
+    /// Decides which of several parts or files is the most suspicious.
+    pub policy: &'a Policy,
+    /// The policy's image model.
+    pub images: &'a ImageWeighing,
+    /// The capture time.
+    pub at: Timestamp,
+}
+
+/// What one sensor says about a container.
+#[derive(Debug)]
+pub struct Measured {
+    /// Its digest and reading range are still to be set.
+    pub evidence: Evidence,
+    /// What officers and external algorithms get to see.
+    pub readings: Vec<ReadingContent>,
+}
+
+/// Whether a file of this kind lacks its end, as while it is being written.
+pub fn is_incomplete(kind: FileKind, bytes: &[u8]) -> bool {
+    match kind {
+        FileKind::Image | FileKind::LowEnergyImage => ends_early(bytes),
+        FileKind::Portal | FileKind::Background => n42::read(bytes).is_err(),
+        FileKind::Raw | FileKind::Photo | FileKind::Record => bytes.is_empty(),
+    }
+}
+
+impl Originals {
+    /// Decodes the files that the interpreters read, each given with its position in the record.
+    pub fn read(files: &[(usize, FileKind, &[u8])], setup: Setup) -> Self {
+        let mut read = Self {
+            setup,
+            images: Vec::new(),
+            passes: Vec::new(),
+            findings: Vec::new(),
+        };
+        let of = |wanted| files.iter().filter(move |(_, kind, _)| *kind == wanted);
+        for &(at, _, bytes) in of(FileKind::Image) {
+            let image = read.image(bytes);
+            let image = read.noted(at, image);
+            read.images.extend(image);
+        }
+        for &(at, _, bytes) in of(FileKind::LowEnergyImage) {
+            let paired = read.pair(bytes);
+            read.noted(at, paired);
+        }
+        let mut background = None;
+        for &(at, _, bytes) in of(FileKind::Background) {
+            background = read
+                .noted(at, Background::read(bytes))
+                .map(|one| (at, one))
+                .or(background);
+        }
+        for &(at, _, bytes) in of(FileKind::Portal) {
+            let Some(pass) = read.noted(at, Recording::read(bytes)) else {
+                continue;
+            };
+            let against = background.clone().map(|(at, one)| (at, pass.clone().against(one)));
+            let against = against.and_then(|(at, result)| read.noted(at, result));
+            read.passes.push(against.unwrap_or(pass));
+        }
+        read
+    }
+
+    fn noted<T>(&mut self, position: usize, result: Result<T, impl ToString>) -> Option<T> {
+        let field = format!("file {}", position + 1);
+        let note = |why: String| {
+            self.findings
+                .push(Finding::new(FindingCode::ScanUnreadable, field, why))
+        };
+        result.map_err(|error| error.to_string()).map_err(note).ok()
+    }
+
+    fn image(&self, bytes: &[u8]) -> Result<(Scan, Option<Scan>), ScanError> {
+        let pages = self.setup.low_endpoint_kev.and_then(|_| two_pages(bytes));
+        let Some([first, second]) = pages else {
+            let scan = Scan::read(bytes)?;
+            return scan.check(&self.geometry("")).map(|()| (scan, None));
+        };
+        let (mut high, mut low) = (Scan::read(&first)?, Scan::read(&second)?);
+        // Steel and cargo let less of the low beam through.
+        let light = |scan: &Scan| scan.pixels.iter().map(|pixel| u64::from(*pixel)).sum::<u64>();
+        if light(&high) < light(&low) {
+            std::mem::swap(&mut high, &mut low);
+        }
+        if (high.width, high.height) != (low.width, low.height) {
+            return Err(ScanError::SeveralImages);
+        }
+        high.check(&self.geometry("")).map(|()| (high, Some(low)))
+    }
+
+    fn pair(&mut self, bytes: &[u8]) -> Result<(), String> {
+        if self.setup.low_endpoint_kev.is_none() {
+            return Err("the energy of the low beam is not configured; set energies_mev for this scanner".to_owned());
+        }
+        let low = Scan::read(bytes).map_err(|error| error.to_string())?;
+        match self.images.first_mut() {
+            Some((high, place @ None)) if (high.width, high.height) == (low.width, low.height) => *place = Some(low),
+            _ => return Err("the low-energy image has no high-energy image of the same size".to_owned()),
+        }
+        Ok(())
+    }
+
+    fn geometry(&self, size_type: &str) -> Geometry {
+        Geometry {
+            size_type: Some(size_type.to_owned()),
+            column_um: self.setup.column_um,
+            row_um: self.setup.row_um,
+            container_rows: None,
+            endpoint_kev: self.setup.endpoint_kev,
+        }
+    }
+
+    /// That of the first image.
+    pub fn fingerprint(&self) -> Option<Fingerprint> {
+        fingerprint::of(&self.images.first()?.0)
+    }
+
+    /// How many containers the first image shows, up to two.
+    pub fn containers_shown(&self) -> usize {
+        self.images.first().map_or(0, |(scan, _)| scan.containers())
+    }
+
+    /// Sets the order to unknown, as when the record names fewer containers than the image shows.
+    pub fn forget_order(&mut self) {
+        self.setup.order = Order::Unknown;
+    }
+
+    /// How the images are read.
+    pub fn setup(&self) -> Setup {
+        self.setup
+    }
+
+    /// One result for each sensor. Of several files the most suspicious counts, so that a clean one cannot outweigh it.
+    pub fn measure(&self, subject: &Subject<'_>) -> Vec<Measured> {
+        let severity = |one: &Measured| subject.severity(&one.evidence);
+        let images = self
+            .images
+            .iter()
+            .filter_map(|image| self.measure_image(image, subject));
+        // A portal cannot tell the containers of a trailer apart.
+        let passes = self.passes.iter().filter_map(|pass| {
+            let readings = pass.clone().into_readings();
+            let evidence = subject.evidence(Modality::Radiation, &readings, subject.declared)?;
+            Some(Measured { evidence, readings })
+        });
+        let worst = [images.max_by_key(severity), passes.max_by_key(severity)];
+        worst.into_iter().flatten().collect()
+    }
+
+    fn measure_image(&self, (scan, low): &(Scan, Option<Scan>), subject: &Subject<'_>) -> Option<Measured> {
+        let low = low.as_ref().zip(self.setup.low_endpoint_kev);
+        let size_type = subject.declared.manifest.size_type.as_str();
+        let strips = |size_type| scan.strips_with(&self.geometry(size_type), low).ok();
+        let readings = |strips: &[ImageStrip]| {
+            let strips = strips.iter().cloned().map(ReadingContent::ImageStrip);
+            Vec::from_iter(scan.prelude().into_iter().chain(strips))
+        };
+        let judged =
+            |strips: &[ImageStrip], declared| subject.evidence(Modality::Radiography, &readings(strips), declared);
+        let measured = |strips: &[ImageStrip], evidence| Measured {
+            evidence,
+            readings: readings(strips),
+        };
+
+        // The post in the middle of a long container can look like the joint of two.
+        let is_long = SizeType(size_type).length_mm().is_some_and(|mm| mm >= LONG_MM);
+        if subject.containers == 1 || (subject.containers == 2 && is_long) {
+            let whole = strips(size_type).or_else(|| strips(""))?;
+            return Some(measured(&whole, judged(&whole, subject.declared)?));
+        }
+        let whole = strips("")?;
+        let Some(parts) = trailer::parts(&whole).filter(|_| subject.containers == 2) else {
+            let undeclared = Declared {
+                manifest: &Manifest::default(),
+                ..subject.declared
+            };
+            let mut evidence = judged(&whole, undeclared)?;
+            evidence
+                .steps
+                .iter_mut()
+                .for_each(|step| step.ability = Ability::Shielded);
+            let why = format!("its {} containers could not be told apart", subject.containers);
+            return Some(measured(&whole, shared(evidence, why)));
+        };
+        if self.setup.order != Order::Unknown {
+            let is_right = (self.setup.order == Order::LeftToRight) == (subject.position == 1);
+            let (own, side) = (&parts[usize::from(is_right)], if is_right { "right" } else { "left" });
+            let why = format!("this container is the {side} one");
+            return Some(measured(own, shared(judged(own, subject.declared)?, why)));
+        }
+        // Each part has to fit one of the two manifests. In the order that fits better, the worse part counts for both containers.
+        let severity = |evidence: &Evidence| subject.severity(evidence);
+        let worse = |own: usize| {
+            let other = subject.neighbour.unwrap_or(subject.declared);
+            let both = [judged(&parts[1 - own], other)?, judged(&parts[own], subject.declared)?];
+            both.into_iter().max_by_key(severity)
+        };
+        let orders = 0..if subject.neighbour.is_some() { 2 } else { 1 };
+        let evidence = orders.filter_map(worse).min_by_key(severity)?;
+        let why = "their order is unknown, so the more suspicious part counts for both".to_owned();
+        Some(measured(&whole, shared(evidence, why)))
+    }
+}
+
+fn shared(mut evidence: Evidence, detail: String) -> Evidence {
+    let finding = Finding::new(FindingCode::SharedImage, "image", detail);
+    if evidence.findings.len() < EVIDENCE_FINDINGS_MAX {
+        let sample = SampleNo(0);
+        evidence.findings.insert(0, Noted { sample, finding });
+    }
+    evidence
+}
+
+impl Subject<'_> {
+    fn evidence(&self, modality: Modality, readings: &[ReadingContent], declared: Declared<'_>) -> Option<Evidence> {
+        sensor_evidence(modality, numbered(readings), declared, self.images, self.at)
+    }
+
+    /// Orders evidence by its verdict, then by how little it saw, then by its highest weight.
+    fn severity(&self, evidence: &Evidence) -> (Tier, Option<(Ability, Option<i32>)>) {
+        let unrequired = Policy {
+            required: Vec::new(),
+            ..self.policy.clone()
+        };
+        let case = Case {
+            manifest: self.declared.manifest,
+            evidence: &[evidence],
+            passes: 0,
+            now: self.at,
+            adrift: &[],
+            findings: &[],
+        };
+        let total = evidence
+            .total()
+            .map(|step| (step.ability, step.weights.0.into_iter().max()));
+        (FusionRule::AllEvidence.judge(&unrequired, &case).tier, total)
+    }
+}
+
+#[cfg(test)]
+mod tests;

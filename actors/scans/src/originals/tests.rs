@@ -1,0 +1,239 @@
+use std::io::Cursor;
+use std::path::{Path, PathBuf};
+
+use image::{DynamicImage, GenericImage as _, GrayImage, ImageFormat, Luma, imageops};
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::policy::FindingRule;
+use portcullis_test_support::Missing;
+
+use super::*;
+
+fn sample(name: &str) -> Vec<u8> {
+    std::fs::read(
+        Path::new(env!("CARGO_MANIFEST_DIR"))
+            .join("../../docs/samples")
+            .join(name),
+    )
+    .unwrap()
+}
+
+/// The real scans of a set, or of all sets, in the order of their labels.
+fn real(set: &str) -> Option<Vec<Vec<u8>>> {
+    let folder = PathBuf::from(std::env::var_os("PORTCULLIS_TEST_DATA").unwrap_or_default()).join("scans");
+    let Ok(labels) = std::fs::read_to_string(folder.join("labels.csv")) else {
+        Missing::OutsideData.skip("scans/labels.csv");
+        return None;
+    };
+    let rows = labels.lines().skip(1).map(|row| Vec::from_iter(row.split(',')));
+    let rows = rows.filter(|row| set.is_empty() || row[3] == set);
+    Some(rows.map(|row| std::fs::read(folder.join(row[0])).unwrap()).collect())
+}
+
+fn grey(bytes: &[u8]) -> GrayImage {
+    image::load_from_memory(bytes).unwrap().into_luma8()
+}
+
+fn encoded(image: GrayImage, format: ImageFormat) -> Vec<u8> {
+    let mut bytes = Cursor::new(Vec::new());
+    DynamicImage::from(image).write_to(&mut bytes, format).unwrap();
+    bytes.into_inner()
+}
+
+fn of_images(images: &[&[u8]], setup: Setup) -> Originals {
+    Originals::read(
+        &Vec::from_iter((0..).zip(images).map(|(at, bytes)| (at, FileKind::Image, *bytes))),
+        setup,
+    )
+}
+
+/// What the files say about the container at a position, given whether each container is declared empty.
+fn measure(originals: &Originals, empty: &[bool], position: usize) -> Vec<Measured> {
+    let manifests = Vec::from_iter(empty.iter().map(|empty| Manifest {
+        empty: *empty,
+        ..Manifest::default()
+    }));
+    let equipment = &EquipmentId::new("MSKU1234565").unwrap();
+    let declared = |manifest| Declared { manifest, equipment };
+    let (code, tier) = (FindingCode::LoadInEmpty, Tier::Review);
+    originals.measure(&Subject {
+        declared: declared(&manifests[position]),
+        neighbour: manifests.get(1 - position).map(declared),
+        position: position as u8,
+        containers: empty.len() as u8,
+        policy: &Policy {
+            findings: vec![FindingRule { code, tier }],
+            ..Policy::first()
+        },
+        images: &ImageWeighing::default(),
+        at: Timestamp(1),
+    })
+}
+
+fn has(measured: &Measured, code: FindingCode) -> bool {
+    measured.evidence.findings.iter().any(|one| one.finding.code == code)
+}
+
+#[test]
+fn a_load_in_one_of_two_real_containers_counts_for_its_owner_or_for_both() {
+    let Some(scans) = real("two") else { return };
+    let finds = |bytes: &[u8], order, empty: [bool; 2]| {
+        let originals = of_images(
+            &[bytes],
+            Setup {
+                order,
+                ..Setup::default()
+            },
+        );
+        [0, 1].map(|position| has(&measure(&originals, &empty, position)[0], FindingCode::LoadInEmpty))
+    };
+    assert_eq!(finds(&scans[0], Order::LeftToRight, [true; 2]), [false; 2]);
+    let mut image = grey(&scans[0]);
+    let (width, height) = image.dimensions();
+    let load = GrayImage::from_fn(width / 8, height / 4, |x, y| {
+        Luma([60 + ((x / 9 + y / 9) % 3) as u8 * 9])
+    });
+    image.copy_from(&load, width * 47 / 100, height * 2 / 5).unwrap();
+    let loaded_right = encoded(image, ImageFormat::Png);
+    assert_eq!(finds(&loaded_right, Order::LeftToRight, [true; 2]), [false, true]);
+    assert_eq!(finds(&loaded_right, Order::RightToLeft, [true; 2]), [true, false]);
+    assert_eq!(finds(&loaded_right, Order::Unknown, [true; 2]), [true; 2]);
+    for declared in [[true, false], [false, true]] {
+        assert_eq!(
+            finds(&loaded_right, Order::Unknown, declared),
+            [false; 2],
+            "one load is declared"
+        );
+    }
+}
+
+#[test]
+fn containers_that_cannot_be_told_apart_count_as_not_seen() {
+    let originals = of_images(&[&sample("honest.png")], Setup::default());
+    let ability = |empty: &[bool]| measure(&originals, empty, 0)[0].evidence.total().unwrap().ability;
+    assert!(ability(&[false]) < Ability::Shielded && ability(&[false; 2]) == Ability::Shielded);
+}
+
+#[test]
+fn a_clean_image_does_not_outweigh_a_suspicious_one_of_the_same_record() {
+    let (honest, hidden) = (sample("honest.png"), sample("hidden.png"));
+    let evidence = |images: &[&[u8]]| {
+        measure(&of_images(images, Setup::default()), &[false], 0)
+            .remove(0)
+            .evidence
+    };
+    let alone = evidence(&[&hidden]);
+    assert_ne!(evidence(&[&honest]), alone);
+    assert_eq!(
+        [evidence(&[&honest, &hidden]), evidence(&[&hidden, &honest])],
+        [alone.clone(), alone]
+    );
+}
+
+#[test]
+fn a_truncated_image_is_reported_and_the_portal_record_beside_it_still_counts() {
+    let (jpeg, n42) = (
+        encoded(grey(&sample("honest.png")), ImageFormat::Jpeg),
+        sample("caesium.n42"),
+    );
+    let files = [
+        (0, FileKind::Image, &jpeg[..jpeg.len() * 9 / 10]),
+        (1, FileKind::Portal, &n42[..]),
+    ];
+    assert_eq!(files.map(|(_, kind, bytes)| is_incomplete(kind, bytes)), [true, false]);
+    let originals = Originals::read(&files, Setup::default());
+    assert!(matches!(&originals.findings[..], [one] if one.field == "file 1" && one.detail.contains("truncated")));
+    assert!(matches!(&measure(&originals, &[false], 0)[..], [one] if has(one, FindingCode::GammaAlarm)));
+}
+
+/// An uncompressed 8-bit TIFF file with these pages.
+fn tiff(pages: &[&GrayImage]) -> Vec<u8> {
+    let (mut bytes, mut link) = (b"II*\0\0\0\0\0".to_vec(), 4);
+    for page in pages {
+        let (start, (width, height)) = (bytes.len() as u32, page.dimensions());
+        bytes.extend(page.as_raw());
+        let directory = (bytes.len() as u32).to_le_bytes();
+        bytes[link..link + 4].copy_from_slice(&directory);
+        let tags = [
+            (256_u16, width),
+            (257, height),
+            (258, 8),
+            (259, 1),
+            (262, 1),
+            (273, start),
+            (278, height),
+            (279, width * height),
+        ];
+        bytes.extend((tags.len() as u16).to_le_bytes());
+        for (tag, value) in tags {
+            bytes.extend([&tag.to_le_bytes()[..], &[4, 0, 1, 0, 0, 0], &value.to_le_bytes()].concat());
+        }
+        link = bytes.len();
+        bytes.extend([0; 4]);
+    }
+    bytes
+}
+
+#[test]
+fn two_energies_come_from_two_files_or_two_pages_but_only_if_configured() {
+    let high = grey(&sample("honest.png"));
+    let mut low = high.clone();
+    low.pixels_mut()
+        .for_each(|Luma([value])| *value = (255.0 * (f64::from(*value) / 255.0).powf(1.2)) as u8);
+    let setup = Setup {
+        endpoint_kev: Some(9_000),
+        low_endpoint_kev: Some(6_000),
+        ..Setup::default()
+    };
+    let readings = |originals: Originals| measure(&originals, &[false], 0).remove(0).readings;
+    let (high_file, low_file) = (tiff(&[&high]), tiff(&[&low]));
+    let files = [
+        (0, FileKind::Image, &high_file[..]),
+        (1, FileKind::LowEnergyImage, &low_file[..]),
+    ];
+    let expected = readings(Originals::read(&files, setup));
+    let ReadingContent::ImageStrip(strip) = &expected[expected.len() / 2] else {
+        panic!()
+    };
+    let light = |at: usize| {
+        strip.energies[at]
+            .pixels
+            .iter()
+            .map(|pixel| u64::from(*pixel))
+            .sum::<u64>()
+    };
+    assert!(strip.energies.iter().map(|one| one.endpoint_kev).eq([6_000, 9_000]) && light(0) < light(1));
+    for pages in [[&high, &low], [&low, &high]] {
+        assert!(readings(of_images(&[&tiff(&pages)], setup)) == expected);
+        assert!(
+            of_images(&[&tiff(&pages)], Setup::default()).findings[0]
+                .detail
+                .contains("more than one page")
+        );
+    }
+    assert!(
+        Originals::read(&files, Setup::default()).findings[0]
+            .detail
+            .contains("energies_mev")
+    );
+}
+
+#[test]
+fn real_scans_differ_from_each_other_and_match_their_copies() {
+    let Some(scans) = real("") else { return };
+    let print = |bytes: &[u8]| fingerprint::of(&Scan::read(bytes).unwrap()).unwrap();
+    let prints = Vec::from_iter(scans.iter().step_by(4).map(|bytes| print(bytes)));
+    for (at, one) in prints.iter().enumerate() {
+        assert!(!prints[..at].iter().any(|other| other.matches(one)), "scan {at}");
+    }
+    for bytes in scans.iter().step_by(60) {
+        let image = grey(bytes);
+        let half = imageops::thumbnail(&image, image.width() / 2, image.height() / 2);
+        for copy in [encoded(image, ImageFormat::Jpeg), encoded(half, ImageFormat::Pnm)] {
+            assert!(
+                print(&copy).matches(&print(bytes)),
+                "{}",
+                print(&copy).distance(&print(bytes))
+            );
+        }
+    }
+}

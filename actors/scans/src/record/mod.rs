@@ -1,0 +1,249 @@
+//! A scanner's record in XML or JSON. A mapping says where each value is; two layouts are built in.
+
+mod path;
+mod tree;
+
+use std::collections::BTreeSet;
+use std::sync::LazyLock;
+
+use jiff::tz::TimeZone;
+use portcullis_domain::scan::FileKind;
+use serde::Deserialize;
+
+use self::path::Path;
+use self::tree::Node;
+
+/// The largest record, in bytes.
+pub const RECORD_BYTES_MAX: usize = 1 << 20;
+
+static BUILT_IN: LazyLock<[Mapping; 2]> = LazyLock::new(|| {
+    let texts = [
+        include_str!("../../layouts/dataform.toml"),
+        include_str!("../../layouts/manifest.toml"),
+    ];
+    texts.map(|text| Mapping::parse(text).unwrap_or_else(|why| unreachable!("a built-in layout: {why}")))
+});
+
+/// Why a file gives no record. The messages quote no values, because those may be personal data.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum RecordError {
+    /// It is past the limit.
+    #[error("the record is larger than {} MiB", RECORD_BYTES_MAX >> 20)]
+    TooLarge,
+    /// It is neither XML nor JSON, or lacks its end.
+    #[error("the record cannot be parsed: {0}")]
+    Malformed(String),
+    /// No mapping finds anything in it.
+    #[error("the record has an unknown layout; write a mapping for it, as in docs/scanners.md")]
+    UnknownLayout,
+}
+
+/// Where the values of a record are. `docs/scanners.md` describes the keys.
+#[derive(Debug, Clone, Default, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct Mapping {
+    root: Option<String>,
+    id: Option<Path>,
+    time: Option<Path>,
+    time_format: Option<String>,
+    time_zone: Option<String>,
+    containers: Vec<Path>,
+    plates: Vec<Path>,
+    staff: Vec<Path>,
+    images: Vec<Path>,
+    low_energy_images: Vec<Path>,
+    backgrounds: Vec<Path>,
+    files: Vec<Path>,
+    alarms: Vec<Path>,
+    failures: Vec<Path>,
+}
+
+/// What a record says. Each list is in document order, without repetitions.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Record {
+    /// The scanner's own id of the scan.
+    pub id: Option<String>,
+    /// The capture time, in milliseconds since 1970.
+    pub captured_at_ms: Option<u64>,
+    /// The numbers as written.
+    pub containers: Vec<String>,
+    /// Licence plates.
+    pub plates: Vec<String>,
+    /// Names and logins.
+    pub staff: Vec<String>,
+    /// The names of its files as written. They may be paths.
+    pub files: Vec<(String, FileKind)>,
+    /// The vendor's alarms.
+    pub alarms: Vec<String>,
+    /// The vendor's algorithms that failed.
+    pub failures: Vec<String>,
+    /// What could not be read.
+    pub problems: Vec<String>,
+}
+
+impl Mapping {
+    /// Reads a mapping file.
+    ///
+    /// # Errors
+    /// When a key is unknown, or a path or the time zone is invalid.
+    pub fn parse(text: &str) -> Result<Self, String> {
+        let mapping: Self = toml::from_str(text).map_err(|error| error.to_string().trim_end().to_owned())?;
+        if mapping.time.is_none() && (mapping.time_format.is_some() || mapping.time_zone.is_some()) {
+            return Err("time_format and time_zone need the key time".to_owned());
+        }
+        if let Some(zone) = mapping.time_zone.as_ref().filter(|zone| TimeZone::get(zone).is_err()) {
+            return Err(format!(
+                "time_zone: {zone:?} is unknown; use a name such as Europe/Berlin"
+            ));
+        }
+        Ok(mapping)
+    }
+
+    /// None if the record has another layout.
+    fn apply(&self, root: &Node) -> Option<Record> {
+        if self.root.as_ref().is_some_and(|name| !matches(name, &root.name)) {
+            return None;
+        }
+        let values = |paths: &[Path], text: fn(&Node) -> String| -> Vec<String> {
+            let mut seen = BTreeSet::new();
+            let all = paths.iter().flat_map(|path| path.select(root)).map(text);
+            all.filter(|value| seen.insert(value.clone())).collect()
+        };
+        let texts = |paths: &[Path]| values(paths, |node| node.text.clone());
+        // A bare flag such as "1" means nothing without its name.
+        let named = |paths: &[Path]| {
+            values(paths, |node| {
+                format!("{} {}", node.name.trim_start_matches('@'), node.text)
+            })
+        };
+        let mut record = Record {
+            id: texts(self.id.as_slice()).into_iter().next(),
+            containers: texts(&self.containers),
+            plates: texts(&self.plates),
+            staff: texts(&self.staff),
+            alarms: named(&self.alarms),
+            failures: named(&self.failures),
+            ..Record::default()
+        };
+        let roles = [
+            (&self.low_energy_images, Some(FileKind::LowEnergyImage)),
+            (&self.images, Some(FileKind::Image)),
+            (&self.backgrounds, Some(FileKind::Background)),
+            (&self.files, None),
+        ];
+        let mut seen = BTreeSet::new();
+        for (paths, role) in roles {
+            for name in texts(paths).into_iter().filter(|name| seen.insert(name.clone())) {
+                let kind = match (role, kind_of(&name)) {
+                    (Some(FileKind::Background), _) => FileKind::Background,
+                    (Some(role), FileKind::Image) => role,
+                    (None, FileKind::Image) => FileKind::Photo,
+                    (_, kind) => kind,
+                };
+                record.files.push((name, kind));
+            }
+        }
+        let time = texts(self.time.as_slice()).into_iter().next();
+        if record == Record::default() && time.is_none() {
+            return None;
+        }
+        if self.time.is_some() {
+            let time = time
+                .ok_or("the record has no capture time")
+                .and_then(|text| self.time_of(&text));
+            record.problems.extend(time.err().map(str::to_owned));
+            record.captured_at_ms = time.ok();
+        }
+        Some(record)
+    }
+
+    fn time_of(&self, text: &str) -> Result<u64, &'static str> {
+        let unreadable = "the capture time cannot be read; set time_format in the mapping";
+        let (exact, local) = match &self.time_format {
+            Some(format) => {
+                let parts = jiff::fmt::strtime::parse(format, text).map_err(|_| unreadable)?;
+                (parts.to_timestamp().ok(), parts.to_datetime().ok())
+            }
+            None => (text.parse().ok(), text.parse().ok()),
+        };
+        let moment: jiff::Timestamp = match (exact, local) {
+            (Some(exact), _) => exact,
+            (None, None) => return Err(unreadable),
+            (None, Some(local)) => {
+                let zone = self.time_zone.as_ref().and_then(|zone| TimeZone::get(zone).ok());
+                let zone = zone.ok_or("the capture time has no zone; set time_zone in the mapping")?;
+                zone.to_timestamp(local).map_err(|_| unreadable)?
+            }
+        };
+        let ms = u64::try_from(moment.as_millisecond()).ok();
+        // Devices write 1970 or 0001 for a clock that was never set.
+        ms.filter(|ms| *ms >= 100_000_000_000)
+            .ok_or("the capture time is implausible; check the scanner's clock")
+    }
+}
+
+impl Record {
+    /// Reads a record through a mapping, or else as one of the built-in layouts.
+    ///
+    /// # Errors
+    /// When it is too large, malformed, or of an unknown layout.
+    pub fn read(bytes: &[u8], mapping: Option<&Mapping>) -> Result<Self, RecordError> {
+        let root = Node::read(bytes)?;
+        let mut mappings = mapping.into_iter().chain(&*BUILT_IN);
+        mappings
+            .find_map(|one| one.apply(&root))
+            .ok_or(RecordError::UnknownLayout)
+    }
+}
+
+/// What a file holds, by its extension. Every picture counts as [`FileKind::Image`].
+pub fn kind_of(name: &str) -> FileKind {
+    let name = name.to_ascii_lowercase();
+    match name.trim_end_matches(".gz").rsplit('.').next() {
+        Some("jpg" | "jpeg" | "png" | "pgm" | "tif" | "tiff" | "bmp" | "webp") => FileKind::Image,
+        Some("n42") => FileKind::Portal,
+        Some("xml" | "json" | "txt" | "csv") => FileKind::Record,
+        _ => FileKind::Raw,
+    }
+}
+
+/// The container numbers in a file name: three letters, U, and seven digits, which separators may divide. Check digits may be wrong.
+pub fn numbers_in(name: &str) -> Vec<String> {
+    let bytes = name.to_ascii_uppercase().into_bytes();
+    let number_at = |start: usize| {
+        let (owner, rest) = bytes[start..].split_first_chunk::<4>()?;
+        let serial = rest
+            .iter()
+            .take(9)
+            .enumerate()
+            .filter(|(_, byte)| !b" -_".contains(byte));
+        let serial = Vec::from_iter(serial.take(7));
+        let is_number = owner.iter().all(u8::is_ascii_alphabetic)
+            && owner[3] == b'U'
+            && serial.len() == 7
+            && serial.iter().all(|(_, byte)| byte.is_ascii_digit())
+            && !rest.get(serial[6].0 + 1).is_some_and(u8::is_ascii_digit);
+        let characters = owner.iter().chain(serial.iter().map(|(_, byte)| *byte));
+        is_number.then(|| characters.map(|byte| char::from(*byte)).collect::<String>())
+    };
+    let mut numbers = Vec::from_iter((0..bytes.len()).filter_map(number_at));
+    numbers.dedup();
+    numbers
+}
+
+/// Whether a text matches a pattern, in which `*` stands for any characters. ASCII case is ignored.
+pub fn matches(pattern: &str, text: &str) -> bool {
+    let Some((first, rest)) = pattern.split_once('*') else {
+        return pattern.eq_ignore_ascii_case(text);
+    };
+    let (rest, text) = (rest.to_ascii_lowercase(), text.to_ascii_lowercase());
+    let (middle, last) = rest.rsplit_once('*').unwrap_or(("", &rest));
+    let inner = text
+        .strip_prefix(&first.to_ascii_lowercase())
+        .and_then(|text| text.strip_suffix(last));
+    let after = |text, part| str::split_once(text, part).map(|(_, after)| after);
+    inner.is_some_and(|inner| middle.split('*').try_fold(inner, after).is_some())
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,108 @@
+//! A subset of XPath: `a/b`, `//b`, `a/@b`, `*`, and predicates such as `[@type=x]`, `[b!=x]` and `[.=x*]`. Case is ignored.
+
+use serde::Deserialize;
+
+use super::matches;
+use super::tree::Node;
+
+/// Selects nodes below the root of a record.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(try_from = "String")]
+pub(super) struct Path(Vec<Step>);
+
+#[derive(Debug, Clone)]
+struct Step {
+    at_any_depth: bool,
+    name: String,
+    predicates: Vec<Predicate>,
+}
+
+/// A child that is missing counts as empty.
+#[derive(Debug, Clone)]
+struct Predicate {
+    child: String,
+    equal: bool,
+    value: String,
+}
+
+impl TryFrom<String> for Path {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        let wrong = || format!("{text:?} is not a path such as a/b, //b/@c or //b[@type=x]; it starts below the root");
+        let (mut rest, mut steps) = (text.trim(), Vec::new());
+        while !rest.is_empty() || steps.is_empty() {
+            let at_any_depth = rest.starts_with("//");
+            rest = match (at_any_depth, steps.is_empty()) {
+                (true, _) => &rest[2..],
+                (false, true) => rest,
+                (false, false) => rest.strip_prefix('/').ok_or_else(wrong)?,
+            };
+            let name;
+            (name, rest) = rest.split_at(rest.find(['/', '[']).unwrap_or(rest.len()));
+            let mut predicates = Vec::new();
+            while let Some(inside) = rest.strip_prefix('[') {
+                let predicate;
+                (predicate, rest) = inside.split_once(']').ok_or_else(wrong)?;
+                let (child, value) = predicate.split_once('=').ok_or_else(wrong)?;
+                predicates.push(Predicate {
+                    child: child.trim_end_matches('!').trim().to_owned(),
+                    equal: !child.ends_with('!'),
+                    value: value.trim().trim_matches(['\'', '"']).to_owned(),
+                });
+            }
+            if name.is_empty() || name.contains([']', '(']) || name.starts_with('.') {
+                return Err(wrong());
+            }
+            steps.push(Step {
+                at_any_depth,
+                name: name.to_owned(),
+                predicates,
+            });
+        }
+        Ok(Self(steps))
+    }
+}
+
+impl Step {
+    fn takes(&self, node: &Node) -> bool {
+        let holds = |predicate: &Predicate| {
+            let mut children = node.children.iter();
+            let child = children.find(|child| matches(&predicate.child, &child.name));
+            let text = match predicate.child.as_str() {
+                "." => &node.text,
+                _ => child.map_or("", |child| &child.text),
+            };
+            matches(&predicate.value, text) == predicate.equal
+        };
+        let is_attribute = node.name.starts_with('@');
+        is_attribute == self.name.starts_with('@')
+            && matches(&self.name, &node.name)
+            && self.predicates.iter().all(holds)
+    }
+}
+
+impl Path {
+    /// The selected nodes that have a text, in document order.
+    pub(super) fn select<'a>(&self, root: &'a Node) -> Vec<&'a Node> {
+        let mut found = Vec::new();
+        self.walk(root, &[0], &mut found);
+        found
+    }
+
+    /// Visits each node once. `open` has the steps that a child of `node` may take.
+    fn walk<'a>(&self, node: &'a Node, open: &[usize], found: &mut Vec<&'a Node>) {
+        for child in &node.children {
+            let taken = open.iter().filter(|at| self.0[**at].takes(child)).map(|at| at + 1);
+            let mut next = Vec::from_iter(taken.chain(open.iter().copied().filter(|at| self.0[*at].at_any_depth)));
+            next.sort_unstable();
+            next.dedup();
+            if next.pop_if(|at| *at == self.0.len()).is_some() && !child.text.is_empty() {
+                found.push(child);
+            }
+            if !next.is_empty() {
+                self.walk(child, &next, found);
+            }
+        }
+    }
+}

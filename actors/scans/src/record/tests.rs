@@ -1,0 +1,169 @@
+use std::path::PathBuf;
+
+use portcullis_test_support::Missing;
+use proptest::prelude::*;
+
+use super::*;
+
+const DATA_FORM: &str = r#"<DataForm><TruckId>7</TruckId><Date>2026-03-01T12:00:00Z</Date>
+<Vehicle><PlateNumber>HH-A 1</PlateNumber><ContainerId>MSKU1234565</ContainerId><ContainerId/></Vehicle>
+<Operation Type="3"><Login>ana</Login><Verdict>0</Verdict></Operation>
+<Resource Type="img" IsPreview="false">a.jpg</Resource><Resource Type="img" IsPreview="true">b.jpg</Resource>
+<Resource Type="img">a.Img</Resource><Resource Type="snap" IsDeleted="true">gone.jpg</Resource>
+<ATR ATRType="A"><Status>Failure</Status><Result>None</Result></ATR>
+<ATR ATRType="B"><Status>Success</Status><Result>Alarm</Result></ATR></DataForm>"#;
+const NOON_MS: u64 = 1_772_366_400_000;
+
+fn strings(texts: &[&str]) -> Vec<String> {
+    texts.iter().map(|text| (*text).to_owned()).collect()
+}
+
+#[test]
+fn a_failed_algorithm_is_neither_clear_nor_an_alarm_and_a_preview_is_no_scan() {
+    let expected = Record {
+        id: Some("7".to_owned()),
+        captured_at_ms: Some(NOON_MS),
+        containers: strings(&["MSKU1234565"]),
+        plates: strings(&["HH-A 1"]),
+        staff: strings(&["ana"]),
+        files: vec![
+            ("a.jpg".to_owned(), FileKind::Image),
+            ("a.Img".to_owned(), FileKind::Raw),
+            ("b.jpg".to_owned(), FileKind::Photo),
+        ],
+        alarms: strings(&["ATRType B"]),
+        failures: strings(&["ATRType A"]),
+        problems: Vec::new(),
+    };
+    let utf16 = [0xfeff].into_iter().chain(DATA_FORM.encode_utf16());
+    for bytes in [DATA_FORM.into(), Vec::from_iter(utf16.flat_map(u16::to_be_bytes))] {
+        assert_eq!(Record::read(&bytes, None).as_ref(), Ok(&expected));
+    }
+}
+
+#[test]
+fn the_real_records_give_their_times_containers_and_images() {
+    let folder = PathBuf::from(std::env::var_os("PORTCULLIS_TEST_DATA").unwrap_or_default()).join("scanner-xml");
+    let Ok(expected) = std::fs::read_to_string(folder.join("expected.csv")) else {
+        return Missing::OutsideData.skip("scanner-xml/expected.csv");
+    };
+    let mut failures = 0;
+    for row in expected.lines().skip(1) {
+        let [file, _, _, time, containers, image] = Vec::from_iter(row.trim().split(','))[..] else {
+            panic!("{row}");
+        };
+        let record = Record::read(&std::fs::read(folder.join(file)).unwrap(), None).unwrap();
+        let time = time.parse::<jiff::Timestamp>().unwrap().as_millisecond() as u64;
+        let images = record.files.iter().filter(|(_, kind)| *kind == FileKind::Image);
+        assert_eq!(Vec::from_iter(images.map(|(name, _)| name.as_str())), [image]);
+        assert_eq!(
+            (record.captured_at_ms, &*record.containers.join(" ")),
+            (Some(time), containers)
+        );
+        assert_eq!((record.alarms, record.problems), (vec![], vec![]), "{file}");
+        failures += record.failures.len();
+    }
+    assert_eq!((expected.lines().count(), failures), (17, 16));
+}
+
+#[test]
+fn a_mapping_reads_json_with_a_local_time() {
+    let mapping = r#"
+        time = "scan/at"
+        time_format = "%d.%m.%Y %H:%M"
+        containers = ["scan/units/no"]
+        images = ["//file[view=side]/path"]
+        files = ["//file/path"]
+        alarms = ["scan/threat[.=true]"]"#;
+    let json =
+        br#"{"scan": {"at": "01.03.2026 13:00", "threat": true, "units": [{"no": "A1"}, {"no": null}, {"no": "B2"}],
+        "file": [{"view": "SIDE", "path": "x.tif"}, {"path": "x.n42"}]}}"#;
+    let read = |mapping: &str| Record::read(json, Some(&Mapping::parse(mapping).unwrap())).unwrap();
+    let record = read(&format!("time_zone = 'Europe/Berlin'\n{mapping}"));
+    assert_eq!(record.captured_at_ms, Some(NOON_MS));
+    assert_eq!(
+        (record.containers, record.alarms),
+        (strings(&["A1", "B2"]), strings(&["threat true"]))
+    );
+    let kinds = Vec::from_iter(record.files.iter().map(|(_, kind)| *kind));
+    assert_eq!(kinds, [FileKind::Image, FileKind::Portal]);
+    assert_eq!(
+        read(mapping).problems,
+        ["the capture time has no zone; set time_zone in the mapping"]
+    );
+    assert_eq!(Record::read(json, None), Err(RecordError::UnknownLayout));
+}
+
+#[test]
+fn a_wrong_mapping_names_its_fault() {
+    for (text, named) in [
+        ("container = ['a']", "unknown field `container`"),
+        ("id = '/DataForm/TruckId'", "it starts below the root"),
+        ("id = 'a[b]'", "is not a path"),
+        ("id = '../a'", "is not a path"),
+        ("time = 'a'\ntime_zone = 'Mars'", "\"Mars\" is unknown"),
+        ("time_zone = 'UTC'", "need the key time"),
+    ] {
+        let why = Mapping::parse(text).unwrap_err();
+        assert!(why.contains(named), "{text}: {why}");
+    }
+}
+
+#[test]
+fn numbers_are_found_in_file_names_however_they_are_separated() {
+    let found = |name| numbers_in(name).join(" ");
+    assert_eq!(found("20260301msku1234565.jpg"), "MSKU1234565");
+    assert_eq!(found("MSKU 123456-5_TSTU1000019_01.tif"), "MSKU1234565 TSTU1000019");
+    assert_eq!(
+        [found("MSKU123456.jpg"), found("MENU20260301.jpg"), found("é")],
+        ["", "", ""]
+    );
+}
+
+#[test]
+fn a_star_stands_for_any_characters() {
+    let hits = ["a*", "*B", "*", "a*b", "*a*b*"].map(|pattern| matches(pattern, "Ab"));
+    let misses = ["a", "ab*b", "*b*a*", ""].map(|pattern| matches(pattern, "Ab"));
+    assert_eq!((hits, misses), ([true; 5], [false; 4]));
+}
+
+#[test]
+fn a_record_past_the_limit_or_cut_anywhere_is_refused() {
+    assert_eq!(
+        Record::read(&vec![b' '; RECORD_BYTES_MAX + 1], None),
+        Err(RecordError::TooLarge)
+    );
+    for end in 0..DATA_FORM.len() {
+        let read = Record::read(&DATA_FORM.as_bytes()[..end], None);
+        assert!(matches!(read, Err(RecordError::Malformed(_))), "{end}: {read:?}");
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(2_000))]
+
+    #[test]
+    fn fuzzed_records_give_values_from_the_record_or_an_error(
+        json in any::<bool>(),
+        edits in prop::collection::vec((any::<prop::sample::Index>(), 0..6_usize, "[<>/\"=&;{}\\[\\]:, a1é\\x00]{0,4}"), 1..4),
+    ) {
+        let mut bytes: Vec<u8> = if json { r#"{"a": [[{"ContainerId": "MSKU1234565"}], 1.5, null]}"# } else { DATA_FORM }.into();
+        for (at, removed, inserted) in edits {
+            let at = at.index(bytes.len());
+            bytes.splice(at..(at + removed).min(bytes.len()), inserted.bytes());
+        }
+        let mapping = Mapping::parse("containers = ['//*//ContainerId']\ntime = '//Date'").unwrap();
+        if let Ok(record) = Record::read(&bytes, json.then_some(&mapping)) {
+            prop_assert!(record.containers.iter().all(|number| !number.is_empty() && number.len() < bytes.len()));
+            prop_assert_eq!(record.captured_at_ms.is_some(), record.problems.is_empty());
+        }
+    }
+
+    #[test]
+    fn a_fuzzed_path_is_refused_or_selects_only_texts(path in "[/@*.\\[\\]=!aé ']{0,12}") {
+        if let Ok(path) = Path::try_from(path) {
+            let root = Node::read(DATA_FORM.as_bytes()).unwrap();
+            prop_assert!(path.select(&root).iter().all(|node| !node.text.is_empty()));
+        }
+    }
+}

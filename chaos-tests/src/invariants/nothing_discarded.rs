@@ -1,0 +1,75 @@
+//! P22 for scans: an acknowledged scan is in the log exactly once for each container, with its vendor's alarms. The release gate
+//! (P19) then judges what follows from it.
+
+use std::collections::BTreeMap;
+
+use portcullis_domain::event::{Actor, Event};
+use portcullis_domain::policy::Tier;
+use portcullis_proto::v1 as pb;
+use prost::Message as _;
+
+use super::{Evidence, Record, Violations};
+use crate::history::Request;
+use crate::write::Told;
+
+pub(super) fn check(evidence: &Evidence, record: &Record) -> Violations {
+    let mut found = Violations::of("P22");
+    let mut recorded: BTreeMap<(&[u8], &str), Vec<Tier>> = BTreeMap::new();
+    for (_, leaf) in &record.leaves {
+        if let (Actor::External { .. }, Event::ScanRecorded { scan, result, .. }) = (&leaf.actor, &leaf.event) {
+            recorded
+                .entry((&scan.id.0, scan.named.as_str()))
+                .or_default()
+                .push(result.verdict.tier);
+        }
+    }
+    for operation in &evidence.history.operations {
+        let (Request::SubmitScan(request), Told::Applied(bytes)) = (&*operation.request, &operation.told) else {
+            continue;
+        };
+        let (sent, response) = (
+            request.record.clone().unwrap_or_default(),
+            pb::SubmitScanResponse::decode(&**bytes).unwrap_or_default(),
+        );
+        for container in &sent.containers {
+            let what = format!("scan {} of {container} was acknowledged", sent.record_id);
+            match recorded
+                .get(&(&response.scan[..], container.as_str()))
+                .map_or(&[][..], Vec::as_slice)
+            {
+                [Tier::Release] if !sent.alarms.is_empty() => found.add(format!("{what}, and its alarm was ignored")),
+                [_] => {}
+                all => found.add(format!("{what}, and is in the log {} times", all.len())),
+            }
+        }
+    }
+    found
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::sample;
+    use super::*;
+
+    #[test]
+    fn an_acknowledged_scan_that_the_log_lacks_is_found() {
+        let mut evidence = sample::run();
+        let mut operation = evidence.history.operations[0].clone();
+        let record = pb::ScanRecord {
+            record_id: "7".to_owned(),
+            containers: vec!["MSKU1234565".to_owned()],
+            ..Default::default()
+        };
+        let request = pb::SubmitScanRequest {
+            record: Some(record),
+            ..Default::default()
+        };
+        (operation.request, operation.told) = (Request::SubmitScan(request).into(), Told::Applied(Vec::new()));
+        evidence.history.operations.push(operation);
+        let found = sample::messages(check(&evidence, &Record::of(&evidence)));
+        assert_eq!(
+            found,
+            ["scan 7 of MSKU1234565 was acknowledged, and is in the log 0 times"]
+        );
+    }
+}

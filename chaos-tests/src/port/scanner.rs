@@ -1,0 +1,61 @@
+//! An installed scanner, which reports containers that are already decided. Its records have no image, to keep runs fast.
+
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::Stage::{Released, UnderReview};
+use portcullis_proto::v1::scan_file::Kind;
+use rand::RngExt as _;
+
+use super::client::Client;
+use super::lanes::TERMINAL;
+use super::targeter::any;
+use crate::history::Request;
+use crate::write::Told;
+
+const NAME: &str = "scanner";
+/// Before every departure, so that a late record finds its ended visit.
+const CAPTURED_AT_MS: u64 = 100_000_000_000;
+
+/// Submits scans, half of them with a vendor's alarm, until the port is calm.
+pub(super) async fn run(mut client: Client) {
+    let (shared, mut is_registered) = (client.shared.clone(), false);
+    for number in (0_u64..).take_while(|_| !shared.is_calm()) {
+        client.pause(shared.options.pause * 6).await;
+        if !is_registered {
+            let request = pb::DefineScannerRequest {
+                context: client.context(NAME, "operator"),
+                definition: Some(pb::ScannerDefinition {
+                    name: NAME.to_owned(),
+                    terminal: TERMINAL.to_owned(),
+                    ..Default::default()
+                }),
+            };
+            is_registered = matches!(client.ask(Request::DefineScanner(request)).await, Told::Applied(_));
+        }
+        let Some(case) = any(&mut client, &[Released, UnderReview])
+            .await
+            .filter(|_| is_registered)
+        else {
+            continue;
+        };
+        let context = client.context(NAME, NAME);
+        let record = pb::ScanRecord {
+            scanner: NAME.to_owned(),
+            record_id: format!("{}.{number}", shared.options.first_request),
+            captured_at_ms: CAPTURED_AT_MS,
+            containers: vec![case.equipment_id],
+            files: vec![pb::ScanFile {
+                kind: Kind::Raw.into(),
+                content: number.to_be_bytes().to_vec().into(),
+                ..Default::default()
+            }],
+            alarms: Vec::from_iter(client.rng.random::<bool>().then(|| "dense object".to_owned())),
+            ..Default::default()
+        };
+        let request = pb::SubmitScanRequest {
+            context,
+            record: Some(record),
+            ..Default::default()
+        };
+        client.write(Request::SubmitScan(request)).await;
+    }
+}

@@ -1,0 +1,213 @@
+//! `bench scan`: the time from a scanner's complete record to its case, and for a backlog of records, through the gateway.
+
+use std::cell::Cell;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use std::time::Duration;
+
+use anyhow::{Context as _, anyhow, ensure};
+use portcullis_command::client::Cluster as Client;
+use portcullis_command::failure::{Exit, Failure};
+use portcullis_command::global::{GlobalOptions, print_document};
+use portcullis_command::time;
+use portcullis_config::PortClock;
+use portcullis_domain::scan::FileKind;
+use portcullis_gateway::scanner::watch;
+use portcullis_local::cluster::{Blueprint, Cluster};
+use portcullis_local::simulated_port::{Nodes, TERMINAL, demo_context};
+use portcullis_proto::v1 as pb;
+use portcullis_scans::record::kind_of;
+use portcullis_scans::scan_file::Scan;
+use portcullis_simulator::Outfit;
+use serde::Serialize;
+use serde_json::json;
+use tokio::time::{Instant, sleep};
+
+use super::document::activate_selection;
+use super::harness::Harness;
+use super::inspect::actors_have_homes;
+use super::system::{Kind, System};
+use crate::args::ScanBenchArgs;
+
+const SCANNER: &str = "bench";
+/// Records that are written one at a time, before the backlog.
+const SINGLE: u32 = 5;
+/// The longest wait for the next scan.
+const WITHIN: Duration = Duration::from_secs(120);
+
+#[derive(Debug, Serialize)]
+struct Measured {
+    /// The anchor: decoding one image in this process.
+    decode_ms: f64,
+    single_median_s: f64,
+    single_max_s: f64,
+    backlog_scans: u32,
+    backlog_s: f64,
+    /// The highest of any node, in the first and in the second half of the backlog.
+    node_memory_bytes: [u64; 2],
+}
+
+fn failed(failure: Failure) -> anyhow::Error {
+    anyhow!("{failure}")
+}
+
+pub(super) async fn run(global: &GlobalOptions, args: &ScanBenchArgs) -> anyhow::Result<ExitCode> {
+    ensure!(
+        !global.endpoints_given,
+        "bench scan starts its own nodes: omit --endpoint"
+    );
+    ensure!(!args.bed.tls, "bench scan does not support --tls");
+    let listed =
+        std::fs::read_dir(&args.images).with_context(|| format!("--images: listing {}", args.images.display()))?;
+    let mut images = Vec::from_iter(listed.flatten().map(|entry| entry.path()));
+    images.retain(|path| kind_of(&path.to_string_lossy()) == FileKind::Image);
+    images.sort();
+    ensure!(
+        !images.is_empty(),
+        "--images: {} has no X-ray image",
+        args.images.display()
+    );
+    let measured = Harness::run(args.bed.dir.as_deref(), async |harness| {
+        Ok((measure(harness, args, &images).await?, harness.machine.clone()))
+    });
+    let Some((measured, machine)) = measured.await? else {
+        return Ok(Exit::Interrupted.into());
+    };
+    let each_ms = measured.backlog_s * 1000.0 / f64::from(args.scans);
+    let [first, second] = measured.node_memory_bytes.map(|bytes| bytes >> 20);
+    let mut facts = vec![
+        (
+            "record to case",
+            format!(
+                "median {:.2} s, longest {:.2} s",
+                measured.single_median_s, measured.single_max_s
+            ),
+        ),
+        (
+            "backlog",
+            format!("{} scans in {:.1} s", args.scans, measured.backlog_s),
+        ),
+        (
+            "each",
+            format!(
+                "{each_ms:.0} ms, {:.1} times the decoding of its image",
+                each_ms / measured.decode_ms
+            ),
+        ),
+        (
+            "node memory",
+            format!("{first} MiB in the first half, {second} MiB in the second"),
+        ),
+    ];
+    facts.extend(machine.facts());
+    print_document(
+        global,
+        || json!({ "results": [&measured], "machine": &machine }),
+        |layout| layout.facts(&facts),
+    )?;
+    Ok(Exit::Ok.into())
+}
+
+/// Writes the nth scan as a scanner would: its image, then its record.
+fn deliver(folder: &Path, images: &[PathBuf], nth: u32) -> anyhow::Result<()> {
+    let image = &images[nth as usize % images.len()];
+    let name = format!(
+        "{nth}-{}",
+        image
+            .file_name()
+            .unwrap_or_default()
+            .to_string_lossy()
+            .replace(['&', '<'], "_")
+    );
+    std::fs::copy(image, folder.join(&name)).with_context(|| format!("copying {}", image.display()))?;
+    let record = format!(
+        "<manifest><accession>{nth}</accession><createdate>{}</createdate><attribute name='Container1'>BNCU{nth:07}</attribute>\
+         <attribute name='ANPR'>HH {nth}</attribute><file type='XRAYJPEG'>{name}</file></manifest>",
+        time::exact(time::now())
+    );
+    std::fs::write(folder.join(format!("{nth}.xml")), record).context("writing a record")
+}
+
+async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]) -> anyhow::Result<Measured> {
+    let (began, tried) = (Instant::now(), &images[..images.len().min(20)]);
+    for image in tried {
+        std::hint::black_box(Scan::read(&std::fs::read(image)?).ok());
+    }
+    let decode_ms = began.elapsed().as_secs_f64() * 1000.0 / tried.len() as f64;
+
+    let (folder, state) = (harness.dir().join("scanner"), harness.dir().join("gateway"));
+    let Cluster { nodes, lanes, .. } = Cluster::lay_out(&Blueprint {
+        tls: false,
+        dir: harness.dir().to_owned(),
+        nodes: args.bed.nodes,
+        lanes: 1,
+        outfit: Outfit::Basic,
+        port: 0,
+        clock: PortClock::REAL,
+        hasty: false,
+        set: args.bed.set.clone(),
+    })?;
+    harness.systems.push(System::of(Kind::Portcullis, nodes));
+    harness.systems[0].start().await?;
+    let addresses = Vec::from_iter(harness.systems[0].addresses.values().cloned());
+    let nodes = Nodes::new(&addresses);
+    actors_have_homes(&nodes, lanes.len()).await?;
+    activate_selection(&nodes).await?;
+    let client = Client::new(&addresses, WITHIN).map_err(failed)?;
+    let define = pb::DefineScannerRequest {
+        context: Some(demo_context("scanner")),
+        definition: Some(pb::ScannerDefinition {
+            name: SCANNER.to_owned(),
+            terminal: TERMINAL.to_owned(),
+            ..Default::default()
+        }),
+    };
+    client.ask(&define).await.map_err(failed)?;
+    std::fs::create_dir_all(&folder)?;
+
+    let recorded = Cell::new(0);
+    let told = |_: &str, _: &pb::SubmitScanResponse| recorded.update(|count| count + 1);
+    // Returns the highest memory of a node meanwhile.
+    let until = async |count: u32| {
+        let (mut memory, mut progress) = (0, (recorded.get(), Instant::now()));
+        while recorded.get() < count {
+            sleep(Duration::from_millis(20)).await;
+            if recorded.get() > progress.0 {
+                progress = (recorded.get(), Instant::now());
+                let loads = nodes.status().await?.nodes.into_iter().filter_map(|node| node.load);
+                memory = loads.map(|load| load.memory_bytes).fold(memory, u64::max);
+            }
+            ensure!(
+                progress.1.elapsed() < WITHIN,
+                "no scan was recorded for {} s",
+                WITHIN.as_secs()
+            );
+        }
+        anyhow::Ok(memory)
+    };
+    let work = async {
+        let mut single = Vec::new();
+        for nth in 0..SINGLE {
+            deliver(&folder, images, nth)?;
+            let began = Instant::now();
+            until(nth + 1).await?;
+            single.push(began.elapsed().as_secs_f64());
+        }
+        single.sort_by(f64::total_cmp);
+        (SINGLE..SINGLE + args.scans).try_for_each(|nth| deliver(&folder, images, nth))?;
+        let began = Instant::now();
+        let node_memory_bytes = [until(SINGLE + args.scans / 2).await?, until(SINGLE + args.scans).await?];
+        Ok(Measured {
+            decode_ms,
+            single_median_s: single[single.len() / 2],
+            single_max_s: single[single.len() - 1],
+            backlog_scans: args.scans,
+            backlog_s: began.elapsed().as_secs_f64(),
+            node_memory_bytes,
+        })
+    };
+    tokio::select! {
+        measured = work => measured,
+        Err(failure) = watch(client, (SCANNER, &folder), &state, &told) => Err(failed(failure)),
+    }
+}

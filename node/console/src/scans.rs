@@ -1,0 +1,238 @@
+//! The scans of a case by installed scanners and repeat passes: their list, their original files, and the form that names the right
+//! container.
+
+use axum::Router;
+use axum::extract::{Form, Path};
+use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
+use axum::response::{IntoResponse as _, Response};
+use axum::routing::{get, post};
+use maud::{Markup, html};
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::scan_file::Kind;
+use tonic::Code;
+
+use crate::api_client::ApiClient;
+use crate::controls::{Draft, done, forbidden, form_page};
+use crate::frame::{Frame, View, failed, refused, said};
+use crate::language::{of_code, say};
+use crate::words::{container, dated, hex, tier};
+use crate::{Backend, evidence, viewer};
+
+const IDENTIFY: &str = "ScanService/IdentifyScan";
+
+pub(crate) fn routes() -> Router<Backend> {
+    Router::new()
+        .route("/case/{inspection}/scans/{pass}/{file}", get(file))
+        .route("/case/{inspection}/identify", post(identify))
+}
+
+async fn file(api: ApiClient, Path((inspection, pass, file)): Path<(u64, u32, u32)>) -> Response {
+    match api
+        .scans()
+        .get_scan_file(pb::GetScanFileRequest { inspection, pass, file })
+        .await
+    {
+        Ok(found) => {
+            let found = found.into_inner();
+            let disposition = if found.media_type.starts_with("image/") {
+                "inline"
+            } else {
+                "attachment"
+            };
+            (
+                [
+                    (CONTENT_TYPE, found.media_type),
+                    (CONTENT_DISPOSITION, disposition.to_owned()),
+                ],
+                found.content,
+            )
+                .into_response()
+        }
+        Err(status)
+            if matches!(
+                status.code(),
+                Code::NotFound | Code::InvalidArgument | Code::PermissionDenied
+            ) =>
+        {
+            refused(&status, &format!("/case/{inspection}"))
+        }
+        Err(status) => failed(&status),
+    }
+}
+
+async fn identify(
+    api: ApiClient,
+    frame: Frame,
+    Path(inspection): Path<u64>,
+    Form(sent): Form<Vec<(String, String)>>,
+) -> Response {
+    let (mut draft, title) = (Draft::new(sent), say!("scan-identify"));
+    if !frame.may(IDENTIFY) {
+        return forbidden(&frame, View::Queue, &title);
+    }
+    let scan = draft.get("scan").to_owned();
+    let byte = |at: usize| u8::from_str_radix(scan.get(at..at + 2)?, 16).ok();
+    let request = pb::IdentifyScanRequest {
+        context: draft.context(&frame),
+        inspection,
+        scan: (0..scan.len()).step_by(2).map(|at| byte(at).unwrap_or(0)).collect(),
+        equipment_id: draft.get("container").to_owned(),
+    };
+    match api.scans().identify_scan(request).await {
+        Ok(moved) => return done(&format!("/case/{}", moved.get_ref().inspection), "identified"),
+        Err(status) => draft.problem = Some(status.into()),
+    }
+    let content = html! {
+        (form(&frame, inspection, &scan, &draft)) p.gap { a href=(format!("/case/{inspection}")) { (say!("exams-open-case")) } }
+    };
+    draft.respond(form_page(&frame, View::Queue, &title, &content))
+}
+
+fn form(frame: &Frame, inspection: u64, scan: &str, draft: &Draft) -> Markup {
+    html! {
+        form.stacked.noprint method="post" action=(format!("/case/{inspection}/identify")) {
+            (draft.head())
+            input type="hidden" name="scan" value=(scan);
+            label {
+                span { (say!("scan-right-container")) }
+                input name="container" value=(draft.get("container")) list="candidates" maxlength="24" required autocomplete="off";
+            }
+            (frame.name_field())
+            div { button { (say!("scan-identify")) } }
+        }
+    }
+}
+
+/// The section of the case page. It has the images that the top of the page does not show.
+pub(crate) async fn section(api: &ApiClient, frame: &Frame, case: &pb::Inspection) -> Markup {
+    if case.scans.is_empty() {
+        return Markup::default();
+    }
+    let mut found = Ok(pb::GetScanRecordsResponse::default());
+    if frame.may("ScanService/GetScanRecords") {
+        let request = pb::GetScanRecordsRequest {
+            inspection: case.number,
+            ..Default::default()
+        };
+        found = api
+            .scans()
+            .get_scan_records(request)
+            .await
+            .map(tonic::Response::into_inner);
+    }
+    let unreadable = found.as_ref().err().map(said);
+    let found = found.unwrap_or_default();
+    let is_open = !matches!(
+        case.stage(),
+        pb::Stage::Departed | pb::Stage::Withdrawn | pb::Stage::Closed
+    );
+    let may_identify = is_open && frame.may(IDENTIFY) && frame.decides_at(&case.terminal);
+    let shown = Vec::from_iter(viewer::measured(case).map(|one| one.pass));
+    let others = viewer::other_images(case, &shown);
+    html! {
+        section.rule #scans {
+            header { h2 { (say!("scans-title", count = case.scans.len())) } }
+            @if let Some(unreadable) = &unreadable { p role="alert" { (unreadable) } }
+            (candidates(&found.candidates))
+            @for (at, scan) in case.scans.iter().enumerate() {
+                h3.gap { (dated(scan.captured_at_ms)) ", " (source(scan)) }
+                (facts(case, scan, found.records.get(at)))
+                @for image in others.iter().filter(|image| image.evidence.pass == scan.pass) {
+                    (viewer::figure(api, case, image, &[], viewer::Tools::None).await)
+                }
+                @if !shown.contains(&scan.pass) { @for one in viewer::of_scan(case, scan) { (evidence::findings(&one.findings)) } }
+                @if may_identify && scan.lane.is_none() && scan.flaw != "detached" {
+                    details.more.noprint open[crate::gate::has(case, "identity")] {
+                        summary { (say!("scan-identify")) } (form(frame, case.number, &hex(&scan.id), &Draft::new(Vec::new())))
+                    }
+                }
+            }
+            @for image in others.iter().filter(|image| case.scans.iter().all(|scan| scan.pass != image.evidence.pass)) {
+                h3.gap { (dated(image.evidence.captured_at_ms)) ", " (say!("scan-lane-pass")) }
+                (viewer::figure(api, case, image, &[], viewer::Tools::None).await)
+            }
+        }
+    }
+}
+
+fn source(scan: &pb::Scan) -> String {
+    match (scan.lane, scan.signed_by_gateway) {
+        (Some(lane), _) => say!("scan-by-lane", lane = lane),
+        (None, true) => say!("scan-signed", scanner = &scan.scanner),
+        (None, false) => say!("scan-unsigned", scanner = &scan.scanner),
+    }
+}
+
+fn candidates(all: &[pb::get_scan_records_response::Candidate]) -> Markup {
+    html! {
+        @if !all.is_empty() {
+            p { b { (say!("scan-candidates")) } }
+            ul.notes {
+                @for one in all {
+                    li {
+                        a href=(format!("/case/{}", one.inspection)) { (container(&one.equipment_id)) } " "
+                        span.m { @match one.differences { Some(count) => (say!("scan-differs", count = count)), None => (say!("scan-awaited")) } }
+                    }
+                }
+            }
+        }
+        datalist #candidates { @for one in all { option value=(one.equipment_id) {} } }
+    }
+}
+
+fn facts(case: &pb::Inspection, scan: &pb::Scan, record: Option<&pb::ScanRecord>) -> Markup {
+    let address = |file: usize| format!("/case/{}/scans/{}/{file}", case.number, scan.pass);
+    let files = Vec::from_iter(
+        record
+            .iter()
+            .flat_map(|one| &one.files)
+            .enumerate()
+            .filter(|(_, file)| file.stored),
+    );
+    let photos = Vec::from_iter(files.iter().filter(|(_, file)| file.kind() == Kind::Photo));
+    let noted = scan.findings.iter().map(|finding| pb::NotedFinding {
+        sample: 0,
+        finding: Some(finding.clone()),
+    });
+    let verdict = scan.verdict.as_ref().map(pb::Conclusion::tier);
+    html! {
+        dl.kv {
+            @if let Some(verdict) = verdict.filter(|verdict| scan.flaw != "unreadable" || *verdict != pb::Tier::Release) {
+                dt { (say!("scan-result")) }
+                dd { @if verdict == pb::Tier::Release { (say!("scan-clean")) } @else { (tier(verdict)) } }
+            }
+            @if !scan.flaw.is_empty() {
+                dt { (say!("scan-does-not-count")) }
+                dd {
+                    span.hazard { (of_code("scan-flaw", &scan.flaw, "").unwrap_or_else(|| scan.flaw.clone())) }
+                    @if let Some(original) = scan.copy_of { " " a href=(format!("/case/{original}")) { (say!("inspection")) " " (original) } }
+                }
+            }
+            @if scan.named != case.equipment_id { dt { (say!("scan-read-as")) } dd { (scan.named) } }
+            @if scan.containers > 1 { dt { (say!("scan-containers")) } dd { (scan.containers) } }
+            @if let Some(record) = record {
+                @if !record.plates.is_empty() { dt { (say!("scan-plates")) } dd.typed { (record.plates.join(", ")) } }
+                @if !record.staff.is_empty() { dt { (say!("scan-staff")) } dd.typed { (record.staff.join(", ")) } }
+            }
+            @if files.len() > photos.len() {
+                dt { (say!("scan-files")) }
+                dd {
+                    @for (at, file) in files.iter().filter(|(_, file)| file.kind() != Kind::Photo) {
+                        a href=(address(*at)) download=(file.name) { @if file.name.is_empty() { (at + 1) } @else { (file.name) } } " "
+                    }
+                }
+            }
+        }
+        (evidence::findings(&Vec::from_iter(noted)))
+        @if !photos.is_empty() {
+            details.more open[crate::gate::has(case, "identity")] {
+                summary { (say!("scan-photos", count = photos.len())) }
+                ul.photos {
+                    @for (number, (at, _)) in (1_u32..).zip(photos) {
+                        li { a href=(address(*at)) { img src=(address(*at)) loading="lazy" alt=(say!("photo-number", number = number)); } }
+                    }
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,167 @@
+//! `portcullis scanner run` and `submit`: take the files of installed scanners from their folders to the cluster.
+
+mod groups;
+mod journal;
+mod listing;
+mod metrics;
+mod request;
+mod sender;
+mod settings;
+mod submit;
+#[cfg(test)]
+mod tests;
+mod watcher;
+
+use std::cell::RefCell;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use clap::Subcommand;
+use futures::future::{pending, try_join_all};
+use portcullis_client::signal::asked_to_stop;
+use portcullis_command::client::Cluster;
+use portcullis_command::failure::{Exit, Failure, plain};
+use portcullis_command::global::GlobalOptions;
+use portcullis_command::json::to_json;
+use portcullis_command::output::{Output, remark};
+use portcullis_command::time;
+use portcullis_proto::v1;
+use serde_json::json;
+use tokio::net::TcpListener;
+
+use self::journal::Journal;
+use self::metrics::Counts;
+use self::sender::Sender;
+use self::settings::{Scanner, Settings};
+use self::watcher::Watcher;
+use crate::state::{create_private, lock};
+
+/// The commands of `portcullis scanner` that read a scanner's files.
+#[derive(Debug, Clone, Subcommand)]
+pub enum GatewayCommand {
+    /// Watch the scanners' folders, and sign and submit each scan.
+    #[command(after_help = "\
+Example:
+  portcullis scanner run --config gateway.toml")]
+    Run {
+        /// The gateway's configuration (TOML): its scanners and their folders.
+        #[arg(long, value_name = "FILE")]
+        config: PathBuf,
+    },
+    /// Send a scan or a folder of scans once. Repeating it records nothing twice.
+    Submit(submit::SubmitArgs),
+    /// Print the gateway's public key, for `scanner add --key`. The first call creates it.
+    Key {
+        /// The gateway's configuration (TOML).
+        #[arg(long, value_name = "FILE")]
+        config: PathBuf,
+    },
+}
+
+/// Runs one of these commands.
+pub async fn run(global: &GlobalOptions, output: &mut Output, command: &GatewayCommand) -> Result<Exit, Failure> {
+    match command {
+        GatewayCommand::Submit(args) => Box::pin(submit::run(global, output, args)).await,
+        GatewayCommand::Key { config } => {
+            let key = hex::encode(sender::key(&Settings::load(config)?.state_dir)?.verifying_key());
+            output.file(|| json!({ "public_key": key }), &key).map(|()| Exit::Ok)
+        }
+        GatewayCommand::Run { config } => {
+            let stop = asked_to_stop();
+            tokio::select! {
+                result = Box::pin(serve(global.cluster()?, output, Settings::load(config)?)) => result.map(|()| Exit::Ok),
+                () = stop => Ok(Exit::Ok),
+            }
+        }
+    }
+}
+
+async fn serve(cluster: Cluster, output: &mut Output, settings: Settings) -> Result<(), Failure> {
+    let _lock = lock(&settings.state_dir)?;
+    let sender = Sender::new(cluster, Some(sender::key(&settings.state_dir)?))?;
+    let counts = Vec::from_iter(
+        settings
+            .scanners
+            .iter()
+            .map(|one| (one.name.clone(), Counts::default())),
+    );
+    let listener = match settings.metrics {
+        Some(address) => Some(TcpListener::bind(address).await.map_err(|error| {
+            Failure::new(Exit::Error, format!("cannot listen on {address}: {error}")).field("metrics")
+        })?),
+        None => None,
+    };
+    let output = RefCell::new(output);
+    let print = |name: &str, record: &_, response: &_| report(&mut output.borrow_mut(), name, record, response);
+    let since_ms = time::now().saturating_sub(settings.backfill.as_millis() as u64);
+    let mut watchers = Vec::new();
+    for (scanner, (name, counts)) in settings.scanners.into_iter().zip(&counts) {
+        remark(format!("Watching {} for {name}.", scanner.folder.display()));
+        let journal = Journal::open(&settings.state_dir, name, since_ms)?;
+        watchers.push(Watcher::new(scanner, journal, &sender, counts, &print).run());
+    }
+    let scrapes = async {
+        match listener {
+            Some(listener) => metrics::serve(listener, &counts).await,
+            None => pending().await,
+        }
+    };
+    tokio::select! {
+        result = try_join_all(watchers) => result.map(drop),
+        () = scrapes => Ok(()),
+    }
+}
+
+/// Watches one folder for a scanner without a key, as the demo does. `told` gets the name of each scan and the cluster's response.
+pub async fn watch(
+    cluster: Cluster,
+    (name, folder): (&str, &Path),
+    state_dir: &Path,
+    told: &dyn Fn(&str, &v1::SubmitScanResponse),
+) -> Result<(), Failure> {
+    create_private(folder)?;
+    create_private(state_dir)?;
+    let scanner = Scanner {
+        // A visitor copies whole files, and is waiting.
+        incomplete: Duration::from_secs(2),
+        ..Scanner::new(name, folder.to_owned())
+    };
+    let (sender, counts) = (Sender::new(cluster, None)?, Counts::default());
+    let tell = |name: &str, _: &_, response: &_| {
+        told(name, response);
+        Ok(())
+    };
+    Watcher::new(scanner, Journal::open(state_dir, name, 0)?, &sender, &counts, &tell)
+        .run()
+        .await
+}
+
+/// One line about one scan.
+fn report(
+    output: &mut Output,
+    file: &str,
+    record: &v1::ScanRecord,
+    response: &v1::SubmitScanResponse,
+) -> Result<(), Failure> {
+    let (at_ms, scanner, problems) = (time::now(), &record.scanner, &record.problems);
+    let result = if response.parts.iter().all(|part| part.known) {
+        "known"
+    } else {
+        "recorded"
+    };
+    let json = || {
+        let parts = to_json("SubmitScanResponse", response)["parts"].take();
+        json!({ "at_ms": at_ms, "scanner": scanner, "file": file, "result": result, "parts": parts, "problems": problems })
+    };
+    let parts = response.parts.iter().map(|part| match part.inspection {
+        0 => part.equipment_id.clone(),
+        number => format!("{} (insp-{number})", part.equipment_id),
+    });
+    let details = [&[Vec::from_iter(parts).join(", ")], &problems[..]].concat().join("; ");
+    output.element(json, |_| {
+        plain(&format!(
+            "{}  {scanner}  {file}  {result}: {details}",
+            time::with_day(at_ms)
+        ))
+    })
+}

@@ -1,0 +1,145 @@
+//! Reads the files of a scan into a record of the API, within its limits.
+
+use portcullis_domain::id::Digest;
+use portcullis_domain::scan::{CONTAINERS_MAX, FILES_MAX, FileKind, NAMES_MAX};
+use portcullis_proto::v1;
+use portcullis_scans::originals::is_incomplete;
+use portcullis_wire::scan::{
+    FILE_BYTES_MAX, INTERPRETED_MAX, NAME_BYTES_MAX, REMARKS_MAX, REQUEST_BYTES_MAX, encode_file_kind, encode_setup,
+};
+
+use super::groups::Group;
+use super::settings::Scanner;
+
+/// How much of a scan is sent. The lower levels are for a scan that keeps failing, so that it blocks no other.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Extent {
+    Everything,
+    /// Without photos and vendors' raw files.
+    Essentials,
+    /// Without files.
+    Notice,
+}
+
+/// A scan as it was read.
+pub(super) struct Prepared {
+    pub(super) record: v1::ScanRecord,
+    /// An image or portal record lacks its end, or cannot be opened.
+    pub(super) is_truncated: bool,
+    /// Reading a file failed, which may be temporary.
+    pub(super) has_io_error: bool,
+}
+
+fn cut(text: &str) -> String {
+    let mut ends = (0..=NAME_BYTES_MAX.min(text.len())).rev();
+    ends.find_map(|end| text.get(..end)).unwrap_or_default().to_owned()
+}
+
+/// A scanner may use a name or an id again, so the time or else the image is part of a scan's identity.
+fn identity(group: &Group) -> Option<String> {
+    let name = cut(group.record.id.as_deref().unwrap_or(group.lead.split().1));
+    if let Some(at) = group.record.captured_at_ms {
+        return Some(format!("{name}@{at}"));
+    }
+    let mut interpreted = group.files.iter().filter(|(_, kind, _)| kind.is_interpreted());
+    let file = interpreted
+        .find_map(|(_, _, entry)| entry.as_ref())
+        .unwrap_or(&group.lead);
+    Some(match (file.size <= FILE_BYTES_MAX as u64).then(|| file.read()) {
+        Some(Ok(content)) => format!("{name}#{}", Digest::of(&content?)),
+        _ => format!("{name}@{}", file.modified_ms),
+    })
+}
+
+/// None if a file has changed since it was listed.
+pub(super) fn prepare(group: &Group, scanner: &Scanner, extent: Extent) -> Option<Prepared> {
+    let record = &group.record;
+    let (mut problems, mut is_truncated) = (record.problems.clone(), false);
+    let mut files = Vec::from_iter(&group.files);
+    files.sort_by_key(|(_, kind, _)| {
+        (
+            !kind.is_interpreted(),
+            *kind != FileKind::Record,
+            *kind == FileKind::Raw,
+        )
+    });
+    let (mut room, mut has_io_error) = ((REQUEST_BYTES_MAX - (1 << 20)) as u64, false);
+    let mut sent: Vec<v1::ScanFile> = Vec::new();
+    for (name, kind, entry) in files.into_iter().take(FILES_MAX) {
+        let mut kind = *kind;
+        if kind.is_interpreted()
+            && sent.iter().filter(|one| one.kind() == encode_file_kind(kind)).count() == INTERPRETED_MAX
+        {
+            problems.push(format!(
+                "only the first {INTERPRETED_MAX} images or portal records were interpreted"
+            ));
+            kind = FileKind::Raw;
+        }
+        let is_wanted = match extent {
+            Extent::Everything => true,
+            Extent::Essentials => !matches!(kind, FileKind::Photo | FileKind::Raw),
+            Extent::Notice => false,
+        };
+        let mut content = Vec::new();
+        match entry {
+            Some(entry) if is_wanted && entry.size <= room.min(FILE_BYTES_MAX as u64) => {
+                match entry.read() {
+                    Ok(bytes) => content = bytes?,
+                    Err(error) => {
+                        problems.push(format!("a file cannot be opened: {error}"));
+                        has_io_error = true;
+                    }
+                }
+                room -= entry.size;
+                is_truncated |= kind.is_interpreted() && is_incomplete(kind, &content);
+            }
+            Some(_) if is_wanted && kind.is_interpreted() => {
+                let (file, all) = (FILE_BYTES_MAX >> 20, REQUEST_BYTES_MAX >> 20);
+                problems.push(format!(
+                    "an image or portal record is past the limit of {file} MiB, or of {all} MiB for all"
+                ));
+            }
+            _ => {}
+        }
+        sent.push(v1::ScanFile {
+            name: cut(name),
+            kind: encode_file_kind(kind).into(),
+            content: content.into(),
+            size: entry.as_ref().map_or(0, |entry| entry.size),
+            stored: false,
+        });
+    }
+    let names = record.plates.len() + record.staff.len();
+    for (count, limit, what) in [
+        (group.files.len(), FILES_MAX, "files"),
+        (record.containers.len(), CONTAINERS_MAX, "containers"),
+        (names, NAMES_MAX, "plates and names"),
+    ] {
+        problems.extend((count > limit).then(|| format!("the record has {count} {what}; only {limit} were read")));
+    }
+    problems.dedup();
+    let record_id = identity(group)?;
+    // Rewriting a record must not make its image newer.
+    let written = group.entries().map(|entry| entry.modified_ms).min().unwrap_or(0);
+    let some = |texts: &[String], limit| Vec::from_iter(texts.iter().take(limit).map(|text| cut(text)));
+    let plates = some(&record.plates, NAMES_MAX);
+    let record = v1::ScanRecord {
+        scanner: scanner.name.clone(),
+        record_id,
+        // The API takes an earlier time for seconds.
+        captured_at_ms: record.captured_at_ms.unwrap_or(written.max(100_000_000_000)),
+        containers: some(&record.containers, CONTAINERS_MAX),
+        staff: some(&record.staff, NAMES_MAX - plates.len()),
+        plates,
+        files: sent,
+        setup: Some(encode_setup(scanner.setup)),
+        alarms: some(&record.alarms, REMARKS_MAX),
+        failures: some(&record.failures, REMARKS_MAX),
+        problems: some(&problems, REMARKS_MAX),
+    };
+    Some(Prepared {
+        record,
+        is_truncated,
+        has_io_error,
+    })
+}

@@ -1,0 +1,107 @@
+//! Signs records and submits them.
+
+use std::fs;
+use std::io;
+use std::path::Path;
+use std::time::Duration;
+
+use ed25519_dalek::{Signer as _, SigningKey};
+use portcullis_command::client::Cluster;
+use portcullis_command::failure::{Exit, Failure};
+use portcullis_command::files;
+use portcullis_proto::v1;
+use portcullis_wire::scan::decode_record;
+
+use crate::state::{at, create_private, replace};
+
+/// Uploading and interpreting a scan may take this long, unless `--timeout` is longer. A node's `limits.call_ms` bounds it too.
+const SUBMIT_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// A connection to the cluster, with the gateway's key.
+pub(super) struct Sender {
+    cluster: Cluster,
+    /// The same nodes with the timeout of a submission.
+    uploads: Cluster,
+    key: Option<SigningKey>,
+}
+
+/// The key in a state directory. The first call makes it.
+pub(super) fn key(state_dir: &Path) -> Result<SigningKey, Failure> {
+    create_private(state_dir)?;
+    let path = state_dir.join("gateway.key");
+    let text = match fs::read_to_string(&path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => {
+            let text = hex::encode(rand::random::<[u8; 32]>());
+            replace(&path, text.as_bytes()).map(|()| text)?
+        }
+        read => at(&path, "read the file", read)?,
+    };
+    let mut secret = [0; 32];
+    let damaged =
+        |_| files::failure(&path, "the key is damaged").next("delete it, and register the new one with `scanner add`");
+    hex::decode_to_slice(text.trim(), &mut secret).map_err(damaged)?;
+    Ok(SigningKey::from_bytes(&secret))
+}
+
+impl Sender {
+    pub(super) fn new(cluster: Cluster, key: Option<SigningKey>) -> Result<Self, Failure> {
+        let uploads = Cluster::new(&cluster.addresses(), cluster.timeout().max(SUBMIT_TIMEOUT))?;
+        Ok(Self { cluster, uploads, key })
+    }
+
+    /// The registered scanners. It fails unless the cluster can take writes.
+    pub(super) async fn scanners(&self) -> Result<Vec<v1::ScannerDefinition>, Failure> {
+        let consistency = v1::Consistency::Quorum.into();
+        let listed = self.cluster.ask(&v1::ListScannersRequest { consistency }).await?;
+        Ok(listed.scanners.into_iter().filter_map(|one| one.definition).collect())
+    }
+
+    /// Checks that a scanner's records will be accepted, and returns whether they have to be signed.
+    pub(super) async fn check(&self, name: &str) -> Result<bool, Failure> {
+        let own = self.key.as_ref().map(|key| key.verifying_key().to_bytes());
+        let option = own
+            .map(|key| format!(" --key {}", hex::encode(key)))
+            .unwrap_or_default();
+        let register = |terminal: &str| {
+            format!("as an operator, run: portcullis scanner add {name} --terminal {terminal}{option}")
+        };
+        match (self.scanners().await?.into_iter().find(|one| one.name == name), own) {
+            (None, _) => {
+                let what = format!("The scanner {name} is not registered at a terminal that this identity may serve.");
+                Err(Failure::new(Exit::NotFound, what).next(register("TERMINAL")))
+            }
+            (Some(known), _) if known.public_key.is_empty() => Ok(false),
+            (Some(known), Some(own)) if *known.public_key == own => Ok(true),
+            (Some(known), Some(_)) => {
+                let what = format!("The scanner {name} is registered with the key of another gateway.");
+                Err(Failure::new(Exit::Denied, what).next(register(&known.terminal)))
+            }
+            (Some(_), None) => {
+                let what = format!("The records of {name} have to be signed by its gateway.");
+                Err(Failure::new(Exit::Denied, what).next("give that gateway's configuration: --config FILE"))
+            }
+        }
+    }
+
+    pub(super) async fn submit(&self, record: v1::ScanRecord, sign: bool) -> Result<v1::SubmitScanResponse, Failure> {
+        let submission = decode_record(record.clone()).map_err(|error| Failure::new(Exit::Error, error.to_string()))?;
+        let signature = self
+            .key
+            .as_ref()
+            .filter(|_| sign)
+            .map(|key| key.sign(&submission.signed_bytes()).to_vec());
+        let request = v1::SubmitScanRequest {
+            context: Some(v1::RequestContext {
+                source: record.scanner.clone(),
+                request_id: format!("scan-{:.40}", submission.revision().to_string()),
+                principal: record.scanner.clone(),
+            }),
+            record: Some(record),
+            signature: signature.unwrap_or_default().into(),
+        };
+        self.uploads.ask(&request).await.map_err(|mut failure| {
+            failure.next.retain(|next| !next.contains("--request-id"));
+            failure
+        })
+    }
+}

@@ -1,0 +1,177 @@
+//! The gateway's configuration file: its scanners, their folders, and how to read them.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use portcullis_command::failure::Failure;
+use portcullis_command::files;
+use portcullis_domain::scan::{Order, Setup};
+use portcullis_scans::record::Mapping;
+use portcullis_wire::scan::decode_scanner_name;
+use serde::Deserialize;
+
+/// A configuration file, checked.
+#[derive(Debug)]
+pub(super) struct Settings {
+    pub(super) state_dir: PathBuf,
+    pub(super) metrics: Option<SocketAddr>,
+    /// At its first start for a scanner, the gateway leaves out older files.
+    pub(super) backfill: Duration,
+    pub(super) scanners: Vec<Scanner>,
+}
+
+/// One scanner.
+#[derive(Debug, Clone)]
+pub(super) struct Scanner {
+    pub(super) name: String,
+    pub(super) folder: PathBuf,
+    pub(super) mapping: Option<Mapping>,
+    pub(super) setup: Setup,
+    /// Ends the name of a bare image of the low energy, before its extension. In lower case.
+    pub(super) low_energy_suffix: Option<String>,
+    pub(super) ignore: Vec<String>,
+    /// A file is read once it has not changed for this long.
+    pub(super) settle: Duration,
+    /// An incomplete record is submitted as it is once it has not changed for this long.
+    pub(super) incomplete: Duration,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct WrittenFile {
+    state_dir: PathBuf,
+    metrics: Option<SocketAddr>,
+    settle_ms: Option<u32>,
+    incomplete_timeout_s: Option<u32>,
+    backfill_hours: Option<u32>,
+    scanners: BTreeMap<String, WrittenScanner>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct WrittenScanner {
+    folder: PathBuf,
+    mapping: Option<PathBuf>,
+    order: Option<WrittenOrder>,
+    energies_mev: Option<Vec<f64>>,
+    pixel_mm: Option<[f64; 2]>,
+    low_energy_suffix: Option<String>,
+    #[serde(default)]
+    ignore: Vec<String>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "kebab-case")]
+enum WrittenOrder {
+    Unknown,
+    LeftToRight,
+    RightToLeft,
+}
+
+impl Scanner {
+    /// With every default.
+    pub(super) fn new(name: &str, folder: PathBuf) -> Self {
+        Self {
+            name: name.to_owned(),
+            folder,
+            mapping: None,
+            setup: Setup::default(),
+            low_energy_suffix: None,
+            ignore: Vec::new(),
+            settle: Duration::from_secs(1),
+            incomplete: Duration::from_secs(120),
+        }
+    }
+}
+
+pub(super) fn read_mapping(file: &Path) -> Result<Mapping, Failure> {
+    let wrong = |why| files::failure(file, why).next("correct the mapping; see docs/scanners.md");
+    Mapping::parse(&files::read_text(file)?).map_err(wrong)
+}
+
+impl Settings {
+    pub(super) fn load(file: &Path) -> Result<Self, Failure> {
+        let wrong = |why: String| files::failure(file, why).next("correct the file; see docs/scanners.md");
+        let written = toml::from_str::<WrittenFile>(&files::read_text(file)?);
+        let written = written.map_err(|error| wrong(error.to_string().trim_end().to_owned()))?;
+        let base = std::path::absolute(file)
+            .map_err(|error| wrong(error.to_string()))?
+            .with_file_name("");
+        let state_dir = base.join(&written.state_dir);
+        let mut scanners: Vec<Scanner> = Vec::new();
+        for (name, one) in written.scanners {
+            let wrong = |why: String| wrong(format!("scanners.{name}: {why}"));
+            decode_scanner_name("name", &name).map_err(|error| wrong(error.to_string()))?;
+            let defaults = Scanner::new(&name, base.join(&one.folder));
+            let overlaps = |other: &Path| other.starts_with(&defaults.folder) || defaults.folder.starts_with(other);
+            if state_dir.starts_with(&defaults.folder) || scanners.iter().any(|other| overlaps(&other.folder)) {
+                return Err(wrong(
+                    "the folder contains state_dir, or overlaps that of another scanner".to_owned(),
+                ));
+            }
+            scanners.push(Scanner {
+                setup: setup_of(&one).map_err(|why| wrong(why.to_owned()))?,
+                mapping: one.mapping.map(|file| read_mapping(&base.join(file))).transpose()?,
+                low_energy_suffix: one.low_energy_suffix.map(|suffix| suffix.to_lowercase()),
+                ignore: one.ignore,
+                settle: written
+                    .settle_ms
+                    .map_or(defaults.settle, |ms| Duration::from_millis(ms.into())),
+                incomplete: (written.incomplete_timeout_s)
+                    .map_or(defaults.incomplete, |s| Duration::from_secs(s.into())),
+                ..defaults
+            });
+        }
+        if scanners.is_empty() {
+            return Err(wrong(
+                "it has no scanner; add a table such as [scanners.north]".to_owned(),
+            ));
+        }
+        Ok(Self {
+            state_dir,
+            metrics: written.metrics,
+            backfill: Duration::from_secs(3600) * written.backfill_hours.unwrap_or(24),
+            scanners,
+        })
+    }
+}
+
+fn setup_of(written: &WrittenScanner) -> Result<Setup, &'static str> {
+    let thousandths = |value: f64| (value * 1000.0).round() as u32;
+    let energies = written.energies_mev.as_deref();
+    let is_usable = energies.is_none_or(|all| all.iter().all(|mev| (2.0..=10.0).contains(mev)));
+    let (low, high) = match energies {
+        None => (None, None),
+        Some([only]) if is_usable => (None, Some(thousandths(*only))),
+        Some([low, high]) if is_usable && thousandths(*low) < thousandths(*high) => {
+            (Some(thousandths(*low)), Some(thousandths(*high)))
+        }
+        Some(_) => return Err("energies_mev: give one energy from 2 to 10, or a low and a high one, such as [6, 9]"),
+    };
+    if written
+        .low_energy_suffix
+        .as_ref()
+        .is_some_and(|suffix| suffix.is_empty() || low.is_none())
+    {
+        return Err("low_energy_suffix: give a text such as \"_low\", and two energies in energies_mev");
+    }
+    if written
+        .pixel_mm
+        .is_some_and(|size| size.iter().any(|mm| !(1.0..=50.0).contains(mm)))
+    {
+        return Err("pixel_mm: give the width and the height of a pixel, each from 1 to 50");
+    }
+    Ok(Setup {
+        order: match written.order {
+            None | Some(WrittenOrder::Unknown) => Order::Unknown,
+            Some(WrittenOrder::LeftToRight) => Order::LeftToRight,
+            Some(WrittenOrder::RightToLeft) => Order::RightToLeft,
+        },
+        column_um: written.pixel_mm.map(|[width, _]| thousandths(width)),
+        row_um: written.pixel_mm.map(|[_, height]| thousandths(height)),
+        endpoint_kev: high,
+        low_endpoint_kev: low,
+    })
+}

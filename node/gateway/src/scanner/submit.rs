@@ -1,0 +1,213 @@
+//! `portcullis scanner submit`: sends a record or a folder once, or shows how it would be read.
+
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use portcullis_command::failure::{Exit, Failure, plain};
+use portcullis_command::files;
+use portcullis_command::global::GlobalOptions;
+use portcullis_command::json::to_json;
+use portcullis_command::layout::{Column, Layout};
+use portcullis_command::output::{Output, remark};
+use portcullis_command::time;
+use portcullis_domain::finding::FindingCode;
+use portcullis_proto::v1;
+use portcullis_scans::originals::Originals;
+use portcullis_wire::scan::decode_record;
+use serde_json::json;
+
+use super::groups::{Group, Parsed};
+use super::listing::{Entry, list};
+use super::report;
+use super::request::{Extent, prepare};
+use super::sender::{Sender, key};
+use super::settings::{Scanner, Settings, read_mapping};
+use super::watcher::DEPTH_MAX;
+use crate::state::at;
+
+/// `portcullis scanner submit`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = "\
+Examples:
+  portcullis scanner submit MSKU1234565.jpg
+  portcullis scanner submit /srv/scans/2026-03-01 --scanner north --config gateway.toml
+  portcullis scanner submit record.json --mapping mapping.toml --dry-run")]
+pub struct SubmitArgs {
+    /// A record, an image, an N42 file, or a folder of them.
+    path: PathBuf,
+    /// The scanner that made them; by default the only one.
+    #[arg(long, value_name = "NAME")]
+    scanner: Option<String>,
+    /// The gateway's configuration (TOML), for the scanner's settings and the signing key.
+    #[arg(long, value_name = "FILE")]
+    config: Option<PathBuf>,
+    /// A mapping (TOML) for records of another layout.
+    #[arg(long, value_name = "FILE")]
+    mapping: Option<PathBuf>,
+    /// Show how each scan would be read, and send nothing.
+    #[arg(long)]
+    dry_run: bool,
+}
+
+fn only<T>(all: Vec<T>, name: fn(&T) -> &str, wanted: Option<&str>, source: &str) -> Result<T, Failure> {
+    let names = Vec::from_iter(all.iter().map(name)).join(", ");
+    let mut chosen = Vec::from_iter(
+        all.into_iter()
+            .filter(|one| wanted.is_none_or(|wanted| name(one) == wanted)),
+    );
+    chosen
+        .pop()
+        .filter(|_| chosen.is_empty())
+        .ok_or_else(|| match names.as_str() {
+            "" => Failure::new(Exit::NotFound, "No scanner is registered.")
+                .next("portcullis scanner add NAME --terminal TERMINAL"),
+            _ => Failure::usage("--scanner", format!("specify one of the scanners of {source}: {names}")),
+        })
+}
+
+/// The scans in a folder, or the one that a file belongs to.
+fn find(path: &Path, scanner: &Scanner) -> Result<Vec<Group>, Failure> {
+    let real = at(path, "open it", path.canonicalize())?;
+    let (folder, depth) = match (real.is_dir(), real.parent()) {
+        // A record may name files in a directory beside it.
+        (false, Some(parent)) => (parent, 1),
+        _ => (&*real, DEPTH_MAX),
+    };
+    let (listing, unlisted) = list(folder, depth, &scanner.ignore)?;
+    if let Some(failure) = unlisted.filter(|_| real.is_dir()) {
+        return Err(failure);
+    }
+    let is_wanted = |entry: &Entry| entry.path.starts_with(&real);
+    let groups = Parsed::default().groups(&listing, scanner, &is_wanted);
+    match groups.is_empty() {
+        true => Err(files::failure(path, "it has no scan").next("give an XML or JSON record, an image or an N42 file")),
+        false => Ok(groups),
+    }
+}
+
+pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &SubmitArgs) -> Result<Exit, Failure> {
+    let wanted = args.scanner.as_deref();
+    let (mut scanner, state_dir) = match &args.config {
+        Some(file) => {
+            let settings = Settings::load(file)?;
+            let scanner = only(settings.scanners, |one| &one.name, wanted, "the configuration")?;
+            (scanner, Some(settings.state_dir))
+        }
+        None => (Scanner::new(wanted.unwrap_or("scanner"), PathBuf::new()), None),
+    };
+    if let Some(file) = &args.mapping {
+        scanner.mapping = Some(read_mapping(file)?);
+    }
+    let groups = find(&args.path, &scanner)?;
+    let mut sender = None;
+    if !args.dry_run {
+        let connected = Sender::new(global.cluster()?, state_dir.as_deref().map(key).transpose()?)?;
+        if wanted.is_none() && args.config.is_none() {
+            scanner.name = only(connected.scanners().await?, |one| &one.name, None, "the cluster")?.name;
+        }
+        sender = Some((connected.check(&scanner.name).await?, connected));
+    }
+    let mut unreadable = 0;
+    for group in &groups {
+        let changed =
+            || files::failure(&group.lead.path, "a file changed while it was read").next("run the command again");
+        let record = prepare(group, &scanner, Extent::Everything).ok_or_else(changed)?.record;
+        let (problems, shown) = check(&record)?;
+        unreadable += usize::from(!problems.is_empty());
+        let record = match &sender {
+            Some((sign, sender)) => {
+                let response = sender.submit(record.clone(), *sign).await?;
+                report(
+                    output,
+                    &group.lead.name,
+                    &v1::ScanRecord { problems, ..record },
+                    &response,
+                )?;
+                continue;
+            }
+            None => v1::ScanRecord { problems, ..record },
+        };
+        describe(output, &group.lead.name, record, shown)?;
+    }
+    if unreadable > 0 {
+        let effect = if args.dry_run {
+            "would raise"
+        } else {
+            "is recorded and raises"
+        };
+        remark(format!(
+            "{unreadable} of {} scans cannot be read in full. Each {effect} an alarm.",
+            groups.len()
+        ));
+        return Ok(Exit::Error);
+    }
+    Ok(Exit::Ok)
+}
+
+/// What the cluster will find unreadable, and how many containers the image shows.
+fn check(record: &v1::ScanRecord) -> Result<(Vec<String>, usize), Failure> {
+    let submission = decode_record(record.clone()).map_err(|error| Failure::new(Exit::Error, error.to_string()))?;
+    let files = submission.files.iter().enumerate();
+    let files = Vec::from_iter(files.filter_map(|(at, file)| Some((at, file.kind, &file.content.as_ref()?.0[..]))));
+    let originals = Originals::read(&files, submission.setup);
+    let findings = submission.all_findings(&originals.findings).into_iter();
+    let problems = findings
+        .filter(|one| one.code == FindingCode::ScanUnreadable)
+        .map(|one| one.detail);
+    Ok((problems.collect(), originals.containers_shown()))
+}
+
+fn describe(output: &mut Output, name: &str, mut record: v1::ScanRecord, shown: usize) -> Result<(), Failure> {
+    for file in &mut record.files {
+        file.stored = !std::mem::take(&mut file.content).is_empty();
+    }
+    let text = |layout: Layout| {
+        let facts = layout.facts(&[
+            ("captured", time::with_day(record.captured_at_ms)),
+            (
+                "containers",
+                if record.containers.is_empty() {
+                    "none; an officer will be asked".to_owned()
+                } else {
+                    record.containers.join(", ")
+                },
+            ),
+            (
+                "in the image",
+                if shown > 0 { shown.to_string() } else { String::new() },
+            ),
+            ("plates", record.plates.join(", ")),
+            ("staff", record.staff.join(", ")),
+            ("vendor's alarms", record.alarms.join(", ")),
+            ("vendor's failures", record.failures.join(", ")),
+            ("problems", record.problems.join("; ")),
+        ]);
+        let row = |file: &v1::ScanFile| {
+            let kind = file.kind().as_str_name().trim_start_matches("KIND_").replace('_', " ");
+            let state = match (file.stored, file.size) {
+                (true, _) => "sent",
+                (false, 0) => "missing",
+                (false, _) => "stays at the scanner",
+            };
+            vec![
+                file.name.clone(),
+                kind.to_lowercase(),
+                file.size.to_string(),
+                state.to_owned(),
+            ]
+        };
+        let columns = [
+            Column::key("FILE"),
+            Column::key("READ AS"),
+            Column::main("BYTES").number(),
+            Column::key("STATE"),
+        ];
+        format!(
+            "{}\n{facts}\n{}",
+            plain(name),
+            layout.table(&columns, record.files.iter().map(row).collect())
+        )
+    };
+    let json = || json!({ "file": name, "containers_in_image": shown, "record": to_json("ScanRecord", &record) });
+    output.element(json, text)
+}

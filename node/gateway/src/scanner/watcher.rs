@@ -1,0 +1,221 @@
+//! Watches one scanner's folder, and submits each scan once it is complete. The folder is the buffer while the link is down.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use portcullis_command::failure::{Exit, Failure};
+use portcullis_command::output::remark;
+use portcullis_command::time;
+use portcullis_proto::v1;
+use tokio::time::sleep;
+
+use super::groups::{Group, Parsed};
+use super::journal::Journal;
+use super::listing::{Stamp, list};
+use super::metrics::Counts;
+use super::request::{Extent, prepare};
+use super::sender::Sender;
+use super::settings::Scanner;
+use crate::state::repeat;
+
+const POLL: Duration = Duration::from_millis(250);
+/// Listing a large folder takes at most one part in so many of the time.
+const IDLE_FACTOR: u32 = 4;
+/// The deepest directory that is read.
+pub(super) const DEPTH_MAX: usize = 16;
+/// After so many failures with a working cluster, less of a scan is sent.
+const FAILURES_PER_EXTENT: u32 = 2;
+/// A scan that was sent in part is tried in full again after this long, and then after twice as long, up to 64 times.
+const RETRY_IN_FULL: Duration = Duration::from_secs(600);
+/// A truncated file that does not change is checked again after this long.
+const RECHECK: Duration = Duration::from_secs(2);
+
+/// Is told the name of each scan that the cluster has taken, its record, and the response.
+pub(super) type Report<'a> = &'a dyn Fn(&str, &v1::ScanRecord, &v1::SubmitScanResponse) -> Result<(), Failure>;
+
+/// What is known about a folder between two rounds.
+#[derive(Debug)]
+struct Folder {
+    journal: Journal,
+    parsed: Parsed,
+    /// The scans that are not in the journal, by the stamps of their files.
+    pending: BTreeMap<Vec<Stamp>, Pending>,
+}
+
+#[derive(Debug)]
+struct Pending {
+    /// By this process's clock, which a file server's need not match.
+    since: Instant,
+    not_before: Instant,
+    failures: u32,
+    /// How often the cluster has taken only a part of it.
+    partial: u32,
+}
+
+pub(super) struct Watcher<'a> {
+    scanner: Arc<Scanner>,
+    sender: &'a Sender,
+    counts: &'a Counts,
+    report: Report<'a>,
+    /// Taken while it is being listed.
+    folder: Option<Folder>,
+    is_registered: bool,
+}
+
+fn stamps(group: &Group) -> Vec<Stamp> {
+    group.entries().map(|entry| entry.stamp).collect()
+}
+
+/// A share that hangs must not stop the other scanners.
+async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, Failure> {
+    let done = tokio::task::spawn_blocking(work).await;
+    done.map_err(|error| Failure::new(Exit::Error, format!("reading the folder failed: {error}")))
+}
+
+impl Folder {
+    /// The scans that are not in the journal, and what could not be listed.
+    fn look(&mut self, scanner: &Scanner) -> Result<(Vec<Group>, Option<Failure>), Failure> {
+        let (listing, unlisted) = list(&scanner.folder, DEPTH_MAX, &scanner.ignore)?;
+        let old = self.journal.leave_out_old(&listing)?;
+        if old > 0 {
+            let (name, since, folder) = (
+                &scanner.name,
+                time::with_day(self.journal.since_ms),
+                scanner.folder.display(),
+            );
+            remark(format!(
+                "{name}: {old} files in {folder} are from before {since} and are left out; `scanner submit` sends them."
+            ));
+        }
+        let groups = self
+            .parsed
+            .groups(&listing, scanner, &|entry| self.journal.is_new(entry));
+        let (mut known, now) = (std::mem::take(&mut self.pending), Instant::now());
+        for key in groups.iter().map(stamps) {
+            let pending = known.remove(&key).unwrap_or(Pending {
+                since: now,
+                not_before: now + scanner.settle,
+                failures: 0,
+                partial: 0,
+            });
+            self.pending.insert(key, pending);
+        }
+        if unlisted.is_none() {
+            self.journal.forget_deleted(&listing)?;
+        }
+        Ok((groups, unlisted))
+    }
+}
+
+impl<'a> Watcher<'a> {
+    pub(super) fn new(
+        scanner: Scanner,
+        journal: Journal,
+        sender: &'a Sender,
+        counts: &'a Counts,
+        report: Report<'a>,
+    ) -> Self {
+        let folder = Folder {
+            journal,
+            parsed: Parsed::default(),
+            pending: BTreeMap::new(),
+        };
+        Self {
+            scanner: Arc::new(scanner),
+            sender,
+            counts,
+            report,
+            folder: Some(folder),
+            is_registered: false,
+        }
+    }
+
+    /// Returns only when nobody reads the output any more.
+    pub(super) async fn run(mut self) -> Result<(), Failure> {
+        repeat(POLL, async || {
+            let result = self.round().await;
+            self.counts.failing.set(result.is_err().into());
+            result
+        })
+        .await
+    }
+
+    async fn round(&mut self) -> Result<(), Failure> {
+        let (began, scanner) = (Instant::now(), Arc::clone(&self.scanner));
+        let mut folder = self.folder.take().ok_or_else(|| Failure::silent(Exit::Error))?;
+        let (looked, mut folder) = blocking(move || (folder.look(&scanner), folder)).await?;
+        let pause = began.elapsed() * IDLE_FACTOR;
+        let result = async {
+            let (groups, unlisted) = looked?;
+            self.counts.pending.set(groups.len() as u64);
+            if !self.is_registered {
+                self.sender.check(&self.scanner.name).await?;
+                self.is_registered = true;
+            }
+            // Scans that the cluster has in part may fail again, so they come last, one in a round.
+            let pending = |group: &Group| &folder.pending[&stamps(group)];
+            let (mut due, partial): (Vec<_>, Vec<_>) = groups.into_iter().partition(|one| pending(one).partial == 0);
+            due.extend(partial.into_iter().find(|one| pending(one).not_before <= began));
+            for group in due {
+                self.offer(&mut folder, group).await?;
+            }
+            unlisted.map_or(Ok(()), Err)
+        };
+        let result = Box::pin(result).await;
+        self.folder = Some(folder);
+        sleep(pause.saturating_sub(began.elapsed())).await;
+        result
+    }
+
+    /// Submits a scan if it is due.
+    async fn offer(&self, folder: &mut Folder, group: Group) -> Result<(), Failure> {
+        let key = stamps(&group);
+        let Some(pending) = folder
+            .pending
+            .get_mut(&key)
+            .filter(|pending| pending.not_before <= Instant::now())
+        else {
+            return Ok(());
+        };
+        let may_grow = pending.since.elapsed() < self.scanner.incomplete;
+        if may_grow && group.is_incomplete(self.scanner.mapping.is_some() || folder.parsed.has_any()) {
+            return Ok(());
+        }
+        let extent = match pending.failures / FAILURES_PER_EXTENT {
+            0 => Extent::Everything,
+            1 => Extent::Essentials,
+            _ => Extent::Notice,
+        };
+        // While the link is down, this fails before anything is read or counted.
+        let sign = self.sender.check(&self.scanner.name).await?;
+        let (name, scanner) = (group.lead.name.clone(), Arc::clone(&self.scanner));
+        let Some(prepared) = blocking(move || prepare(&group, &scanner, extent)).await? else {
+            return Ok(());
+        };
+        if may_grow && prepared.is_truncated {
+            pending.not_before = Instant::now() + RECHECK;
+            return Ok(());
+        }
+        let response = match self.sender.submit(prepared.record.clone(), sign).await {
+            Ok(response) => response,
+            Err(mut failure) => {
+                self.counts.errors.update(|count| count + 1);
+                pending.failures +=
+                    u32::from(self.sender.check(&self.scanner.name).await.is_ok() && failure.exit != Exit::Denied);
+                failure.what = format!("{name} stays in the folder: {}", failure.what);
+                return Err(failure);
+            }
+        };
+        self.counts.submitted.update(|count| count + 1);
+        self.counts.last_submitted_s.set(time::now() / 1000);
+        if extent == Extent::Everything && !prepared.has_io_error {
+            self.counts.pending.update(|count| count.saturating_sub(1));
+            folder.journal.add(key)?;
+        } else {
+            pending.not_before = Instant::now() + RETRY_IN_FULL * (1 << pending.partial.min(6));
+            (pending.failures, pending.partial) = (0, pending.partial + 1);
+        }
+        (self.report)(&name, &prepared.record, &response)
+    }
+}

@@ -1,0 +1,98 @@
+//! What the gateways share: their state directory, and a loop that survives failures.
+
+use std::fs::{self, DirBuilder, File};
+use std::io::{self, Write as _};
+use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
+use std::path::Path;
+use std::time::Duration;
+
+use fs4::fs_std::FileExt;
+use portcullis_command::failure::Failure;
+use portcullis_command::files;
+use portcullis_command::output::remark;
+use tokio::time::sleep;
+
+/// After a failure.
+const RETRY: Duration = Duration::from_secs(3);
+
+/// Names the file in an error.
+pub(crate) fn at<T>(path: &Path, action: &str, result: io::Result<T>) -> Result<T, Failure> {
+    result.map_err(|error| files::failure(path, format!("cannot {action}: {error}")))
+}
+
+/// Creates a directory that only this user can enter.
+pub(crate) fn create_private(directory: &Path) -> Result<(), Failure> {
+    at(
+        directory,
+        "create the directory",
+        DirBuilder::new().recursive(true).mode(0o700).create(directory),
+    )
+}
+
+pub(crate) fn write_durably(path: &Path, bytes: &[u8], mode: u32) -> Result<(), Failure> {
+    let file = File::options()
+        .write(true)
+        .create(true)
+        .truncate(true)
+        .mode(mode)
+        .open(path);
+    at(
+        path,
+        "write the file",
+        file.and_then(|mut file| file.write_all(bytes).and_then(|()| file.sync_all())),
+    )
+}
+
+pub(crate) fn sync(directory: &Path) -> Result<(), Failure> {
+    at(
+        directory,
+        "sync the directory",
+        File::open(directory).and_then(|directory| directory.sync_all()),
+    )
+}
+
+/// Replaces a private file atomically.
+pub(crate) fn replace(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
+    let temporary = path.with_extension("tmp");
+    write_durably(&temporary, bytes, 0o600)?;
+    at(path, "replace the file", fs::rename(&temporary, path))?;
+    path.parent().map_or(Ok(()), sync)
+}
+
+/// Two gateways on one state directory would send everything twice.
+pub(crate) fn lock(state_dir: &Path) -> Result<File, Failure> {
+    create_private(state_dir)?;
+    let path = state_dir.join(".lock");
+    let file = at(&path, "open the file", File::create(&path))?;
+    match at(&path, "lock the file", FileExt::try_lock_exclusive(&file))? {
+        true => Ok(file),
+        false => Err(files::failure(state_dir, "another gateway uses this state directory").next("stop it first")),
+    }
+}
+
+/// Repeats a round for ever. A failure is reported when it first occurs, and retried.
+pub(crate) async fn repeat(
+    pause: Duration,
+    mut round: impl AsyncFnMut() -> Result<(), Failure>,
+) -> Result<(), Failure> {
+    let mut last = None;
+    loop {
+        match round().await {
+            Ok(()) => {
+                if last.take().is_some() {
+                    remark("Recovered.");
+                }
+                sleep(pause).await;
+            }
+            // Nobody reads the output any more.
+            Err(failure) if failure.what.is_empty() => return Err(failure),
+            Err(failure) => {
+                if last.as_ref() != Some(&failure.what) {
+                    remark(format!("{failure}\n  Retrying every {} s.", RETRY.as_secs()));
+                }
+                last = Some(failure.what);
+                sleep(RETRY).await;
+            }
+        }
+    }
+}

@@ -1,0 +1,161 @@
+//! The scan service: installed scanners, the intake of their records, and officers' access to them.
+
+mod analysis;
+mod intake;
+mod reanalysis;
+mod records;
+mod stored;
+
+use std::sync::Arc;
+
+use portcullis_actors::Models;
+use portcullis_domain::access::Role;
+use portcullis_domain::id::TerminalId;
+use portcullis_domain::ledger::{Ledger, Scope};
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::scan_service_server::ScanService;
+use portcullis_wire::scan::{decode_define, decode_remove, encode_scanner};
+use portcullis_wire::status;
+use portcullis_wire::write::encode_applied;
+use tokio::sync::Semaphore;
+use tonic::{Code, Request, Response, Status};
+
+use super::readings::Readings;
+use super::{Asked, Core, Gateway, Viewed};
+use crate::access::missing;
+use crate::inference::Inference;
+use crate::tasks::supervise;
+
+/// Scans that a node decodes and interprets at the same time. Others wait, which bounds memory and leaves CPU time to Raft.
+const CONCURRENT: usize = 2;
+
+/// What the intake and the reanalysis of scans share.
+pub(super) struct Scans {
+    core: Arc<Core>,
+    readings: Arc<Readings>,
+    inference: Inference,
+    models: Models,
+    slots: Semaphore,
+}
+
+impl Scans {
+    /// Also starts the reanalysis, which works while this node leads.
+    pub(super) fn start(core: Arc<Core>, readings: Arc<Readings>, inference: Inference) -> Arc<Self> {
+        let scans = Arc::new(Self {
+            core,
+            readings,
+            inference,
+            models: Models::default(),
+            slots: Semaphore::new(CONCURRENT),
+        });
+        let (tasks, stop) = (scans.core.heartbeats.tasks(), &scans.core.stop);
+        supervise!(tasks, "scan-reanalysis", stop, [scans], async move {
+            scans.reanalyse_while_leader(&stop).await
+        });
+        scans
+    }
+}
+
+/// Refuses a caller whose roles are limited to other terminals. The guard has checked that it has one of them.
+fn check_terminal(ledger: &Ledger, asked: &Asked, roles: &[Role], terminal: &TerminalId) -> Result<(), Status> {
+    let scope = Scope::Terminal(terminal.clone());
+    match asked.caller.proved() {
+        Some(name)
+            if ledger.grant_for(name, roles, None).is_some()
+                && ledger.grant_for(name, roles, Some(&scope)).is_none() =>
+        {
+            Err(status::denied(
+                Code::PermissionDenied,
+                "NOT_PERMITTED",
+                &missing(ledger, name, roles),
+            ))
+        }
+        _ => Ok(()),
+    }
+}
+
+#[tonic::async_trait]
+impl ScanService for Gateway {
+    async fn submit_scan(
+        &self,
+        request: Request<pb::SubmitScanRequest>,
+    ) -> Result<Response<pb::SubmitScanResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        Box::pin(self.scans.submit(&asked, request.into_inner()))
+            .await
+            .map(Response::new)
+    }
+
+    async fn identify_scan(
+        &self,
+        request: Request<pb::IdentifyScanRequest>,
+    ) -> Result<Response<pb::IdentifyScanResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let inspection = Box::pin(self.scans.identify(&asked, request.into_inner())).await?.0;
+        Ok(Response::new(pb::IdentifyScanResponse { inspection }))
+    }
+
+    async fn get_scan_records(
+        &self,
+        request: Request<pb::GetScanRecordsRequest>,
+    ) -> Result<Response<pb::GetScanRecordsResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let request = request.into_inner();
+        let response = self.scans.records(&asked, request).await?;
+        self.access_log
+            .record_look(&asked.caller, "parties", request.inspection, "scan records".to_owned())
+            .await?;
+        Ok(Response::new(response))
+    }
+
+    async fn get_scan_file(
+        &self,
+        request: Request<pb::GetScanFileRequest>,
+    ) -> Result<Response<pb::GetScanFileResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let request = request.into_inner();
+        let response = self.scans.file(&asked, request).await?;
+        let detail = format!("file {} of the scan with pass {}", request.file, request.pass);
+        self.access_log
+            .record_look(&asked.caller, "readings", request.inspection, detail)
+            .await?;
+        Ok(Response::new(response))
+    }
+
+    async fn define_scanner(
+        &self,
+        request: Request<pb::DefineScannerRequest>,
+    ) -> Result<Response<pb::DefineScannerResponse>, Status> {
+        let applied = Some(encode_applied(&self.core.write_request(request, decode_define).await?));
+        Ok(Response::new(pb::DefineScannerResponse { applied }))
+    }
+
+    async fn remove_scanner(
+        &self,
+        request: Request<pb::RemoveScannerRequest>,
+    ) -> Result<Response<pb::RemoveScannerResponse>, Status> {
+        let applied = Some(encode_applied(&self.core.write_request(request, decode_remove).await?));
+        Ok(Response::new(pb::RemoveScannerResponse { applied }))
+    }
+
+    async fn list_scanners(
+        &self,
+        request: Request<pb::ListScannersRequest>,
+    ) -> Result<Response<pb::ListScannersResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let Viewed { view, read_point } = self.core.view(request.get_ref().consistency, &asked).await?;
+        let (ledger, reader) = (&view.ledger, self.core.reader(&asked.caller));
+        let may_know = |terminal: &TerminalId| {
+            let scope = Scope::Terminal(terminal.clone());
+            let submits = |name| ledger.grant_for(name, &[Role::Device], Some(&scope)).is_some();
+            reader.covers(terminal) || asked.caller.proved().is_some_and(submits)
+        };
+        let known = ledger.scanners().filter(|scanner| may_know(&scanner.spec.terminal));
+        Ok(Response::new(pb::ListScannersResponse {
+            scanners: known
+                .map(|scanner| encode_scanner(scanner, self.core.now(ledger)))
+                .collect(),
+            read_point: Some(read_point),
+        }))
+    }
+}

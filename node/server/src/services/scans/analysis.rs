@@ -1,0 +1,94 @@
+//! The evidence of a scan about one container: the interpreters of the lanes, then the policy's external algorithms.
+
+use bytes::Bytes;
+use portcullis_actors::{AlgorithmInput, block_in_place, evaluate};
+use portcullis_detectors::{Declared, algorithm};
+use portcullis_domain::evidence::{Modality, ReadingRange};
+use portcullis_domain::id::{DeviceId, Digest};
+use portcullis_domain::inspection::Inspection;
+use portcullis_domain::ledger::Ledger;
+use portcullis_domain::scan::{Analysis, Scan, Setup};
+use portcullis_scans::originals::{Measured, Originals, Subject};
+use portcullis_wire::status;
+use tonic::Status;
+
+use super::Scans;
+use super::stored::{Original, Owner};
+
+/// Decodes the files that the interpreters read.
+pub(super) fn read_originals(files: &[Original], setup: Setup) -> Originals {
+    let files = Vec::from_iter(
+        files
+            .iter()
+            .map(|(position, kind, content)| (*position, *kind, &content[..])),
+    );
+    block_in_place(|| Originals::read(&files, setup))
+}
+
+fn declared(case: &Inspection) -> Declared<'_> {
+    Declared {
+        manifest: &case.manifest,
+        equipment: &case.equipment,
+    }
+}
+
+impl Scans {
+    /// Also returns the readings that the evidence names, which have to be stored before it is recorded. `neighbour` is the other
+    /// container on the trailer.
+    pub(super) async fn analyse(
+        &self,
+        ledger: &Ledger,
+        (case, neighbour): (&Inspection, Option<&Inspection>),
+        scan: &Scan,
+        originals: &Originals,
+    ) -> Result<(Analysis, Vec<(Digest, Bytes)>), Status> {
+        let (Some((_, policy)), Some(scanner)) = (ledger.policy(), scan.origin.scanner()) else {
+            return Err(status::internal("a scan needs a scanner and an active policy"));
+        };
+        let models = self.models.of(ledger);
+        let subject = Subject {
+            declared: declared(case),
+            neighbour: neighbour.filter(|other| !other.lacks_goods()).map(declared),
+            position: scan.position,
+            containers: scan.containers,
+            policy,
+            images: &models.images,
+            at: scan.captured_at,
+        };
+        let (mut all, mut inputs, mut blobs) = (Vec::new(), Vec::new(), Vec::new());
+        for Measured { mut evidence, readings } in block_in_place(|| originals.measure(&subject)) {
+            // Readings are looked up by device, so two sensors need two names.
+            let portal = (evidence.modality == Modality::Radiation).then(|| DeviceId::new(format!("{scanner}/portal")));
+            let device = portal.and_then(Result::ok).unwrap_or_else(|| scanner.clone());
+            let owner = Owner {
+                device: &device,
+                inspection: case.no,
+                captured_at: scan.captured_at,
+            };
+            let (digest, bytes) = block_in_place(|| owner.pack(&readings));
+            blobs.push((digest, bytes));
+            evidence.digest = digest;
+            evidence.readings = Some(ReadingRange {
+                device,
+                boot: 1,
+                first: 1,
+                last: readings.len() as u64,
+            });
+            let algorithms = Vec::from_iter(algorithm::of(policy).filter(|one| one.input == evidence.modality));
+            if !algorithms.is_empty() {
+                inputs.push(AlgorithmInput {
+                    algorithms,
+                    sensor: evidence.clone(),
+                    contents: readings,
+                });
+            }
+            all.push(evidence);
+        }
+        algorithm::merge(&mut all, evaluate(&self.inference, &case.manifest, inputs).await);
+        let analysis = Analysis {
+            evidence: all,
+            manifest: case.manifest_digest(),
+        };
+        Ok((analysis, blobs))
+    }
+}

@@ -1,0 +1,430 @@
+//! Records a submitted scan with the visit of each container, and moves a scan to another container.
+//!
+//! A scan takes several commands: open a visit, record, detach. Each is idempotent by its content, so a retry completes the rest.
+
+use std::sync::Arc;
+
+use ed25519_dalek::{Signature, VerifyingKey};
+use portcullis_actors::block_in_place;
+use portcullis_domain::command::{ExternalBody, ScanCommand};
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::id::{Digest, InspectionNo, RequestId, Timestamp};
+use portcullis_domain::inspection::Inspection;
+use portcullis_domain::ledger::{Ledger, ScanTarget, Scope};
+use portcullis_domain::outcome::{Applied, RefusalReason};
+use portcullis_domain::scan::{FileKind, Origin, Scan, ScanFile, ScannerSpec, placeholder};
+use portcullis_domain::version::Rule;
+use portcullis_personal::Record;
+use portcullis_proto::v1 as pb;
+use portcullis_scans::originals::Originals;
+use portcullis_wire::context::Context;
+use portcullis_wire::scan::{Submission, decode_record};
+use portcullis_wire::{InvalidField, status};
+use tonic::{Code, Status};
+use tonic_types::StatusExt as _;
+
+use super::analysis::read_originals;
+use super::stored::{Original, Owner};
+use super::{Scans, check_terminal, records};
+use crate::access::methods::{JUDGES, SUBMITTERS};
+use crate::closed::deletion;
+use crate::personal::Kind;
+use crate::services::targeting::invalid;
+use crate::services::{AGAIN_AFTER, Asked, absent};
+
+/// Opening a visit takes one attempt, and so does each document that overtakes the analysis.
+const ATTEMPTS: usize = 5;
+const QUORUM: i32 = pb::Consistency::Quorum as i32;
+
+/// A scan on its way into the log.
+struct Intake<'a> {
+    scans: &'a Scans,
+    asked: &'a Asked,
+    context: Context,
+    /// Those that go among the raw readings.
+    files: Vec<Original>,
+    originals: Originals,
+}
+
+impl Scans {
+    pub(super) async fn submit(
+        &self,
+        asked: &Asked,
+        mut request: pb::SubmitScanRequest,
+    ) -> Result<pb::SubmitScanResponse, Status> {
+        let context = asked.context(&mut request.context)?;
+        let record = request.record.ok_or_else(|| invalid(InvalidField::missing("record")))?;
+        let submission = block_in_place(|| decode_record(record)).map_err(|error| invalid(error.within("record")))?;
+        let ledger = Arc::clone(&self.core.view(QUORUM, asked).await?.view.ledger);
+        if !ledger.holds(Rule::ScansAreRecorded) {
+            let why = "scans need cluster version 5; upgrade every node, then run `portcullis cluster upgrade finish`";
+            return Err(absent(RefusalReason::VersionNotActive, "", why.to_owned()));
+        }
+        let scanner = ledger.known_scanner(&submission.scanner);
+        let spec = &scanner.map_err(|refusal| status::refused(&refusal))?.spec;
+        check_terminal(&ledger, asked, SUBMITTERS, &spec.terminal)?;
+        let signed = check_signature(spec, &submission, &request.signature)?;
+
+        let _slot = self.slots.acquire().await;
+        let files = submission
+            .files
+            .iter()
+            .enumerate()
+            .filter(|(_, file)| !file.kind.is_personal());
+        let files = Vec::from_iter(files.filter_map(|(at, file)| Some((at, file.kind, file.content.clone()?.0))));
+        let mut originals = read_originals(&files, submission.setup);
+        // A container in the image that the record does not name must not pass unnoticed.
+        let mut named = submission.containers.clone();
+        if named.len() < 2 {
+            let shown = block_in_place(|| originals.containers_shown()).max(1);
+            if shown > named.len() {
+                originals.forget_order();
+                named.extend((named.len()..shown).map(|position| placeholder(submission.id, position as u8)));
+            }
+        }
+        let (mut scan, personal) = self.scan_of(&submission, signed, &request.signature, &originals);
+        scan.containers = named.len() as u8;
+        let is_limited = |name| {
+            let has = |scope| ledger.grant_for(name, SUBMITTERS, scope).is_some();
+            has(None) && !has(Some(&Scope::Port))
+        };
+        scan.limited_to = asked
+            .caller
+            .proved()
+            .is_some_and(is_limited)
+            .then(|| spec.terminal.clone());
+        let intake = Intake {
+            scans: self,
+            asked,
+            context,
+            files,
+            originals,
+        };
+
+        let (mut parts, mut personal) = (Vec::new(), Some(personal));
+        for (position, number) in (0..).zip(&named) {
+            (scan.position, scan.named) = (position, number.clone());
+            let target =
+                |ledger: &Ledger| ledger.scan_target((scan.id, scan.revision), position, number, scan.captured_at);
+            if !matches!(target(&ledger), ScanTarget::Recorded(..))
+                && let Some(records) = personal.take()
+            {
+                self.core.personal.store(records).await?;
+            }
+            let neighbour = named.iter().find(|other| *other != number);
+            parts.push(intake.record(&scan, neighbour, &target).await?);
+        }
+        // An update may have corrected a number.
+        let ledger = Arc::clone(&self.core.view(QUORUM, asked).await?.view.ledger);
+        for (inspection, equipment) in ledger.misattached(scan.id, &named) {
+            intake.detach(inspection, equipment, scan.id).await?;
+        }
+        for part in parts.iter_mut().filter(|_| scan.limited_to.is_some()) {
+            if ledger
+                .inspection(InspectionNo(part.inspection))
+                .is_none_or(|case| case.terminal != spec.terminal)
+            {
+                part.inspection = 0;
+            }
+        }
+        Ok(pb::SubmitScanResponse {
+            scan: scan.id.0.to_vec().into(),
+            parts,
+        })
+    }
+
+    /// The scan of its first container, without its raw readings, and its records for the personal data store.
+    fn scan_of(
+        &self,
+        submission: &Submission,
+        signed: bool,
+        signature: &[u8],
+        originals: &Originals,
+    ) -> (Scan, Vec<Arc<Record>>) {
+        let mut personal = Vec::new();
+        let mut commit = |kind, salt, content: &[u8]| {
+            let record = Record::new(kind, salt, content);
+            let id = record.id();
+            personal.push(Arc::new(record));
+            id
+        };
+        let files = Vec::from_iter(submission.files.iter().map(|file| {
+            let content = file.content.as_ref().filter(|_| file.kind.is_personal());
+            let stored = content.map(|(content, digest)| {
+                // Nobody can guess a photo, so its salt may follow from it. Updates of a record then store it only once.
+                let derived = Digest::of(&[submission.id.0, digest.0].concat()).0;
+                let salt = match file.kind {
+                    FileKind::Photo => std::array::from_fn(|at| derived[at]),
+                    _ => rand::random(),
+                };
+                commit(Kind::Photo, salt, content)
+            });
+            let (kind, size) = (file.kind, file.size);
+            ScanFile { kind, size, stored }
+        }));
+        let names = submission.names.iter();
+        let names =
+            Vec::from_iter(names.map(|(role, name)| commit(Kind::Party(*role), rand::random(), name.as_bytes())));
+        let record = commit(
+            Kind::Photo,
+            rand::random(),
+            &records::committed_bytes(submission, signature),
+        );
+
+        // The clock of a demo starts on another day, and runs faster.
+        let (clock, unix_ms) = (self.core.port_time.rate, submission.captured_at_ms);
+        let captured_at = match unix_ms >= clock.epoch_ms {
+            true => clock.port_time(unix_ms),
+            false => Timestamp(unix_ms).min(clock.origin),
+        };
+        let scan = Scan {
+            id: submission.id,
+            revision: submission.revision(),
+            origin: Origin::Scanner {
+                id: submission.scanner.clone(),
+                signed,
+            },
+            limited_to: None,
+            captured_at,
+            named: placeholder(submission.id, 0),
+            position: 0,
+            containers: 1,
+            setup: originals.setup(),
+            fingerprint: block_in_place(|| originals.fingerprint()),
+            files,
+            record: Some(record),
+            names,
+            findings: submission.all_findings(&originals.findings),
+        };
+        (scan, personal)
+    }
+
+    /// Returns the inspection that has the scan from now on.
+    pub(super) async fn identify(
+        &self,
+        asked: &Asked,
+        mut request: pb::IdentifyScanRequest,
+    ) -> Result<InspectionNo, Status> {
+        let context = asked.context(&mut request.context)?;
+        let wrong = |field, why: String| invalid(InvalidField::new(field, why));
+        let equipment =
+            EquipmentId::new(&request.equipment_id).map_err(|error| wrong("equipment_id", error.to_string()))?;
+        let view = self.core.view(QUORUM, asked).await?.view;
+        let (ledger, from) = (
+            &view.ledger,
+            crate::services::examinations::find(&self.core, &view, request.inspection).await?,
+        );
+        check_terminal(ledger, asked, JUDGES, &from.terminal)?;
+        let installed = from.scans.iter().filter(|one| one.scan.origin.scanner().is_some());
+        let chosen = installed.filter(|one| request.scan.is_empty() || one.scan.id.0 == *request.scan);
+        let [recorded] = Vec::from_iter(chosen)[..] else {
+            return Err(wrong(
+                "scan",
+                format!("give the id of one scan of an installed scanner that {} has", from.no),
+            ));
+        };
+        let scan = &recorded.scan;
+        let target = |ledger: &Ledger| {
+            let visit = ledger.visit_at(&equipment, scan.captured_at);
+            visit.unwrap_or_else(|| ScanTarget::Unannounced(equipment.clone()))
+        };
+        match (target(ledger), equipment.findings().first()) {
+            (ScanTarget::Visit(no, _), _) if no == from.no => {
+                return Err(wrong(
+                    "equipment_id",
+                    format!("the scan is already recorded with {equipment}"),
+                ));
+            }
+            // A retry finds its work done. A different request must name the inspection that has the scan now.
+            (ScanTarget::Visit(no, _), _) if recorded.detached || ledger.inspection(from.no).is_none() => {
+                let is_there = ledger.inspections_with_scan(scan.id).any(|known| known == no);
+                let why = format!("{} is closed, or no longer has this scan", from.no);
+                return is_there.then_some(no).ok_or_else(|| wrong("inspection", why));
+            }
+            (ScanTarget::Visit(no, _), _) => {
+                if let Some(to) = ledger.inspection(no) {
+                    check_terminal(ledger, asked, JUDGES, &to.terminal)?;
+                }
+            }
+            (_, Some(flaw)) => {
+                return Err(wrong(
+                    "equipment_id",
+                    format!("{equipment} is not announced, and {}", flaw.detail),
+                ));
+            }
+            _ if recorded.detached || ledger.inspection(from.no).is_none() => {
+                return Err(wrong(
+                    "inspection",
+                    format!("{} is closed, or no longer has this scan", from.no),
+                ));
+            }
+            _ => {}
+        }
+        let _slot = self.slots.acquire().await;
+        let lost = || status::reading_missing("scan", "the files of this scan are on no node any more");
+        let files = self
+            .originals(scan, |kind| !kind.is_personal())
+            .await?
+            .ok_or_else(lost)?;
+        let intake = Intake {
+            scans: self,
+            asked,
+            context,
+            originals: read_originals(&files, scan.setup),
+            files,
+        };
+        let neighbour = ledger.sharing_scan(scan.id, from.no).map(|other| &other.equipment);
+        let part = intake.record(scan, neighbour, &target).await?;
+        intake.detach(from.no, from.equipment.clone(), scan.id).await?;
+        Ok(InspectionNo(part.inspection))
+    }
+}
+
+/// Returns whether the record is signed.
+fn check_signature(spec: &ScannerSpec, submission: &Submission, signature: &[u8]) -> Result<bool, Status> {
+    let Some(key) = &spec.public_key else {
+        let why = format!(
+            "{} has no key; register it with `scanner add --key`, or send no signature",
+            spec.id
+        );
+        return signature
+            .is_empty()
+            .then_some(false)
+            .ok_or_else(|| invalid(InvalidField::new("signature", why)));
+    };
+    let verify = |key: VerifyingKey| key.verify_strict(&submission.signed_bytes(), &Signature::from_slice(signature)?);
+    VerifyingKey::from_bytes(key)
+        .and_then(verify)
+        .map(|()| true)
+        .map_err(|_| {
+            let why = format!(
+                "the record is not signed with the key of {}; submit it through that scanner's gateway",
+                spec.id
+            );
+            status::denied(Code::PermissionDenied, "NOT_PERMITTED", &why)
+        })
+}
+
+impl Intake<'_> {
+    async fn write(&self, command: ScanCommand) -> Result<Applied, Status> {
+        let request = RequestId::new(format!("scan-{:032x}", rand::random::<u128>()));
+        let context = Context {
+            request: request.map_err(|error| status::internal(&error.to_string()))?,
+            ..self.context.clone()
+        };
+        self.scans
+            .core
+            .write(context.command(ExternalBody::Scan(command)), self.asked)
+            .await
+    }
+
+    async fn detach(&self, inspection: InspectionNo, equipment: EquipmentId, scan: Digest) -> Result<(), Status> {
+        let command = ScanCommand::Detach {
+            inspection,
+            equipment,
+            scan,
+        };
+        self.write(command).await.map(drop)
+    }
+
+    /// Records one container's part where `target` says, and opens that visit if need be.
+    async fn record(
+        &self,
+        scan: &Scan,
+        neighbour: Option<&EquipmentId>,
+        target: &(dyn Fn(&Ledger) -> ScanTarget + Sync),
+    ) -> Result<pb::submit_scan_response::Part, Status> {
+        let core = &self.scans.core;
+        let part = |no: InspectionNo, equipment: &EquipmentId, known| pb::submit_scan_response::Part {
+            equipment_id: equipment.to_string(),
+            inspection: no.0,
+            known,
+        };
+        for _ in 0..ATTEMPTS {
+            let view = core.view(QUORUM, self.asked).await?.view;
+            let ledger = &view.ledger;
+            let unnamed = || placeholder(scan.id, scan.position);
+            let open = |equipment: EquipmentId| match ledger.open_inspection(&equipment) {
+                // An exercise takes no real scan.
+                Some(case) if case.is_simulated() => ledger.open_inspection(&unnamed()).cloned().ok_or_else(unnamed),
+                case => case.cloned().ok_or(equipment),
+            };
+            let case = match target(ledger) {
+                ScanTarget::Recorded(no, equipment) => return Ok(part(no, &equipment, true)),
+                ScanTarget::Unannounced(equipment) => open(equipment),
+                ScanTarget::Visit(no, _) => match ledger.inspection(no) {
+                    Some(case) => Ok(Arc::clone(case)),
+                    None => match core.closed(&view, no).await? {
+                        Some((case, course)) if deletion(&course).is_none() => Ok(Arc::new(case)),
+                        // A visit whose readings were deleted cannot take new ones, so an officer gets the scan.
+                        _ => open(unnamed()),
+                    },
+                },
+            };
+            let case = match (case, scan.origin.scanner()) {
+                (Ok(case), _) => case,
+                (Err(equipment), scanner) => {
+                    let scanner = scanner
+                        .cloned()
+                        .ok_or_else(|| status::internal("a scan has no scanner"))?;
+                    self.write(ScanCommand::OpenVisit { scanner, equipment }).await?;
+                    continue;
+                }
+            };
+            let neighbour = ledger
+                .sharing_scan(scan.id, case.no)
+                .or_else(|| ledger.open_inspection(neighbour?));
+            match self
+                .record_with(ledger, (&case, neighbour.map(AsRef::as_ref)), scan.clone())
+                .await
+            {
+                Ok(applied) => return Ok(part(case.no, &case.equipment, applied.entry.is_none())),
+                Err(status) if is_stale(&status) => {}
+                Err(status) => return Err(status),
+            }
+        }
+        Err(status::not_applied(
+            "STALE_PLAN",
+            "the container's documents kept changing; retry",
+            AGAIN_AFTER,
+        ))
+    }
+
+    async fn record_with(
+        &self,
+        ledger: &Ledger,
+        cases: (&Inspection, Option<&Inspection>),
+        mut scan: Scan,
+    ) -> Result<Applied, Status> {
+        let (case, _) = cases;
+        let (analysis, mut blobs) = self.scans.analyse(ledger, cases, &scan, &self.originals).await?;
+        if let Some(device) = scan.origin.scanner() {
+            let owner = Owner {
+                device,
+                inspection: case.no,
+                captured_at: scan.captured_at,
+            };
+            for (position, _, content) in &self.files {
+                let (digest, bytes) = block_in_place(|| owner.pack_file(content));
+                scan.files[*position].stored = Some(digest);
+                blobs.push((digest, bytes));
+            }
+        }
+        blobs.sort_by_key(|(digest, _)| *digest);
+        blobs.dedup_by_key(|(digest, _)| *digest);
+        let kept = self.scans.core.consensus.keep_readings(case.no, blobs).await;
+        kept.map_err(|error| status::not_applied("READING_AWAY", &error.to_string(), AGAIN_AFTER))?;
+        let command = ScanCommand::Record {
+            inspection: case.no,
+            equipment: case.equipment.clone(),
+            scan: Arc::new(scan),
+            analysis,
+        };
+        self.write(command).await
+    }
+}
+
+fn is_stale(status: &Status) -> bool {
+    let info = status.get_details_error_info();
+    info.is_some_and(|info| info.reason == RefusalReason::StalePlan.as_str())
+}

@@ -1,0 +1,107 @@
+//! The personal data and the original files of scans, for officers.
+
+use portcullis_domain::codec::{from_bytes, to_bytes};
+use portcullis_domain::manifest::PartyRole;
+use portcullis_domain::outcome::RefusalReason;
+use portcullis_domain::scan::Scan;
+use portcullis_proto::v1 as pb;
+use portcullis_wire::photo::photo_format;
+use portcullis_wire::scan::{Submission, encode_file};
+use portcullis_wire::status;
+use tonic::Status;
+
+use super::Scans;
+use crate::personal::{Kind, Lookup};
+use crate::services::examinations::find;
+use crate::services::{Asked, absent};
+
+/// The file names, then the signed bytes with their signature.
+type Stored = (Vec<String>, (Vec<u8>, Vec<u8>));
+
+/// What `Scan::record` commits to.
+pub(super) fn committed_bytes(submission: &Submission, signature: &[u8]) -> Vec<u8> {
+    let names = submission.files.iter().map(|file| file.name.clone()).collect();
+    to_bytes::<Stored>(&(names, (submission.signed_bytes(), signature.to_vec())))
+}
+
+impl Scans {
+    pub(super) async fn records(
+        &self,
+        asked: &Asked,
+        request: pb::GetScanRecordsRequest,
+    ) -> Result<pb::GetScanRecordsResponse, Status> {
+        let view = self.core.view(request.consistency, asked).await?.view;
+        let case = find(&self.core, &view, request.inspection).await?;
+        let mut response = pb::GetScanRecordsResponse::default();
+        for one in &case.scans {
+            response.records.push(self.record_of(&one.scan).await?);
+        }
+        if case.is_unannounced() && view.ledger.inspection(case.no).is_some() {
+            let candidates = view.ledger.scan_candidates(&case).into_iter();
+            response.candidates.extend(candidates.map(|(other, differences)| {
+                pb::get_scan_records_response::Candidate {
+                    equipment_id: other.equipment.to_string(),
+                    inspection: other.no.0,
+                    differences: differences.map(|count| count as u32),
+                }
+            }));
+        }
+        Ok(response)
+    }
+
+    async fn record_of(&self, scan: &Scan) -> Result<pb::ScanRecord, Status> {
+        let mut shown = pb::ScanRecord {
+            scanner: scan.origin.scanner().map(ToString::to_string).unwrap_or_default(),
+            files: scan.files.iter().map(encode_file).collect(),
+            ..pb::ScanRecord::default()
+        };
+        for id in scan.record.iter().chain(&scan.names) {
+            let Lookup::Found(record) = self.core.personal.record(*id).await? else {
+                continue;
+            };
+            let text = || String::from_utf8_lossy(record.content()).into_owned();
+            match record.kind() {
+                Kind::Party(PartyRole::Vehicle) => shown.plates.push(text()),
+                Kind::Party(_) => shown.staff.push(text()),
+                _ => {
+                    let (names, _) = from_bytes::<Stored>(record.content()).unwrap_or_default();
+                    shown
+                        .files
+                        .iter_mut()
+                        .zip(names)
+                        .for_each(|(file, name)| file.name = name);
+                }
+            }
+        }
+        Ok(shown)
+    }
+
+    pub(super) async fn file(
+        &self,
+        asked: &Asked,
+        request: pb::GetScanFileRequest,
+    ) -> Result<pb::GetScanFileResponse, Status> {
+        let view = self.core.view(pb::Consistency::Quorum.into(), asked).await?.view;
+        let case = find(&self.core, &view, request.inspection).await?;
+        let scan = case.scans.iter().find(|one| one.pass.0 == request.pass);
+        let Some(file) = scan.and_then(|one| one.scan.files.get(request.file as usize)) else {
+            let why = format!(
+                "{} has no such file; GetInspection lists its scans and their files",
+                case.no
+            );
+            return Err(absent(RefusalReason::InvalidArgument, "file", why));
+        };
+        let missing = |why| status::reading_missing("file", why);
+        let digest = file.stored.ok_or_else(|| missing("the file stayed at the scanner"))?;
+        let content = match file.kind.is_personal() {
+            true => self.core.personal.get(digest).await?.found().map(Into::into),
+            false => self.original(digest).await?,
+        };
+        let content = content.ok_or_else(|| missing("the file was erased, or deleted by the retention rules"))?;
+        let media_type = photo_format(&content).map_or("application/octet-stream", |format| format.media_type);
+        Ok(pb::GetScanFileResponse {
+            media_type: media_type.to_owned(),
+            content,
+        })
+    }
+}

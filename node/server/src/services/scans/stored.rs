@@ -1,0 +1,99 @@
+//! Original files and derived readings in the store of raw readings.
+//!
+//! Each piece names its inspection. Containers that share a scan so have copies of their own, and each copy follows its own retention.
+
+use bytes::Bytes;
+use portcullis_domain::codec::to_bytes;
+use portcullis_domain::id::{DeviceId, Digest, InspectionNo, SampleNo, Timestamp};
+use portcullis_domain::reading::{Reading, ReadingContent, ReadingHeader, SignedReading};
+use portcullis_domain::scan::{FileKind, Scan};
+use portcullis_scans::numbered;
+use portcullis_wire::kept::encode_kept;
+use portcullis_wire::reading::{READING_BODY_MAX, decode_reading, encode_reading};
+use portcullis_wire::status;
+use tonic::Status;
+
+use super::Scans;
+
+/// It leaves room for the header of a reading.
+const CHUNK_BYTES: usize = READING_BODY_MAX - 1024;
+
+/// Whose readings a piece holds.
+pub(super) struct Owner<'a> {
+    pub(super) device: &'a DeviceId,
+    pub(super) inspection: InspectionNo,
+    pub(super) captured_at: Timestamp,
+}
+
+/// A file's position in its record, its kind and its bytes.
+pub(super) type Original = (usize, FileKind, Bytes);
+
+impl Owner<'_> {
+    /// Readings as a lane stores them, but unsigned.
+    pub(super) fn pack(&self, contents: &[ReadingContent]) -> (Digest, Bytes) {
+        let reading = |(sequence, (sample, content)): (u64, (SampleNo, &ReadingContent))| {
+            let header = ReadingHeader {
+                device: self.device.clone(),
+                boot: 1,
+                sequence,
+                captured_at: self.captured_at,
+                inspection: Some(self.inspection),
+                pass: None,
+                equipment: None,
+                sample,
+            };
+            let content = content.clone();
+            SignedReading {
+                body: encode_reading(&Reading { header, content }),
+                signature: Vec::new(),
+            }
+        };
+        let bytes = to_bytes(&Vec::from_iter((1..).zip(numbered(contents)).map(reading)));
+        (Digest::of(&bytes), bytes.into())
+    }
+
+    /// A file as opaque readings.
+    pub(super) fn pack_file(&self, content: &[u8]) -> (Digest, Bytes) {
+        let chunks = content.chunks(CHUNK_BYTES);
+        self.pack(&Vec::from_iter(
+            chunks.map(|chunk| ReadingContent::Opaque(chunk.to_vec())),
+        ))
+    }
+}
+
+impl Scans {
+    /// An original file among the raw readings; none if no node has it.
+    pub(super) async fn original(&self, digest: Digest) -> Result<Option<Bytes>, Status> {
+        let Some(kept) = self.readings.reading(digest).await? else {
+            return Ok(None);
+        };
+        let damaged = || status::internal(&format!("readings {digest} are not a file"));
+        let mut content = Vec::new();
+        for signed in encode_kept(&kept).map_err(|_| damaged())? {
+            match decode_reading(&signed.body).map(|reading| reading.content) {
+                Ok(ReadingContent::Opaque(chunk)) => content.extend(chunk),
+                _ => return Err(damaged()),
+            }
+        }
+        Ok(Some(content.into()))
+    }
+
+    /// The wanted files of a scan that are among the raw readings; none if one of them is lost.
+    pub(super) async fn originals(
+        &self,
+        scan: &Scan,
+        wanted: fn(FileKind) -> bool,
+    ) -> Result<Option<Vec<Original>>, Status> {
+        let mut found = Vec::new();
+        for (position, file) in scan.files.iter().enumerate() {
+            let Some(digest) = file.stored.filter(|_| wanted(file.kind)) else {
+                continue;
+            };
+            match self.original(digest).await? {
+                Some(content) => found.push((position, file.kind, content)),
+                None => return Ok(None),
+            }
+        }
+        Ok(Some(found))
+    }
+}

@@ -1,0 +1,73 @@
+//! The scans of a case, by installed scanners and repeat passes.
+
+use portcullis_proto::v1;
+
+use super::reason;
+use crate::layout::Layout;
+
+/// `records` has their personal data, if that was asked for.
+pub(in crate::cli) fn text(case: &v1::Inspection, records: &[v1::ScanRecord], layout: Layout) -> String {
+    let one = |(at, scan): (usize, &v1::Scan)| {
+        let (record, verdict) = (
+            records.get(at).cloned().unwrap_or_default(),
+            scan.verdict.clone().unwrap_or_default(),
+        );
+        let source = match (scan.lane, scan.signed_by_gateway) {
+            (Some(lane), _) => format!("lane-{lane}"),
+            (None, true) => format!("{}, signed by its gateway", scan.scanner),
+            (None, false) => format!("{}, unsigned", scan.scanner),
+        };
+        let result = match (scan.flaw.as_str(), verdict.tier()) {
+            ("unreadable", v1::Tier::Release) => String::new(),
+            (_, v1::Tier::Release) => "nothing suspicious".to_owned(),
+            _ => Vec::from_iter(verdict.reasons.iter().map(reason)).join("; "),
+        };
+        let flaw = match scan.flaw.as_str() {
+            "detached" => "it was assigned to another container".to_owned(),
+            "copy" => format!(
+                "its image is a copy of one of insp-{}",
+                scan.copy_of.unwrap_or_default()
+            ),
+            "unreadable" => "it has no readable image or portal record".to_owned(),
+            "too_old" => "it was captured before this visit".to_owned(),
+            "future" => "its capture time is in the future".to_owned(),
+            "other_terminal" => "its sender may submit scans only for another terminal".to_owned(),
+            other => other.to_owned(),
+        };
+        let findings = scan.findings.iter().map(|one| format!("{} ({})", one.code, one.detail));
+        let files = record
+            .files
+            .iter()
+            .filter(|file| file.stored)
+            .map(|file| file.name.as_str());
+        layout.facts(&[
+            (
+                &format!("scan {}", at + 1),
+                format!("{} by {source}", layout.time(scan.captured_at_ms)),
+            ),
+            (
+                "read as",
+                if scan.named == case.equipment_id {
+                    String::new()
+                } else {
+                    scan.named.clone()
+                },
+            ),
+            (
+                "shared by",
+                if scan.containers > 1 {
+                    format!("{} containers", scan.containers)
+                } else {
+                    String::new()
+                },
+            ),
+            ("result", result),
+            ("does not count", flaw),
+            ("findings", Vec::from_iter(findings).join("; ")),
+            ("plates", record.plates.join(", ")),
+            ("staff", record.staff.join(", ")),
+            ("files", Vec::from_iter(files).join(", ")),
+        ])
+    };
+    Vec::from_iter(case.scans.iter().enumerate().map(one)).join("\n")
+}

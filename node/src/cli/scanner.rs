@@ -1,0 +1,281 @@
+//! `portcullis scanner`: installed scanners and their scans. `portcullis-gateway` has the commands that read their files.
+
+use std::path::PathBuf;
+
+use clap::Subcommand;
+use portcullis_gateway::scanner::{self as gateway, GatewayCommand};
+use portcullis_proto::v1;
+use serde_json::json;
+
+use super::json::to_json;
+use super::request::{self, RequestOptions};
+use super::{GlobalOptions, case_file, files, inspection};
+use crate::client::Cluster;
+use crate::duration::{format_duration, parse_ahead};
+use crate::failure::{Exit, Failure};
+use crate::layout::{Column, Layout, or_dash};
+use crate::output::Output;
+
+/// The default of `--quiet`: 4 hours.
+const QUIET_MS: u64 = 4 * 3600 * 1000;
+
+/// `portcullis scanner`.
+#[derive(Debug, Clone, clap::Args)]
+pub struct ScannerArgs {
+    #[command(subcommand)]
+    command: ScannerCommand,
+}
+
+#[derive(Debug, Clone, Subcommand)]
+enum ScannerCommand {
+    /// Register a scanner, or change it. Options that are not given keep their values.
+    #[command(after_help = "\
+Example:
+  portcullis scanner add north --terminal T1 --quiet 12h")]
+    Add {
+        /// Its name.
+        name: String,
+        /// The terminal or site where it stands.
+        #[arg(long)]
+        terminal: String,
+        /// Its gateway's public key, from `scanner key`. Only records that are signed with it are then accepted.
+        #[arg(long, value_name = "HEX", value_parser = parse_key)]
+        key: Option<[u8; 32]>,
+        /// Remove its key, and accept unsigned records.
+        #[arg(long, conflicts_with = "key")]
+        no_key: bool,
+        /// Raise an alarm after this long without a scan, such as 90m or 3d, or `never`; 4h for a new scanner.
+        #[arg(long, value_name = "TIME", value_parser = parse_quiet)]
+        quiet: Option<u64>,
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+    /// List the scanners and what they have delivered.
+    Ls,
+    /// Remove a scanner. Its scans stay.
+    Remove {
+        /// Its name.
+        name: String,
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+    #[command(flatten)]
+    Gateway(GatewayCommand),
+    /// Show a case's scans with their plates and files, and the containers that an unidentified scan may show.
+    Show {
+        /// Inspection number or container ID.
+        inspection: String,
+        /// Also write the original files into this directory.
+        #[arg(long, value_name = "DIR")]
+        to: Option<PathBuf>,
+    },
+    /// Assign a scan to the container that it really shows.
+    #[command(after_help = "\
+Example:
+  portcullis scanner identify insp-412 MSKU1234565")]
+    Identify {
+        /// The inspection that has the scan, by number or container ID.
+        inspection: String,
+        /// The right container.
+        container: String,
+        /// Which of its scans, from 1 as in `scanner show`; by default the only one.
+        #[arg(long, value_name = "N")]
+        scan: Option<usize>,
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+}
+
+fn parse_key(text: &str) -> Result<[u8; 32], &'static str> {
+    let mut key = [0; 32];
+    let decoded = hex::decode_to_slice(text.trim(), &mut key);
+    decoded
+        .map(|()| key)
+        .map_err(|_| "expected the 64 hex digits that `scanner key` prints")
+}
+
+fn parse_quiet(text: &str) -> Result<u64, &'static str> {
+    let never = text.eq_ignore_ascii_case("never").then_some(0);
+    never
+        .or_else(|| parse_ahead(text))
+        .ok_or("expected a time such as 90m, 4h or 3d, or never")
+}
+
+pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &ScannerArgs) -> Result<Exit, Failure> {
+    match args.command.clone() {
+        ScannerCommand::Gateway(command) => gateway::run(global, output, &command).await,
+        ScannerCommand::Add {
+            name,
+            terminal,
+            key,
+            no_key,
+            quiet,
+            options,
+        } => {
+            let (context, done) = (
+                request::context(&options, None)?,
+                format!("Registered {name} at {terminal}"),
+            );
+            let (cluster, consistency) = (global.cluster()?, v1::Consistency::Quorum.into());
+            let listed = cluster.ask(&v1::ListScannersRequest { consistency }).await?.scanners;
+            let known = listed
+                .into_iter()
+                .find_map(|one| one.definition.filter(|known| known.name == name));
+            let quiet_ms = quiet.or(known.as_ref().map(|known| known.quiet_ms));
+            let kept = known.filter(|_| !no_key).map(|known| known.public_key);
+            let request = v1::DefineScannerRequest {
+                context: request::encode(&context),
+                definition: Some(v1::ScannerDefinition {
+                    name: name.clone(),
+                    terminal,
+                    public_key: key.map(|key| key.to_vec().into()).or(kept).unwrap_or_default(),
+                    quiet_ms: quiet_ms.unwrap_or(QUIET_MS),
+                }),
+            };
+            let applied = cluster.ask(&request).await?.applied;
+            request::report(output, applied, &context, json!({ "scanner": name }), &done)
+        }
+        ScannerCommand::Remove { name, options } => {
+            let context = request::context(&options, None)?;
+            let request = v1::RemoveScannerRequest {
+                context: request::encode(&context),
+                name: name.clone(),
+            };
+            let applied = global.cluster()?.ask(&request).await?.applied;
+            request::report(
+                output,
+                applied,
+                &context,
+                json!({ "scanner": name }),
+                &format!("Removed {name}"),
+            )
+        }
+        ScannerCommand::Ls => {
+            let consistency = v1::Consistency::Quorum.into();
+            let listed = global.cluster()?.ask(&v1::ListScannersRequest { consistency }).await?;
+            output.document(
+                || to_json("ListScannersResponse", &listed),
+                |layout| scanners(&listed, layout),
+            )?;
+            Ok(Exit::Ok)
+        }
+        ScannerCommand::Show { inspection, to } => show(&global.cluster()?, output, &inspection, to).await,
+        ScannerCommand::Identify {
+            inspection,
+            container,
+            scan,
+            options,
+        } => {
+            let (cluster, context) = (global.cluster()?, request::context(&options, None)?);
+            let case = case(&cluster, &inspection).await?;
+            let chosen = case
+                .scans
+                .get(scan.unwrap_or(1).wrapping_sub(1))
+                .filter(|_| scan.is_some() || case.scans.len() == 1);
+            let wrong = || {
+                Failure::usage(
+                    "--scan",
+                    format!("insp-{} has {} scans; choose one", case.number, case.scans.len()),
+                )
+            };
+            let request = v1::IdentifyScanRequest {
+                context: request::encode(&context),
+                inspection: case.number,
+                scan: chosen.ok_or_else(wrong)?.id.clone(),
+                equipment_id: inspection::equipment(&container)?.to_string(),
+            };
+            let response = cluster.ask(&request).await?;
+            let done = format!(
+                "The scan is now recorded with {} (insp-{}).",
+                request.equipment_id, response.inspection
+            );
+            output.document(|| to_json("IdentifyScanResponse", &response), |_| done)?;
+            Ok(Exit::Ok)
+        }
+    }
+}
+
+async fn case(cluster: &Cluster, text: &str) -> Result<v1::Inspection, Failure> {
+    let found = inspection::get(cluster, inspection::target(text, false)?, v1::InspectionView::Full).await?;
+    Ok(found.inspection.unwrap_or_default())
+}
+
+fn scanners(listed: &v1::ListScannersResponse, layout: Layout) -> String {
+    if listed.scanners.is_empty() {
+        return "No scanner is registered; see `portcullis scanner add`.".to_owned();
+    }
+    let row = |one: &v1::list_scanners_response::Scanner| {
+        let definition = one.definition.clone().unwrap_or_default();
+        vec![
+            definition.name,
+            definition.terminal,
+            if one.quiet { "quiet" } else { "ok" }.to_owned(),
+            or_dash(one.last_scan_at_ms.map(|at| layout.time(at))),
+            one.scans_last_day.to_string(),
+            or_dash((definition.quiet_ms > 0).then(|| format_duration(definition.quiet_ms))),
+            if definition.public_key.is_empty() { "no" } else { "yes" }.to_owned(),
+        ]
+    };
+    let columns = [
+        Column::key("SCANNER"),
+        Column::main("TERMINAL"),
+        Column::key("STATE"),
+        Column::main("LAST SCAN"),
+        Column::main("LAST DAY").number(),
+        Column::extra("QUIET AFTER"),
+        Column::extra("SIGNED"),
+    ];
+    layout.table(&columns, listed.scanners.iter().map(row).collect())
+}
+
+async fn show(cluster: &Cluster, output: &mut Output, inspection: &str, to: Option<PathBuf>) -> Result<Exit, Failure> {
+    let case = case(cluster, inspection).await?;
+    let (inspection, consistency) = (case.number, v1::Consistency::Quorum.into());
+    let found = cluster
+        .ask(&v1::GetScanRecordsRequest {
+            inspection,
+            consistency,
+        })
+        .await?;
+    if let Some(directory) = &to {
+        let created = std::fs::create_dir_all(directory);
+        created.map_err(|error| files::failure(directory, format!("cannot create the directory: {error}")))?;
+        for (number, (scan, record)) in (1..).zip(case.scans.iter().zip(&found.records)) {
+            for (file, one) in (0..).zip(&record.files).filter(|(_, one)| one.stored) {
+                let pass = scan.pass;
+                let content = cluster
+                    .ask(&v1::GetScanFileRequest { inspection, pass, file })
+                    .await?
+                    .content;
+                let name = one
+                    .name
+                    .replace(|c: char| !c.is_ascii_alphanumeric() && !".-_".contains(c), "_");
+                let name = &name[name.len().saturating_sub(200)..];
+                files::write(&directory.join(format!("{number}-{}-{name}", file + 1)), content)?;
+            }
+        }
+    }
+    let json = || {
+        let mut json = to_json("GetScanRecordsResponse", &found);
+        json["scans"] = case.scans.iter().map(|scan| to_json("Scan", scan)).collect();
+        json
+    };
+    output.document(json, |layout| {
+        let candidate = |one: &v1::get_scan_records_response::Candidate| {
+            let why = one.differences.map_or("waits for a scan".to_owned(), |count| {
+                format!("differs in {count} of its characters")
+            });
+            format!("{} (insp-{}) {why}", one.equipment_id, one.inspection)
+        };
+        let mut text = format!(
+            "{} (insp-{inspection}){}\n",
+            case.equipment_id,
+            if case.scans.is_empty() { " has no scan." } else { "" }
+        );
+        text += &layout.section("Scans", |layout| case_file::scans::text(&case, &found.records, layout));
+        text + &layout.section("It may be", |layout| {
+            layout.bullets(&Vec::from_iter(found.candidates.iter().map(candidate)))
+        })
+    })?;
+    Ok(Exit::Ok)
+}

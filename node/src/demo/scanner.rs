@@ -1,0 +1,51 @@
+//! The demo's installed scanner: a folder into which a visitor copies scans.
+
+use std::cell::RefCell;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use portcullis_gateway::scanner::watch;
+use portcullis_proto::v1 as pb;
+
+use crate::client::Cluster;
+use crate::failure::{Failure, plain};
+use crate::simulated_port::TERMINAL;
+
+const NAME: &str = "demo-scanner";
+const TIMEOUT: Duration = Duration::from_secs(10);
+
+pub(super) fn folder(demo: &Path) -> PathBuf {
+    demo.join("scanner")
+}
+
+/// Registers the scanner.
+pub(super) async fn register(addresses: &[String]) -> Result<(), Failure> {
+    let request = pb::DefineScannerRequest {
+        context: Some(pb::RequestContext {
+            source: "demo".to_owned(),
+            request_id: "scanner".to_owned(),
+            principal: "demo".to_owned(),
+        }),
+        definition: Some(pb::ScannerDefinition {
+            name: NAME.to_owned(),
+            terminal: TERMINAL.to_owned(),
+            ..pb::ScannerDefinition::default()
+        }),
+    };
+    Cluster::new(addresses, TIMEOUT)?.ask(&request).await.map(drop)
+}
+
+/// Watches the folder, and adds a line for each container that was scanned.
+pub(super) async fn run(addresses: Vec<String>, demo: PathBuf, lines: &RefCell<Vec<String>>) -> Result<(), Failure> {
+    let first = addresses.first().cloned().unwrap_or_default();
+    let told = |file: &str, response: &pb::SubmitScanResponse| {
+        for part in &response.parts {
+            let (number, case) = (&part.equipment_id, part.inspection);
+            lines.borrow_mut().push(plain(&format!(
+                "scan       {file} is {number}: http://{first}/case/{case}"
+            )));
+        }
+    };
+    let (cluster, state) = (Cluster::new(&addresses, TIMEOUT)?, demo.join("scanner-state"));
+    watch(cluster, (NAME, &folder(&demo)), &state, &told).await
+}

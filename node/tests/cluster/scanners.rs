@@ -1,0 +1,399 @@
+//! Installed scanners, through their gateways: real records and real scans on three nodes with TLS.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+
+use serde_json::{Value, json};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, copy_bidirectional};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::process::Child;
+use tokio::task::{JoinHandle, JoinSet};
+
+use crate::certified::{Port, refused, run};
+use crate::support::{Finished, eventually, free_port, program, test_data};
+
+const ANA: &str = "person-ana";
+const OFFICER: &str = "person-ben";
+
+/// A row of `expected.csv`, with a real scan of as many containers.
+struct Scan {
+    record: PathBuf,
+    time: String,
+    containers: Vec<String>,
+    image_name: String,
+    image: Vec<u8>,
+}
+
+struct Site {
+    name: &'static str,
+    folder: PathBuf,
+    config: String,
+    metrics: String,
+}
+
+/// Runs a command whose arguments have no spaces.
+async fn by(port: &Port, who: &str, line: &str) -> Finished {
+    port.by(who, &Vec::from_iter(line.split(' '))).await
+}
+
+fn images(data: &Path, set: &str) -> impl Iterator<Item = Vec<u8>> + use<> {
+    let labels = fs::read_to_string(data.join("scans/labels.csv")).unwrap();
+    let rows = labels
+        .lines()
+        .map(|row| Vec::from_iter(row.split(',')))
+        .filter(|row| row[3] == set);
+    Vec::from_iter(rows.map(|row| fs::read(data.join("scans").join(row[0])).unwrap())).into_iter()
+}
+
+fn day(data: &Path) -> Vec<Scan> {
+    let (mut single, mut twins) = (images(data, "empty"), images(data, "two"));
+    let expected = fs::read_to_string(data.join("scanner-xml/expected.csv")).unwrap();
+    let scan = |row: &str| {
+        let cells = Vec::from_iter(row.trim().split(','));
+        let containers = Vec::from_iter(cells[4].split(' ').map(str::to_owned));
+        Scan {
+            record: data.join("scanner-xml").join(cells[0]),
+            time: cells[3].to_owned(),
+            image: if containers.len() == 2 {
+                twins.next()
+            } else {
+                single.next()
+            }
+            .unwrap(),
+            containers,
+            image_name: cells[5].to_owned(),
+        }
+    };
+    expected.lines().skip(1).map(scan).collect()
+}
+
+impl Scan {
+    /// Its record in its own encoding, with `from` replaced by `to`, and captured `at`.
+    fn record(&self, at: &str, (from, to): (&str, &str)) -> Vec<u8> {
+        let bytes = fs::read(&self.record).unwrap();
+        let text = portcullis_domain::text_file::decode(&bytes).unwrap();
+        let text = text.replace(&self.time, at).replace(from, to);
+        match bytes.starts_with(&[0xff, 0xfe]) {
+            true => [0xfeff]
+                .into_iter()
+                .chain(text.encode_utf16())
+                .flat_map(u16::to_le_bytes)
+                .collect(),
+            false => text.into_bytes(),
+        }
+    }
+
+    /// Writes so many tenths of its image and of its record.
+    fn write(&self, site: &Site, record: &[u8], [of_image, of_record]: [usize; 2]) {
+        fs::write(
+            site.folder.join(&self.image_name),
+            &self.image[..self.image.len() * of_image / 10],
+        )
+        .unwrap();
+        fs::write(
+            site.folder.join(self.record.file_name().unwrap()),
+            &record[..record.len() * of_record / 10],
+        )
+        .unwrap();
+    }
+}
+
+impl Site {
+    async fn register(port: &Port, name: &'static str, terminal: &str) -> Self {
+        let (folder, config, metrics) = (
+            port.path(name),
+            port.path(&format!("{name}.toml")),
+            free_port().unwrap().to_string(),
+        );
+        fs::create_dir(&folder).unwrap();
+        let text = format!(
+            "state_dir = '{name}-state'\nmetrics = '{metrics}'\nsettle_ms = 100\n[scanners.{name}]\nfolder = '{name}'\n"
+        );
+        fs::write(&config, text).unwrap();
+        port.issue(&port.path("pki"), "system", name).await;
+        port.grant(&format!("system/{name}"), "device", &["--terminal", terminal])
+            .await;
+        let key = run(&["scanner", "key", "--config", &config]).await.stdout;
+        by(
+            port,
+            ANA,
+            &format!("scanner add {name} --terminal {terminal} --key {}", key.trim()),
+        )
+        .await
+        .good();
+        // The key stays.
+        by(
+            port,
+            ANA,
+            &format!("scanner add {name} --terminal {terminal} --quiet 9h"),
+        )
+        .await
+        .good();
+        let folder = folder.into();
+        Self {
+            name,
+            folder,
+            config,
+            metrics,
+        }
+    }
+
+    fn start(&self, port: &Port, endpoints: &[String]) -> Child {
+        let identity = port.path(&format!("system-{}.pem", self.name));
+        let arguments = [
+            "scanner",
+            "run",
+            "--config",
+            &self.config,
+            "--identity",
+            &identity,
+            "--timeout",
+            "3s",
+        ];
+        let mut command = program();
+        command
+            .args(arguments)
+            .args(["--endpoint", &endpoints.join(",")])
+            .stdout(Stdio::null())
+            .spawn()
+            .unwrap()
+    }
+
+    /// Waits until the gateway's metrics have these values.
+    async fn reports(&self, values: &[(&str, u64)]) {
+        eventually(&format!("{} reports {values:?}", self.name), async || {
+            let (mut text, mut stream) = (
+                String::new(),
+                TcpStream::connect(&self.metrics).await.map_err(|why| why.to_string())?,
+            );
+            stream.write_all(b"GET /metrics HTTP/1.1\r\n\r\n").await.unwrap();
+            let _ = stream.read_to_string(&mut text).await;
+            let has =
+                |(name, value): &(&str, u64)| text.contains(&format!("_{name}{{scanner=\"{}\"}} {value}\n", self.name));
+            values.iter().all(has).then_some(()).ok_or(text)
+        })
+        .await;
+    }
+}
+
+/// Forwards each of `near` to a node. Aborting it cuts every connection.
+async fn link(near: &[String], port: &Port) -> JoinHandle<()> {
+    let mut listeners = JoinSet::new();
+    for (address, node) in near.iter().zip(port.addresses.clone()) {
+        let listener = TcpListener::bind(address).await.unwrap();
+        listeners.spawn(async move {
+            let mut connections = JoinSet::new();
+            while let Ok((mut client, _)) = listener.accept().await {
+                let node = TcpStream::connect(node.clone());
+                connections.spawn(async move { copy_bidirectional(&mut client, &mut node.await?).await });
+            }
+        });
+    }
+    tokio::spawn(async move { drop(listeners.join_all().await) })
+}
+
+async fn announce(port: &Port, containers: &[&String], terminal: &str) {
+    let (list, rows) = (
+        port.path("empties.csv"),
+        containers.iter().map(|number| format!("{number},yes\n")),
+    );
+    fs::write(&list, format!("container,empty\n{}", rows.collect::<String>())).unwrap();
+    by(
+        port,
+        "system-tos-1",
+        &format!("announce --declaration {list} --terminal {terminal}"),
+    )
+    .await
+    .good();
+}
+
+async fn case_when(port: &Port, container: &str, holds: impl Fn(&Value) -> bool) -> Value {
+    eventually(&format!("{container} is as expected"), async || {
+        let shown = by(port, OFFICER, &format!("inspection show {container}")).await;
+        let case = serde_json::from_str::<Value>(&shown.stdout).map_err(|_| shown.stderr)?["inspection"].take();
+        let brief = format!("{} {} {}", case["stage"], case["headline"], case["scans"]);
+        holds(&case).then_some(case).ok_or(brief)
+    })
+    .await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: scanners"]
+async fn a_day_of_two_sites_records_every_scan_once_and_its_decisions_re_derive() {
+    let Some(data) = test_data("scanners") else { return };
+    let mut port = Port::found_with_short_timeouts().await;
+    for (name, role) in [
+        ("system/tos-1", "system"),
+        ("person/ben", "officer"),
+        ("person/ana", "auditor"),
+    ] {
+        port.grant(name, role, &[]).await;
+    }
+    let policy = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../cluster-config/policies/x-ray-only.toml"
+    );
+    port.by(ANA, &["policy", "activate", policy, "--reason", "test"])
+        .await
+        .good();
+    let (north, south) = (
+        Site::register(&port, "north", "T1").await,
+        Site::register(&port, "south", "T2").await,
+    );
+    let (scans, now) = (
+        day(&data),
+        portcullis_command::time::exact(portcullis_command::time::now()),
+    );
+    let (of_north, of_south) = scans.split_at(8);
+    let deliver = |scans: &[Scan], site| {
+        scans
+            .iter()
+            .for_each(|one| one.write(site, &one.record(&now, ("\0", "")), [10; 2]))
+    };
+    let numbers = |scans| Vec::from_iter(<[Scan]>::iter(scans).flat_map(|one| &one.containers));
+    announce(&port, &numbers(of_north), "T1").await;
+
+    // Half-written files wait, and do not block the scans after them.
+    of_north[0].write(&north, &of_north[0].record(&now, ("\0", "")), [5, 10]);
+    of_north[1].write(&north, &of_north[1].record(&now, ("\0", "")), [10, 5]);
+    deliver(&of_north[2..3], &north);
+    let mut gateway = north.start(&port, &port.addresses);
+    north.reports(&[("submissions_total", 1), ("pending_scans", 2)]).await;
+
+    // The gateway is killed while it works, and its journal is lost.
+    deliver(&of_north[..2], &north);
+    deliver(&of_north[3..7], &north);
+    case_when(&port, &of_north[3].containers[0], |case| case["scans"][0].is_object()).await;
+    gateway.kill().await.unwrap();
+    let state = fs::read_dir(port.path("north-state"))
+        .unwrap()
+        .map(|file| file.unwrap().path());
+    state
+        .filter(|file| file.extension().is_some_and(|end| end == "journal"))
+        .for_each(|file| fs::remove_file(file).unwrap());
+    let _north_gateway = north.start(&port, &port.addresses);
+
+    // The distant site loses its link. The leader dies while it catches up, and the documents of its containers come last.
+    let near = Vec::from_iter((0..3).map(|_| free_port().unwrap().to_string()));
+    let (connected, _south_gateway) = (link(&near, &port).await, south.start(&port, &near));
+    deliver(&of_south[..1], &south);
+    south.reports(&[("submissions_total", 1)]).await;
+    connected.abort();
+    deliver(&of_south[1..], &south);
+    south
+        .reports(&[("submissions_total", 1), ("pending_scans", 7), ("failing", 1)])
+        .await;
+    let leader = by(&port, ANA, "cluster status").await.json()["leader"]
+        .as_u64()
+        .unwrap() as usize;
+    let _connected = link(&near, &port).await;
+    case_when(&port, &of_south[1].containers[0], |case| case["scans"][0].is_object()).await;
+    port.nodes[leader - 1].kill().await.unwrap();
+    south.reports(&[("pending_scans", 0), ("failing", 0)]).await;
+    port.nodes[leader - 1] = port.node(leader, true);
+    announce(&port, &numbers(of_south), "T2").await;
+
+    // A misread number goes to an officer, who is offered the right one.
+    let (misread, right) = ("TSTU1000887", &of_north[7].containers[0]);
+    of_north[7].write(&north, &of_north[7].record(&now, (right, misread)), [10; 2]);
+    case_when(&port, misread, |case| case["headline"]["control"] == "unidentified").await;
+    let shown = by(&port, OFFICER, &format!("scanner show {misread}")).await.good();
+    assert_eq!(shown["candidates"][0]["equipment_id"], json!(right));
+    by(&port, OFFICER, &format!("scanner identify {misread} {right}"))
+        .await
+        .good();
+
+    let mut stages: BTreeMap<String, Vec<&String>> = BTreeMap::new();
+    for number in numbers(&scans) {
+        let case = case_when(&port, number, |case| case["conclusion"].is_object()).await;
+        assert!(
+            case["scans"][1].is_null() && case["scans"][0]["signed_by_gateway"] == true,
+            "{}",
+            case["scans"]
+        );
+        stages
+            .entry(case["stage"].as_str().unwrap().to_owned())
+            .or_default()
+            .push(number);
+    }
+    assert!(
+        stages["released"].len() >= 14,
+        "ordinary empty containers are stopped: {stages:?}"
+    );
+
+    // A rewritten record with a vendor's alarm, and a second scan that shows a load, each revoke a release.
+    let alarmed = of_south
+        .iter()
+        .rfind(|one| one.containers.len() == 1 && stages["released"].contains(&&one.containers[0]))
+        .unwrap();
+    alarmed.write(
+        &south,
+        &alarmed.record(&now, ("<Result>None<", "<Result>Alarm<")),
+        [10; 2],
+    );
+    case_when(&port, &alarmed.containers[0], |case| {
+        case["stage"] == "under_review" && case["scans"][1].is_null()
+    })
+    .await;
+    let (loaded, file) = (
+        stages["released"][0],
+        port.path(&format!("{}.jpg", stages["released"][0])),
+    );
+    fs::write(&file, images(&data, "laden").next().unwrap()).unwrap();
+    refused(
+        &by(&port, "system-north", &format!("scanner submit {file} --scanner north")).await,
+        "have to be signed",
+    );
+    let submit = format!("scanner submit {file} --config {}", north.config);
+    assert_eq!(
+        by(&port, "system-south", &submit).await.code,
+        Some(5),
+        "it serves another terminal"
+    );
+    for result in ["recorded", "known"] {
+        assert_eq!(by(&port, "system-north", &submit).await.good()["result"], result);
+    }
+    case_when(&port, loaded, |case| {
+        case["stage"] != "released" && case["scans"][1]["leading"] == true
+    })
+    .await;
+
+    let listed = by(&port, ANA, "scanner ls").await.good();
+    assert_eq!(
+        [0, 1].map(|at| listed["scanners"][at]["scans_last_day"].clone()),
+        [9, 8]
+    );
+    let (originals, twin) = (port.path("originals"), &scans[13]);
+    let shown = by(
+        &port,
+        OFFICER,
+        &format!("scanner show {} --to {originals}", twin.containers[1]),
+    )
+    .await
+    .good();
+    assert_eq!(shown["records"][0]["plates"], json!(["ZZZ0Z06"]));
+    assert!(fs::read(format!("{originals}/1-1-{}", twin.image_name)).unwrap() == twin.image);
+
+    let [key, log, case] = ["key", "log-pack", "case-pack"].map(|name| port.path(name));
+    fs::write(&key, by(&port, ANA, "log key").await.stdout).unwrap();
+    for (scope, pack) in [(String::new(), &log), (format!(" --case {loaded}"), &case)] {
+        by(&port, ANA, &format!("audit export{scope} --to {pack}")).await.good();
+        assert_eq!(
+            run(&["audit", "verify", pack, "--key", &key]).await.good()["verified"],
+            true
+        );
+    }
+    let size = by(&port, ANA, "log head").await.good()["size"].clone();
+    let events = by(&port, ANA, &format!("events tail --from 0 --limit {size}"))
+        .await
+        .stdout;
+    let submitted = |line: &&str| line.contains("\"scan_recorded\"") && line.contains("\"external\"");
+    // One for each container, one for the identification, the update and the second scan.
+    assert_eq!(events.lines().filter(submitted).count(), 18 + 3);
+    assert!(
+        !events.contains("ZZZ0Z06") && !events.contains("OP.10"),
+        "plates and logins are not in the log"
+    );
+}

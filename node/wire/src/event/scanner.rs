@@ -1,0 +1,67 @@
+//! The details of events about scanners and their scans.
+
+use portcullis_domain::event::{Event, Leaf, events_outside};
+use portcullis_domain::id::{EntryNo, PassNo};
+use portcullis_domain::inspection::Stage;
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::event::{self as of, Details};
+
+use crate::announcement::encode_digest;
+use crate::inspection::encode_evidence;
+use crate::inspection::scans::encode_verdict;
+use crate::scan::{encode_definition, encode_scan};
+use crate::vocabulary::encode_tier;
+
+/// All fields; none for an event of another area.
+pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
+    let stage_of = |stage: Option<Stage>| stage.map_or("", |stage| stage.as_str()).to_owned();
+    Some(match &leaf.event {
+        Event::ScannerDefined { spec } => Details::ScannerDefined(of::ScannerDefined {
+            definition: Some(encode_definition(spec)),
+        }),
+        Event::ScannerRemoved { scanner } => Details::ScannerRemoved(of::ScannerRemoved {
+            name: scanner.to_string(),
+        }),
+        Event::ScanRecorded {
+            inspection,
+            equipment,
+            scan,
+            analysis,
+            result,
+        } => Details::ScanRecorded(of::ScanRecorded {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            scan: Some(pb::Scan {
+                verdict: Some(encode_verdict(
+                    &result.verdict,
+                    result.policy,
+                    Vec::new(),
+                    (entry, leaf.at),
+                )),
+                suspicion: encode_tier(result.suspicion).into(),
+                copy_of: result.copy_of.map(|no| no.0),
+                ..encode_scan(scan)
+            }),
+            evidence: Vec::from_iter(
+                analysis
+                    .evidence
+                    .iter()
+                    .map(|one| encode_evidence(one, entry, PassNo(0), leaf.at)),
+            ),
+            stage: stage_of(result.stage),
+        }),
+        Event::ScanDetached {
+            inspection,
+            equipment,
+            scan,
+            stage,
+            ..
+        } => Details::ScanDetached(of::ScanDetached {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            scan: encode_digest(scan),
+            stage: stage_of(*stage),
+        }),
+        events_outside!(Scanner) => return None,
+    })
+}

@@ -1,0 +1,44 @@
+//! The scans of an inspection, with their verdicts.
+
+use portcullis_domain::fusion::Verdict;
+use portcullis_domain::id::{Digest, EntryNo, Timestamp};
+use portcullis_domain::inspection::{Conclusion, Inspection};
+use portcullis_proto::v1 as pb;
+
+use super::encode_conclusion;
+use crate::scan::encode_scan;
+use crate::vocabulary::encode_tier;
+
+pub(crate) fn encode_verdict(
+    verdict: &Verdict,
+    policy: Digest,
+    evidence: Vec<u32>,
+    (entry, at): (EntryNo, Timestamp),
+) -> pb::Conclusion {
+    encode_conclusion(&Conclusion {
+        verdict: verdict.clone(),
+        policy,
+        evidence,
+        at,
+        entry,
+    })
+}
+
+pub(crate) fn encode_scans(case: &Inspection) -> Vec<pb::Scan> {
+    let leading = case.leading_scan().map(|scan| scan.pass);
+    let scans = case.scans.iter().map(|one| pb::Scan {
+        verdict: Some(encode_verdict(
+            &one.verdict,
+            one.policy,
+            one.evidence.clone(),
+            (one.entry, one.at),
+        )),
+        suspicion: encode_tier(one.suspicion).into(),
+        copy_of: one.copy_of.map(|no| no.0),
+        pass: one.pass.0,
+        flaw: case.flaw_of(one).map_or("", |flaw| flaw.as_str()).to_owned(),
+        leading: leading == Some(one.pass),
+        ..encode_scan(&one.scan)
+    });
+    scans.collect()
+}

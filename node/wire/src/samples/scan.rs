@@ -1,0 +1,81 @@
+//! Events about scanners and scans. Whatever is for customs alone is [`SECRET`].
+
+use std::sync::Arc;
+
+use portcullis_domain::event::Event;
+use portcullis_domain::evidence::Weights;
+use portcullis_domain::finding::{Finding, FindingCode};
+use portcullis_domain::fusion::{Reason, Verdict};
+use portcullis_domain::id::{DeviceId, Digest, InspectionNo, SampleNo, Timestamp};
+use portcullis_domain::inspection::Stage;
+use portcullis_domain::policy::Tier;
+use portcullis_domain::scan::{Analysis, Origin, Scan, ScannerSpec, Setup};
+use portcullis_domain::scans::ScanResult;
+
+use super::{SECRET, equipment};
+
+pub(crate) fn scan_events() -> Vec<Event> {
+    let (inspection, digest, id) = (InspectionNo(9), Digest([7; 32]), DeviceId::new("north").unwrap());
+    let (code, tier) = (FindingCode::RecognitionAlarm, Tier::Review);
+    let scan = Scan {
+        id: digest,
+        revision: digest,
+        origin: Origin::Scanner {
+            id: id.clone(),
+            signed: true,
+        },
+        limited_to: None,
+        captured_at: Timestamp(900),
+        named: equipment(),
+        position: 0,
+        containers: 1,
+        setup: Setup::default(),
+        fingerprint: None,
+        files: Vec::new(),
+        record: None,
+        names: Vec::new(),
+        findings: vec![Finding::new(code, "record", SECRET)],
+    };
+    let verdict = Verdict {
+        tier,
+        scores: Weights::ZERO,
+        at_sample: SampleNo(0),
+        stopped: false,
+        reasons: vec![Reason::Found { code, tier }],
+    };
+    let spec = ScannerSpec {
+        id: id.clone(),
+        terminal: "T1".parse().unwrap(),
+        public_key: None,
+        quiet_ms: 0,
+    };
+    vec![
+        Event::ScannerDefined { spec },
+        Event::ScannerRemoved { scanner: id },
+        Event::ScanRecorded {
+            inspection,
+            equipment: equipment(),
+            scan: Arc::new(scan),
+            analysis: Analysis {
+                evidence: Vec::new(),
+                manifest: digest,
+            },
+            result: ScanResult {
+                policy: digest,
+                verdict,
+                with_manifest: false,
+                copy_of: None,
+                suspicion: tier,
+                stage: Some(Stage::UnderReview),
+                revokes: true,
+            },
+        },
+        Event::ScanDetached {
+            inspection,
+            equipment: equipment(),
+            scan: digest,
+            stage: Some(Stage::Queued),
+            revokes: false,
+        },
+    ]
+}

@@ -1,0 +1,143 @@
+//! Scanners and their scans, on the wire.
+
+mod submission;
+
+use portcullis_domain::command::{ExternalBody, ExternalCommand, ScanCommand};
+use portcullis_domain::id::{DeviceId, Timestamp};
+use portcullis_domain::ledger::Scanner;
+use portcullis_domain::scan::{FileKind, Order, Origin, Scan, ScanFile, ScannerSpec, Setup};
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::scan_file::Kind;
+
+pub use self::submission::{
+    FILE_BYTES_MAX, INTERPRETED_MAX, NAME_BYTES_MAX, REMARKS_MAX, REQUEST_BYTES_MAX, Submission, SubmittedFile,
+    decode_record,
+};
+use crate::announcement::encode_digest;
+use crate::context::decode_context;
+use crate::invalid::{self, InvalidField};
+use crate::vocabulary::encode_finding;
+
+/// It leaves room in a device id for the suffix of a portal's readings.
+const SCANNER_NAME_MAX: usize = 56;
+const DAY_MS: u64 = 24 * 3600 * 1000;
+
+const KINDS: [(FileKind, Kind); 7] = [
+    (FileKind::Image, Kind::Image),
+    (FileKind::LowEnergyImage, Kind::LowEnergyImage),
+    (FileKind::Portal, Kind::Portal),
+    (FileKind::Background, Kind::Background),
+    (FileKind::Raw, Kind::Raw),
+    (FileKind::Photo, Kind::Photo),
+    (FileKind::Record, Kind::Record),
+];
+
+/// Writes what a file holds.
+pub fn encode_file_kind(kind: FileKind) -> Kind {
+    let found = KINDS.into_iter().find(|(own, _)| *own == kind);
+    found.map_or(Kind::Unspecified, |(_, encoded)| encoded)
+}
+
+/// Writes how images are read.
+pub fn encode_setup(setup: Setup) -> pb::ScanSetup {
+    let order = match setup.order {
+        Order::Unknown => pb::scan_setup::Order::Unspecified,
+        Order::LeftToRight => pb::scan_setup::Order::LeftToRight,
+        Order::RightToLeft => pb::scan_setup::Order::RightToLeft,
+    };
+    pb::ScanSetup {
+        order: order.into(),
+        column_um: setup.column_um,
+        row_um: setup.row_um,
+        endpoint_kev: setup.endpoint_kev,
+        low_endpoint_kev: setup.low_endpoint_kev,
+    }
+}
+
+/// Reads the name of a scanner.
+///
+/// # Errors
+/// When it is no label, or too long.
+pub fn decode_scanner_name(field: &str, name: &str) -> Result<DeviceId, InvalidField> {
+    invalid::parse(
+        field,
+        &invalid::text::<String>(field, name.to_owned(), SCANNER_NAME_MAX)?,
+    )
+}
+
+/// Reads `DefineScanner`.
+///
+/// # Errors
+/// When a field is missing or invalid.
+pub fn decode_define(request: pb::DefineScannerRequest) -> Result<ExternalCommand, InvalidField> {
+    let context = decode_context(request.context)?;
+    let definition = invalid::required("definition", request.definition)?;
+    let key = Some(&definition.public_key).filter(|key| !key.is_empty());
+    let spec = ScannerSpec {
+        id: decode_scanner_name("definition.name", &definition.name)?,
+        terminal: invalid::parse("definition.terminal", &definition.terminal)?,
+        public_key: key
+            .map(|key| invalid::array("definition.public_key", key))
+            .transpose()?,
+        quiet_ms: definition.quiet_ms,
+    };
+    Ok(context.command(ExternalBody::Scan(ScanCommand::Define(spec))))
+}
+
+/// Reads `RemoveScanner`.
+///
+/// # Errors
+/// When a field is missing or invalid.
+pub fn decode_remove(request: pb::RemoveScannerRequest) -> Result<ExternalCommand, InvalidField> {
+    let context = decode_context(request.context)?;
+    let name = decode_scanner_name("name", &request.name)?;
+    Ok(context.command(ExternalBody::Scan(ScanCommand::Remove(name))))
+}
+
+pub(crate) fn encode_definition(spec: &ScannerSpec) -> pb::ScannerDefinition {
+    pb::ScannerDefinition {
+        name: spec.id.to_string(),
+        terminal: spec.terminal.to_string(),
+        public_key: spec.public_key.map(Vec::from).unwrap_or_default().into(),
+        quiet_ms: spec.quiet_ms,
+    }
+}
+
+/// Writes a scanner as it is `now`.
+pub fn encode_scanner(scanner: &Scanner, now: Timestamp) -> pb::list_scanners_response::Scanner {
+    pb::list_scanners_response::Scanner {
+        definition: Some(encode_definition(&scanner.spec)),
+        last_scan_at_ms: scanner.last_recorded.map(|at| at.0),
+        quiet: scanner.is_quiet(now),
+        scans_last_day: scanner.volume(Timestamp(now.0.saturating_sub(DAY_MS)), now.plus_millis(1)),
+    }
+}
+
+/// Writes a file without its name and content.
+pub fn encode_file(file: &ScanFile) -> pb::ScanFile {
+    pb::ScanFile {
+        kind: encode_file_kind(file.kind).into(),
+        size: file.size,
+        stored: file.stored.is_some(),
+        ..pb::ScanFile::default()
+    }
+}
+
+/// The record alone.
+pub(crate) fn encode_scan(scan: &Scan) -> pb::Scan {
+    pb::Scan {
+        id: encode_digest(&scan.id),
+        scanner: scan.origin.scanner().map(ToString::to_string).unwrap_or_default(),
+        lane: match scan.origin {
+            Origin::Lane(lane) => Some(lane.0),
+            Origin::Scanner { .. } => None,
+        },
+        signed_by_gateway: matches!(scan.origin, Origin::Scanner { signed: true, .. }),
+        captured_at_ms: scan.captured_at.0,
+        named: scan.named.to_string(),
+        containers: scan.containers.into(),
+        files: scan.files.iter().map(encode_file).collect(),
+        findings: scan.findings.iter().map(encode_finding).collect(),
+        ..pb::Scan::default()
+    }
+}

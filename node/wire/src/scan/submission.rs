@@ -1,0 +1,315 @@
+//! A submitted scan record: its limits, its identity, and the bytes that a gateway signs.
+
+use portcullis_domain::codec::{Canonical as _, to_bytes};
+use portcullis_domain::equipment::{EQUIPMENT_ID_MAX, EquipmentId};
+use portcullis_domain::finding::{Finding, FindingCode};
+use portcullis_domain::id::{DeviceId, Digest};
+use portcullis_domain::manifest::PartyRole;
+use portcullis_domain::scan::{
+    CONTAINERS_MAX, FILES_MAX, FINDINGS_MAX, FileKind, NAMES_MAX, Order, Setup, placeholder,
+};
+use portcullis_proto::v1 as pb;
+use prost::bytes::Bytes;
+
+use super::{KINDS, decode_scanner_name};
+use crate::invalid::{self, InvalidField};
+
+/// The largest request.
+pub const REQUEST_BYTES_MAX: usize = 64 << 20;
+/// The largest file.
+pub const FILE_BYTES_MAX: usize = 30 << 20;
+/// The most images of a record, and the most files of each other kind that is interpreted.
+pub const INTERPRETED_MAX: usize = 4;
+/// The most alarms of a record, and the most failures and problems.
+pub const REMARKS_MAX: usize = 8;
+/// The longest plate, staff name or remark.
+pub const NAME_BYTES_MAX: usize = 256;
+const FILE_NAME_MAX: usize = 512;
+const SIGNING_CONTEXT: &[u8] = b"portcullis.scan.v1\0";
+
+/// A record, checked.
+#[derive(Debug, Clone)]
+pub struct Submission {
+    /// Who made it.
+    pub scanner: DeviceId,
+    /// The id of the scan.
+    pub id: Digest,
+    /// Milliseconds since 1970.
+    pub captured_at_ms: u64,
+    /// Each number once. One that has no letter or digit is a placeholder.
+    pub containers: Vec<EquipmentId>,
+    /// Plates, then staff.
+    pub names: Vec<(PartyRole, String)>,
+    /// In the order of the record.
+    pub files: Vec<SubmittedFile>,
+    /// How to read its images.
+    pub setup: Setup,
+    /// The vendor's results, and what could not be read.
+    pub findings: Vec<Finding>,
+}
+
+/// A file of a record.
+#[derive(Debug, Clone)]
+pub struct SubmittedFile {
+    /// Its name.
+    pub name: String,
+    /// What it holds.
+    pub kind: FileKind,
+    /// Its length.
+    pub size: u64,
+    /// Its bytes with their SHA-256; none if it stayed at the scanner.
+    pub content: Option<(Bytes, Digest)>,
+}
+
+/// Reads a record.
+///
+/// # Errors
+/// When a field is missing or past its limit.
+pub fn decode_record(record: pb::ScanRecord) -> Result<Submission, InvalidField> {
+    let scanner = decode_scanner_name("scanner", &record.scanner)?;
+    if record.record_id.is_empty() {
+        return Err(InvalidField::missing("record_id"));
+    }
+    let record_id: String = invalid::text("record_id", record.record_id, FILE_NAME_MAX)?;
+    let id = Digest::of(&to_bytes(&(scanner.clone(), record_id)));
+    let texts = |field, texts, max| {
+        invalid::list(field, texts, max, |text| {
+            invalid::text::<String>("", text, NAME_BYTES_MAX)
+        })
+    };
+
+    let mut containers = Vec::new();
+    for text in texts("containers", record.containers, CONTAINERS_MAX)? {
+        // Readers mark a doubtful character, as in MSKU12?4565.
+        let legible: String = text
+            .chars()
+            .filter(char::is_ascii_alphanumeric)
+            .take(EQUIPMENT_ID_MAX)
+            .collect();
+        let number = EquipmentId::new(&text).or_else(|_| EquipmentId::new(&legible)).ok();
+        // NOREAD may stand for two containers of one trailer.
+        match number {
+            Some(number) if !containers.contains(&number) => containers.push(number),
+            Some(number) if number.findings().is_empty() => {}
+            _ => containers.push(placeholder(id, containers.len() as u8)),
+        }
+    }
+    let plates = texts("plates", record.plates, NAMES_MAX)?;
+    let staff = texts("staff", record.staff, NAMES_MAX - plates.len())?;
+    let plates = plates.into_iter().map(|plate| (PartyRole::Vehicle, plate));
+    let names = plates.chain(staff.into_iter().map(|name| (PartyRole::Other, name)));
+
+    let mut findings = Vec::new();
+    for (field, remarks, code) in [
+        ("alarms", record.alarms, FindingCode::RecognitionAlarm),
+        ("failures", record.failures, FindingCode::RecognitionIncomplete),
+        ("problems", record.problems, FindingCode::ScanUnreadable),
+    ] {
+        let remarks = texts(field, remarks, REMARKS_MAX)?.into_iter();
+        findings.extend(remarks.map(|remark| Finding::new(code, "record", remark)));
+    }
+    let files = invalid::list("files", record.files, FILES_MAX, decode_file)?;
+    for (kind, _) in KINDS.into_iter().filter(|(kind, _)| kind.is_interpreted()) {
+        if files.iter().filter(|file| file.kind == kind).count() > INTERPRETED_MAX {
+            let why =
+                format!("at most {INTERPRETED_MAX} files of one kind are interpreted; send the others as KIND_RAW");
+            return Err(InvalidField::new("files", why));
+        }
+    }
+    Ok(Submission {
+        scanner,
+        id,
+        captured_at_ms: invalid::time(
+            "captured_at_ms",
+            invalid::positive("captured_at_ms", record.captured_at_ms)?,
+        )?
+        .0,
+        containers,
+        names: names.filter(|(_, name)| !name.trim().is_empty()).collect(),
+        files,
+        setup: decode_setup(record.setup.unwrap_or_default()).map_err(|invalid| invalid.within("setup"))?,
+        findings,
+    })
+}
+
+fn decode_file(file: pb::ScanFile) -> Result<SubmittedFile, InvalidField> {
+    let kind = KINDS.into_iter().find(|(_, encoded)| *encoded == file.kind());
+    let (kind, _) = kind.ok_or_else(|| InvalidField::missing("kind"))?;
+    let length = file.content.len() as u64;
+    if length > FILE_BYTES_MAX as u64 {
+        let why = format!("it has more than {} MiB; send only its size", FILE_BYTES_MAX >> 20);
+        return Err(InvalidField::new("content", why));
+    }
+    if length > 0 && file.size > 0 && file.size != length {
+        return Err(InvalidField::new("size", format!("the content has {length} bytes")));
+    }
+    let digest = Digest::of(&file.content);
+    Ok(SubmittedFile {
+        name: invalid::text("name", file.name, FILE_NAME_MAX)?,
+        kind,
+        size: length.max(file.size),
+        content: (length > 0).then_some((file.content, digest)),
+    })
+}
+
+fn decode_setup(setup: pb::ScanSetup) -> Result<Setup, InvalidField> {
+    let order = match pb::scan_setup::Order::try_from(setup.order) {
+        Ok(pb::scan_setup::Order::Unspecified) => Order::Unknown,
+        Ok(pb::scan_setup::Order::LeftToRight) => Order::LeftToRight,
+        Ok(pb::scan_setup::Order::RightToLeft) => Order::RightToLeft,
+        Err(_) => return Err(InvalidField::new("order", format!("{} is no known order", setup.order))),
+    };
+    if setup
+        .low_endpoint_kev
+        .is_some_and(|low| low == 0 || Some(low) >= setup.endpoint_kev)
+    {
+        return Err(InvalidField::new(
+            "low_endpoint_kev",
+            "give endpoint_kev too, and a higher one",
+        ));
+    }
+    Ok(Setup {
+        order,
+        column_um: setup.column_um,
+        row_um: setup.row_um,
+        endpoint_kev: setup.endpoint_kev,
+        low_endpoint_kev: setup.low_endpoint_kev,
+    })
+}
+
+impl Submission {
+    /// The canonical encoding of all but the names, and the digest of those.
+    fn encoded(&self) -> (Vec<u8>, Digest) {
+        let (mut public, mut names) = (Vec::new(), to_bytes(&self.names));
+        self.id.put(&mut public);
+        self.captured_at_ms.put(&mut public);
+        self.containers.put(&mut public);
+        self.setup.put(&mut public);
+        self.findings.put(&mut public);
+        for file in &self.files {
+            file.kind.put(&mut public);
+            file.size.put(&mut public);
+            file.content.as_ref().map(|(_, digest)| *digest).put(&mut public);
+            file.name.put(&mut names);
+        }
+        (public, Digest::of(&names))
+    }
+
+    /// Changes with the record. It stays in the log, so it has only 16 bits about the names: too few to confirm a guess.
+    pub fn revision(&self) -> Digest {
+        let (public, names) = self.encoded();
+        Digest::of(&[&public, &names.0[..2]].concat())
+    }
+
+    /// Its findings with those about its contents. The vendor's alarms come first, so that the limit never cuts one.
+    pub fn all_findings(&self, of_contents: &[Finding]) -> Vec<Finding> {
+        let mut findings = [&self.findings[..], of_contents].concat();
+        let absent = self.files.iter().filter(|file| file.content.is_none());
+        let (needed, others): (Vec<_>, Vec<_>) = absent.partition(|file| file.kind.is_interpreted());
+        let is_explained = findings.iter().any(|one| one.code == FindingCode::ScanUnreadable);
+        let mut note = |code, detail: String| findings.push(Finding::new(code, "files", detail));
+        if !needed.is_empty() {
+            note(
+                FindingCode::ScanUnreadable,
+                format!("{} of its images or portal records are missing", needed.len()),
+            );
+        } else if !is_explained && !self.files.iter().any(|file| file.kind.is_interpreted()) {
+            note(
+                FindingCode::ScanUnreadable,
+                "the record has no X-ray image and no portal record".to_owned(),
+            );
+        }
+        if !others.is_empty() {
+            note(
+                FindingCode::ElementUnused,
+                format!(
+                    "{} of its other files are missing, or stayed at the scanner",
+                    others.len()
+                ),
+            );
+        }
+        findings.truncate(FINDINGS_MAX);
+        findings
+    }
+
+    /// What a gateway signs.
+    pub fn signed_bytes(&self) -> Vec<u8> {
+        let (public, names) = self.encoded();
+        [SIGNING_CONTEXT, &names.0, &public].concat()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn record() -> pb::ScanRecord {
+        pb::ScanRecord {
+            scanner: "north".to_owned(),
+            record_id: "7".to_owned(),
+            captured_at_ms: 1_772_366_400_000,
+            files: vec![pb::ScanFile {
+                kind: pb::scan_file::Kind::Image.into(),
+                content: Bytes::from_static(b"pixels"),
+                ..Default::default()
+            }],
+            ..Default::default()
+        }
+    }
+
+    #[test]
+    fn every_change_gives_a_new_revision_and_signature_of_the_same_scan() {
+        let first = decode_record(record()).unwrap();
+        let changes: [fn(&mut pb::ScanRecord); 5] = [
+            |record| record.plates.push("HH-A 1".to_owned()),
+            |record| record.containers.push("MSKU1234565".to_owned()),
+            |record| record.alarms.push("gun".to_owned()),
+            |record| record.files[0].content = Bytes::from_static(b"pixelz"),
+            |record| record.captured_at_ms += 1,
+        ];
+        for change in changes {
+            let mut changed = record();
+            change(&mut changed);
+            let changed = decode_record(changed).unwrap();
+            assert_eq!(changed.id, first.id);
+            assert!(changed.revision() != first.revision() && changed.signed_bytes() != first.signed_bytes());
+        }
+    }
+
+    #[test]
+    fn illegible_numbers_are_kept_and_a_valid_one_counts_once() {
+        let numbers = ["msku 123456-5", "MSKU1234565", "MSKU12?4565", "NOREAD", "NOREAD", "???"];
+        let containers = numbers.map(str::to_owned).into();
+        let read = decode_record(pb::ScanRecord { containers, ..record() })
+            .unwrap()
+            .containers;
+        let read = Vec::from_iter(
+            read.iter()
+                .map(|number| &number.as_str()[..number.as_str().len().min(11)]),
+        );
+        assert_eq!(read[..3], ["MSKU1234565", "MSKU124565", "NOREAD"]);
+        assert!(read.len() == 5 && read[3..].iter().all(|number| number.starts_with("NOID")));
+    }
+
+    #[test]
+    fn a_record_past_a_limit_is_refused_with_its_field() {
+        let refused = |change: fn(&mut pb::ScanRecord)| {
+            let mut changed = record();
+            change(&mut changed);
+            decode_record(changed).unwrap_err().field
+        };
+        assert_eq!(
+            refused(|one| one.files[0].content = vec![0; FILE_BYTES_MAX + 1].into()),
+            "files[0].content"
+        );
+        assert_eq!(
+            refused(|one| one.files = vec![one.files[0].clone(); INTERPRETED_MAX + 1]),
+            "files"
+        );
+        assert_eq!(
+            refused(|one| one.containers = vec![String::new(); CONTAINERS_MAX + 1]),
+            "containers"
+        );
+        assert_eq!(refused(|one| one.captured_at_ms /= 1000), "captured_at_ms");
+    }
+}
