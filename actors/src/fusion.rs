@@ -171,7 +171,9 @@ fn needs(ledger: &Ledger, case: &Inspection, now: Timestamp) -> bool {
                 || ledger.gave_up_second_look(case, now)
                 || ledger.is_satisfied_by_scans(case)
         }
-        Stage::Profiled => ledger.gave_up_second_look(case, now) || ledger.is_satisfied_by_scans(case),
+        Stage::Profiled | Stage::Assigned { .. } => {
+            ledger.gave_up_second_look(case, now) || ledger.is_satisfied_by_scans(case)
+        }
         _ => false,
     }
 }
@@ -179,7 +181,7 @@ fn needs(ledger: &Ledger, case: &Inspection, now: Timestamp) -> bool {
 /// Whether it waits for a second look, or for further sensors than its scans have. That can end without any change of the case.
 fn waits_again(case: &Inspection) -> bool {
     let is_scanned = !case.scans.is_empty() && !case.is_unannounced();
-    (case.second_look.is_some() || is_scanned) && matches!(case.stage, Stage::Queued | Stage::Profiled)
+    (case.second_look.is_some() || is_scanned) && case.is_before_pass()
 }
 
 impl FusionActor {

@@ -301,9 +301,9 @@ impl Ledger {
     }
 
     /// Whether a container is concluded on its scans instead of a lane pass: they have every sensor that it needs, or some of
-    /// them, and no lane or other scanner will bring the rest.
+    /// them, and no lane or other scanner will bring the rest. One that is to be examined anyway does not wait for the rest.
     pub fn is_satisfied_by_scans(&self, case: &Inspection) -> bool {
-        let waits = matches!(case.stage, Stage::Profiled | Stage::Queued) && case.second_look.is_none();
+        let waits = case.is_before_pass() && case.second_look.is_none();
         if !waits || case.usable_scans().next().is_none() || case.conclusion.is_some() {
             return false;
         }
@@ -322,7 +322,9 @@ impl Ledger {
             scanner.spec.terminal == case.terminal || used.any(|one| one.spec.terminal == scanner.spec.terminal)
         };
         let by_scanner = |need| self.scanners().filter(is_near).any(|one| one.modalities.contains(need));
-        lacking.is_empty() || (lacking.len() < needs.len() && !by_lane() && !lacking.iter().all(by_scanner))
+        lacking.is_empty()
+            || case.suspicion() == Tier::Exam
+            || (lacking.len() < needs.len() && !by_lane() && !lacking.iter().all(by_scanner))
     }
 }
 

@@ -150,8 +150,8 @@ blockers! {
         "Its documents are not screened yet."
         "Wait a moment.";
     Scan "scan" Lane Refused
-        "It has not passed its lane."
-        "The terminal has to bring it to a lane.";
+        "It has no scan with every sensor that the policy requires."
+        "The terminal has to bring it to a lane or scanner.";
     NqrCheck "nqr_check" Officer TakesTwo
         "An NQR check of its goods is ordered, and has no conclusive result."
         "Record the result (`inspection record-nqr`), or have two officers release it.";

@@ -187,6 +187,11 @@ impl Inspection {
         self.is_unannounced() && !self.equipment.findings().is_empty()
     }
 
+    /// Whether it is profiled, and neither in a pass nor decided. A lane may have called it up.
+    pub fn is_before_pass(&self) -> bool {
+        matches!(self.stage, Stage::Profiled | Stage::Queued | Stage::Assigned { .. })
+    }
+
     /// The scan with this id.
     pub fn scan(&self, id: Digest) -> Option<&RecordedScan> {
         self.scans.iter().find(|one| one.scan.id == id)
@@ -295,7 +300,7 @@ impl Inspection {
 
     /// The next scan that has to be analysed again, because documents have come since. Selection and conclusion wait for that.
     pub fn scan_to_reanalyse(&self) -> Option<&RecordedScan> {
-        let waits = matches!(self.stage, Stage::Profiled | Stage::Queued) && self.conclusion.is_none();
+        let waits = self.is_before_pass() && self.conclusion.is_none();
         if self.scans.is_empty() || !waits {
             return None;
         }
@@ -312,8 +317,8 @@ impl Inspection {
         let scan = self.scans.iter().filter(|one| !one.detached).max_by_key(worst)?;
         let Some(conclusion) = &self.conclusion else {
             // A clean scan says nothing about a container that is still to pass its lane.
-            let speaks = scan.verdict.tier > Tier::Release || self.is_unannounced() || !self.is_waiting();
-            return (speaks && (scan.verdict.tier > Tier::Release || !scan.evidence.is_empty())).then_some(scan);
+            let waits = (self.is_waiting() || self.stage.lane().is_some()) && !self.is_unannounced();
+            return (scan.verdict.tier > Tier::Release || !(waits || scan.evidence.is_empty())).then_some(scan);
         };
         let concluded = conclusion.verdict.without_outstanding().tier;
         let is_open = scan.suspicion > Tier::Release && !self.rests_on(scan);

@@ -510,3 +510,50 @@ fn a_repeat_pass_that_an_exit_overtakes_is_recorded_and_raises_an_alarm() {
     assert_eq!(alarms(&mut port), [format!("late:{BOX}")]);
     port.check();
 }
+
+/// A container that a lane has called up, under a policy that may also require its radiation portal.
+fn called_up(needs_portal: bool) -> Port {
+    let mut port = port(None);
+    let mut active = (**port.ledger.policy().unwrap().1).clone();
+    let mut portal = active.required[0].clone();
+    portal.modality = Modality::Radiation;
+    if needs_portal {
+        active.required.push(portal);
+        active.required.sort_by_key(|one| one.modality);
+        port.adopt(active);
+    }
+    declare(&mut port, BOX, "M");
+    settle(&mut port, BOX);
+    let inspection = port.case(BOX).no;
+    port.actor(ActorKey::Lane(SCANNING), ActorBody::Claim { inspection })
+        .unwrap();
+    port
+}
+
+#[test]
+fn a_scan_decides_a_container_that_a_lane_has_called_up_unless_that_lane_has_more_to_add() {
+    let waiting = Stage::Assigned { lane: SCANNING };
+    for (needs_portal, weight, stage) in [
+        (false, CLEAN, Stage::Released),
+        (false, CONTRABAND, Stage::Held),
+        (true, CLEAN, waiting),
+        (true, CONTRABAND, Stage::Held),
+    ] {
+        let mut port = called_up(needs_portal);
+        scan(&mut port, 1, BOX, weight);
+        assert_eq!(settle(&mut port, BOX), stage);
+        assert_eq!(port.ledger.lane(SCANNING).unwrap().is_busy(), stage == waiting);
+        port.check();
+    }
+}
+
+#[test]
+fn a_suspicious_scan_of_a_container_that_waits_for_its_lane_raises_an_alarm() {
+    let mut port = called_up(true);
+    let mut flagged = record(&port, 1, BOX);
+    flagged
+        .findings
+        .push(Finding::new(FindingCode::RecognitionAlarm, "record", "ARD"));
+    submit(&mut port, &flagged, CLEAN);
+    assert_eq!(alarms(&mut port), [format!("scan:{BOX}")]);
+}

@@ -24,9 +24,9 @@ impl Ledger {
         if self.rollout.observing.is_empty() || binding || case.second_look.is_some() {
             return false;
         }
-        match case.stage.lane() {
+        match case.stage.lane().filter(|_| !case.is_before_pass()) {
             Some(lane) => self.is_observe_only(lane),
-            // All its passes were aborted.
+            // All its passes were aborted, or an installed scanner has scanned it.
             None => {
                 let mut lanes = self.lanes().filter(|(_, lane)| lane.spec.terminal == case.terminal);
                 lanes.next().is_some_and(|(id, _)| self.is_observe_only(id))

@@ -15,7 +15,7 @@ use crate::log::command::{DocumentCommand, ExternalBody, VisitCommand};
 use crate::log::event::Event;
 use crate::log::outcome::Answer;
 use crate::screening::fusion::CLOCKS_APART_MS;
-use crate::screening::inspection::{Inspection, Stage};
+use crate::screening::inspection::Inspection;
 use crate::screening::policy::Tier;
 use crate::screening::visit::Closure;
 use crate::sensing::scan::{differences, placeholder};
@@ -110,7 +110,8 @@ impl Ledger {
             each.min().filter(|count| *count <= MISREAD_MAX)
         };
         let waits = |other: &Inspection| {
-            case.is_unidentified() && other.terminal == case.terminal && other.stage == Stage::Queued
+            let is_due = other.is_before_pass() && !self.awaits_selection(other);
+            case.is_unidentified() && other.terminal == case.terminal && is_due
         };
         let others = self.cases.from(InspectionNo(0)).map(|other| &**other);
         let mut found: Vec<_> = others
