@@ -190,7 +190,11 @@ fn facts(case: &pb::Inspection, scan: &pb::Scan, record: Option<&pb::ScanRecord>
             .filter(|(_, file)| file.stored),
     );
     let photos = Vec::from_iter(files.iter().filter(|(_, file)| file.kind() == Kind::Photo));
-    let noted = scan.findings.iter().map(|finding| pb::NotedFinding {
+    let (failed, others): (Vec<_>, Vec<_>) = scan
+        .findings
+        .iter()
+        .partition(|one| one.code == "RECOGNITION_INCOMPLETE");
+    let noted = others.into_iter().map(|finding| pb::NotedFinding {
         sample: 0,
         finding: Some(finding.clone()),
     });
@@ -199,7 +203,13 @@ fn facts(case: &pb::Inspection, scan: &pb::Scan, record: Option<&pb::ScanRecord>
         dl.kv {
             @if let Some(verdict) = verdict.filter(|verdict| scan.flaw != "unreadable" || *verdict != pb::Tier::Release) {
                 dt { (say!("scan-result")) }
-                dd { @if verdict == pb::Tier::Release { (say!("scan-clean")) } @else { (tier(verdict)) } }
+                dd {
+                    @if scan.inconclusive { b { (say!("scan-inconclusive")) } }
+                    @else if verdict == pb::Tier::Release { (say!("scan-clean")) } @else { (tier(verdict)) }
+                }
+            }
+            @if !failed.is_empty() {
+                dt { (say!("scan-vendor-failed")) } dd.typed { (Vec::from_iter(failed.iter().map(|one| one.detail.as_str())).join(", ")) }
             }
             @if !scan.flaw.is_empty() {
                 dt { (say!("scan-does-not-count")) }
@@ -234,5 +244,36 @@ fn facts(case: &pb::Inspection, scan: &pb::Scan, record: Option<&pb::ScanRecord>
                 }
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_unseen_load_and_a_failed_algorithm_are_not_shown_as_clear() {
+        let scan = pb::Scan {
+            verdict: Some(pb::Conclusion {
+                tier: pb::Tier::Release.into(),
+                ..Default::default()
+            }),
+            inconclusive: true,
+            findings: vec![pb::Finding {
+                code: "RECOGNITION_INCOMPLETE".to_owned(),
+                detail: "<ARD>".to_owned(),
+                ..Default::default()
+            }],
+            ..Default::default()
+        };
+        let page = facts(&pb::Inspection::default(), &scan, None).into_string();
+        assert!(
+            page.contains("Inconclusive") && !page.contains("Nothing suspicious"),
+            "{page}"
+        );
+        assert!(
+            page.contains("Failed vendor checks</dt><dd class=\"typed\">&lt;ARD&gt;"),
+            "{page}"
+        );
     }
 }

@@ -106,7 +106,8 @@ pub enum Reader {
 pub fn headline(case: &Inspection, explanation: Option<&Explanation>, reader: Reader) -> Headline {
     // A terminal system must not act on the proposal of an observe-only lane.
     let disclosed = reader == Reader::Customs || !case.rollout.observed;
-    let verdict = case.leading_scan().map(|scan| &scan.verdict);
+    let scan = case.leading_scan().filter(|scan| !case.is_inconclusive(scan));
+    let verdict = scan.map(|scan| &scan.verdict);
     let verdict = verdict.or(case.conclusion.as_ref().map(|concluded| &concluded.verdict));
     let cause = verdict.filter(|_| disclosed).map(|verdict| match explanation {
         Some(explanation) => explanation.cause.clone(),

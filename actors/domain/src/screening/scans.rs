@@ -9,7 +9,7 @@ use crate::freight::routing::Direction;
 use crate::screening::fusion::{CLOCKS_APART_MS, Case, FusionRule, Reason, Verdict};
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::{Policy, Tier};
-use crate::sensing::evidence::{Evidence, Modality};
+use crate::sensing::evidence::{Ability, Evidence, Modality};
 use crate::sensing::scan::{Origin, Scan};
 
 /// The evidence of a visit's first scan has this pass number. Those of lane passes start at 1.
@@ -215,6 +215,12 @@ impl Inspection {
         let mut evidence = self.evidence_at(&scan.evidence);
         evidence.retain(|one| one.modality.is_measured());
         evidence
+    }
+
+    /// Whether a scan raises no suspicion, but one of its sensors could not see the whole load.
+    pub fn is_inconclusive(&self, scan: &RecordedScan) -> bool {
+        let mut totals = self.scan_evidence(scan).into_iter().filter_map(Evidence::total);
+        scan.verdict.tier == Tier::Release && totals.any(|step| step.ability == Ability::Shielded)
     }
 
     /// Why a scan cannot satisfy this visit's selection.

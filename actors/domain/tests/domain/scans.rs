@@ -5,7 +5,8 @@ use std::sync::Arc;
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::command::{ActorBody, ClusterCommand, CommandBody, ExternalBody, ScanCommand};
 use portcullis_domain::event::Leaf;
-use portcullis_domain::evidence::{Evidence, Modality, ReadingRange};
+use portcullis_domain::evidence::{Ability, Evidence, Modality, ReadingRange};
+use portcullis_domain::explanation::{Reader, headline};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::gate::Blocker;
 use portcullis_domain::id::{Digest, InspectionNo, Timestamp};
@@ -31,6 +32,8 @@ const SECOND: &str = "TCLU7654320";
 const HOUR_MS: u64 = 3600 * 1000;
 const CLEAN: i32 = -1000;
 const CONTRABAND: i32 = 60_000;
+/// The weight of an image that the beam did not penetrate.
+const UNSEEN: i32 = 0;
 
 /// A port that needs only an X-ray image. Without a selection section it scans everything.
 fn port(selection: Option<SelectionPolicy>) -> Port {
@@ -83,7 +86,13 @@ fn record(port: &Port, number: u8, container: &str) -> Scan {
 }
 
 fn image(port: &Port, device: &str, weight: i32) -> Evidence {
-    let number = port.commands.len() as u64;
+    let (number, mut evidence) = (
+        port.commands.len() as u64,
+        port.evidence(Modality::Radiography, 1, weight),
+    );
+    if weight == UNSEEN {
+        evidence.steps[0].ability = Ability::Shielded;
+    }
     Evidence {
         readings: Some(ReadingRange {
             device: device.parse().unwrap(),
@@ -91,7 +100,7 @@ fn image(port: &Port, device: &str, weight: i32) -> Evidence {
             first: number,
             last: number,
         }),
-        ..port.evidence(Modality::Radiography, 1, weight)
+        ..evidence
     }
 }
 
@@ -556,4 +565,16 @@ fn a_suspicious_scan_of_a_container_that_waits_for_its_lane_raises_an_alarm() {
         .push(Finding::new(FindingCode::RecognitionAlarm, "record", "ARD"));
     submit(&mut port, &flagged, CLEAN);
     assert_eq!(alarms(&mut port), [format!("scan:{BOX}")]);
+}
+
+#[test]
+fn an_unseen_load_is_not_headlined_as_clean_and_not_released() {
+    for (weight, is_clean) in [(CLEAN, true), (UNSEEN, false)] {
+        let mut port = port(None);
+        scan(&mut port, 1, BOX, weight);
+        let cause = headline(&port.case(BOX), None, Reader::Customs).cause;
+        assert_eq!(cause.is_some(), is_clean);
+        declare(&mut port, BOX, "M");
+        assert_eq!(settle(&mut port, BOX) == Stage::Released, is_clean);
+    }
 }

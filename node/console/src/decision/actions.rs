@@ -209,7 +209,7 @@ pub(super) fn offered(frame: &Frame, case: &pb::Inspection, selection: &pb::GetS
     let seized_by_reader = case.adjudications.last().is_some_and(|one| frame.is_me(&one.by));
     let open = |kind: &str| gate::has(case, kind);
     let releasable = matches!(stage, UnderReview | Held)
-        && !(case.on_hold || due || open("hold") || open("agency_hold") || open("examination"));
+        && !(case.on_hold || due || ["hold", "agency_hold", "examination", "identity"].into_iter().any(open));
     let emergency_only = open("watchlist_hit") || open("manifest");
     // An emergency release must not discard another officer's ruling.
     let undecided = awaited(case, frame.now()).is_none_or(|one| one.adjudications.is_empty() && has_ruled(frame, case));
@@ -321,6 +321,7 @@ mod tests {
         assert_eq!(held(&["manifest"]), [Refer, Seize, EmergencyRelease]);
         assert_eq!(held(&["hold", "watchlist_hit"]), [Refer, Seize]);
         assert_eq!(held(&["agency_hold", "watchlist_hit"]), [Refer, Seize]);
+        assert_eq!(held(&["identity", "manifest"]), [Refer, Seize]);
         assert_eq!(held(&["find"]), [Release, Refer, Seize]);
         let mut found = at(pb::Stage::Held);
         found.set_examination(ExaminationResult::Found);

@@ -447,6 +447,7 @@ pub(super) fn conclusion(inspection: &v1::Inspection, layout: Layout) -> String 
         use v1::Stage::{Closed, Departed, Held, Released, Seized, UnderReview};
         let stage = words::stage(inspection.stage);
         return match inspection.stage() {
+            _ if !inspection.scans.is_empty() => format!("none ({stage}); each scan has its own result"),
             Released | UnderReview | Held | Seized | Departed | Closed => format!("none: it was not scanned ({stage})"),
             _ => format!("none yet ({stage})"),
         };

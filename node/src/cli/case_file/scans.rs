@@ -19,6 +19,7 @@ pub(in crate::cli) fn text(case: &v1::Inspection, records: &[v1::ScanRecord], la
         };
         let result = match (scan.flaw.as_str(), verdict.tier()) {
             ("unreadable", v1::Tier::Release) => String::new(),
+            _ if scan.inconclusive => "inconclusive: it does not show the whole load".to_owned(),
             (_, v1::Tier::Release) => "nothing suspicious".to_owned(),
             _ => Vec::from_iter(verdict.reasons.iter().map(reason)).join("; "),
         };

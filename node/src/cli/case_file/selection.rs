@@ -85,6 +85,11 @@ mod tests {
             super::super::conclusion(&inspection, Layout::unbounded()),
             "none: it was not scanned (held)"
         );
+        inspection.scans.push(v1::Scan::default());
+        assert_eq!(
+            super::super::conclusion(&inspection, Layout::unbounded()),
+            "none (held); each scan has its own result"
+        );
         assert_eq!(text(&v1::Inspection::default(), Layout::unbounded()), "");
     }
 

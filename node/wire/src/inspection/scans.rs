@@ -38,6 +38,7 @@ pub(crate) fn encode_scans(case: &Inspection) -> Vec<pb::Scan> {
         pass: one.pass.0,
         flaw: case.flaw_of(one).map_or("", |flaw| flaw.as_str()).to_owned(),
         leading: leading == Some(one.pass),
+        inconclusive: case.is_inconclusive(one),
         ..encode_scan(&one.scan)
     });
     scans.collect()
