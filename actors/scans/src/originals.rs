@@ -1,5 +1,6 @@
 //! The original files of one record, and what they say about each of its containers.
 
+use portcullis_detectors::n42::SampleClass;
 use portcullis_detectors::radiography::{ImageWeighing, SizeType};
 use portcullis_detectors::{Declared, n42};
 use portcullis_domain::evidence::{Ability, EVIDENCE_FINDINGS_MAX, Evidence, Modality, Noted};
@@ -12,7 +13,7 @@ use portcullis_domain::reading::{ImageStrip, ReadingContent};
 use portcullis_domain::scan::{FileKind, Fingerprint, Order, Setup};
 
 use crate::recording::{Background, Recording};
-use crate::scan_file::{Geometry, Scan, ScanError, ends_early, two_pages};
+use crate::scan_file::{Geometry, Pitch, Scan, ScanError, ends_early, two_pages};
 use crate::{fingerprint, numbered, sensor_evidence, trailer};
 
 /// A container of at least this length does not share a trailer, in millimetres.
@@ -22,11 +23,18 @@ const LONG_MM: f64 = 9_000.0;
 #[derive(Debug)]
 pub struct Originals {
     setup: Setup,
-    /// Each with its low energy, if it has one.
-    images: Vec<(Scan, Option<Scan>)>,
+    images: Vec<Image>,
     passes: Vec<Recording>,
     /// About the files that could not be used.
     pub findings: Vec<Finding>,
+}
+
+#[derive(Debug)]
+struct Image {
+    scan: Scan,
+    low: Option<Scan>,
+    /// Its pixel size if no size type is declared. Finding it takes longer than judging the image.
+    pitch: Pitch,
 }
 
 /// One container of a record, and what its part is judged by.
@@ -64,6 +72,13 @@ pub fn is_incomplete(kind: FileKind, bytes: &[u8]) -> bool {
         FileKind::Portal | FileKind::Background => n42::read(bytes).is_err(),
         FileKind::Raw | FileKind::Photo | FileKind::Record => bytes.is_empty(),
     }
+}
+
+/// When the pass in a portal's record began, in milliseconds since 1970; none unless it says so with a time zone.
+pub fn portal_start_ms(bytes: &[u8]) -> Option<u64> {
+    let samples = n42::read(bytes).ok()?.samples.into_iter();
+    let of_pass = samples.filter(|one| matches!(one.class, SampleClass::Foreground | SampleClass::Unspecified));
+    of_pass.filter_map(|one| u64::try_from(one.start_ms?).ok()).min()
 }
 
 impl Originals {
@@ -112,11 +127,14 @@ impl Originals {
         result.map_err(|error| error.to_string()).map_err(note).ok()
     }
 
-    fn image(&self, bytes: &[u8]) -> Result<(Scan, Option<Scan>), ScanError> {
+    fn image(&self, bytes: &[u8]) -> Result<Image, ScanError> {
+        let scaled = |scan: Scan, low| {
+            let pitch = scan.usable_pitch(&self.geometry(""))?;
+            Ok(Image { scan, low, pitch })
+        };
         let pages = self.setup.low_endpoint_kev.and_then(|_| two_pages(bytes));
         let Some([first, second]) = pages else {
-            let scan = Scan::read(bytes)?;
-            return scan.check(&self.geometry("")).map(|()| (scan, None));
+            return scaled(Scan::read(bytes)?, None);
         };
         let (mut high, mut low) = (Scan::read(&first)?, Scan::read(&second)?);
         // Steel and cargo let less of the low beam through.
@@ -127,7 +145,7 @@ impl Originals {
         if (high.width, high.height) != (low.width, low.height) {
             return Err(ScanError::SeveralImages);
         }
-        high.check(&self.geometry("")).map(|()| (high, Some(low)))
+        scaled(high, Some(low))
     }
 
     fn pair(&mut self, bytes: &[u8]) -> Result<(), String> {
@@ -136,7 +154,11 @@ impl Originals {
         }
         let low = Scan::read(bytes).map_err(|error| error.to_string())?;
         match self.images.first_mut() {
-            Some((high, place @ None)) if (high.width, high.height) == (low.width, low.height) => *place = Some(low),
+            Some(Image {
+                scan,
+                low: place @ None,
+                ..
+            }) if (scan.width, scan.height) == (low.width, low.height) => *place = Some(low),
             _ => return Err("the low-energy image has no high-energy image of the same size".to_owned()),
         }
         Ok(())
@@ -152,14 +174,17 @@ impl Originals {
         }
     }
 
-    /// That of the first image.
+    /// That of the first image, or else of the first portal record.
     pub fn fingerprint(&self) -> Option<Fingerprint> {
-        fingerprint::of(&self.images.first()?.0)
+        match self.images.first() {
+            Some(image) => Some(fingerprint::of(&image.scan)),
+            None => Some(fingerprint::exact(self.passes.first()?.documents.last()?.digest)),
+        }
     }
 
     /// How many containers the first image shows, up to two.
     pub fn containers_shown(&self) -> usize {
-        self.images.first().map_or(0, |(scan, _)| scan.containers())
+        self.images.first().map_or(0, |image| image.scan.containers())
     }
 
     /// Sets the order to unknown, as when the record names fewer containers than the image shows.
@@ -189,10 +214,13 @@ impl Originals {
         worst.into_iter().flatten().collect()
     }
 
-    fn measure_image(&self, (scan, low): &(Scan, Option<Scan>), subject: &Subject<'_>) -> Option<Measured> {
+    fn measure_image(&self, Image { scan, low, pitch }: &Image, subject: &Subject<'_>) -> Option<Measured> {
         let low = low.as_ref().zip(self.setup.low_endpoint_kev);
         let size_type = subject.declared.manifest.size_type.as_str();
-        let strips = |size_type| scan.strips_with(&self.geometry(size_type), low).ok();
+        let strips = |size_type: &str| {
+            let known = size_type.is_empty().then_some(*pitch);
+            scan.strips_with(&self.geometry(size_type), known, low).ok()
+        };
         let readings = |strips: &[ImageStrip]| {
             let strips = strips.iter().cloned().map(ReadingContent::ImageStrip);
             Vec::from_iter(scan.prelude().into_iter().chain(strips))

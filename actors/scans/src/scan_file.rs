@@ -119,7 +119,7 @@ impl Geometry {
 
 /// Distances of two columns and of two rows, micrometres.
 #[derive(Debug, Clone, Copy)]
-struct Pitch {
+pub(crate) struct Pitch {
     column_um: u32,
     row_um: u32,
 }
@@ -195,23 +195,27 @@ impl Scan {
     /// # Errors
     /// When the geometry cannot be used, or the pixel size is not stated and no container is found.
     pub fn strips(&self, geometry: &Geometry) -> Result<Vec<ImageStrip>, ScanError> {
-        self.strips_with(geometry, None)
+        self.strips_with(geometry, None, None)
     }
 
     /// The same with an image of this size at a lower energy, in keV. That is left out if both would be too large to store.
+    /// `pitch` is that of [`Self::usable_pitch`], if the caller has it.
     pub(crate) fn strips_with(
         &self,
         geometry: &Geometry,
+        pitch: Option<Pitch>,
         low: Option<(&Self, u32)>,
     ) -> Result<Vec<ImageStrip>, ScanError> {
         self.check_size()?;
         let low = low.filter(|_| self.pixels.len() <= TWO_ENERGIES_PIXELS_MAX);
-        self.cut(geometry, self.pitch(geometry)?, low)
+        self.cut(geometry, pitch.map_or_else(|| self.pitch(geometry), Ok)?, low)
     }
 
-    /// Why [`Self::strips`] would fail.
-    pub(crate) fn check(&self, geometry: &Geometry) -> Result<(), ScanError> {
-        self.strips(geometry).map(drop)
+    /// The pixel size of [`Self::strips`], or why that would fail.
+    pub(crate) fn usable_pitch(&self, geometry: &Geometry) -> Result<Pitch, ScanError> {
+        self.check_size()?;
+        let pitch = self.pitch(geometry)?;
+        self.cut(geometry, pitch, None).map(|_| pitch)
     }
 
     /// The size and type code that the pixel size rests on, if neither was stated and a container is found.

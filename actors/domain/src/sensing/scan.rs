@@ -152,9 +152,17 @@ impl Fingerprint {
         pairs.map(|(one, other)| (one ^ other).count_ones()).sum()
     }
 
-    /// Whether both are of one image.
+    /// That of the mirror image. Each row has 32 bits, and mirroring reverses their order and their signs.
+    fn mirrored(mut self) -> Self {
+        for row in self.0.as_chunks_mut().0 {
+            *row = (!u32::from_le_bytes(*row).reverse_bits()).to_le_bytes();
+        }
+        self
+    }
+
+    /// Whether both are of one image, which may be mirrored.
     pub fn matches(&self, other: &Self) -> bool {
-        self.distance(other) <= COPY_BITS_MAX
+        self.distance(other).min(self.distance(&other.mirrored())) <= COPY_BITS_MAX
     }
 }
 

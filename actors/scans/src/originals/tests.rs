@@ -220,7 +220,7 @@ fn two_energies_come_from_two_files_or_two_pages_but_only_if_configured() {
 #[test]
 fn real_scans_differ_from_each_other_and_match_their_copies() {
     let Some(scans) = real("") else { return };
-    let print = |bytes: &[u8]| fingerprint::of(&Scan::read(bytes).unwrap()).unwrap();
+    let print = |bytes: &[u8]| fingerprint::of(&Scan::read(bytes).unwrap());
     let prints = Vec::from_iter(scans.iter().step_by(4).map(|bytes| print(bytes)));
     for (at, one) in prints.iter().enumerate() {
         assert!(!prints[..at].iter().any(|other| other.matches(one)), "scan {at}");
@@ -228,12 +228,47 @@ fn real_scans_differ_from_each_other_and_match_their_copies() {
     for bytes in scans.iter().step_by(60) {
         let image = grey(bytes);
         let half = imageops::thumbnail(&image, image.width() / 2, image.height() / 2);
-        for copy in [encoded(image, ImageFormat::Jpeg), encoded(half, ImageFormat::Pnm)] {
+        let mirrored = encoded(imageops::flip_horizontal(&image), ImageFormat::Pnm);
+        for copy in [
+            mirrored,
+            encoded(image, ImageFormat::Jpeg),
+            encoded(half, ImageFormat::Pnm),
+        ] {
             assert!(
                 print(&copy).matches(&print(bytes)),
                 "{}",
                 print(&copy).distance(&print(bytes))
             );
         }
+    }
+}
+
+#[test]
+fn a_portal_record_and_a_featureless_image_match_only_themselves_and_so_do_the_samples() {
+    let file = |kind, name| {
+        Originals::read(&[(0, kind, &sample(name))], Setup::default())
+            .fingerprint()
+            .unwrap()
+    };
+    let blank = |width| {
+        let bytes = encoded(GrayImage::from_pixel(width, 200, Luma([255])), ImageFormat::Png);
+        fingerprint::of(&Scan::read(&bytes).unwrap())
+    };
+    let all = || {
+        [
+            file(FileKind::Portal, "quiet.n42"),
+            file(FileKind::Portal, "caesium.n42"),
+            file(FileKind::Image, "honest.png"),
+            file(FileKind::Image, "hidden.png"),
+            blank(400),
+            blank(401),
+        ]
+    };
+    let again = all();
+    for (at, one) in all().iter().enumerate() {
+        assert_eq!(
+            again.map(|other| one.matches(&other)),
+            std::array::from_fn(|other| other == at)
+        );
     }
 }

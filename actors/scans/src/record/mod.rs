@@ -1,5 +1,6 @@
 //! A scanner's record in XML or JSON. A mapping says where each value is; two layouts are built in.
 
+mod names;
 mod path;
 mod tree;
 
@@ -7,9 +8,11 @@ use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 use jiff::tz::TimeZone;
+use portcullis_detectors::file_type;
 use portcullis_domain::scan::FileKind;
 use serde::Deserialize;
 
+pub use self::names::{end_of_date_in, kind_of, matches, numbers_in};
 use self::path::Path;
 use self::tree::Node;
 
@@ -33,6 +36,12 @@ pub enum RecordError {
     /// It is neither XML nor JSON, or lacks its end.
     #[error("the record cannot be parsed: {0}")]
     Malformed(String),
+    /// Reading the file failed.
+    #[error("the record cannot be opened: {0}")]
+    Io(String),
+    /// It is a portal's measurement, whatever its extension.
+    #[error("the file is an N42 record")]
+    N42,
     /// No mapping finds anything in it.
     #[error("the record has an unknown layout; write a mapping for it, as in docs/scanners.md")]
     UnknownLayout,
@@ -188,61 +197,15 @@ impl Record {
     /// # Errors
     /// When it is too large, malformed, or of an unknown layout.
     pub fn read(bytes: &[u8], mapping: Option<&Mapping>) -> Result<Self, RecordError> {
+        if file_type::name_of(bytes) == Some(file_type::N42_RECORD) {
+            return Err(RecordError::N42);
+        }
         let root = Node::read(bytes)?;
         let mut mappings = mapping.into_iter().chain(&*BUILT_IN);
         mappings
             .find_map(|one| one.apply(&root))
             .ok_or(RecordError::UnknownLayout)
     }
-}
-
-/// What a file holds, by its extension. Every picture counts as [`FileKind::Image`].
-pub fn kind_of(name: &str) -> FileKind {
-    let name = name.to_ascii_lowercase();
-    match name.trim_end_matches(".gz").rsplit('.').next() {
-        Some("jpg" | "jpeg" | "png" | "pgm" | "tif" | "tiff" | "bmp" | "webp") => FileKind::Image,
-        Some("n42") => FileKind::Portal,
-        Some("xml" | "json" | "txt" | "csv") => FileKind::Record,
-        _ => FileKind::Raw,
-    }
-}
-
-/// The container numbers in a file name: three letters, U, and seven digits, which separators may divide. Check digits may be wrong.
-pub fn numbers_in(name: &str) -> Vec<String> {
-    let bytes = name.to_ascii_uppercase().into_bytes();
-    let number_at = |start: usize| {
-        let (owner, rest) = bytes[start..].split_first_chunk::<4>()?;
-        let serial = rest
-            .iter()
-            .take(9)
-            .enumerate()
-            .filter(|(_, byte)| !b" -_".contains(byte));
-        let serial = Vec::from_iter(serial.take(7));
-        let is_number = owner.iter().all(u8::is_ascii_alphabetic)
-            && owner[3] == b'U'
-            && serial.len() == 7
-            && serial.iter().all(|(_, byte)| byte.is_ascii_digit())
-            && !rest.get(serial[6].0 + 1).is_some_and(u8::is_ascii_digit);
-        let characters = owner.iter().chain(serial.iter().map(|(_, byte)| *byte));
-        is_number.then(|| characters.map(|byte| char::from(*byte)).collect::<String>())
-    };
-    let mut numbers = Vec::from_iter((0..bytes.len()).filter_map(number_at));
-    numbers.dedup();
-    numbers
-}
-
-/// Whether a text matches a pattern, in which `*` stands for any characters. ASCII case is ignored.
-pub fn matches(pattern: &str, text: &str) -> bool {
-    let Some((first, rest)) = pattern.split_once('*') else {
-        return pattern.eq_ignore_ascii_case(text);
-    };
-    let (rest, text) = (rest.to_ascii_lowercase(), text.to_ascii_lowercase());
-    let (middle, last) = rest.rsplit_once('*').unwrap_or(("", &rest));
-    let inner = text
-        .strip_prefix(&first.to_ascii_lowercase())
-        .and_then(|text| text.strip_suffix(last));
-    let after = |text, part| str::split_once(text, part).map(|(_, after)| after);
-    inner.is_some_and(|inner| middle.split('*').try_fold(inner, after).is_some())
 }
 
 #[cfg(test)]

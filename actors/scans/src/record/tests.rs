@@ -167,3 +167,25 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn a_date_in_a_file_name_is_found_and_a_serial_number_is_none() {
+    let noon_of_2_march = Some(1_772_452_800_000);
+    for name in [
+        "MSKU1234565_20260301_20110501.jpg",
+        "2026-03-01T10.png",
+        "a 2026_03_01.tif",
+        "20260301120000.jpg",
+    ] {
+        assert_eq!(end_of_date_in(name), noon_of_2_march, "{name}");
+    }
+    for name in [
+        "MSKU2010011.jpg",
+        "MSKU 201001 1.jpg",
+        "5e20100101.jpg",
+        "20261301.jpg",
+        "20ééé",
+    ] {
+        assert_eq!(end_of_date_in(name), None, "{name}");
+    }
+}

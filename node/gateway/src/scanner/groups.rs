@@ -9,18 +9,12 @@ use super::listing::{Entry, Listing, Stamp};
 use super::settings::Scanner;
 
 /// Files that are no scans, unless a record names them.
-const UNRELATED: [&str; 10] = [
-    "*background*.n42",
-    "*.csv",
-    "*.db",
-    "*.ini",
-    "*.log",
-    "*.md",
-    "*.py",
-    "*.toml",
-    "*.txt",
-    "license*",
+const UNRELATED: [&str; 9] = [
+    "*.csv", "*.db", "*.ini", "*.log", "*.md", "*.py", "*.toml", "*.txt", "license*",
 ];
+
+/// A shorter id of a record could be part of an unrelated file's name.
+const ID_LENGTH_MIN: usize = 8;
 
 /// The files of one scan.
 #[derive(Debug, Clone)]
@@ -33,11 +27,27 @@ pub(super) struct Group {
     pub(super) has_record: bool,
     /// Each with its name, and none for one that the folder lacks. `lead` comes first.
     pub(super) files: Vec<(String, FileKind, Option<Entry>)>,
+    /// For a portal record that has no background of its own. It is not among `files`, because it serves many scans.
+    pub(super) background: Option<Entry>,
+}
+
+/// The scans of a listing, while its files are added: first the records, then the others.
+#[derive(Default)]
+struct Sorter<'a> {
+    /// In lower case.
+    by_name: BTreeMap<String, &'a Entry>,
+    groups: Vec<Group>,
+    claimed: BTreeSet<Stamp>,
+    /// Positions in `groups`, by directory and by the id of the record. The name of an unreadable record stands for its id.
+    by_id: BTreeMap<&'a str, BTreeMap<String, usize>>,
+    portals: BTreeSet<Stamp>,
+    /// By directory and the containers in their names, then by modification time.
+    backgrounds: BTreeMap<(&'a str, Vec<String>), BTreeMap<u64, &'a Entry>>,
 }
 
 /// Records that were parsed, so that each state of a file is read once.
 #[derive(Debug, Default)]
-pub(super) struct Parsed(BTreeMap<Stamp, Result<Record, String>>);
+pub(super) struct Parsed(BTreeMap<Stamp, Result<Record, RecordError>>);
 
 impl Group {
     pub(super) fn entries(&self) -> impl Iterator<Item = &Entry> {
@@ -65,28 +75,31 @@ fn stem(name: &str) -> &str {
     name.rsplit_once('.').map_or(name, |(stem, _)| stem)
 }
 
-/// Every part of a file name that starts and ends with a whole word or number, longest first for each start.
+/// Every part of a file name that starts and ends with a whole word or number, longest first for each start. A long one may be
+/// followed by letters.
 fn word_runs(name: &str) -> impl Iterator<Item = &str> {
-    let is_end = |pair: &[u8]| b"._- ".contains(&pair[1]) || (pair[0].is_ascii_digit() && !pair[1].is_ascii_digit());
-    let ends = move || (1..name.len()).filter(move |at| is_end(&name.as_bytes()[at - 1..]));
+    let ends = move |start: usize| {
+        (start + 1..name.len()).filter(move |&at| {
+            let (last, next) = (name.as_bytes()[at - 1], name.as_bytes()[at]);
+            b"._- ".contains(&next)
+                || (!next.is_ascii_digit() && (last.is_ascii_digit() || at - start >= ID_LENGTH_MIN))
+        })
+    };
     let starts = name.match_indices(['.', '_', '-', ' ']).map(|(at, _)| at + 1);
     [0].into_iter()
         .chain(starts)
-        .flat_map(move |start| ends().rev().filter_map(move |end| name.get(start..end)))
+        .flat_map(move |start| ends(start).rev().filter_map(move |end| name.get(start..end)))
 }
 
 impl Parsed {
     /// None while the file changes.
-    fn get(&mut self, entry: &Entry, scanner: &Scanner) -> Option<Result<Record, String>> {
-        if entry.size > RECORD_BYTES_MAX as u64 {
-            return Some(Err(RecordError::TooLarge.to_string()));
-        }
+    fn get(&mut self, entry: &Entry, scanner: &Scanner) -> Option<Result<Record, RecordError>> {
         if let Some(known) = self.0.get(&entry.stamp) {
             return Some(known.clone());
         }
-        let record = match entry.read() {
-            Ok(bytes) => Record::read(&bytes?, scanner.mapping.as_ref()).map_err(|error| error.to_string()),
-            Err(error) => return Some(Err(format!("the record cannot be opened: {error}"))),
+        let record = match entry.read_up_to(RECORD_BYTES_MAX as u64 + 1) {
+            Ok(bytes) => Record::read(&bytes?, scanner.mapping.as_ref()),
+            Err(error) => return Some(Err(RecordError::Io(error.to_string()))),
         };
         self.0.insert(entry.stamp, record.clone());
         Some(record)
@@ -102,7 +115,10 @@ impl Parsed {
     ) -> Vec<Group> {
         let is_related = |entry: &Entry| !UNRELATED.iter().any(|pattern| matches(pattern, entry.split().1));
         let mut directories = BTreeSet::new();
-        for entry in listing.values().filter(|entry| is_new(entry) && is_related(entry)) {
+        for entry in listing
+            .values()
+            .filter(|entry| is_new(entry) && is_related(entry) && !matches("*background*.n42", entry.split().1))
+        {
             let name = &entry.name;
             directories.extend(name.match_indices('/').map(|(at, _)| &name[..=at]).chain([""]));
         }
@@ -111,60 +127,128 @@ impl Parsed {
         }
         let by_name = BTreeMap::from_iter(listing.values().map(|entry| (entry.name.to_lowercase(), entry)));
         let near = Vec::from_iter(listing.values().filter(|entry| directories.contains(entry.split().0)));
-        let (mut groups, mut unreadable) = (Vec::new(), Vec::new());
-        for entry in near.iter().filter(|entry| is_record(entry)) {
-            match self.get(entry, scanner) {
-                Some(Ok(record)) => groups.push(with_record(entry, record, listing, &by_name)),
-                Some(Err(why)) => unreadable.push((entry, why)),
-                None => {}
+        let mut sorter = Sorter {
+            by_name,
+            ..Sorter::default()
+        };
+        let (mut unreadable, mut others) = (Vec::new(), Vec::new());
+        for entry in near {
+            match is_record(entry).then(|| self.get(entry, scanner)) {
+                Some(Some(Ok(record))) => sorter.add_record(entry, record, listing),
+                Some(Some(Err(RecordError::N42))) => others.push((entry, FileKind::Portal)),
+                Some(Some(Err(why))) => unreadable.push((entry, why)),
+                None if is_related(entry) => others.push((entry, kind_of(&entry.name))),
+                Some(None) | None => {}
             }
         }
-        let mut claimed = BTreeSet::from_iter(groups.iter().flat_map(Group::entries).map(|entry| entry.stamp));
-        let mut by_stem = BTreeMap::new();
         for (entry, why) in unreadable {
-            if claimed.insert(entry.stamp) {
-                by_stem.insert((entry.split().0, stem(entry.split().1)), groups.len());
-                groups.push(alone(entry, Some(why), None, &by_name));
-            }
+            sorter.add_unreadable(entry, &why);
         }
         // An image takes its low energy first.
-        let is_low = |entry: &Entry| {
-            (scanner.low_energy_suffix.iter()).any(|end| stem(&entry.name).to_lowercase().ends_with(end))
-        };
-        let (low, others): (Vec<&Entry>, Vec<&Entry>) = near.into_iter().partition(|entry| is_low(entry));
-        for entry in others.into_iter().chain(low).filter(|entry| is_related(entry)) {
-            let (directory, own) = entry.split();
-            if claimed.contains(&entry.stamp) || is_record(entry) {
-                continue;
-            }
-            // Only its record says which picture is the X-ray image, so the officer gets them all in one case.
-            if let Some(&at) = word_runs(own).find_map(|run| by_stem.get(&(directory, run))) {
-                let kind = match kind_of(own) {
-                    FileKind::Image => FileKind::Photo,
-                    kind => kind,
-                };
-                groups[at].files.push((own.to_owned(), kind, Some(entry.clone())));
-            } else {
-                let group = alone(
-                    entry,
-                    None,
-                    scanner.low_energy_suffix.as_deref().filter(|_| !is_low(entry)),
-                    &by_name,
-                );
-                claimed.extend(group.entries().map(|entry| entry.stamp));
-                groups.push(group);
-            }
+        let suffix = scanner.low_energy_suffix.as_deref();
+        let is_low = |entry: &Entry| suffix.is_some_and(|end| stem(&entry.name).to_lowercase().ends_with(end));
+        others.sort_by_cached_key(|(entry, _)| is_low(entry));
+        for (entry, kind) in others {
+            sorter.add_other(entry, kind, suffix.filter(|_| !is_low(entry)));
         }
         let live = BTreeSet::from_iter(listing.values().map(|entry| entry.stamp));
         self.0.retain(|stamp, _| live.contains(stamp));
-        groups.retain(|group| group.entries().any(is_new));
-        groups.sort_by_key(|group| group.record.captured_at_ms.unwrap_or(group.lead.modified_ms));
-        groups
+        sorter.finish(is_new)
     }
 
     /// Whether the folder has had a record.
     pub(super) fn has_any(&self) -> bool {
         self.0.values().any(Result::is_ok)
+    }
+}
+
+impl<'a> Sorter<'a> {
+    fn add(&mut self, lead: &'a Entry, id: Option<String>, group: Group) {
+        self.claimed.extend(group.entries().map(|entry| entry.stamp));
+        let ids = self.by_id.entry(lead.split().0).or_default();
+        ids.extend(id.map(|id| (id, self.groups.len())));
+        self.groups.push(group);
+    }
+
+    /// Adds a file to the scan whose id is in its name, and returns whether there is one. Scanners write more than their records list.
+    fn attach(&mut self, entry: &Entry, kind: FileKind) -> bool {
+        let (directory, own) = entry.split();
+        let Some(&at) = word_runs(own).find_map(|run| self.by_id.get(directory)?.get(run)) else {
+            return false;
+        };
+        // Only a record says which picture is the X-ray image. One with a container number may be a further scan.
+        let kind = match kind {
+            FileKind::Image if self.groups[at].has_record && !numbers_in(own).is_empty() => return false,
+            FileKind::Image => FileKind::Photo,
+            kind => kind,
+        };
+        self.groups[at].files.push((own.to_owned(), kind, Some(entry.clone())));
+        true
+    }
+
+    fn add_record(&mut self, entry: &'a Entry, record: Record, listing: &Listing) {
+        let id = record
+            .id
+            .clone()
+            .filter(|id| id.len() >= ID_LENGTH_MIN && numbers_in(id).is_empty());
+        self.add(entry, id, with_record(entry, record, listing, &self.by_name));
+    }
+
+    fn add_unreadable(&mut self, entry: &'a Entry, why: &RecordError) {
+        if self.claimed.contains(&entry.stamp)
+            || (*why == RecordError::UnknownLayout && self.attach(entry, FileKind::Record))
+        {
+            return;
+        }
+        let group = alone((entry, FileKind::Record), Some(why.to_string()), None, &self.by_name);
+        self.add(entry, Some(stem(entry.split().1).to_owned()), group);
+    }
+
+    fn add_other(&mut self, entry: &'a Entry, kind: FileKind, low_suffix: Option<&str>) {
+        let (directory, own) = entry.split();
+        if kind == FileKind::Portal && matches("*background*", own) {
+            let known = self.backgrounds.entry((directory, numbers_in(own))).or_default();
+            known.insert(entry.modified_ms, entry);
+            return;
+        }
+        self.portals.extend((kind == FileKind::Portal).then_some(entry.stamp));
+        if !self.claimed.contains(&entry.stamp) && !self.attach(entry, kind) {
+            self.add(entry, None, alone((entry, kind), None, low_suffix, &self.by_name));
+        }
+    }
+
+    /// Of those with its container's number, or else of those with none, the one that was written closest to a pass.
+    fn background_of(&self, pass: &Entry) -> Option<Entry> {
+        let ((directory, own), at) = (pass.split(), pass.modified_ms);
+        let of = |numbers| self.backgrounds.get(&(directory, numbers));
+        let known = of(numbers_in(own)).or_else(|| of(Vec::new()))?;
+        let around = known
+            .range(..at)
+            .next_back()
+            .into_iter()
+            .chain(known.range(at..).next());
+        around
+            .min_by_key(|(written, _)| written.abs_diff(at))
+            .map(|(_, entry)| (*entry).clone())
+    }
+
+    /// The scans that have a new file, oldest first.
+    fn finish(mut self, is_new: &dyn Fn(&Entry) -> bool) -> Vec<Group> {
+        let mut groups = std::mem::take(&mut self.groups);
+        groups.retain(|group| group.entries().any(is_new));
+        for group in &mut groups {
+            for (_, kind, entry) in group
+                .files
+                .iter_mut()
+                .filter(|(_, kind, _)| *kind != FileKind::Background)
+            {
+                if let Some(pass) = entry.as_ref().filter(|entry| self.portals.contains(&entry.stamp)) {
+                    (*kind, group.background) = (FileKind::Portal, self.background_of(pass));
+                }
+            }
+        }
+        groups.sort_by_key(|group| group.record.captured_at_ms.unwrap_or(group.lead.modified_ms));
+        groups
     }
 }
 
@@ -206,13 +290,19 @@ fn with_record(lead: &Entry, mut record: Record, listing: &Listing, by_name: &BT
         lead: lead.clone(),
         record,
         has_record: true,
+        background: None,
         files,
     }
 }
 
 /// A bare image or portal record, or a file that nothing explains. `problem` is why it is no record.
-fn alone(lead: &Entry, problem: Option<String>, low_suffix: Option<&str>, by_name: &BTreeMap<String, &Entry>) -> Group {
-    let (own, kind) = (lead.split().1, kind_of(&lead.name));
+fn alone(
+    (lead, kind): (&Entry, FileKind),
+    problem: Option<String>,
+    low_suffix: Option<&str>,
+    by_name: &BTreeMap<String, &Entry>,
+) -> Group {
+    let own = lead.split().1;
     let mut files = vec![(own.to_owned(), kind, Some(lead.clone()))];
     if let Some(suffix) = low_suffix.filter(|_| kind == FileKind::Image) {
         let (start, extension) = lead.name.split_at(stem(&lead.name).len());
@@ -230,6 +320,7 @@ fn alone(lead: &Entry, problem: Option<String>, low_suffix: Option<&str>, by_nam
         lead: lead.clone(),
         record,
         has_record: false,
+        background: None,
         files,
     }
 }

@@ -73,13 +73,18 @@ impl Entry {
 
     /// Its bytes; none if it has changed since it was listed.
     pub(super) fn read(&self) -> io::Result<Option<Vec<u8>>> {
+        self.read_up_to(self.size)
+    }
+
+    /// The same for its first bytes.
+    pub(super) fn read_up_to(&self, limit: u64) -> io::Result<Option<Vec<u8>>> {
         let flags = (OFlags::NOFOLLOW | OFlags::NONBLOCK).bits().cast_signed();
         let file = match File::options().read(true).custom_flags(flags).open(&self.path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
             opened => opened?,
         };
         let mut bytes = Vec::new();
-        (&file).take(self.size).read_to_end(&mut bytes)?;
+        (&file).take(limit).read_to_end(&mut bytes)?;
         let now = Self::new(PathBuf::new(), self.name.clone(), &file.metadata()?);
         Ok((now.stamp == self.stamp).then_some(bytes))
     }

@@ -3,7 +3,9 @@
 use portcullis_domain::id::Digest;
 use portcullis_domain::scan::{CONTAINERS_MAX, FILES_MAX, FileKind, NAMES_MAX};
 use portcullis_proto::v1;
-use portcullis_scans::originals::is_incomplete;
+use portcullis_scans::originals::{is_incomplete, portal_start_ms};
+use portcullis_scans::record::end_of_date_in;
+use portcullis_scans::recording::Recording;
 use portcullis_wire::scan::{
     FILE_BYTES_MAX, INTERPRETED_MAX, NAME_BYTES_MAX, REMARKS_MAX, REQUEST_BYTES_MAX, encode_file_kind, encode_setup,
 };
@@ -51,11 +53,42 @@ fn identity(group: &Group) -> Option<String> {
     })
 }
 
+/// The first portal record of a scan, if it can be read.
+fn portal_record(group: &Group) -> Option<Vec<u8>> {
+    let (_, _, entry) = group.files.iter().find(|(_, kind, _)| *kind == FileKind::Portal)?;
+    entry
+        .as_ref()
+        .filter(|entry| entry.size <= FILE_BYTES_MAX as u64)?
+        .read()
+        .ok()?
+}
+
+/// Copying a file gives it a new modification time, so that is the last resort.
+fn captured_at_ms(group: &Group) -> u64 {
+    let stated = group
+        .record
+        .captured_at_ms
+        .or_else(|| portal_start_ms(&portal_record(group)?));
+    // Rewriting a record must not make its image newer.
+    let written = group.entries().map(|entry| entry.modified_ms);
+    let at = stated.or_else(|| written.chain(end_of_date_in(group.lead.split().1)).min());
+    // The API takes an earlier time for seconds.
+    at.unwrap_or(0).max(100_000_000_000)
+}
+
+fn lacks_background(group: &Group) -> bool {
+    let pass = || Recording::read(&portal_record(group)?).ok();
+    group.files.iter().all(|(_, kind, _)| *kind != FileKind::Background)
+        && pass().is_some_and(|pass| pass.background.is_none())
+}
+
 /// None if a file has changed since it was listed.
 pub(super) fn prepare(group: &Group, scanner: &Scanner, extent: Extent) -> Option<Prepared> {
     let record = &group.record;
     let (mut problems, mut is_truncated) = (record.problems.clone(), false);
-    let mut files = Vec::from_iter(&group.files);
+    let background = group.background.clone().filter(|_| lacks_background(group));
+    let background = background.map(|entry| (entry.split().1.to_owned(), FileKind::Background, Some(entry)));
+    let mut files = Vec::from_iter(group.files.iter().chain(&background));
     files.sort_by_key(|(_, kind, _)| {
         (
             !kind.is_interpreted(),
@@ -119,15 +152,12 @@ pub(super) fn prepare(group: &Group, scanner: &Scanner, extent: Extent) -> Optio
     }
     problems.dedup();
     let record_id = identity(group)?;
-    // Rewriting a record must not make its image newer.
-    let written = group.entries().map(|entry| entry.modified_ms).min().unwrap_or(0);
     let some = |texts: &[String], limit| Vec::from_iter(texts.iter().take(limit).map(|text| cut(text)));
     let plates = some(&record.plates, NAMES_MAX);
     let record = v1::ScanRecord {
         scanner: scanner.name.clone(),
         record_id,
-        // The API takes an earlier time for seconds.
-        captured_at_ms: record.captured_at_ms.unwrap_or(written.max(100_000_000_000)),
+        captured_at_ms: captured_at_ms(group),
         containers: some(&record.containers, CONTAINERS_MAX),
         staff: some(&record.staff, NAMES_MAX - plates.len()),
         plates,

@@ -8,6 +8,7 @@ use super::groups::{Group, Parsed};
 use super::request::{Extent, prepare};
 use super::*;
 
+const N42: &str = include_str!("../../../../docs/samples/quiet.n42");
 const JPEG: &[u8] = b"\xff\xd8\xff\xe0\x00\x02\xff\xd9";
 
 fn folder(files: &[(&str, &[u8])]) -> (TempDir, Scanner) {
@@ -230,5 +231,66 @@ fn old_files_are_left_out_at_the_first_start_but_not_if_they_are_copied_in_later
     assert_eq!(
         Vec::from_iter(listing.values().map(|one| journal.is_new(one))),
         [true, false, true]
+    );
+}
+
+#[test]
+fn files_that_a_record_does_not_list_join_it_by_its_id_unless_they_may_be_a_scan() {
+    let text = record(&["2026030100XS.jpg"]).replace(">7<", ">2026030100X<");
+    let (_root, scanner) = folder(&[
+        ("2026030100X.xml", text.as_bytes()),
+        ("2026030100XS.jpg", JPEG),
+        ("2026030100XS_icon.jpg", JPEG),
+        ("2026030100X_ocr.xml", b"<ocr/>"),
+        ("2026030100X_2.xml", b"<manifest>"),
+        ("2026030100X_MSKU1234565.jpg", JPEG),
+    ]);
+    assert_eq!(
+        Vec::from_iter(groups(&scanner).iter().map(|one| names(one).join(" "))),
+        [
+            "2026030100X.xml 2026030100XS.jpg 2026030100X_ocr.xml 2026030100XS_icon.jpg",
+            "2026030100X_2.xml",
+            "2026030100X_MSKU1234565.jpg"
+        ]
+    );
+}
+
+fn prepared(files: &[(&str, &[u8])]) -> Vec<v1::ScanRecord> {
+    let (_root, scanner) = folder(files);
+    let record = |one| prepare(&one, &scanner, Extent::Everything).unwrap().record;
+    groups(&scanner).into_iter().map(record).collect()
+}
+
+#[test]
+fn a_fresh_copy_of_an_old_file_keeps_the_date_in_its_content_or_name() {
+    let records = prepared(&[("MSKU1234565.n42", N42.as_bytes()), ("MSKU1234565_20240229.jpg", JPEG)]);
+    assert_eq!(
+        Vec::from_iter(records.iter().map(|one| time::with_day(one.captured_at_ms))),
+        ["2026-03-02 09:00:00Z", "2024-03-01 12:00:00Z"]
+    );
+}
+
+#[test]
+fn a_portal_record_is_read_under_any_name_and_gets_a_background_if_it_has_none() {
+    use v1::scan_file::Kind::{Background, Portal, Record};
+    let (bare, listing) = (N42.replace(">Background<", ">Calibration<"), record(&["rad.xml"]));
+    let records = prepared(&[
+        ("1.xml", listing.as_bytes()),
+        ("rad.xml", N42.as_bytes()),
+        ("MSKU1234565.xml", bare.as_bytes()),
+        ("TSTU1000019.n42", bare.as_bytes()),
+        ("TSTU1000019_background.n42", N42.as_bytes()),
+        ("Background.xml", N42.as_bytes()),
+    ]);
+    let files = records
+        .iter()
+        .map(|one| Vec::from_iter(one.files.iter().map(|file| (&*file.name, file.kind()))));
+    assert_eq!(
+        Vec::from_iter(files),
+        [
+            [("rad.xml", Portal), ("1.xml", Record)],
+            [("MSKU1234565.xml", Portal), ("Background.xml", Background)],
+            [("TSTU1000019.n42", Portal), ("TSTU1000019_background.n42", Background)],
+        ]
     );
 }

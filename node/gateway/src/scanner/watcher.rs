@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use portcullis_command::failure::{Exit, Failure};
 use portcullis_command::output::remark;
 use portcullis_command::time;
+use portcullis_domain::backoff::Backoff;
 use portcullis_proto::v1;
 use tokio::time::sleep;
 
@@ -26,8 +27,8 @@ const IDLE_FACTOR: u32 = 4;
 pub(super) const DEPTH_MAX: usize = 16;
 /// After so many failures with a working cluster, less of a scan is sent.
 const FAILURES_PER_EXTENT: u32 = 2;
-/// A scan that was sent in part is tried in full again after this long, and then after twice as long, up to 64 times.
-const RETRY_IN_FULL: Duration = Duration::from_secs(600);
+/// A scan that was sent in part is tried in full again.
+const RETRY_IN_FULL: Backoff = Backoff::new(Duration::from_secs(600), Duration::from_secs(12 * 3600));
 /// A truncated file that does not change is checked again after this long.
 const RECHECK: Duration = Duration::from_secs(2);
 
@@ -213,7 +214,7 @@ impl<'a> Watcher<'a> {
             self.counts.pending.update(|count| count.saturating_sub(1));
             folder.journal.add(key)?;
         } else {
-            pending.not_before = Instant::now() + RETRY_IN_FULL * (1 << pending.partial.min(6));
+            pending.not_before = Instant::now() + RETRY_IN_FULL.delay(pending.partial);
             (pending.failures, pending.partial) = (0, pending.partial + 1);
         }
         (self.report)(&name, &prepared.record, &response)

@@ -211,7 +211,7 @@ impl Submission {
         if !needed.is_empty() {
             note(
                 FindingCode::ScanUnreadable,
-                format!("{} of its images or portal records are missing", needed.len()),
+                format!("it lacks {} of its images or portal records", needed.len()),
             );
         } else if !is_explained && !self.files.iter().any(|file| file.kind.is_interpreted()) {
             note(

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use ed25519_dalek::{Signature, VerifyingKey};
 use portcullis_actors::block_in_place;
+use portcullis_config::PortClock;
 use portcullis_domain::command::{ExternalBody, ScanCommand};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{Digest, InspectionNo, RequestId, Timestamp};
@@ -171,12 +172,6 @@ impl Scans {
             &records::committed_bytes(submission, signature),
         );
 
-        // The clock of a demo starts on another day, and runs faster.
-        let (clock, unix_ms) = (self.core.port_time.rate, submission.captured_at_ms);
-        let captured_at = match unix_ms >= clock.epoch_ms {
-            true => clock.port_time(unix_ms),
-            false => Timestamp(unix_ms).min(clock.origin),
-        };
         let scan = Scan {
             id: submission.id,
             revision: submission.revision(),
@@ -185,7 +180,7 @@ impl Scans {
                 signed,
             },
             limited_to: None,
-            captured_at,
+            captured_at: port_time(self.core.port_time.rate, submission.captured_at_ms),
             named: placeholder(submission.id, 0),
             position: 0,
             containers: 1,
@@ -277,6 +272,17 @@ impl Scans {
         let part = intake.record(scan, neighbour, &target).await?;
         intake.detach(from.no, from.equipment.clone(), scan.id).await?;
         Ok(InspectionNo(part.inspection))
+    }
+}
+
+/// A capture time on the port's clock. That of a demo starts on an earlier day and runs faster: a scan from before its start keeps its
+/// age, unless it is dated by the demo's own calendar.
+fn port_time(clock: PortClock, unix_ms: u64) -> Timestamp {
+    let of_calendar = unix_ms < clock.origin.0.saturating_add(24 * 3600 * 1000);
+    match clock.epoch_ms.checked_sub(unix_ms) {
+        None => clock.port_time(unix_ms),
+        Some(_) if of_calendar => Timestamp(unix_ms),
+        Some(age_ms) => Timestamp(clock.origin.0.saturating_sub(age_ms)),
     }
 }
 
@@ -427,4 +433,25 @@ impl Intake<'_> {
 fn is_stale(status: &Status) -> bool {
     let info = status.get_details_error_info();
     info.is_some_and(|info| info.reason == RefusalReason::StalePlan.as_str())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_old_scan_is_old_on_the_clock_of_a_demo_too() {
+        let day = 24 * 3600 * 1000;
+        let (origin, epoch_ms) = (Timestamp(100 * day), 400 * day);
+        let demo = PortClock {
+            origin,
+            epoch_ms,
+            speed: 6.0,
+        };
+        let days = |clock| [401, 395, 100, 50].map(|real| port_time(clock, real * day).0 / day);
+        assert_eq!(
+            (days(demo), days(PortClock::REAL)),
+            ([106, 95, 100, 50], [401, 395, 100, 50])
+        );
+    }
 }
