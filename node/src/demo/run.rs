@@ -360,6 +360,9 @@ impl<'a> Demo<'a> {
                 "scanner    copy an X-ray image or a scanner's record into {}",
                 folder.display()
             ));
+            self.progress.say(
+                "           to release on X-ray alone: portcullis policy activate cluster-config/policies/x-ray-only.toml --reason demo",
+            );
         }
         if let days @ 1.. = past::days(self.args) {
             self.progress.say(&format!(

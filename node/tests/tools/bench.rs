@@ -465,3 +465,17 @@ async fn a_document_is_measured_until_its_last_container_is_selected() {
         "{report}"
     );
 }
+
+#[tokio::test]
+#[ignore = "slow: demo"]
+async fn scans_are_measured_one_at_a_time_and_as_a_backlog() {
+    let images = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/samples");
+    let report = bench(&["scan", "--images", images, "--scans", "4", "--nodes", "1"]).await;
+    let row = &report["results"][0];
+    assert_eq!(row["backlog_scans"], 4, "{report}");
+    // The gateway waits for a second before it reads a file.
+    assert!(
+        number(row, "single_median_s") >= 1.0 && number(row, "decode_ms") > 0.0,
+        "{report}"
+    );
+}

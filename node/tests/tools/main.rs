@@ -7,6 +7,7 @@ mod support;
 mod bench;
 mod commission;
 mod demo;
+mod demo_scanner;
 mod documents;
 mod headlines;
 mod image_models;

@@ -284,7 +284,9 @@ async fn open_case(cluster: &Cluster, equipment: &EquipmentId) -> Result<v1::Ins
     )
     .await;
     let found = found.map_err(|failure| match failure.exit {
-        Exit::NotFound => failure.next(format!("announce it: portcullis announce --equipment {equipment}")),
+        Exit::NotFound => failure
+            .next(format!("announce it: portcullis announce --equipment {equipment}"))
+            .next("or record its scan without documents: portcullis scanner submit FILE"),
         _ => failure,
     })?;
     let case = found.inspection.unwrap_or_default();

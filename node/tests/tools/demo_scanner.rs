@@ -1,0 +1,72 @@
+//! The demo's scanner: its folder, the manual's HTTP request, and a later pass through its open lane.
+
+use portcullis_test_support::Missing;
+use serde_json::Value;
+use tokio::process::Command;
+
+use crate::support::{DEADLINE, Demo, eventually, portcullis};
+
+const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
+const BOX: &str = "MSKU1234565";
+
+async fn run(demo: &Demo, arguments: &[&str]) -> Value {
+    let arguments = [arguments, &["--endpoint", &demo.endpoints[0], "-o", "json"]].concat();
+    portcullis(&arguments, DEADLINE).await.good()
+}
+
+async fn until(demo: &Demo, container: &str, stage: &str, scans: usize) {
+    eventually(&format!("{container} is {stage}"), async || {
+        let case = run(demo, &["inspection", "show", container]).await["inspection"].take();
+        let holds = case["stage"] == stage && case["scans"].as_array().map_or(0, Vec::len) == scans;
+        holds
+            .then_some(())
+            .ok_or_else(|| format!("{} {}", case["stage"], case["scans"]))
+    })
+    .await;
+}
+
+#[tokio::test]
+#[ignore = "slow: scanners"]
+async fn a_scan_over_http_releases_a_container_a_later_pass_holds_it_and_a_copied_file_opens_a_case() {
+    if Command::new("curl").arg("--version").output().await.is_err() {
+        return Missing::Program("curl").skip("the manual's request needs it");
+    }
+    let dir = tempfile::tempdir().unwrap();
+    let demo = Demo::start(
+        dir.path(),
+        &["--nodes", "1", "--lanes", "1", "--containers", "1", "--speed", "1"],
+    )
+    .await;
+    let [declaration, hidden] = ["declaration.xml", "hidden.png"].map(|name| format!("{ROOT}/docs/samples/{name}"));
+    let policy = format!("{ROOT}/cluster-config/policies/x-ray-only.toml");
+    run(&demo, &["policy", "activate", &policy, "--reason", "test"]).await;
+    run(&demo, &["announce", "--declaration", &declaration]).await;
+
+    let mut blocks = include_str!("../../../docs/scanners.md").split("```");
+    let request = blocks.find(|block| block.contains("curl http")).unwrap();
+    let request = request.replace("http://127.0.0.1:7401", &demo.endpoints[0]);
+    let response = Command::new("bash")
+        .args(["-c", &request])
+        .current_dir(ROOT)
+        .output()
+        .await
+        .unwrap();
+    assert!(String::from_utf8_lossy(&response.stdout).contains(BOX), "{response:?}");
+    until(&demo, BOX, "released", 1).await;
+
+    let keys = demo.dir.join("keys");
+    let replay = ["lane", "replay", "--lane", "2", "--container", BOX, "--fast"];
+    run(
+        &demo,
+        &[&replay[..], &["--image", &hidden, "--key", keys.to_str().unwrap()]].concat(),
+    )
+    .await;
+    until(&demo, BOX, "held", 2).await;
+
+    let line = demo.line("scanner's record into ").await;
+    let (_, folder) = line.split_once(" into ").unwrap();
+    std::fs::copy(&hidden, format!("{folder}/CSQU3054383.png")).unwrap();
+    demo.line("CSQU3054383.png is CSQU3054383: http").await;
+    until(&demo, "CSQU3054383", "held", 1).await;
+    demo.interrupt().await;
+}
