@@ -127,7 +127,7 @@ impl Mapping {
         };
         let mut record = Record {
             id: texts(self.id.as_slice()).into_iter().next(),
-            containers: texts(&self.containers),
+            containers: texts(&self.containers).into_iter().flat_map(numbers_of_field).collect(),
             plates: texts(&self.plates),
             staff: texts(&self.staff),
             alarms: named(&self.alarms),
@@ -189,6 +189,12 @@ impl Mapping {
         ms.filter(|ms| *ms >= 100_000_000_000)
             .ok_or("the capture time is implausible; check the scanner's clock")
     }
+}
+
+/// Operators type both numbers of a trailer into one field.
+fn numbers_of_field(text: String) -> Vec<String> {
+    let numbers = numbers_in(&text);
+    if numbers.len() > 1 { numbers } else { vec![text] }
 }
 
 impl Record {

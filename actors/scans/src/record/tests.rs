@@ -189,3 +189,12 @@ fn a_date_in_a_file_name_is_found_and_a_serial_number_is_none() {
         assert_eq!(end_of_date_in(name), None, "{name}");
     }
 }
+
+#[test]
+fn two_numbers_in_one_field_are_two_containers() {
+    let text = "<manifest><attribute name='Container1'>MSKU1234565 / csqu 305438-3</attribute></manifest>";
+    assert_eq!(
+        Record::read(text.as_bytes(), None).unwrap().containers,
+        ["MSKU1234565", "CSQU3054383"]
+    );
+}
