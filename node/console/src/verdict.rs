@@ -126,6 +126,7 @@ fn control(headline: &pb::Headline) -> Option<String> {
         Control::SeizureReversed => say!("control-seizure-reversed"),
         Control::Unannounced => say!("control-unannounced"),
         Control::Unidentified => say!("control-unidentified"),
+        Control::ScanRevised => say!("control-scan-revised"),
         Control::ScanDetached => say!("control-scan-detached"),
         Control::Unspecified => return None,
     };

@@ -298,7 +298,10 @@ async fn a_day_of_two_sites_records_every_scan_once_and_its_decisions_re_derive(
     // A misread number goes to an officer, who is offered the right one.
     let (misread, right) = ("TSTU1000887", &of_north[7].containers[0]);
     of_north[7].write(&north, &of_north[7].record(&now, (right, misread)), [10; 2]);
-    case_when(&port, misread, |case| case["headline"]["control"] == "unidentified").await;
+    case_when(&port, misread, |case| {
+        case["headline"]["control"] == "unidentified" && case["scans"][0].is_object()
+    })
+    .await;
     let shown = by(&port, OFFICER, &format!("scanner show {misread}")).await.good();
     assert_eq!(shown["candidates"][0]["equipment_id"], json!(right));
     by(&port, OFFICER, &format!("scanner identify {misread} {right}"))

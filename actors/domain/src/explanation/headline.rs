@@ -91,6 +91,8 @@ pub enum Control {
     Unidentified,
     /// The scan that it was judged by turned out to show another container.
     ScanDetached,
+    /// A scan was suspicious until its record or the documents changed, and no officer has cleared it.
+    ScanRevised,
 }
 
 /// Who reads a headline.
@@ -228,6 +230,7 @@ fn control(case: &Inspection, reader: Reader, flagged: bool) -> Option<Control> 
         }
         None if waits && case.findings.iter().any(is_contradiction) => Control::GoodsChanged,
         None if waits && reader == Reader::Customs && case.has_related_find() => Control::RelatedFind,
+        None if waits && case.suspicion() > Tier::Release && !flagged => Control::ScanRevised,
         None if waits && case.needs_officer() && !flagged => Control::DocumentCheck,
         None if waits && !flagged => Control::Ended,
         None if cleared && case.conclusion.is_none() && case.adjudications.is_empty() => Control::NotScanned,

@@ -239,6 +239,7 @@ fn control(control: Control, grounds: &[&str]) -> String {
         Control::SeizureReversed => "Two officers reversed its seizure",
         Control::Unannounced => "It was scanned, and no document has named it yet",
         Control::Unidentified => "Its number is missing or misread",
+        Control::ScanRevised => "An earlier analysis of its scan was suspicious",
         Control::ScanDetached => "Its scan turned out to show another container",
     };
     let names = grounds.iter().map(|kind| match *kind {

@@ -448,8 +448,8 @@ impl Ledger {
         let case = self.announced(&equipment)?;
         // What has been on a lane is in the port, and leaves it through a gate. An exercise is nowhere.
         let seen = !case.adjudications.is_empty() || case.targeting.found().is_some() || case.visit.nqr.is_some();
-        let seen = seen || case.usable_scans().next().is_some() || case.suspicion() > Tier::Release;
-        if (case.visit.arrival.is_some() || case.visit.is_in_transit()) && !case.is_simulated() {
+        let scanned = case.usable_scans().next().is_some() || case.suspicion() > Tier::Release;
+        if (scanned || case.visit.arrival.is_some() || case.visit.is_in_transit()) && !case.is_simulated() {
             let why = format!(
                 "{equipment} ({}) has arrived; report its exit, or ask customs to close its visit",
                 case.no

@@ -101,7 +101,24 @@ impl Ledger {
         };
         let copy_of = self.scans.copy_of(&scan, no);
         let copy_of = copy_of.filter(|other| self.cases.get(*other).is_none_or(|other| !is_same_scan(other)));
-        self.scan_event(no, equipment, scan, analysis, copy_of)
+        self.scan_event(no, equipment, self.with_earlier_alarms(scan), analysis, copy_of)
+    }
+
+    /// Rewriting a record takes no alarm of its vendor back, even if it then names another container.
+    fn with_earlier_alarms(&self, mut scan: Arc<Scan>) -> Arc<Scan> {
+        let id = scan.id;
+        let earlier = self
+            .inspections_with_scan(id)
+            .filter_map(|no| self.cases.get(no)?.scan(id));
+        let is_alarm = |one: &&Finding| one.code == FindingCode::RecognitionAlarm;
+        if !scan.findings.iter().any(|one| is_alarm(&one))
+            && let Some(alarm) = earlier.flat_map(|one| &one.scan.findings).find(is_alarm)
+        {
+            let findings = &mut Arc::make_mut(&mut scan).findings;
+            findings.insert(0, alarm.clone());
+            findings.truncate(FINDINGS_MAX);
+        }
+        scan
     }
 
     /// The open inspection, or none for a visit that has ended recently.
@@ -280,7 +297,14 @@ impl Ledger {
         let Some(scan) = case.scan(id).filter(|scan| !scan.detached) else {
             return Decision::nothing_new(Answer::Done);
         };
-        if case.scans.len() == 1 && self.is_only_scanned(case) {
+        // A suspicious image stays with an officer if the record was rewritten with another one.
+        let mut others = self
+            .scans
+            .slots_of(id)
+            .filter(|(_, slot)| slot.inspection != inspection);
+        let has_moved = scan.suspicion == Tier::Release
+            || others.any(|(_, slot)| slot.tier >= scan.suspicion || slot.shows(&scan.scan));
+        if has_moved && case.scans.len() == 1 && self.is_only_scanned(case) {
             return Decision::event(self.end_unannounced(case, Closure::Identified));
         }
         let stage = stage_under(
@@ -304,7 +328,9 @@ impl Ledger {
     /// them, and no lane or other scanner will bring the rest. One that is to be examined anyway does not wait for the rest.
     pub fn is_satisfied_by_scans(&self, case: &Inspection) -> bool {
         let waits = case.is_before_pass() && case.second_look.is_none();
-        if !waits || case.usable_scans().next().is_none() || case.conclusion.is_some() {
+        let mut alarming = case.scans.iter().filter(|one| one.suspicion == Tier::Exam);
+        let needs_examination = alarming.any(|one| !case.precedes_referral(one));
+        if !waits || (!needs_examination && case.usable_scans().next().is_none()) || case.conclusion.is_some() {
             return false;
         }
         let Some((_, policy)) = self.policy() else { return false };
@@ -323,7 +349,7 @@ impl Ledger {
         };
         let by_scanner = |need| self.scanners().filter(is_near).any(|one| one.modalities.contains(need));
         lacking.is_empty()
-            || case.suspicion() == Tier::Exam
+            || needs_examination
             || (lacking.len() < needs.len() && !by_lane() && !lacking.iter().all(by_scanner))
     }
 }

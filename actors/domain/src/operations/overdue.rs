@@ -67,8 +67,15 @@ fn causes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> BTreeMap<Ala
         if case.is_before_pass() && case.suspicion() > Tier::Release && !is_judged_next() {
             let (equipment, no) = (&case.equipment, case.no);
             let detail =
-                format!("{equipment} ({no}) has a suspicious scan, and still waits for its manifest or a lane");
+                format!("{equipment} ({no}) has a suspicious scan, and still waits for its manifest or another scan");
             causes.insert(AlarmKey::Scan(equipment.clone()), detail);
+        }
+        if case.suspicion() > Tier::Release && case.is_unidentified() {
+            let detail = format!(
+                "{} has a suspicious scan without a valid number, so its container may be free to leave",
+                case.no
+            );
+            causes.insert(AlarmKey::Scan(case.equipment.clone()), detail);
         }
         if case.rests_on_old_scan() {
             let (equipment, no) = (&case.equipment, case.no);

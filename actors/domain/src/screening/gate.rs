@@ -124,7 +124,7 @@ blockers! {
         "Name the container (`scanner identify`), or close the visit if there is none (`inspection close`).";
     SuspiciousScan "suspicious_scan" Officer Closes
         "One of its scans is suspicious."
-        "Look at that scan, then decide.";
+        "Look at that scan, and decide once the case is under review or held.";
     RelatedFind "related_find" Officer Closes
         "Another container on its bill of lading had a find."
         "Examine it, or decide that it is not involved.";

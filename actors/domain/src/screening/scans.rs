@@ -9,6 +9,7 @@ use crate::freight::routing::Direction;
 use crate::screening::fusion::{CLOCKS_APART_MS, Case, FusionRule, Reason, Verdict};
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::{Policy, Tier};
+use crate::screening::selection::{Channel, Ground};
 use crate::sensing::evidence::{Ability, Evidence, Modality};
 use crate::sensing::scan::{Origin, Scan};
 
@@ -94,6 +95,8 @@ pub enum Flaw {
     Future,
     /// Its sender serves only a terminal where the container is not.
     OtherTerminal,
+    /// An officer has asked for a scan since.
+    BeforeReferral,
 }
 
 impl Flaw {
@@ -106,6 +109,7 @@ impl Flaw {
             Self::TooOld => "too_old",
             Self::Future => "future",
             Self::OtherTerminal => "other_terminal",
+            Self::BeforeReferral => "before_referral",
         }
     }
 
@@ -118,6 +122,7 @@ impl Flaw {
             Self::TooOld => "It was captured before this visit.",
             Self::Future => "Its capture time is in the future; check the scanner's clock and time zone.",
             Self::OtherTerminal => "Its sender may submit scans only for another terminal.",
+            Self::BeforeReferral => "An officer has asked for a scan since.",
         }
     }
 }
@@ -223,10 +228,33 @@ impl Inspection {
         scan.verdict.tier == Tier::Release && totals.any(|step| step.ability == Ability::Shielded)
     }
 
+    /// Sending an image again with a new date does not make it newer.
+    fn first_submission<'a>(&'a self, one: &'a RecordedScan) -> &'a RecordedScan {
+        let is_same =
+            |other: &&RecordedScan| one.scan.fingerprint.is_some() && other.scan.fingerprint == one.scan.fingerprint;
+        self.scans
+            .iter()
+            .filter(is_same)
+            .min_by_key(|other| other.scan.captured_at)
+            .unwrap_or(one)
+    }
+
+    /// Whether an officer referred the container for a scan after this one.
+    pub(crate) fn precedes_referral(&self, one: &RecordedScan) -> bool {
+        let mut grounds = self.targeting.selection.iter().flat_map(|selection| &selection.grounds);
+        let precedes = |(_, at): (EntryNo, Timestamp)| {
+            let first = self.first_submission(one);
+            first.at < at || at.millis_since(first.scan.captured_at) > CLOCKS_APART_MS
+        };
+        grounds.any(|ground| *ground == Ground::Referral(Channel::Scan))
+            && !self.rests_on(one)
+            && self.targeting.selected.is_some_and(precedes)
+    }
+
     /// Why a scan cannot satisfy this visit's selection.
     pub fn flaw_of(&self, one: &RecordedScan) -> Option<Flaw> {
         let began = self.visit.arrival.map_or(self.ready_at, |arrival| arrival.at);
-        let early_ms = began.millis_since(one.scan.captured_at);
+        let early_ms = began.millis_since(self.first_submission(one).scan.captured_at);
         let has_gated_in = || {
             let arrived = self.visit.arrival.is_some() && self.visit.transferred.is_none();
             arrived && self.routing().direction == Some(Direction::Export)
@@ -250,6 +278,7 @@ impl Inspection {
             (self.scan_evidence(one).is_empty(), Flaw::Unreadable),
             (is_foreign, Flaw::OtherTerminal),
             (is_early, Flaw::TooOld),
+            (self.precedes_referral(one), Flaw::BeforeReferral),
             (
                 one.scan.captured_at.millis_since(one.at) > CLOCKS_APART_MS,
                 Flaw::Future,

@@ -1,5 +1,7 @@
 //! Scans as records of their own (P22): selections, revocations, unannounced and misread containers, and the order of arrival.
 
+mod suspicion;
+
 use std::sync::Arc;
 
 use portcullis_domain::codec::to_bytes;
@@ -293,6 +295,12 @@ fn an_old_a_future_a_foreign_and_a_copied_scan_satisfy_no_selection() {
         let stage = settle(&mut port, BOX);
         let case = port.case(BOX);
         assert_eq!((stage, case.flaw_of(&case.scans[0])), (Stage::Queued, Some(flaw)));
+        let alarm = if flaw == Flaw::Copy {
+            format!("scan:{BOX}")
+        } else {
+            "record:north-1".to_owned()
+        };
+        assert_eq!(alarms(&mut port), [alarm]);
         scan(&mut port, 3, BOX, CLEAN);
         let expected = if flaw == Flaw::Copy {
             Stage::UnderReview
@@ -341,11 +349,7 @@ fn a_misread_number_goes_to_an_officer_with_its_candidate() {
     submit(&mut port, &misread, CLEAN);
     let (wrong, right) = (port.case(MISREAD), port.case(BOX).no);
     assert!(wrong.stage == Stage::UnderReview && port.rule(MISREAD, Ruling::Release).is_err());
-    let candidates = port.ledger.scan_candidates(&wrong);
-    assert_eq!(
-        Vec::from_iter(candidates.iter().map(|(case, count)| (case.no, *count))),
-        [(right, Some(1))]
-    );
+    assert_eq!(port.ledger.scan_candidates(&wrong), [(right, id(BOX), Some(1))]);
     let detach = |inspection, container| ScanCommand::Detach {
         inspection,
         equipment: id(container),

@@ -33,6 +33,7 @@ pub(in crate::cli) fn text(case: &v1::Inspection, records: &[v1::ScanRecord], la
             "too_old" => "it was captured before this visit".to_owned(),
             "future" => "its capture time is in the future".to_owned(),
             "other_terminal" => "its sender may submit scans only for another terminal".to_owned(),
+            "before_referral" => "an officer has asked for a scan since".to_owned(),
             other => other.to_owned(),
         };
         let findings = scan.findings.iter().map(|one| format!("{} ({})", one.code, one.detail));

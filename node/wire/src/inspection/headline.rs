@@ -107,6 +107,7 @@ fn encode_control(control: Control) -> pb::headline::Control {
         Control::SeizureReversed => To::SeizureReversed,
         Control::Unannounced => To::Unannounced,
         Control::Unidentified => To::Unidentified,
+        Control::ScanRevised => To::ScanRevised,
         Control::ScanDetached => To::ScanDetached,
     }
 }

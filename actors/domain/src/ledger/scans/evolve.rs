@@ -1,7 +1,7 @@
 //! Applies events about scanners and scans, and raises their alarms.
 
 use super::visits::MISREAD_MAX;
-use crate::base::id::InspectionNo;
+use crate::base::id::{DeviceId, Digest, InspectionNo};
 use crate::cluster::alarm::AlarmKey;
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
@@ -9,7 +9,7 @@ use crate::log::event::{Actor, Event, events_outside};
 use crate::log::transitions::Spot;
 use crate::screening::inspection::Stage;
 use crate::screening::policy::Tier;
-use crate::screening::scans::ScanResult;
+use crate::screening::scans::{Flaw, ScanResult};
 use crate::sensing::evidence::Modality;
 use crate::sensing::scan::{Origin, Scan, differences};
 
@@ -30,6 +30,11 @@ impl Ledger {
             } => {
                 let no = *inspection;
                 let known = self.cases.get(no).and_then(|case| case.scan(scan.id));
+                let new = scan
+                    .origin
+                    .scanner()
+                    .filter(|_| known.is_none())
+                    .map(|scanner| (scanner.clone(), scan.id));
                 let rises = result.suspicion > known.map_or(Tier::Release, |known| known.suspicion);
                 let radiates = rises && analysis.evidence.iter().any(|one| one.modality == Modality::Radiation);
                 match (&scan.origin, actor) {
@@ -48,6 +53,9 @@ impl Ledger {
                     _ => {}
                 }
                 self.follow(spot, no, actor, event);
+                if let Some((scanner, id)) = new {
+                    self.alert_if_misconfigured(spot, scanner, no, id);
+                }
                 if radiates {
                     self.raise_radiation_alarm(spot, no);
                 }
@@ -66,6 +74,19 @@ impl Ledger {
                 self.follow(spot, inspection, actor, event);
             }
             events_outside!(Scanner) => {}
+        }
+    }
+
+    /// A scanner's wrong clock or grant would leave every selected container waiting, while the scanner looks healthy.
+    fn alert_if_misconfigured(&mut self, spot: Spot, scanner: DeviceId, no: InspectionNo, id: Digest) {
+        let waiting = self
+            .cases
+            .get(no)
+            .filter(|case| case.is_waiting() || case.is_before_pass());
+        let flaw = waiting.and_then(|case| case.flaw_of(case.scan(id)?));
+        if let Some(flaw @ (Flaw::TooOld | Flaw::Future | Flaw::OtherTerminal)) = flaw {
+            let detail = format!("a scan of {scanner} does not count for {no}. {}", flaw.description());
+            self.raise(AlarmKey::Record(scanner), spot.entry, spot.at, detail);
         }
     }
 

@@ -92,6 +92,13 @@ pub(super) struct Slot {
 
 canonical!(struct Slot { inspection, equipment, revision, tier, fingerprint });
 
+impl Slot {
+    /// Whether it has this revision of a scan, or its image.
+    pub(super) fn shows(&self, scan: &Scan) -> bool {
+        self.revision == scan.revision || (self.fingerprint.is_some() && self.fingerprint == scan.fingerprint)
+    }
+}
+
 /// Empty before cluster version 5. Cloning is O(1).
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(in crate::ledger) struct Registry {

@@ -1,5 +1,6 @@
 //! Which visit a scan belongs to, and the visits that only a scan has opened.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::base::finding::{Finding, FindingCode};
@@ -100,28 +101,40 @@ impl Ledger {
     }
 
     /// The announced containers that the scans of an unannounced one may show, each with the number of characters that differ:
-    /// similar numbers first, then those that wait for a scan at its terminal.
-    pub fn scan_candidates(&self, case: &Inspection) -> Vec<(&Inspection, Option<usize>)> {
-        let distance = |other: &Inspection| {
-            let each = case
-                .scans
-                .iter()
-                .map(|one| differences(&one.scan.named, &other.equipment));
+    /// similar numbers first, also of those that have left since, then those that wait for a scan at its terminal.
+    pub fn scan_candidates(&self, case: &Inspection) -> Vec<(InspectionNo, EquipmentId, Option<usize>)> {
+        let captured_at = case.scans.iter().map(|one| one.scan.captured_at).min();
+        let Some(captured_at) = captured_at.filter(|_| case.is_unannounced()) else {
+            return Vec::new();
+        };
+        let distance = |other: &EquipmentId| {
+            let each = case.scans.iter().map(|one| differences(&one.scan.named, other));
             each.min().filter(|count| *count <= MISREAD_MAX)
         };
         let waits = |other: &Inspection| {
             let is_due = other.is_before_pass() && !self.awaits_selection(other);
             case.is_unidentified() && other.terminal == case.terminal && is_due
         };
-        let others = self.cases.from(InspectionNo(0)).map(|other| &**other);
-        let mut found: Vec<_> = others
-            .filter(|other| case.is_unannounced() && !other.is_unannounced() && !other.is_simulated())
-            .map(|other| (other, distance(other)))
-            .filter(|(other, distance)| distance.is_some() || waits(other))
+        let open = self
+            .cases
+            .from(InspectionNo(0))
+            .filter(|other| !other.is_unannounced() && !other.is_simulated());
+        let left = self.ended_since(Timestamp(captured_at.0.saturating_sub(AFTER_DEPARTURE_MS)));
+        let mut found: Vec<_> = open
+            .map(|other| (&other.equipment, waits(other).then_some(other.ready_at)))
+            .chain(left.map(|other| (other, None)))
+            .map(|(other, due)| (other, distance(other), due))
+            .filter(|(_, distance, due)| distance.is_some() || due.is_some())
             .collect();
-        found.sort_by_key(|(other, distance)| (distance.unwrap_or(usize::MAX), !waits(other), other.ready_at));
-        found.truncate(CANDIDATES_MAX);
-        found
+        found.sort_by_key(|(_, distance, due)| (distance.unwrap_or(usize::MAX), due.is_none(), *due));
+        let mut listed = BTreeSet::from([case.no]);
+        let visits = found
+            .into_iter()
+            .filter_map(|(other, distance, _)| match self.visit_at(other, captured_at)? {
+                ScanTarget::Visit(no, equipment) if listed.insert(no) => Some((no, equipment, distance)),
+                _ => None,
+            });
+        visits.take(CANDIDATES_MAX).collect()
     }
 
     pub(super) fn open_visit(&self, scanner: &DeviceId, equipment: EquipmentId) -> Result<Decision, Refusal> {

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::select::empty_selection;
 use super::{CARRIED_MS, Carried};
 use crate::base::id::{Digest, InspectionNo, RuleNo, Timestamp};
 use crate::base::version::Rule;
@@ -10,6 +11,7 @@ use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
 use crate::log::event::{Actor, Event, events_outside};
 use crate::log::transitions::Spot;
+use crate::screening::policy::Tier;
 use crate::screening::selection::{Day, Ground, Hold, Selection};
 use crate::screening::targeting::{Action, DrawKey, Request, RuleRecord, WatchList};
 
@@ -168,13 +170,24 @@ impl Ledger {
     pub(in crate::ledger) fn carry_selection(&mut self, no: InspectionNo, at: Timestamp) {
         mutant!(DrawsAgain, return);
         let case = self.cases.get(no).filter(|case| !case.is_simulated());
-        let Some((case, mut selection)) = case.and_then(|case| Some((case, case.targeting.selection.clone()?))) else {
+        let Some(case) = case else { return };
+        // A scan's suspicion is inherited also if the container was never selected.
+        let suspected = case.suspicion() > Tier::Release && !case.is_unidentified();
+        let unselected = self
+            .policy
+            .filter(|_| suspected)
+            .map(|policy| match self.carried(case) {
+                Some(earlier) => Arc::clone(&earlier.selection),
+                None => Arc::new(empty_selection(policy)),
+            });
+        let Some(mut selection) = case.targeting.selection.clone().or(unselected) else {
             return;
         };
         // Neither a waiver nor a dispute ends with the announcement.
         let controls = &mut Arc::make_mut(&mut selection).controls;
         controls.add(&case.targeting.suspended);
         controls.review |= self.needs_review(case);
+        controls.examine |= case.suspicion() == Tier::Exam && case.targeting.found().is_none();
         if self.holds(Rule::ReleasesAreGated) {
             let dismissed =
                 |ground: &Ground| matches!(ground, Ground::List(hit) if case.targeting.dismissed.contains(&hit.record));

@@ -203,19 +203,13 @@ impl Ledger {
     /// The selection so far.
     fn draft(&self, case: &Inspection, digest: Digest, policy: &Policy) -> Draft {
         let awaited = self.awaits_selection(case);
-        let empty = Selection {
-            controls: Controls::default(),
-            passive: Vec::new(),
-            grounds: Vec::new(),
-            risk: 0,
-            history: History::default(),
-            draw: None,
-            scan_ppm: 0,
-            examine_ppm: 0,
-            policy: digest,
-        };
         let mut draft = Draft {
-            selection: case.targeting.selection.as_deref().cloned().unwrap_or(empty),
+            selection: case
+                .targeting
+                .selection
+                .as_deref()
+                .cloned()
+                .unwrap_or_else(|| empty_selection(digest)),
             added: Controls::default(),
         };
         draft.selection.policy = digest;
@@ -471,6 +465,21 @@ impl Ledger {
             true => case.needs_officer(),
             false => codes.any(|code| matches!(code, FindingCode::GoodsDiffer | FindingCode::GoodsLate)),
         }
+    }
+}
+
+/// One without grounds or controls.
+pub(super) fn empty_selection(policy: Digest) -> Selection {
+    Selection {
+        controls: Controls::default(),
+        passive: Vec::new(),
+        grounds: Vec::new(),
+        risk: 0,
+        history: History::default(),
+        draw: None,
+        scan_ppm: 0,
+        examine_ppm: 0,
+        policy,
     }
 }
 

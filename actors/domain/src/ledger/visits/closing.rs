@@ -72,13 +72,15 @@ impl Ledger {
         let Some(case) = self.cases.get(no).cloned() else {
             return;
         };
-        for one in case.scans.iter().filter(|_| *closure == Closure::Identified) {
-            self.scans.detach(one.scan.id, no);
-        }
         let real = !case.is_simulated();
         let has_left = cleared || case.left_unreleased();
         self.keep_documents(no, if has_left { End::PresumedLeft } else { End::Closed }, None);
-        if !cleared {
+        if *closure == Closure::Identified {
+            // Its scan, and any suspicion, belongs to another container now.
+            for one in &case.scans {
+                self.scans.detach(one.scan.id, no);
+            }
+        } else if !cleared {
             self.carry_selection(no, spot.at);
         } else if real {
             self.end_holds(&case.equipment);

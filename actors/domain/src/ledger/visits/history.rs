@@ -170,9 +170,17 @@ impl Ledger {
         records.map(|one| (one.inspection, one.at, one.end == End::Left))
     }
 
+    /// The containers whose visits or documents have ended since a time, latest first.
+    pub(in crate::ledger) fn ended_since(&self, since: Timestamp) -> impl Iterator<Item = &EquipmentId> {
+        let latest_first = self.history.expiring.iter().rev();
+        latest_first
+            .take_while(move |(at, _)| *at >= since)
+            .map(|(_, equipment)| equipment)
+    }
+
     /// The container of a visit that has ended recently.
     pub(in crate::ledger) fn container_of_ended(&self, no: InspectionNo) -> Option<&EquipmentId> {
-        let mut latest_first = self.history.expiring.iter().rev().map(|(_, equipment)| equipment);
+        let mut latest_first = self.ended_since(Timestamp::ZERO);
         latest_first.find(|equipment| self.departures_of(equipment).any(|(ended, ..)| ended == no))
     }
 

@@ -38,13 +38,15 @@ impl Scans {
         }
         if case.is_unannounced() && view.ledger.inspection(case.no).is_some() {
             let candidates = view.ledger.scan_candidates(&case).into_iter();
-            response.candidates.extend(candidates.map(|(other, differences)| {
-                pb::get_scan_records_response::Candidate {
-                    equipment_id: other.equipment.to_string(),
-                    inspection: other.no.0,
-                    differences: differences.map(|count| count as u32),
-                }
-            }));
+            response
+                .candidates
+                .extend(candidates.map(
+                    |(no, equipment, differences)| pb::get_scan_records_response::Candidate {
+                        equipment_id: equipment.to_string(),
+                        inspection: no.0,
+                        differences: differences.map(|count| count as u32),
+                    },
+                ));
         }
         Ok(response)
     }

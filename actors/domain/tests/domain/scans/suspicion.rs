@@ -1,0 +1,137 @@
+//! Ways in which a scan's suspicion, or a required scan, must not get lost.
+
+use portcullis_domain::command::VisitCommand;
+use portcullis_domain::explanation::Control;
+
+use super::*;
+
+fn selective() -> Port {
+    port(Some(SelectionPolicy::with_budget(0)))
+}
+
+fn with_alarm(mut scan: Scan) -> Scan {
+    scan.findings
+        .push(Finding::new(FindingCode::RecognitionAlarm, "record", "ARD"));
+    scan
+}
+
+/// Rewrites the first record with a clean image, and takes it from the containers that it no longer names.
+fn rewrite(port: &mut Port, image: u8, container: &str) {
+    let (id, revision) = (record(port, 1, container).id, Digest([9; 32]));
+    let update = Scan {
+        id,
+        revision,
+        ..record(port, image, container)
+    };
+    submit(port, &update, CLEAN);
+    for (inspection, equipment) in port.ledger.misattached(id, &[update.named]) {
+        command(
+            port,
+            ScanCommand::Detach {
+                inspection,
+                equipment,
+                scan: id,
+            },
+        );
+    }
+}
+
+#[test]
+fn the_next_visit_inherits_the_suspicion_of_a_closed_one() {
+    for (weight, stage) in [(CLEAN, Stage::UnderReview), (CONTRABAND, Stage::Held)] {
+        for announced in [false, true] {
+            let mut port = selective();
+            if announced {
+                declare(&mut port, BOX, "M");
+                settle(&mut port, BOX);
+            }
+            let flagged = with_alarm(record(&port, 1, BOX));
+            submit(&mut port, &flagged, weight);
+            let (inspection, reason) = (port.case(BOX).no, "not in the yard".to_owned());
+            port.external("ana", ExternalBody::Visit(VisitCommand::Close { inspection, reason }))
+                .unwrap();
+            declare(&mut port, BOX, "M");
+            assert_eq!(settle(&mut port, BOX), stage);
+            port.check();
+        }
+    }
+}
+
+#[test]
+fn a_vendors_alarm_outlasts_an_update_and_follows_a_corrected_number() {
+    for first in [BOX, MISREAD, SECOND] {
+        let mut port = port(None);
+        declare(&mut port, BOX, "M");
+        let flagged = with_alarm(record(&port, 1, first));
+        submit(&mut port, &flagged, CLEAN);
+        rewrite(&mut port, 1, BOX);
+        assert_eq!(settle(&mut port, BOX), Stage::UnderReview);
+        assert_eq!(port.case(BOX).scans[0].scan.findings, flagged.findings);
+        assert_eq!(port.ledger.inspections_from(InspectionNo(0)).count(), 1);
+        port.check();
+    }
+}
+
+#[test]
+fn a_suspicious_image_stays_with_an_officer_when_an_update_replaces_it() {
+    for (first, control) in [(BOX, Control::ScanRevised), (MISREAD, Control::Unidentified)] {
+        let mut port = selective();
+        declare(&mut port, BOX, "M");
+        settle(&mut port, BOX);
+        scan(&mut port, 1, first, CONTRABAND);
+        rewrite(&mut port, 2, BOX);
+        let case = port.case(first);
+        assert_eq!(
+            (case.stage, headline(&case, None, Reader::Customs).control),
+            (Stage::Held, Some(control))
+        );
+        port.check();
+    }
+}
+
+#[test]
+fn a_suspicious_scan_with_a_misread_number_raises_an_alarm_and_offers_a_container_that_has_left() {
+    let mut port = released(BOX);
+    let right = port.case(BOX).no;
+    scan(&mut port, 2, MISREAD, CONTRABAND);
+    assert_eq!(alarms(&mut port), [format!("scan:{MISREAD}")]);
+    port.depart(BOX).unwrap();
+    assert_eq!(
+        port.ledger.scan_candidates(&port.case(MISREAD)),
+        [(right, id(BOX), Some(1))]
+    );
+}
+
+#[test]
+fn a_referral_needs_a_scan_that_was_captured_after_it() {
+    let mut port = selective();
+    declare(&mut port, BOX, "M");
+    scan(&mut port, 1, BOX, CLEAN);
+    assert_eq!(settle(&mut port, BOX), Stage::Released);
+    let buffered = record(&port, 2, BOX);
+    port.wait(HOUR_MS);
+    port.refer(BOX, Channel::Scan).unwrap();
+    submit(&mut port, &buffered, CLEAN);
+    assert_eq!(settle(&mut port, BOX), Stage::Queued);
+    scan(&mut port, 3, BOX, CLEAN);
+    assert_eq!(settle(&mut port, BOX), Stage::Released);
+    port.check();
+}
+
+#[test]
+fn an_old_image_stays_old_under_a_new_date_but_its_contraband_holds_the_container() {
+    for (weight, stage) in [(CLEAN, Stage::Queued), (CONTRABAND, Stage::Held)] {
+        let mut port = port(None);
+        declare(&mut port, BOX, "M");
+        let mut old = record(&port, 1, BOX);
+        old.captured_at.0 -= 72 * HOUR_MS;
+        submit(&mut port, &old, weight);
+        let again = Scan {
+            fingerprint: old.fingerprint,
+            ..record(&port, 2, BOX)
+        };
+        submit(&mut port, &again, weight);
+        assert_eq!(settle(&mut port, BOX), stage);
+        port.check();
+    }
+}
