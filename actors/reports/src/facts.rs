@@ -11,6 +11,7 @@ use portcullis_domain::manifest::{GoodsItem, Manifest};
 use portcullis_domain::policy::Tier;
 use portcullis_domain::routing::{Direction, VesselCall, search_key};
 use portcullis_domain::selection::{CERTAIN_PPM, Channel, Ground, Selection};
+use portcullis_domain::visit::Closure;
 
 pub use timeline::{Timeline, Tracked};
 
@@ -192,7 +193,11 @@ impl Facts {
             announced_at: case.announced_at,
             terminal: case.terminal.clone(),
             source: case.source.clone(),
-            stage: case.stage,
+            stage: match case.visit.closure.as_deref() {
+                // A misread number was never a container.
+                Some(Closure::Identified) => Stage::Withdrawn,
+                _ => case.stage,
+            },
             timeline,
             origin: main.and_then(|item| Country::new(&item.origin)),
             dispatch: Country::new(&manifest.dispatch_country),
@@ -364,6 +369,7 @@ fn proposal(case: &Inspection) -> Option<Tier> {
     });
     let related = case.visit.related_find.as_ref();
     let reopened = reopened || related.is_some_and(|find| find.reviewed.is_none());
-    let proposed = tier.max(required).max(reopened.then_some(Tier::Review));
+    let suspected = Some(case.suspicion()).filter(|tier| *tier > Tier::Release);
+    let proposed = tier.max(suspected).max(required).max(reopened.then_some(Tier::Review));
     proposed.filter(|_| case.targeting.examinations.is_empty())
 }

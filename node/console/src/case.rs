@@ -152,7 +152,7 @@ fn image_findings(scan: &Scan<'_>) -> Markup {
 /// `open` is the release gate, which takes the place of the next step.
 fn head(frame: &Frame, case: &pb::Inspection, links: &Markup, open: &Markup, radiates: bool) -> Markup {
     let now = frame.now();
-    let concluded = case.conclusion.as_ref();
+    let concluded = score_breakdown::explained(case);
     let standing = case.headline.as_ref().map(pb::Headline::status);
     let examines = standing == Some(Standing::Examination) && frame.may("ExaminationService/RecordExamination");
     // The gate says the rest. Before cluster version 4 it has no entry for radiation.

@@ -27,6 +27,12 @@ fn name(sum: &pb::FamilyExplanation) -> String {
     family_named(sum.family(), &sum.custom_family)
 }
 
+/// The verdict that the headline and the explanation are about: that of its leading scan, or else its conclusion.
+pub(crate) fn explained(case: &pb::Inspection) -> Option<&pb::Conclusion> {
+    let scan = case.scans.iter().find(|scan| scan.leading);
+    scan.map_or(&case.conclusion, |scan| &scan.verdict).as_ref()
+}
+
 /// The sum of the family that a reason names.
 fn sum_of<'a>(case: &'a pb::Inspection, reason: &pb::Reason) -> Option<&'a pb::FamilyExplanation> {
     let Some(Reason::ScoreReached(score)) = &reason.reason else {
@@ -50,7 +56,7 @@ fn is_from(term: &pb::Contribution, evidence: &pb::Evidence) -> bool {
 /// Whether a source raised a score that reached a threshold (any score, if none did), or has a finding that stops the container.
 /// True if that is not known.
 pub(crate) fn contributed(case: &pb::Inspection, evidence: &pb::Evidence) -> bool {
-    let (Some(explanation), Some(concluded)) = (&case.explanation, &case.conclusion) else {
+    let (Some(explanation), Some(concluded)) = (&case.explanation, explained(case)) else {
         return true;
     };
     let is_flagged = |sum: &pb::FamilyExplanation| tier_reached(sum) != pb::Tier::Release;
@@ -107,7 +113,7 @@ pub(crate) fn adds(case: &pb::Inspection, evidence: &pb::Evidence) -> Markup {
 
 /// The score breakdown of the conclusion, collapsed unless `open`.
 pub(crate) fn breakdown(case: &pb::Inspection, open: bool) -> Markup {
-    let (Some(concluded), Some(explanation)) = (&case.conclusion, &case.explanation) else {
+    let (Some(concluded), Some(explanation)) = (explained(case), &case.explanation) else {
         return Markup::default();
     };
     let shown = leading(case).or(explanation.families.first());

@@ -234,7 +234,7 @@ pub(crate) fn results(results: &[pb::SearchResult]) -> Markup {
                             @if result.goods_items > 1 { " " span.m { (say!("lookup-more-items", count = result.goods_items - 1)) } }
                         }
                         td data-label=(origin) { (result.origin) }
-                        td data-label=(proposal) { @if let Some(concluded) = &case.conclusion { (tier(concluded.tier())) } }
+                        td data-label=(proposal) { @if let Some(proposed) = crate::selection::proposed_tier(&case) { (tier(proposed)) } }
                         td.nw data-label=(announced) { (moment(case.announced_at_ms, &short_date(case.announced_at_ms))) }
                     }
                 }

@@ -19,20 +19,27 @@ pub(crate) fn channel(channel: pb::Channel) -> Option<String> {
     })
 }
 
+/// The tier of its conclusion, or that of a more suspicious scan.
+pub(crate) fn proposed_tier(case: &pb::Inspection) -> Option<pb::Tier> {
+    let proposed = Some(case.proposed_tier()).filter(|tier| *tier != pb::Tier::Unspecified);
+    proposed.or(case.conclusion.as_ref().map(pb::Conclusion::tier))
+}
+
 /// The engine's proposal, or else the channel, for a list.
 pub(crate) fn proposal(case: &pb::Inspection) -> Markup {
-    match (&case.conclusion, channel(case.channel())) {
-        (Some(concluded), _) => tier(concluded.tier()),
+    match (proposed_tier(case), channel(case.channel())) {
+        (Some(proposed), _) => tier(proposed),
         (None, Some(channel)) => html! { span { (channel) } },
         (None, None) => tier(pb::Tier::Unspecified),
     }
 }
 
 /// Whether the ledger applies the four-eyes rules for a tier to a case. A selection for an examination counts as that conclusion, and
-/// so does any channel without a conclusion.
+/// so does any channel without a conclusion, and the suspicion of a scan.
 pub(crate) fn counts_as(case: &pb::Inspection, tier: pb::Tier) -> bool {
     match (case.channel(), &case.conclusion) {
         (pb::Channel::Examination, _) if tier == pb::Tier::Exam => true,
+        _ if tier != pb::Tier::Release && case.scans.iter().map(pb::Scan::suspicion).max() == Some(tier) => true,
         (_, Some(concluded)) => concluded.tier() == tier,
         (pb::Channel::Release, None) => tier == pb::Tier::Release,
         (pb::Channel::DocumentCheck | pb::Channel::Scan, None) => tier == pb::Tier::Review,

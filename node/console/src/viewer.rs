@@ -41,12 +41,7 @@ pub(crate) struct Mark {
 pub(crate) fn measured(case: &pb::Inspection) -> impl Iterator<Item = &pb::Evidence> {
     let last = case.evidence.iter().map(|one| one.pass).max().unwrap_or(0);
     let first = case.second_look.as_ref().map(|look| look.after_pass);
-    let leading = case
-        .scans
-        .iter()
-        .find(|scan| scan.leading)
-        .and_then(|scan| scan.verdict.as_ref());
-    let verdict = leading.or(case.conclusion.as_ref()).filter(|_| !case.scans.is_empty());
+    let verdict = crate::score_breakdown::explained(case).filter(|_| !case.scans.is_empty());
     let counts = move |(at, one): &(u32, &pb::Evidence)| match verdict {
         Some(verdict) => verdict.evidence.contains(at),
         None => case.scans.iter().all(|scan| scan.pass != one.pass) && (one.pass == last || first == Some(one.pass)),

@@ -27,7 +27,7 @@ impl Terms {
         let mut codes = trigrams(case.equipment.as_str());
         codes.extend(items().map(|item| term(HS_CODE, &item.commodity_code)));
         codes.extend(items().map(|item| term(ORIGIN, &item.origin)));
-        codes.extend(case.conclusion.iter().map(|one| term(TIER, one.verdict.tier.as_str())));
+        codes.extend(case.proposed_tier().map(|tier| term(TIER, tier.as_str())));
         codes.push(term(DISPOSITION, Disposition::of(case).as_str()));
         codes.extend(case.targeting.found().map(|_| EXAMINED.to_owned()));
         codes.push(terminal_term(&case.terminal));

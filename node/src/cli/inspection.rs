@@ -103,13 +103,12 @@ fn list_text(inspections: &[v1::Inspection], layout: Layout) -> String {
         return "No inspections found.".to_owned();
     }
     let rows = inspections.iter().map(|inspection| {
-        let conclusion = inspection.conclusion.as_ref();
         vec![
             format!("insp-{}", inspection.number),
             inspection.equipment_id.clone(),
             words::standing(inspection),
             words::channel(inspection.channel),
-            or_dash(conclusion.map(|conclusion| words::tier(conclusion.tier))),
+            or_dash(words::proposed_tier(inspection)),
             or_dash(inspection.lane.map(|lane| format!("lane-{lane}"))),
             layout.time(inspection.announced_at_ms),
             inspection.findings.len().to_string(),

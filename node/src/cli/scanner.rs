@@ -14,7 +14,7 @@ use crate::client::Cluster;
 use crate::duration::{format_duration, parse_ahead};
 use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout, or_dash};
-use crate::output::Output;
+use crate::output::{Output, remark};
 
 /// The default of `--quiet`: 4 hours.
 const QUIET_MS: u64 = 4 * 3600 * 1000;
@@ -237,16 +237,25 @@ async fn show(cluster: &Cluster, output: &mut Output, inspection: &str, to: Opti
             consistency,
         })
         .await?;
+    let mut exit = Exit::Ok;
     if let Some(directory) = &to {
         let created = std::fs::create_dir_all(directory);
         created.map_err(|error| files::failure(directory, format!("cannot create the directory: {error}")))?;
         for (number, (scan, record)) in (1..).zip(case.scans.iter().zip(&found.records)) {
             for (file, one) in (0..).zip(&record.files).filter(|(_, one)| one.stored) {
                 let pass = scan.pass;
-                let content = cluster
-                    .ask(&v1::GetScanFileRequest { inspection, pass, file })
-                    .await?
-                    .content;
+                let content = match cluster.ask(&v1::GetScanFileRequest { inspection, pass, file }).await {
+                    Err(failure) if failure.exit == Exit::NotFound => {
+                        remark(format!(
+                            "File {} of scan {number} is not written: {}",
+                            file + 1,
+                            failure.what
+                        ));
+                        exit = failure.exit;
+                        continue;
+                    }
+                    found => found?.content,
+                };
                 let name = one
                     .name
                     .replace(|c: char| !c.is_ascii_alphanumeric() && !".-_".contains(c), "_");
@@ -277,5 +286,5 @@ async fn show(cluster: &Cluster, output: &mut Output, inspection: &str, to: Opti
             layout.bullets(&Vec::from_iter(found.candidates.iter().map(candidate)))
         })
     })?;
-    Ok(Exit::Ok)
+    Ok(exit)
 }

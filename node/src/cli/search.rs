@@ -237,12 +237,7 @@ pub(super) fn table(results: &[v1::SearchResult], layout: Layout) -> String {
             format!("insp-{}", inspection.number),
             inspection.equipment_id.clone(),
             layout.time(inspection.announced_at_ms),
-            or_dash(
-                inspection
-                    .conclusion
-                    .as_ref()
-                    .map(|conclusion| words::tier(conclusion.tier)),
-            ),
+            or_dash(words::proposed_tier(inspection)),
             outcome(result.outcome()),
             given(&result.hs_code),
             given(&result.origin),

@@ -82,6 +82,14 @@ pub(super) fn any_family(number: i32, custom_family: &str) -> String {
     }
 }
 
+/// The tier of its conclusion, or that of a more suspicious scan. Nodes before 0.5.0 send only the conclusion.
+pub(super) fn proposed_tier(inspection: &v1::Inspection) -> Option<String> {
+    let proposed = Some(inspection.proposed_tier).filter(|tier| *tier != 0);
+    proposed
+        .or(inspection.conclusion.as_ref().map(|one| one.tier))
+        .map(tier)
+}
+
 /// Where an inspection stands, and whether it is on hold or an exercise.
 pub(super) fn standing(inspection: &v1::Inspection) -> String {
     let mark = if inspection.exercise.is_some() {

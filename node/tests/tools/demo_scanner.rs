@@ -62,6 +62,13 @@ async fn a_scan_over_http_releases_a_container_a_later_pass_holds_it_and_a_copie
     )
     .await;
     until(&demo, BOX, "held", 2).await;
+    eventually("the search has the later scan's tier", async || {
+        let found = run(&demo, &["inspection", "search", BOX, "--tier", "exam"])
+            .await
+            .to_string();
+        found.contains(r#""proposed_tier":"exam""#).then_some(()).ok_or(found)
+    })
+    .await;
 
     let line = demo.line("scanner's record into ").await;
     let (_, folder) = line.split_once(" into ").unwrap();

@@ -22,10 +22,7 @@ pub fn encode_waiting_case(
     case: &Inspection,
     audience: Audience,
 ) -> pb::WaitingCase {
-    let policy = case
-        .conclusion
-        .as_ref()
-        .and_then(|conclusion| ledger.policy_of(&conclusion.policy));
+    let policy = case.explained_policy().and_then(|digest| ledger.policy_of(digest));
     let explained = policy.and_then(|policy| explain(policy, case));
     let headline = encode_headline(audience, case, explained.as_ref());
     pb::WaitingCase {

@@ -67,8 +67,7 @@ pub fn encode_with_policy(
     view: InspectionView,
     audience: Audience,
 ) -> pb::Inspection {
-    let explained = case.leading_scan().map(|scan| &scan.policy);
-    let policy = match explained.or(case.conclusion.as_ref().map(|conclusion| &conclusion.policy)) {
+    let policy = match case.explained_policy() {
         Some(digest) => ledger.policy_of(digest),
         None => ledger.policy().map(|(_, active)| active),
     };
@@ -165,6 +164,10 @@ pub fn encode_inspection_for(
         examination: encode_examination_result(inspection, audience).into(),
         release_gate: Vec::new(),
         visit: encode_visit(audience, inspection, full),
+        proposed_tier: inspection
+            .proposed_tier()
+            .filter(|_| concluded)
+            .map_or(0, |tier| encode_tier(tier).into()),
         scans: if full {
             scans::encode_scans(inspection)
         } else {

@@ -360,6 +360,21 @@ impl Inspection {
         (scan.verdict.tier > concluded || (is_open && scan.verdict.tier == concluded)).then_some(scan)
     }
 
+    /// The policy under which its leading scan, or else its conclusion, is explained.
+    pub fn explained_policy(&self) -> Option<&Digest> {
+        let concluded = self.conclusion.as_ref().map(|one| &one.policy);
+        self.leading_scan().map(|scan| &scan.policy).or(concluded)
+    }
+
+    /// The tier of its conclusion, or that of a more suspicious scan.
+    pub fn proposed_tier(&self) -> Option<Tier> {
+        let scanned = self
+            .leading_scan()
+            .map(|scan| scan.verdict.tier)
+            .filter(|tier| *tier > Tier::Release);
+        scanned.max(self.conclusion.as_ref().map(|one| one.verdict.tier))
+    }
+
     /// The sensors that its next scan needs, and that no usable scan has.
     pub fn sensors_lacking(&self, policy: &Policy) -> Vec<Modality> {
         let has = self.evidence_at(&self.usable_evidence());

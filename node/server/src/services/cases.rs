@@ -66,7 +66,7 @@ impl Core {
             });
             let late = waiting.iter().filter(|(by, _)| by.is_some_and(|by| by < now)).count();
             let counts = [Some(Tier::Exam), Some(Tier::Review), Some(Tier::Release), None].map(|tier| {
-                let of_tier = waiting.iter().filter(|(_, case)| concluded(case) == tier);
+                let of_tier = waiting.iter().filter(|(_, case)| case.proposed_tier() == tier);
                 pb::CaseCount {
                     tier: tier.map_or(pb::Tier::Unspecified, encode_tier).into(),
                     count: u32::try_from(of_tier.count()).unwrap_or(u32::MAX),
@@ -161,8 +161,4 @@ fn groups(names: impl Iterator<Item = String>) -> Vec<pb::CaseGroup> {
     groups.sort_by_key(|group| Reverse(group.count));
     groups.truncate(GROUPS_MAX);
     groups
-}
-
-fn concluded(case: &Inspection) -> Option<Tier> {
-    case.conclusion.as_ref().map(|conclusion| conclusion.verdict.tier)
 }

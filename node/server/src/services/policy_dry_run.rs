@@ -74,6 +74,8 @@ fn reason(policy: &Policy, inspection: &Inspection, conclusion: &Conclusion, ver
         verdict,
         ..conclusion.clone()
     }));
+    // The trial is about the conclusion, also if a later scan has overtaken it.
+    inspection.scans.clear();
     explain(policy, &inspection)
         .map(|explained| explained.sentence)
         .unwrap_or_default()

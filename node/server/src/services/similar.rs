@@ -38,8 +38,7 @@ struct Traits {
 
 impl Traits {
     fn of(view: &View, case: &Inspection) -> Self {
-        let judged_by = case.conclusion.as_ref();
-        let policy = judged_by.and_then(|conclusion| view.ledger.policy_of(&conclusion.policy));
+        let policy = case.explained_policy().and_then(|digest| view.ledger.policy_of(digest));
         let explained = policy.and_then(|policy| explain(policy, case));
         let worst = explained.as_ref().and_then(|explained| explained.sums.first());
         let strongest = worst.and_then(|worst| worst.terms.iter().max_by_key(|term| term.adds));

@@ -411,7 +411,9 @@ pub(super) fn check_sums(inspection: &v1::Inspection) -> Vec<String> {
     let Some(explanation) = &inspection.explanation else {
         return Vec::new();
     };
-    let scores = inspection.conclusion.as_ref().and_then(|conclusion| conclusion.scores);
+    let scan = inspection.scans.iter().find(|scan| scan.leading);
+    let explained = scan.map_or(&inspection.conclusion, |scan| &scan.verdict);
+    let scores = explained.as_ref().and_then(|verdict| verdict.scores);
     let mut troubles = Vec::new();
     for family in &explanation.families {
         let name = words::any_family(family.family, &family.custom_family);
@@ -459,8 +461,10 @@ pub(super) fn conclusion(inspection: &v1::Inspection, layout: Layout) -> String 
     };
     let evidence: Vec<String> = conclusion.evidence.iter().map(ToString::to_string).collect();
     let reasons: Vec<String> = conclusion.reasons.iter().map(reason).collect();
+    let later = inspection.scans.iter().position(|scan| scan.leading);
+    let overruled = later.map(|at| format!(", but see scan {}", at + 1)).unwrap_or_default();
     layout.facts(&[
-        ("tier", words::tier(conclusion.tier)),
+        ("tier", words::tier(conclusion.tier) + &overruled),
         ("reasons", reasons.join("; ")),
         ("based on", basis),
         ("evidence", format!("# {}", evidence.join(", "))),

@@ -337,7 +337,7 @@ pub(super) fn counts(tallies: &[Tally]) -> Section {
     table.count("random_sample", "Random sample", "Drawn for an examination.", &|t| {
         t.counts.random_sample
     });
-    table.count("concluded", "Through a lane", "It has a conclusion.", &|t| {
+    table.count("concluded", "Through a lane or scanner", "It has a conclusion.", &|t| {
         t.counts.concluded
     });
     table.count(

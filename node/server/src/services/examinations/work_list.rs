@@ -3,6 +3,7 @@
 use portcullis_actors::block_in_place;
 use portcullis_domain::id::{InspectionNo, Timestamp};
 use portcullis_domain::inspection::{Inspection, Stage};
+use portcullis_domain::policy::Tier;
 use portcullis_proto::v1 as pb;
 use portcullis_wire::audience::Audience;
 use portcullis_wire::inspection::{InspectionView, encode_with_policy};
@@ -53,10 +54,18 @@ pub(super) async fn list(
     }))
 }
 
-/// The time of the latest conclusion, selection, hold or ruling.
+/// The time of the latest conclusion, suspicious scan, selection, hold or ruling.
 fn held_since(case: &Inspection) -> Timestamp {
     let concluded = case.conclusion.as_ref().map(|conclusion| conclusion.at);
     let selected = case.targeting.selected.map(|(_, at)| at);
     let ruled = case.adjudications.last().map(|ruling| ruling.at);
-    concluded.max(selected).max(ruled).unwrap_or(case.announced_at)
+    let scanned = case
+        .leading_scan()
+        .filter(|scan| scan.suspicion == Tier::Exam)
+        .map(|scan| scan.at);
+    concluded
+        .max(scanned)
+        .max(selected)
+        .max(ruled)
+        .unwrap_or(case.announced_at)
 }
