@@ -1,6 +1,7 @@
 //! Which files of a scanner the cluster has. Losing an entry costs only a repeated request, which the cluster recognises.
 
-use std::collections::BTreeSet;
+use std::array::from_fn;
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
@@ -10,20 +11,39 @@ use portcullis_command::files;
 use portcullis_domain::id::Digest;
 
 use super::listing::{Entry, Listing, Stamp};
+use super::sender::Registration;
 use crate::state::{at, replace};
 
 /// It is rewritten without deleted files once it has so many stamps more than twice the folder's files.
 const SLACK: usize = 100_000;
 
-/// On disk: the start time as 16 bytes, then one stamp after the other.
+/// On disk, each row is 16 bytes and a time: first the cluster and `since_ms`, then the entries of `done`.
 #[derive(Debug)]
 pub(super) struct Journal {
     path: PathBuf,
     /// Files that have not changed since this time are left out.
     pub(super) since_ms: u64,
-    done: BTreeSet<Stamp>,
+    /// A digest of the cluster's id.
+    cluster: Stamp,
+    /// With the scanner's [`progress`] just before each was submitted; 0 for one that was left out.
+    done: BTreeMap<Stamp, u64>,
     /// It was created now, and has not seen the folder yet.
     is_blank: bool,
+}
+
+/// It grows with each scan that the cluster records, and a restore sets it back. It is never 0.
+fn progress(registration: &Registration) -> u64 {
+    registration.last_scan_at_ms.unwrap_or(1)
+}
+
+fn encode<'a>(rows: impl IntoIterator<Item = (&'a Stamp, &'a u64)>) -> Vec<u8> {
+    rows.into_iter()
+        .flat_map(|(stamp, at)| stamp.iter().copied().chain(at.to_be_bytes()))
+        .collect()
+}
+
+fn decode(row: &[u8; 24]) -> (Stamp, u64) {
+    (from_fn(|at| row[at]), u64::from_be_bytes(from_fn(|at| row[16 + at])))
 }
 
 impl Journal {
@@ -33,28 +53,40 @@ impl Journal {
         let path = state_dir.join(format!("{:.16}.journal", Digest::of(scanner.as_bytes()).to_string()));
         let is_blank = !path.exists();
         let bytes = match fs::read(&path) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => u128::from(since_ms).to_be_bytes().into(),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => encode([(&Stamp::default(), &since_ms)]),
             read => at(&path, "read the file", read)?,
         };
-        // A crash may have torn the last stamp.
-        let Some((since, done)) = bytes.as_chunks::<16>().0.split_first() else {
+        // A crash may have torn the last row.
+        let mut rows = bytes.as_chunks().0.iter().map(decode);
+        let Some((cluster, since_ms)) = rows.next() else {
             return Err(files::failure(&path, "the journal is damaged").next("delete it; no scan is recorded twice"));
         };
         let journal = Self {
             path,
-            since_ms: u128::from_be_bytes(*since) as u64,
-            done: done.iter().copied().collect(),
+            since_ms,
+            cluster,
+            done: rows.collect(),
             is_blank,
         };
         journal.rewrite().map(|()| journal)
     }
 
     fn rewrite(&self) -> Result<(), Failure> {
-        let since = u128::from(self.since_ms).to_be_bytes();
         replace(
             &self.path,
-            &Vec::from_iter([&since].into_iter().chain(&self.done).flatten().copied()),
+            &encode([(&self.cluster, &self.since_ms)].into_iter().chain(&self.done)),
         )
+    }
+
+    /// After a restore, forgets the files that the cluster may have lost, and returns their number.
+    pub(super) fn follow(&mut self, registration: &Registration) -> Result<usize, Failure> {
+        let (digest, before) = (Digest::of(registration.cluster_id.as_bytes()).0, self.done.len());
+        if !digest.starts_with(&self.cluster) {
+            self.cluster = from_fn(|at| digest[at]);
+            self.done.retain(|_, at| *at < progress(registration));
+            self.rewrite()?;
+        }
+        Ok(before - self.done.len())
     }
 
     /// At the first listing, enters the files from before the start, and returns their number. A later change of their owner or
@@ -64,18 +96,21 @@ impl Journal {
             return Ok(0);
         }
         let old = listing.values().filter(|entry| entry.modified_ms < self.since_ms);
-        self.add(old.map(|entry| entry.stamp).collect())?;
+        self.done.extend(old.map(|entry| (entry.stamp, 0)));
+        self.rewrite()?;
         Ok(self.done.len())
     }
 
     pub(super) fn is_new(&self, entry: &Entry) -> bool {
-        entry.changed_ms >= self.since_ms && !self.done.contains(&entry.stamp)
+        entry.changed_ms >= self.since_ms && !self.done.contains_key(&entry.stamp)
     }
 
-    pub(super) fn add(&mut self, stamps: Vec<Stamp>) -> Result<(), Failure> {
+    /// `before` is from before their submission.
+    pub(super) fn add(&mut self, stamps: Vec<Stamp>, before: &Registration) -> Result<(), Failure> {
+        let rows = BTreeMap::from_iter(stamps.into_iter().map(|stamp| (stamp, progress(before))));
         let file = File::options().append(true).open(&self.path);
-        let appended = file.and_then(|mut file| file.write_all(stamps.as_flattened()));
-        self.done.extend(stamps);
+        let appended = file.and_then(|mut file| file.write_all(&encode(&rows)));
+        self.done.extend(rows);
         at(&self.path, "write the file", appended)
     }
 
@@ -85,7 +120,9 @@ impl Journal {
             return Ok(());
         }
         let stamps = listing.values().map(|entry| entry.stamp);
-        self.done = stamps.filter(|stamp| self.done.contains(stamp)).collect();
+        self.done = stamps
+            .filter_map(|stamp| Some((stamp, *self.done.get(&stamp)?)))
+            .collect();
         self.rewrite()
     }
 }

@@ -25,6 +25,15 @@ pub(super) struct Sender {
     key: Option<SigningKey>,
 }
 
+/// What the cluster knows of a scanner.
+#[derive(Debug)]
+pub(super) struct Registration {
+    pub(super) needs_signature: bool,
+    pub(super) cluster_id: String,
+    /// When its latest scan was recorded, by the cluster's clock.
+    pub(super) last_scan_at_ms: Option<u64>,
+}
+
 /// The key in a state directory. The first call makes it.
 pub(super) fn key(state_dir: &Path) -> Result<SigningKey, Failure> {
     create_private(state_dir)?;
@@ -49,15 +58,20 @@ impl Sender {
         Ok(Self { cluster, uploads, key })
     }
 
-    /// The registered scanners. It fails unless the cluster can take writes.
-    pub(super) async fn scanners(&self) -> Result<Vec<v1::ScannerDefinition>, Failure> {
+    /// It fails unless the cluster can take writes.
+    async fn list(&self) -> Result<v1::ListScannersResponse, Failure> {
         let consistency = v1::Consistency::Quorum.into();
-        let listed = self.cluster.ask(&v1::ListScannersRequest { consistency }).await?;
+        self.cluster.ask(&v1::ListScannersRequest { consistency }).await
+    }
+
+    /// The registered scanners.
+    pub(super) async fn scanners(&self) -> Result<Vec<v1::ScannerDefinition>, Failure> {
+        let listed = self.list().await?;
         Ok(listed.scanners.into_iter().filter_map(|one| one.definition).collect())
     }
 
-    /// Checks that a scanner's records will be accepted, and returns whether they have to be signed.
-    pub(super) async fn check(&self, name: &str) -> Result<bool, Failure> {
+    /// Checks that a scanner's records will be accepted.
+    pub(super) async fn check(&self, name: &str) -> Result<Registration, Failure> {
         let own = self.key.as_ref().map(|key| key.verifying_key().to_bytes());
         let option = own
             .map(|key| format!(" --key {}", hex::encode(key)))
@@ -65,13 +79,23 @@ impl Sender {
         let register = |terminal: &str| {
             format!("as an operator, run: portcullis scanner add {name} --terminal {terminal}{option}")
         };
-        match (self.scanners().await?.into_iter().find(|one| one.name == name), own) {
+        let listed = self.list().await?;
+        let mut scanners = listed.scanners.into_iter();
+        let found = scanners
+            .find(|one| one.definition.as_ref().is_some_and(|known| known.name == name))
+            .unwrap_or_default();
+        let registration = |needs_signature| Registration {
+            needs_signature,
+            cluster_id: listed.cluster_id,
+            last_scan_at_ms: found.last_scan_at_ms,
+        };
+        match (found.definition, own) {
             (None, _) => {
                 let what = format!("The scanner {name} is not registered at a terminal that this identity may serve.");
                 Err(Failure::new(Exit::NotFound, what).next(register("TERMINAL")))
             }
-            (Some(known), _) if known.public_key.is_empty() => Ok(false),
-            (Some(known), Some(own)) if *known.public_key == own => Ok(true),
+            (Some(known), _) if known.public_key.is_empty() => Ok(registration(false)),
+            (Some(known), Some(own)) if *known.public_key == own => Ok(registration(true)),
             (Some(known), Some(_)) => {
                 let what = format!("The scanner {name} is registered with the key of another gateway.");
                 Err(Failure::new(Exit::Denied, what).next(register(&known.terminal)))

@@ -105,7 +105,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Subm
         if wanted.is_none() && args.config.is_none() {
             scanner.name = only(connected.scanners().await?, |one| &one.name, None, "the cluster")?.name;
         }
-        sender = Some((connected.check(&scanner.name).await?, connected));
+        sender = Some((connected.check(&scanner.name).await?.needs_signature, connected));
     }
     let mut unreadable = 0;
     for group in &groups {

@@ -145,12 +145,38 @@ fn a_truncated_image_is_recognised_and_one_past_the_limit_is_reported_unread() {
     assert!(read[1].record.files[0].content.is_empty() && read[1].record.problems[0].contains("30 MiB"));
 }
 
+fn registration(cluster: &str, last_scan_at_ms: Option<u64>) -> sender::Registration {
+    sender::Registration {
+        needs_signature: false,
+        cluster_id: cluster.to_owned(),
+        last_scan_at_ms,
+    }
+}
+
+#[test]
+fn after_a_restore_the_scans_since_its_backup_are_new_again() {
+    let (root, scanner) = folder(&[("a.jpg", JPEG), ("b.jpg", JPEG), ("c.jpg", JPEG)]);
+    let (listing, _) = listing::list(&scanner.folder, 0, &[]).unwrap();
+    let open = || Journal::open(root.path(), "north", 0).unwrap();
+    // They are recorded at 10, 20 and 30.
+    for (entry, last) in listing.values().zip([None, Some(10), Some(20)]) {
+        assert_eq!(open().follow(&registration("first", last)).unwrap(), 0);
+        open().add(vec![entry.stamp], &registration("first", last)).unwrap();
+    }
+    for (cluster, last, new) in [("restored", Some(20), [false, false, true]), ("blank", None, [true; 3])] {
+        open().follow(&registration(cluster, last)).unwrap();
+        assert_eq!(Vec::from_iter(listing.values().map(|one| open().is_new(one))), new);
+    }
+}
+
 #[test]
 fn the_journal_keeps_its_start_and_survives_a_torn_write() {
     let (root, scanner) = folder(&[("a.jpg", JPEG), ("b.jpg", JPEG)]);
     let (listing, _) = listing::list(&scanner.folder, 0, &[]).unwrap();
     let open = |since_ms| Journal::open(root.path(), "north/1", since_ms).unwrap();
-    open(5).add(vec![listing["a.jpg"].stamp]).unwrap();
+    open(5)
+        .add(vec![listing["a.jpg"].stamp], &registration("a", None))
+        .unwrap();
     let file = fs::read_dir(root.path())
         .unwrap()
         .map(|one| one.unwrap().path())
@@ -161,7 +187,9 @@ fn the_journal_keeps_its_start_and_survives_a_torn_write() {
         ["a.jpg", "b.jpg"].map(|name| open(u64::MAX).is_new(&listing[name])),
         [false, true]
     );
-    open(0).add(vec![listing["b.jpg"].stamp]).unwrap();
+    open(0)
+        .add(vec![listing["b.jpg"].stamp], &registration("a", None))
+        .unwrap();
     assert!(!open(0).is_new(&listing["b.jpg"]));
 }
 

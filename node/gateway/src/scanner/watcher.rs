@@ -16,11 +16,13 @@ use super::journal::Journal;
 use super::listing::{Stamp, list};
 use super::metrics::Counts;
 use super::request::{Extent, prepare};
-use super::sender::Sender;
+use super::sender::{Registration, Sender};
 use super::settings::Scanner;
 use crate::state::repeat;
 
 const POLL: Duration = Duration::from_millis(250);
+/// An idle gateway checks its registration and the cluster id this often.
+const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// Listing a large folder takes at most one part in so many of the time.
 const IDLE_FACTOR: u32 = 4;
 /// The deepest directory that is read.
@@ -61,7 +63,7 @@ pub(super) struct Watcher<'a> {
     report: Report<'a>,
     /// Taken while it is being listed.
     folder: Option<Folder>,
-    is_registered: bool,
+    next_check: Instant,
 }
 
 fn stamps(group: &Group) -> Vec<Stamp> {
@@ -128,7 +130,7 @@ impl<'a> Watcher<'a> {
             counts,
             report,
             folder: Some(folder),
-            is_registered: false,
+            next_check: Instant::now(),
         }
     }
 
@@ -150,9 +152,9 @@ impl<'a> Watcher<'a> {
         let result = async {
             let (groups, unlisted) = looked?;
             self.counts.pending.set(groups.len() as u64);
-            if !self.is_registered {
-                self.sender.check(&self.scanner.name).await?;
-                self.is_registered = true;
+            if self.next_check <= began {
+                self.check(&mut folder.journal).await?;
+                self.next_check = began + CHECK_INTERVAL;
             }
             // Scans that the cluster has in part may fail again, so they come last, one in a round.
             let pending = |group: &Group| &folder.pending[&stamps(group)];
@@ -167,6 +169,17 @@ impl<'a> Watcher<'a> {
         self.folder = Some(folder);
         sleep(pause.saturating_sub(began.elapsed())).await;
         result
+    }
+
+    async fn check(&self, journal: &mut Journal) -> Result<Registration, Failure> {
+        let name = &self.scanner.name;
+        let registration = self.sender.check(name).await?;
+        if let lost @ 1.. = journal.follow(&registration)? {
+            remark(format!(
+                "{name}: the cluster was restored or replaced; {lost} files are submitted again if they are still in the folder."
+            ));
+        }
+        Ok(registration)
     }
 
     /// Submits a scan if it is due.
@@ -189,7 +202,7 @@ impl<'a> Watcher<'a> {
             _ => Extent::Notice,
         };
         // While the link is down, this fails before anything is read or counted.
-        let sign = self.sender.check(&self.scanner.name).await?;
+        let registration = self.check(&mut folder.journal).await?;
         let (name, scanner) = (group.lead.name.clone(), Arc::clone(&self.scanner));
         let Some(prepared) = blocking(move || prepare(&group, &scanner, extent)).await? else {
             return Ok(());
@@ -198,7 +211,11 @@ impl<'a> Watcher<'a> {
             pending.not_before = Instant::now() + RECHECK;
             return Ok(());
         }
-        let response = match self.sender.submit(prepared.record.clone(), sign).await {
+        let response = match self
+            .sender
+            .submit(prepared.record.clone(), registration.needs_signature)
+            .await
+        {
             Ok(response) => response,
             Err(mut failure) => {
                 self.counts.errors.update(|count| count + 1);
@@ -212,7 +229,7 @@ impl<'a> Watcher<'a> {
         self.counts.last_submitted_s.set(time::now() / 1000);
         if extent == Extent::Everything && !prepared.has_io_error {
             self.counts.pending.update(|count| count.saturating_sub(1));
-            folder.journal.add(key)?;
+            folder.journal.add(key, &registration)?;
         } else {
             pending.not_before = Instant::now() + RETRY_IN_FULL.delay(pending.partial);
             (pending.failures, pending.partial) = (0, pending.partial + 1);

@@ -156,6 +156,7 @@ impl ScanService for Gateway {
                 .map(|scanner| encode_scanner(scanner, self.core.now(ledger)))
                 .collect(),
             read_point: Some(read_point),
+            cluster_id: self.core.cluster.to_string(),
         }))
     }
 }
