@@ -108,6 +108,7 @@ pub fn encode_scanner(scanner: &Scanner, now: Timestamp) -> pb::list_scanners_re
     pb::list_scanners_response::Scanner {
         definition: Some(encode_definition(&scanner.spec)),
         last_scan_at_ms: scanner.last_recorded.map(|at| at.0),
+        restored_until_ms: scanner.restored_until.map(|at| at.0),
         quiet: scanner.is_quiet(now),
         scans_last_day: scanner.volume(Timestamp(now.0.saturating_sub(DAY_MS)), now.plus_millis(1)),
     }

@@ -230,7 +230,9 @@ fn control(case: &Inspection, reader: Reader, flagged: bool) -> Option<Control> 
         }
         None if waits && case.findings.iter().any(is_contradiction) => Control::GoodsChanged,
         None if waits && reader == Reader::Customs && case.has_related_find() => Control::RelatedFind,
-        None if waits && case.suspicion() > Tier::Release && !flagged => Control::ScanRevised,
+        None if waits && reader == Reader::Customs && case.suspicion() > Tier::Release && !flagged => {
+            Control::ScanRevised
+        }
         None if waits && case.needs_officer() && !flagged => Control::DocumentCheck,
         None if waits && !flagged => Control::Ended,
         None if cleared && case.conclusion.is_none() && case.adjudications.is_empty() => Control::NotScanned,

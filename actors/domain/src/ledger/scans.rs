@@ -101,22 +101,27 @@ impl Ledger {
         };
         let copy_of = self.scans.copy_of(&scan, no);
         let copy_of = copy_of.filter(|other| self.cases.get(*other).is_none_or(|other| !is_same_scan(other)));
-        self.scan_event(no, equipment, self.with_earlier_alarms(scan), analysis, copy_of)
+        self.scan_event(no, equipment, self.merge_revisions(scan), analysis, copy_of)
     }
 
-    /// Rewriting a record takes no alarm of its vendor back, even if it then names another container.
-    fn with_earlier_alarms(&self, mut scan: Arc<Scan>) -> Arc<Scan> {
+    /// Rewriting a record neither makes its image newer nor takes its vendor's alarm back, even if it then names another container.
+    fn merge_revisions(&self, mut scan: Arc<Scan>) -> Arc<Scan> {
         let id = scan.id;
-        let earlier = self
+        let is_alarm = |one: &Finding| one.code == FindingCode::RecognitionAlarm;
+        for earlier in self
             .inspections_with_scan(id)
-            .filter_map(|no| self.cases.get(no)?.scan(id));
-        let is_alarm = |one: &&Finding| one.code == FindingCode::RecognitionAlarm;
-        if !scan.findings.iter().any(|one| is_alarm(&one))
-            && let Some(alarm) = earlier.flat_map(|one| &one.scan.findings).find(is_alarm)
+            .filter_map(|no| self.cases.get(no)?.scan(id))
         {
-            let findings = &mut Arc::make_mut(&mut scan).findings;
-            findings.insert(0, alarm.clone());
-            findings.truncate(FINDINGS_MAX);
+            let (scan, earlier) = (Arc::make_mut(&mut scan), &earlier.scan);
+            if scan.has_image_of(earlier) {
+                scan.captured_at = scan.captured_at.min(earlier.captured_at);
+            }
+            if !scan.findings.iter().any(is_alarm)
+                && let Some(alarm) = earlier.findings.iter().find(|one| is_alarm(one))
+            {
+                scan.findings.insert(0, alarm.clone());
+                scan.findings.truncate(FINDINGS_MAX);
+            }
         }
         scan
     }
@@ -329,7 +334,7 @@ impl Ledger {
     pub fn is_satisfied_by_scans(&self, case: &Inspection) -> bool {
         let waits = case.is_before_pass() && case.second_look.is_none();
         let mut alarming = case.scans.iter().filter(|one| one.suspicion == Tier::Exam);
-        let needs_examination = alarming.any(|one| !case.precedes_referral(one));
+        let needs_examination = alarming.any(|one| !one.detached && one.copy_of.is_none() && !one.before_referral);
         if !waits || (!needs_examination && case.usable_scans().next().is_none()) || case.conclusion.is_some() {
             return false;
         }

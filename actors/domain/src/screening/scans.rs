@@ -9,7 +9,6 @@ use crate::freight::routing::Direction;
 use crate::screening::fusion::{CLOCKS_APART_MS, Case, FusionRule, Reason, Verdict};
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::{Policy, Tier};
-use crate::screening::selection::{Channel, Ground};
 use crate::sensing::evidence::{Ability, Evidence, Modality};
 use crate::sensing::scan::{Origin, Scan};
 
@@ -72,12 +71,14 @@ pub struct RecordedScan {
     pub copy_of: Option<InspectionNo>,
     /// It turned out to show another container.
     pub detached: bool,
+    /// An officer has referred the container for a scan since its capture.
+    pub(crate) before_referral: bool,
     /// The suspicion that no officer has cleared; [`Tier::Release`] for none.
     pub suspicion: Tier,
 }
 
 canonical!(struct RecordedScan {
-    scan, entry, at, pass, evidence, policy, verdict, manifest, provisional, copy_of, detached, suspicion
+    scan, entry, at, pass, evidence, policy, verdict, manifest, provisional, copy_of, detached, before_referral, suspicion
 });
 
 /// Why a scan cannot satisfy a selection.
@@ -230,31 +231,15 @@ impl Inspection {
 
     /// Sending an image again with a new date does not make it newer.
     fn first_submission<'a>(&'a self, one: &'a RecordedScan) -> &'a RecordedScan {
-        let is_same =
-            |other: &&RecordedScan| one.scan.fingerprint.is_some() && other.scan.fingerprint == one.scan.fingerprint;
-        self.scans
-            .iter()
-            .filter(is_same)
-            .min_by_key(|other| other.scan.captured_at)
-            .unwrap_or(one)
-    }
-
-    /// Whether an officer referred the container for a scan after this one.
-    pub(crate) fn precedes_referral(&self, one: &RecordedScan) -> bool {
-        let mut grounds = self.targeting.selection.iter().flat_map(|selection| &selection.grounds);
-        let precedes = |(_, at): (EntryNo, Timestamp)| {
-            let first = self.first_submission(one);
-            first.at < at || at.millis_since(first.scan.captured_at) > CLOCKS_APART_MS
-        };
-        grounds.any(|ground| *ground == Ground::Referral(Channel::Scan))
-            && !self.rests_on(one)
-            && self.targeting.selected.is_some_and(precedes)
+        let same = self.scans.iter().filter(|other| other.scan.has_image_of(&one.scan));
+        same.min_by_key(|other| other.scan.captured_at).unwrap_or(one)
     }
 
     /// Why a scan cannot satisfy this visit's selection.
     pub fn flaw_of(&self, one: &RecordedScan) -> Option<Flaw> {
         let began = self.visit.arrival.map_or(self.ready_at, |arrival| arrival.at);
-        let early_ms = began.millis_since(self.first_submission(one).scan.captured_at);
+        let first = self.first_submission(one);
+        let early_ms = began.millis_since(first.scan.captured_at);
         let has_gated_in = || {
             let arrived = self.visit.arrival.is_some() && self.visit.transferred.is_none();
             arrived && self.routing().direction == Some(Direction::Export)
@@ -278,7 +263,7 @@ impl Inspection {
             (self.scan_evidence(one).is_empty(), Flaw::Unreadable),
             (is_foreign, Flaw::OtherTerminal),
             (is_early, Flaw::TooOld),
-            (self.precedes_referral(one), Flaw::BeforeReferral),
+            (first.before_referral, Flaw::BeforeReferral),
             (
                 one.scan.captured_at.millis_since(one.at) > CLOCKS_APART_MS,
                 Flaw::Future,

@@ -218,6 +218,13 @@ impl Scan {
         self.record.into_iter().chain(self.names.iter().copied()).chain(files)
     }
 
+    /// Whether both have one image, or copies of it.
+    pub(crate) fn has_image_of(&self, other: &Self) -> bool {
+        self.fingerprint
+            .zip(other.fingerprint)
+            .is_some_and(|(own, other)| own.matches(&other))
+    }
+
     /// Why its record or a file could not be read.
     pub fn unreadable(&self) -> Option<&Finding> {
         self.findings.iter().find(|one| one.code == FindingCode::ScanUnreadable)

@@ -15,6 +15,7 @@ const UNRELATED: [&str; 9] = [
 
 /// A shorter id of a record could be part of an unrelated file's name.
 const ID_LENGTH_MIN: usize = 8;
+const ID_DIGITS_MIN: usize = 4;
 
 /// The files of one scan.
 #[derive(Debug, Clone)]
@@ -166,6 +167,8 @@ impl<'a> Sorter<'a> {
     fn add(&mut self, lead: &'a Entry, id: Option<String>, group: Group) {
         self.claimed.extend(group.entries().map(|entry| entry.stamp));
         let ids = self.by_id.entry(lead.split().0).or_default();
+        // A word such as "scan" may be in the name of every file.
+        let id = id.filter(|id| id.bytes().filter(u8::is_ascii_digit).count() >= ID_DIGITS_MIN);
         ids.extend(id.map(|id| (id, self.groups.len())));
         self.groups.push(group);
     }
@@ -177,8 +180,12 @@ impl<'a> Sorter<'a> {
             return false;
         };
         // Only a record says which picture is the X-ray image. One with a container number may be a further scan.
+        let (group, numbers) = (&self.groups[at], numbers_in(own));
         let kind = match kind {
-            FileKind::Image if self.groups[at].has_record && !numbers_in(own).is_empty() => return false,
+            _ if kind.is_interpreted() && numbers.iter().any(|one| !group.record.containers.contains(one)) => {
+                return false;
+            }
+            FileKind::Image if group.has_record && !numbers.is_empty() => return false,
             FileKind::Image => FileKind::Photo,
             kind => kind,
         };

@@ -32,8 +32,8 @@ pub(super) struct Journal {
 }
 
 /// It grows with each scan that the cluster records, and a restore sets it back. It is never 0.
-fn progress(registration: &Registration) -> u64 {
-    registration.last_scan_at_ms.unwrap_or(1)
+fn progress(last_scan_at_ms: Option<u64>) -> u64 {
+    last_scan_at_ms.unwrap_or(1)
 }
 
 fn encode<'a>(rows: impl IntoIterator<Item = (&'a Stamp, &'a u64)>) -> Vec<u8> {
@@ -83,7 +83,7 @@ impl Journal {
         let (digest, before) = (Digest::of(registration.cluster_id.as_bytes()).0, self.done.len());
         if !digest.starts_with(&self.cluster) {
             self.cluster = from_fn(|at| digest[at]);
-            self.done.retain(|_, at| *at < progress(registration));
+            self.done.retain(|_, at| *at < progress(registration.restored_until_ms));
             self.rewrite()?;
         }
         Ok(before - self.done.len())
@@ -107,7 +107,11 @@ impl Journal {
 
     /// `before` is from before their submission.
     pub(super) fn add(&mut self, stamps: Vec<Stamp>, before: &Registration) -> Result<(), Failure> {
-        let rows = BTreeMap::from_iter(stamps.into_iter().map(|stamp| (stamp, progress(before))));
+        let rows = BTreeMap::from_iter(
+            stamps
+                .into_iter()
+                .map(|stamp| (stamp, progress(before.last_scan_at_ms))),
+        );
         let file = File::options().append(true).open(&self.path);
         let appended = file.and_then(|mut file| file.write_all(&encode(&rows)));
         self.done.extend(rows);

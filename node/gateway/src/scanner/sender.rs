@@ -32,6 +32,8 @@ pub(super) struct Registration {
     pub(super) cluster_id: String,
     /// When its latest scan was recorded, by the cluster's clock.
     pub(super) last_scan_at_ms: Option<u64>,
+    /// The same at the moment of the latest restore.
+    pub(super) restored_until_ms: Option<u64>,
 }
 
 /// The key in a state directory. The first call makes it.
@@ -88,6 +90,7 @@ impl Sender {
             needs_signature,
             cluster_id: listed.cluster_id,
             last_scan_at_ms: found.last_scan_at_ms,
+            restored_until_ms: found.restored_until_ms,
         };
         match (found.definition, own) {
             (None, _) => {

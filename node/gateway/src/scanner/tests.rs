@@ -150,6 +150,7 @@ fn registration(cluster: &str, last_scan_at_ms: Option<u64>) -> sender::Registra
         needs_signature: false,
         cluster_id: cluster.to_owned(),
         last_scan_at_ms,
+        restored_until_ms: None,
     }
 }
 
@@ -164,7 +165,11 @@ fn after_a_restore_the_scans_since_its_backup_are_new_again() {
         open().add(vec![entry.stamp], &registration("first", last)).unwrap();
     }
     for (cluster, last, new) in [("restored", Some(20), [false, false, true]), ("blank", None, [true; 3])] {
-        open().follow(&registration(cluster, last)).unwrap();
+        let restored = sender::Registration {
+            restored_until_ms: last,
+            ..registration(cluster, Some(40))
+        };
+        open().follow(&restored).unwrap();
         assert_eq!(Vec::from_iter(listing.values().map(|one| open().is_new(one))), new);
     }
 }
@@ -320,5 +325,21 @@ fn a_portal_record_is_read_under_any_name_and_gets_a_background_if_it_has_none()
             [("MSKU1234565.xml", Portal), ("Background.xml", Background)],
             [("TSTU1000019.n42", Portal), ("TSTU1000019_background.n42", Background)],
         ]
+    );
+}
+
+#[test]
+fn a_stray_file_takes_no_scan_that_shares_a_word_or_a_date_with_it() {
+    let files = [
+        "20260301.xml",
+        "20260301_MSKU1234565.jpg",
+        "20260301_MSKU1234565.n42",
+        "scan.xml",
+        "scan_17.jpg",
+    ];
+    let (_root, scanner) = folder(&files.map(|name| (name, &b"<a/>"[..])));
+    assert_eq!(
+        Vec::from_iter(groups(&scanner).iter().map(names)),
+        files.map(|name| [name])
     );
 }

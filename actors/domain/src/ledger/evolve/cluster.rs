@@ -110,6 +110,7 @@ impl Ledger {
                 self.zones.clear();
                 self.alarms.forget_nodes();
                 self.restore_webhooks(spot, former);
+                self.scans.note_restore();
             }
             Event::NodeZoneSet { node, zone } => drop(self.zones.insert(node, zone)),
             events_outside!(Cluster) => {}

@@ -84,9 +84,16 @@ impl Ledger {
             .get(no)
             .filter(|case| case.is_waiting() || case.is_before_pass());
         let flaw = waiting.and_then(|case| case.flaw_of(case.scan(id)?));
-        if let Some(flaw @ (Flaw::TooOld | Flaw::Future | Flaw::OtherTerminal)) = flaw {
+        let key = AlarmKey::Record(scanner.clone());
+        // Renewing the alarm for each scan would keep it from being shelved.
+        if let Some(flaw @ (Flaw::TooOld | Flaw::Future | Flaw::OtherTerminal | Flaw::BeforeReferral)) = flaw
+            && self
+                .alarms
+                .get(&key)
+                .is_none_or(|alarm| !alarm.detail.contains(flaw.description()))
+        {
             let detail = format!("a scan of {scanner} does not count for {no}. {}", flaw.description());
-            self.raise(AlarmKey::Record(scanner), spot.entry, spot.at, detail);
+            self.raise(key, spot.entry, spot.at, detail);
         }
     }
 
@@ -110,7 +117,9 @@ impl Ledger {
         }
         let known = case.as_ref().and_then(|case| case.scan(scan.id));
         if let (Some(scanner), Some(finding)) = (scan.origin.scanner(), scan.unreadable())
-            && known.is_none_or(|known| known.scan.unreadable() != Some(finding))
+            && known.is_none_or(|known| {
+                known.scan.unreadable() != Some(finding) || known.scan.files.len() < scan.files.len()
+            })
         {
             let detail = format!("a record of {scanner} cannot be read in full; see {no}");
             self.raise(AlarmKey::Record(scanner.clone()), spot.entry, spot.at, detail);

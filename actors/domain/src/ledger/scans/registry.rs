@@ -30,13 +30,15 @@ pub struct Scanner {
     pub since: Timestamp,
     /// When its latest new scan was recorded.
     pub last_recorded: Option<Timestamp>,
+    /// The same at the moment of the latest restore.
+    pub restored_until: Option<Timestamp>,
     /// The sensors that its scans have had.
     pub modalities: Vec<Modality>,
     /// Its scans by hour of capture, counted from 1970.
     hours: OrdMap<u64, u32>,
 }
 
-canonical!(struct Scanner { spec, since, last_recorded, modalities, hours });
+canonical!(struct Scanner { spec, since, last_recorded, restored_until, modalities, hours });
 
 /// A run of whole hours in which a scanner captured nothing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -148,10 +150,24 @@ impl Registry {
             spec: spec.clone(),
             since: at,
             last_recorded: None,
+            restored_until: None,
             modalities: Vec::new(),
             hours: OrdMap::new(),
         });
         scanner.spec = spec;
+    }
+
+    pub(in crate::ledger) fn note_restore(&mut self) {
+        for (id, scanner) in self.scanners.clone() {
+            let restored_until = scanner.last_recorded;
+            self.scanners.insert(
+                id,
+                Scanner {
+                    restored_until,
+                    ..scanner
+                },
+            );
+        }
     }
 
     pub(super) fn remove(&mut self, id: &DeviceId) {

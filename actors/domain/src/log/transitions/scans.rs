@@ -7,9 +7,11 @@ use crate::base::finding::FindingCode;
 use crate::base::id::{Digest, PassNo};
 use crate::freight::manifest::packed::PackedManifest;
 use crate::log::event::{Actor, Event};
+use crate::screening::fusion::CLOCKS_APART_MS;
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::Tier;
 use crate::screening::scans::{RecordedScan, ScanResult};
+use crate::screening::selection::{Channel, Ground};
 use crate::sensing::scan::{Analysis, Scan};
 
 impl Inspection {
@@ -23,6 +25,11 @@ impl Inspection {
         };
         let known = self.scan(scan.id);
         known.is_some_and(|known| known.suspicion == result.suspicion && self.has_analysis(known, analysis))
+    }
+
+    pub(super) fn is_referred_for_scan(&self) -> bool {
+        let selection = self.targeting.selection.as_ref();
+        selection.is_some_and(|one| one.grounds.contains(&Ground::Referral(Channel::Scan)))
     }
 
     fn has_analysis(&self, known: &RecordedScan, analysis: &Analysis) -> bool {
@@ -58,6 +65,15 @@ impl Inspection {
                 self.record(spot, pass, analysis.evidence);
             }
         }
+        // The latest selection is no earlier than the referral, so a scan that arrives late may be doubted in vain. That raises an alarm.
+        let referred = self
+            .targeting
+            .selected
+            .filter(|_| self.is_referred_for_scan() && self.conclusion.is_none());
+        let before_referral = match &known {
+            Some(known) => known.before_referral,
+            None => referred.is_some_and(|(_, at)| at.millis_since(scan.captured_at) > CLOCKS_APART_MS),
+        };
         let recorded = RecordedScan {
             scan,
             entry: spot.entry,
@@ -71,6 +87,7 @@ impl Inspection {
                 || (!result.with_manifest && known.as_ref().is_none_or(|one| one.provisional)),
             copy_of: result.copy_of,
             detached: false,
+            before_referral,
             suspicion: result.suspicion,
         };
         if result.suspicion > known.map_or(Tier::Release, |known| known.suspicion) {

@@ -13,6 +13,7 @@ use crate::screening::targeting::Action;
 impl Inspection {
     /// Other events change nothing.
     pub(super) fn follow_targeting(&mut self, spot: Spot, by: &Actor, event: Event) {
+        let was_referred = self.is_referred_for_scan();
         let targeting = &mut self.targeting;
         match (event, by) {
             (
@@ -35,6 +36,9 @@ impl Inspection {
                 mutant!(SelectionLowered, targeting.examination_due = added.examine);
                 targeting.hold = hold.or(targeting.hold.take());
                 self.stage = stage;
+                if !was_referred && self.is_referred_for_scan() {
+                    self.scans.iter_mut().for_each(|scan| scan.before_referral = true);
+                }
             }
             (Event::HoldPlaced { note, .. }, Actor::External { principal, .. }) => {
                 targeting.hold = Some(Arc::new(Hold {

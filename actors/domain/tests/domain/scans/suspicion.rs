@@ -2,6 +2,7 @@
 
 use portcullis_domain::command::VisitCommand;
 use portcullis_domain::explanation::Control;
+use portcullis_domain::id::ClusterId;
 
 use super::*;
 
@@ -81,6 +82,10 @@ fn a_suspicious_image_stays_with_an_officer_when_an_update_replaces_it() {
         scan(&mut port, 1, first, CONTRABAND);
         rewrite(&mut port, 2, BOX);
         let case = port.case(first);
+        assert_ne!(
+            headline(&case, None, Reader::Public).control,
+            Some(Control::ScanRevised)
+        );
         assert_eq!(
             (case.stage, headline(&case, None, Reader::Customs).control),
             (Stage::Held, Some(control))
@@ -114,6 +119,9 @@ fn a_referral_needs_a_scan_that_was_captured_after_it() {
     submit(&mut port, &buffered, CLEAN);
     assert_eq!(settle(&mut port, BOX), Stage::Queued);
     scan(&mut port, 3, BOX, CLEAN);
+    // A later selection does not void it.
+    port.wait(HOUR_MS);
+    declare(&mut port, BOX, "N");
     assert_eq!(settle(&mut port, BOX), Stage::Released);
     port.check();
 }
@@ -126,12 +134,63 @@ fn an_old_image_stays_old_under_a_new_date_but_its_contraband_holds_the_containe
         let mut old = record(&port, 1, BOX);
         old.captured_at.0 -= 72 * HOUR_MS;
         submit(&mut port, &old, weight);
-        let again = Scan {
+        let mut again = Scan {
             fingerprint: old.fingerprint,
             ..record(&port, 2, BOX)
         };
+        again.fingerprint.as_mut().unwrap().0[0] ^= 0xff;
+        let touched = Scan {
+            revision: Digest([9; 32]),
+            ..record(&port, 1, BOX)
+        };
+        submit(&mut port, &touched, weight);
         submit(&mut port, &again, weight);
+        assert_eq!(
+            port.ledger
+                .alarms()
+                .get(&"record:north-1".parse().unwrap())
+                .unwrap()
+                .times,
+            1
+        );
         assert_eq!(settle(&mut port, BOX), stage);
         port.check();
     }
+}
+
+#[test]
+fn contraband_in_a_copied_image_does_not_use_up_the_selection() {
+    let mut port = released(SECOND);
+    declare(&mut port, BOX, "M");
+    let copy = Scan {
+        fingerprint: record(&port, 1, BOX).fingerprint,
+        ..record(&port, 2, BOX)
+    };
+    submit(&mut port, &copy, CONTRABAND);
+    assert_eq!(
+        (settle(&mut port, BOX), alarms(&mut port)),
+        (Stage::Queued, vec![format!("scan:{BOX}")])
+    );
+}
+
+#[test]
+fn a_restored_cluster_remembers_how_far_each_scanner_had_come() {
+    let mut port = released(BOX);
+    let scanner = |port: &Port| port.ledger.scanners().next().unwrap().clone();
+    let (last, size, root) = (
+        scanner(&port).last_recorded.unwrap(),
+        port.ledger.log().size(),
+        port.ledger.log().root(),
+    );
+    port.ledger = port.ledger.detached();
+    let (former, cluster) = (ClusterId([1; 16]), ClusterId([2; 16]));
+    port.cluster(ClusterCommand::Restore {
+        cluster,
+        former,
+        size,
+        root,
+    })
+    .unwrap();
+    scan(&mut port, 2, BOX, CLEAN);
+    assert_eq!(scanner(&port).restored_until, Some(last));
 }
