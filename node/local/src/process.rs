@@ -59,7 +59,7 @@ impl Server {
     }
 
     /// The nodes of a new cluster, laid out in `dir`: node 1 founds it and has its data in `node-1/data`. `adjust` changes what
-    /// they have in common, from the defaults; `set` is as in [`Server::node`].
+    /// they have in common, from the defaults; `set` is as in `Server::node`.
     pub fn nodes(
         dir: &Path,
         cluster: ClusterId,
