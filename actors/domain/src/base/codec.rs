@@ -407,6 +407,31 @@ macro_rules! canonical {
 }
 pub(crate) use canonical;
 
+/// Writes a field that a later version added, unless it has its default. The next field must never begin with `tag`.
+pub(crate) fn put_tagged<T: Canonical + Default + PartialEq>(tag: u8, value: &T, out: &mut Vec<u8>) {
+    if *value != T::default() {
+        out.push(tag);
+        value.put(out);
+    }
+}
+
+/// Reads what [`put_tagged`] wrote.
+pub(crate) fn take_tagged<T: Canonical + Default + PartialEq>(
+    tag: u8,
+    what: &'static str,
+    from: &mut Reader<'_>,
+) -> Result<T, CodecError> {
+    if from.rest().first() != Some(&tag) {
+        return Ok(T::default());
+    }
+    u8::skip(from)?;
+    let value = Some(T::take(from)?).filter(|value| *value != T::default());
+    value.ok_or_else(|| CodecError::Invalid {
+        what,
+        why: "an empty one is left out".to_owned(),
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -3,7 +3,7 @@
 pub mod packed;
 
 use self::packed::PackedManifest;
-use crate::base::codec::{Canonical, CodecError, Reader, canonical};
+use crate::base::codec::{Canonical, CodecError, Reader, canonical, put_tagged, take_tagged};
 use crate::base::finding::{self, Finding};
 use crate::base::id::{Digest, InvalidId, TerminalId, Timestamp};
 use crate::base::text::Text;
@@ -237,23 +237,12 @@ pub struct Manifest {
 const ROUTED: u8 = 2;
 
 fn take_routing(from: &mut Reader<'_>) -> Result<Routing, CodecError> {
-    if from.rest().first() != Some(&ROUTED) {
-        return Ok(Routing::default());
-    }
-    u8::skip(from)?;
-    let routing = Some(Routing::take(from)?).filter(|routing| !routing.is_empty());
-    routing.ok_or_else(|| CodecError::Invalid {
-        what: "routing",
-        why: "an empty one is left out".to_owned(),
-    })
+    take_tagged(ROUTED, "routing", from)
 }
 
 impl Canonical for Manifest {
     fn put(&self, out: &mut Vec<u8>) {
-        if !self.routing.is_empty() {
-            out.push(ROUTED);
-            self.routing.put(out);
-        }
+        put_tagged(ROUTED, &self.routing, out);
         self.document.put(out);
         self.goods.put(out);
         self.gross_mass_g.put(out);

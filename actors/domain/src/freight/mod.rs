@@ -6,4 +6,5 @@ pub mod document;
 pub mod equipment;
 pub mod exchange;
 pub mod manifest;
+pub(crate) mod references;
 pub mod routing;

@@ -3,9 +3,10 @@
 use std::fmt;
 use std::str::FromStr;
 
-use crate::base::codec::{Canonical, CodecError, Reader, canonical};
+use crate::base::codec::{Canonical, CodecError, Reader, canonical, put_tagged, take_tagged};
 use crate::base::id::{InvalidId, Timestamp};
 use crate::base::text::Text;
+pub use crate::freight::references::{REFERENCES_MAX, references_in};
 
 /// The most bills of lading of one container. A consolidated container has a house bill for each consignment.
 pub const BILLS_MAX: usize = 1000;
@@ -244,9 +245,55 @@ pub struct Routing {
     pub arrived: Option<ArrivalMode>,
     /// The document calls it full, with or without goods or a mass.
     pub full: bool,
+    /// What needs cluster version 5.
+    pub details: Details,
 }
 
-canonical!(struct Routing { direction, inbound, outbound, loading_port, discharge_port, bills, arrived, full });
+/// What only one document says about a container. Combined routings leave it out.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Details {
+    /// The [references](references_in) among its values, sorted and distinct. They enter the log, so none is from a personal field.
+    pub references: Vec<Text>,
+    /// Every IMO number, call sign and name of a vessel in it, as written.
+    pub vessels: Vec<Text>,
+    /// For each goods item, the bill of its consignment: the house bill if it has one. Empty unless there are several bills.
+    pub goods_bills: Vec<Option<BillNo>>,
+    /// The time of the move that it reports.
+    pub moved_at: Option<Timestamp>,
+}
+
+canonical!(struct Details { references, vessels, goods_bills, moved_at });
+
+/// Precedes the details, which stand in front of `full`. That is 0 or 1, so a routing without details is as in cluster version 4.
+const DETAILED: u8 = 2;
+
+impl Canonical for Routing {
+    fn put(&self, out: &mut Vec<u8>) {
+        self.direction.put(out);
+        self.inbound.put(out);
+        self.outbound.put(out);
+        self.loading_port.put(out);
+        self.discharge_port.put(out);
+        self.bills.put(out);
+        self.arrived.put(out);
+        put_tagged(DETAILED, &self.details, out);
+        self.full.put(out);
+    }
+
+    fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
+        Ok(Self {
+            direction: Canonical::take(from)?,
+            inbound: Canonical::take(from)?,
+            outbound: Canonical::take(from)?,
+            loading_port: Canonical::take(from)?,
+            discharge_port: Canonical::take(from)?,
+            bills: Canonical::take(from)?,
+            arrived: Canonical::take(from)?,
+            details: take_tagged(DETAILED, "details", from)?,
+            full: Canonical::take(from)?,
+        })
+    }
+}
 
 impl Routing {
     /// Whether it says nothing.

@@ -1,0 +1,63 @@
+//! The values of a document that may identify something, whatever field they stand in. Holds and watch lists test all of them.
+
+use std::ops::RangeInclusive;
+
+use crate::base::text::Text;
+use crate::freight::routing::search_key;
+
+/// The most references of one container in one document.
+pub const REFERENCES_MAX: usize = 4000;
+/// The letters and digits of a reference. Shorter values are codes, counts and masses.
+const LENGTH: RangeInclusive<usize> = 6..=35;
+/// A number may be written in so many groups, as in `EXLU 626 550 0153`.
+const GROUPS_MAX: usize = 4;
+
+/// The search keys in a value that may be the number of a bill, a vessel, a seal or a company: each word, each part of a word
+/// between slashes, and each run of words that looks like one number written in groups. Some may repeat.
+pub fn references_in(value: &str) -> Vec<Text> {
+    let has_digit = |text: &str| text.bytes().any(|byte| byte.is_ascii_digit());
+    if value.len() < *LENGTH.start() || !has_digit(value) {
+        return Vec::new();
+    }
+    let separates = |c: char| !c.is_ascii_alphanumeric() && !matches!(c, '-' | '.' | '/');
+    let words = Vec::from_iter(value.split(separates).filter(|word| !word.is_empty()));
+    let mut keys = Vec::new();
+    for (at, word) in words.iter().enumerate() {
+        let mut key = search_key(word);
+        keys.push(key.clone());
+        if key.len() < word.len() {
+            keys.extend(word.split('/').chain(word.split(['/', '.', '-'])).map(search_key));
+        }
+        // Only a carrier's or country's code precedes the digits.
+        if has_digit(word) || key.len() <= 4 {
+            for group in words[at + 1..].iter().take(GROUPS_MAX - 1).take_while(|next| has_digit(next)) {
+                key.push_str(&search_key(group));
+                keys.push(key.clone());
+            }
+        }
+    }
+    keys.retain(|key| LENGTH.contains(&key.len()) && has_digit(key));
+    keys.into_iter().map(Text::from).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_number_is_found_however_it_is_embedded() {
+        for value in [
+            "exl2600124",
+            "EXL-260.0124",
+            "EXL 260 0124",
+            "see B/L no.EXL2600124, thanks",
+            "EXL2600123/EXL-2600124",
+            "提单EXL2600124",
+        ] {
+            assert!(references_in(value).contains(&"EXL2600124".into()), "{value}");
+        }
+        for value in ["ROTTERDAM", "24000", "45G1", "ceramic tiles, 20 pallets"] {
+            assert!(references_in(value).is_empty(), "{value}");
+        }
+    }
+}
