@@ -76,6 +76,11 @@ impl Exits {
                 }
             }
             Event::Selected { inspection, stage, .. }
+            | Event::CauseRemoved {
+                inspection,
+                stage: Some(stage),
+                ..
+            }
             | Event::Approved {
                 inspection: Some(inspection),
                 stage: Some(stage),
@@ -127,6 +132,11 @@ impl Exits {
             | Event::Amended {
                 inspection,
                 reopened: true,
+                ..
+            }
+            | Event::Reported {
+                inspection: Some(inspection),
+                selects_again: true,
                 ..
             }
             | Event::Disputed { inspection, .. } => {

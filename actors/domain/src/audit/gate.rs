@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::base::finding::{Finding, FindingCode, is_exercise};
-use crate::base::id::{Digest, InspectionNo};
+use crate::base::id::{Digest, InspectionNo, ListName};
 use crate::base::version::Rule;
 use crate::freight::document::DocumentKind;
 use crate::freight::manifest::Manifest;
@@ -13,7 +13,7 @@ use crate::screening::fusion::Reason;
 use crate::screening::inspection::{Ruling, Stage};
 use crate::screening::policy::Tier;
 use crate::screening::targeting::Action;
-use crate::screening::visit::{NqrStatus, StopKey};
+use crate::screening::visit::{Cause, NqrStatus, StopKey};
 use crate::sensing::evidence::{Modality, ThreatFamily};
 
 /// An open inspection whose announcement was seen.
@@ -22,7 +22,7 @@ struct Visit {
     /// Some document has named its goods, or called it empty.
     declared: bool,
     drawn: bool,
-    hits: BTreeSet<Digest>,
+    hits: BTreeMap<Digest, ListName>,
     dismissed: BTreeSet<Digest>,
     contradicted: bool,
     found: bool,
@@ -130,7 +130,7 @@ impl Visit {
                 self.note(findings);
             }
             Event::Selected { selection, stage, .. } => {
-                let hits = selection.hits().map(|hit| hit.record).collect();
+                let hits = selection.hits().map(|hit| (hit.record, hit.list.clone())).collect();
                 let restated = self.cleared && hits == self.hits;
                 (self.drawn, self.hits) = (selection.draw.is_some(), hits);
                 return (*stage == Stage::Released && !restated).then_some(By::System);
@@ -140,6 +140,15 @@ impl Visit {
                     self.dismissed.insert(*hit);
                 }
                 self.seized &= !matches!(action, Action::ReverseSeizure { .. });
+                return (*stage == Some(Stage::Released)).then_some(By::System);
+            }
+            Event::CauseRemoved { cause, stage, .. } => {
+                match cause {
+                    Cause::Find(_) => self.related_find = false,
+                    Cause::List(name) => self
+                        .dismissed
+                        .extend(self.hits.iter().filter(|(_, list)| *list == name).map(|(hit, _)| *hit)),
+                }
                 return (*stage == Some(Stage::Released)).then_some(By::System);
             }
             Event::ExaminationRecorded { examination, .. } => self.found = !examination.finds.is_empty(),
@@ -238,7 +247,10 @@ impl Visit {
             (self.unannounced, "although no document has named it"),
             (self.unread && unreviewed, "without a review of its unread text"),
             (self.on_board && unreviewed, "although its cargo is for another port"),
-            (!self.hits.is_subset(&self.dismissed), "past an open watch-list hit"),
+            (
+                self.hits.keys().any(|hit| !self.dismissed.contains(hit)),
+                "past an open watch-list hit",
+            ),
             (self.drawn && !self.declared, "before its goods are declared"),
             (
                 self.found && by != By::TwoOfficers,

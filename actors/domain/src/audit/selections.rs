@@ -134,6 +134,21 @@ impl Selections {
                 visit.review_due &= *ruling != Ruling::Release;
                 released = (*ruling == Ruling::Release).then_some((inspection, equipment));
             }
+            Event::CauseRemoved {
+                inspection,
+                equipment,
+                controls,
+                stage,
+                ..
+            } => {
+                let visit = self.visit(*inspection);
+                if let Some((floor, controls)) = visit.floor.as_mut().zip(controls.as_ref()) {
+                    visit.review_due &= controls.review;
+                    (floor.controls.review, floor.controls.scan) =
+                        (controls.review, controls.scan || floor.draw.is_none());
+                }
+                released = (*stage == Some(Stage::Released)).then_some((inspection, equipment));
+            }
             Event::StopRemoved {
                 inspection,
                 equipment,

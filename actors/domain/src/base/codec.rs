@@ -274,6 +274,15 @@ impl<T: Canonical> Canonical for std::sync::Arc<T> {
     }
 }
 
+impl<T: Canonical> Canonical for Box<T> {
+    fn put(&self, out: &mut Vec<u8>) {
+        (**self).put(out);
+    }
+    fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
+        Ok(Self::new(T::take(from)?))
+    }
+}
+
 impl<A: Canonical, B: Canonical> Canonical for (A, B) {
     fn put(&self, out: &mut Vec<u8>) {
         self.0.put(out);

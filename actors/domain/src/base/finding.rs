@@ -154,6 +154,13 @@ finding_codes! {
     174 MagneticExplained "MAGNETIC_EXPLAINED" "A magnetic object was found that the declared goods explain.",
     // About stowage plans and discharge lists.
     180 PlanDiffers "PLAN_DIFFERS" "A stowage plan or discharge list contradicts the manifest.",
+    // About differences between reports.
+    181 SealChanged "SEAL_CHANGED" "A report has a seal that no earlier document had.",
+    182 MassChanged "MASS_CHANGED" "A report has another mass than was known.",
+    183 GoodsCorrected "GOODS_CORRECTED" "The subheading or the wording of the goods was corrected.",
+    184 RouteChanged "ROUTE_CHANGED" "The container takes another way than was announced.",
+    185 DocumentRefused "DOCUMENT_REFUSED" "A document that names the container was refused.",
+    186 SameLoad "SAME_LOAD" "Several documents describe the same load, so their masses are not added.",
     // About transmission images.
     200 ColumnsMissing "COLUMNS_MISSING" "Image columns are missing or duplicated.",
     201 ColumnsDisordered "COLUMNS_DISORDERED" "Image strips arrived out of order.",
@@ -230,6 +237,8 @@ impl FindingCode {
             | Self::OnHold => Version::V3,
             Self::ReleaseBlocked | Self::TextUnread | Self::GoodsVague | Self::DepartureUnreported => Version::V4,
             Self::Unannounced | Self::ScanUnreadable | Self::ImageCopied | Self::SharedImage => Version::V5,
+            Self::SealChanged | Self::MassChanged | Self::GoodsCorrected | Self::RouteChanged => Version::V5,
+            Self::DocumentRefused | Self::SameLoad => Version::V5,
             _ => Version::V1,
         }
     }
@@ -476,6 +485,13 @@ mod tests {
             F::ScanUnreadable,
             F::ImageCopied,
             F::SharedImage,
+            // Only the ledger of version 5 finds these.
+            F::SealChanged,
+            F::MassChanged,
+            F::GoodsCorrected,
+            F::RouteChanged,
+            F::DocumentRefused,
+            F::SameLoad,
         ];
         for version in Version::ALL {
             for code in FindingCode::ALL {

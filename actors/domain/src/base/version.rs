@@ -65,7 +65,7 @@ versions! {
     2 V2 "0.2.0" "Rules, kinds of commands and snapshots follow the version of the cluster.",
     3 V3 "0.3.0" "Policies have tagged sections, and all recorded evidence is weighed.",
     4 V4 "0.4.0" "Every release passes one gate.",
-    5 V5 "0.5.0" "Scans are records of their own.",
+    5 V5 "0.5.0" "Scans and reports are records of their own.",
 }
 
 rules! {
@@ -102,6 +102,7 @@ rules! {
     V4 AlarmsAreRenewed "A new cause renews a standing alarm, which keeps its earlier causes.",
     V4 VisitsAreTracked "Visits have calls, bills, arrivals, permits and stops, and a later arrival opens a new one.",
     V5 ScansAreRecorded "Installed scanners and repeat passes record scans, which can satisfy a selection or revoke a release.",
+    V5 ReportsAreReconciled "Every report is kept with its visit, and the policy's table of differences says what follows from it.",
 }
 
 impl Version {

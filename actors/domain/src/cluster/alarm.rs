@@ -11,7 +11,9 @@ use imbl::OrdMap;
 
 use crate::base::codec::canonical;
 use crate::base::id::WitnessName;
-use crate::base::id::{DeviceId, EntryNo, InvalidId, LaneId, ListName, NodeId, Principal, Timestamp, WebhookName};
+use crate::base::id::{
+    DeviceId, EntryNo, InvalidId, LaneId, ListName, NodeId, Principal, TerminalId, Timestamp, WebhookName,
+};
 use crate::base::version::Version;
 use crate::freight::equipment::EquipmentId;
 use crate::screening::chart_key::ChartKey;
@@ -88,6 +90,10 @@ pub enum AlarmKey {
     Record(DeviceId),
     /// A container has a suspicious scan, and waits for documents or a lane instead of an officer.
     Scan(EquipmentId),
+    /// A document for this terminal was refused, in whole or in part.
+    Refused(TerminalId),
+    /// A hold or a revoked release has not reached this terminal.
+    Undelivered(TerminalId),
 }
 
 /// What happened in a rollout.
@@ -144,7 +150,7 @@ canonical!(enum AlarmKey {
     12 => List(name),
     22 => Late(equipment), 23 => Manifest(equipment), 24 => Storage(equipment), 25 => Transit(equipment),
     26 => Collector(equipment), 27 => Selection, 33 => LostPersonal(records),
-    34 => Scanner(scanner), 35 => Record(scanner), 36 => Scan(equipment)
+    34 => Scanner(scanner), 35 => Record(scanner), 36 => Scan(equipment), 37 => Refused(terminal), 38 => Undelivered(terminal)
 });
 
 impl AlarmKey {
@@ -182,6 +188,8 @@ impl AlarmKey {
             Self::Scanner(_) => "scanner",
             Self::Record(_) => "record",
             Self::Scan(_) => "scan",
+            Self::Refused(_) => "refused",
+            Self::Undelivered(_) => "undelivered",
         }
     }
 
@@ -195,6 +203,7 @@ impl AlarmKey {
                 | Self::Late(_)
                 | Self::Collector(_)
                 | Self::Record(_)
+                | Self::Refused(_)
                 | Self::Security(_)
                 | Self::Draw
                 | Self::Rollout(_)
@@ -223,7 +232,7 @@ impl AlarmKey {
             Self::Fairness => Version::V3,
             Self::Late(_) | Self::Manifest(_) | Self::Storage(_) => Version::V4,
             Self::Transit(_) | Self::Collector(_) | Self::Selection => Version::V4,
-            Self::Scanner(_) | Self::Record(_) | Self::Scan(_) => Version::V5,
+            Self::Scanner(_) | Self::Record(_) | Self::Scan(_) | Self::Refused(_) | Self::Undelivered(_) => Version::V5,
             _ => Version::V2,
         }
     }
@@ -237,6 +246,7 @@ impl fmt::Display for AlarmKey {
             Self::Late(equipment) | Self::Manifest(equipment) | Self::Storage(equipment) => write!(f, "{equipment}"),
             Self::Transit(equipment) | Self::Collector(equipment) | Self::Scan(equipment) => write!(f, "{equipment}"),
             Self::Scanner(scanner) | Self::Record(scanner) => write!(f, "{scanner}"),
+            Self::Refused(terminal) | Self::Undelivered(terminal) => write!(f, "{terminal}"),
             Self::Selection => f.write_str("stalled"),
             Self::Drift(chart) => write!(f, "{chart}"),
             Self::Node(node) | Self::Clock(node) | Self::Disk(node) | Self::Archive(node) | Self::Algorithm(node) => {
@@ -266,7 +276,7 @@ impl FromStr for AlarmKey {
                        lane:<id>, lost:<count>, security:<kind>, list:<name>, algorithm:<id>, observe:<lane>, rollout:canary, \
                        rollout:checkpoints, witness:<name>, partner:<name>, webhook:<name>, revocation:<id>, radiation:<container>, \
                        late:<container>, manifest:<container>, storage:<container>, transit:<container>, collector:<container>, \
-                       scan:<container>, scanner:<name>, record:<scanner>, \
+                       scan:<container>, scanner:<name>, record:<scanner>, refused:<terminal>, undelivered:<terminal>, \
                        lost-personal:<count>, selection:stalled, fairness:disparity or draw:changed";
             InvalidId::new("alarm", text, why)
         };
@@ -282,6 +292,8 @@ impl FromStr for AlarmKey {
             Some(("scan", equipment)) => EquipmentId::new(equipment).map(Self::Scan),
             Some(("scanner", name)) => name.parse().map(Self::Scanner),
             Some(("record", name)) => name.parse().map(Self::Record),
+            Some(("refused", terminal)) => terminal.parse().map(Self::Refused),
+            Some(("undelivered", terminal)) => terminal.parse().map(Self::Undelivered),
             Some(("selection", "stalled")) => Ok(Self::Selection),
             Some(("drift", chart)) => chart.parse().map(Self::Drift),
             Some(("node", node)) => node.parse().map(Self::Node),

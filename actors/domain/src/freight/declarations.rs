@@ -11,7 +11,7 @@ use crate::freight::manifest::{GoodsItem, Manifest, PARTIES_MAX, SEALS_MAX};
 use crate::freight::routing::Routing;
 
 /// A plan's mass may differ from a manifest's by a tenth and this much, grams: senders disagree on whether it includes the tare.
-const TARE_G: u64 = 5_000_000;
+pub(crate) const TARE_G: u64 = 5_000_000;
 
 /// Everything that these declarations say, as one manifest. A plan only fills gaps.
 pub(crate) fn together(declarations: &[PackedManifest]) -> PackedManifest {
@@ -249,7 +249,7 @@ pub(crate) fn change_of_goods(new: &Manifest, old: &Manifest) -> Option<String> 
     })
 }
 
-fn words(item: &GoodsItem) -> impl Iterator<Item = String> {
+pub(crate) fn words(item: &GoodsItem) -> impl Iterator<Item = String> {
     // Only ASCII is folded: Unicode tables differ between the compilers that build the replicas.
     let words = item
         .description

@@ -1,6 +1,7 @@
 //! Containers and their documents: equipment ids, manifests, declarations and exchange rates.
 
 pub(crate) mod amendment;
+pub(crate) mod consignments;
 pub(crate) mod declarations;
 pub mod document;
 pub mod equipment;

@@ -30,7 +30,11 @@ pub fn references_in(value: &str) -> Vec<Text> {
         }
         // Only a carrier's or country's code precedes the digits.
         if has_digit(word) || key.len() <= 4 {
-            for group in words[at + 1..].iter().take(GROUPS_MAX - 1).take_while(|next| has_digit(next)) {
+            for group in words[at + 1..]
+                .iter()
+                .take(GROUPS_MAX - 1)
+                .take_while(|next| has_digit(next))
+            {
                 key.push_str(&search_key(group));
                 keys.push(key.clone());
             }

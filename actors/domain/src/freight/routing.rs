@@ -184,6 +184,23 @@ impl BillNo {
     pub fn as_str(&self) -> &str {
         &self.0
     }
+
+    /// The number without the four letters of its carrier's code, if it may begin with one.
+    pub(crate) fn stem(&self) -> Option<Self> {
+        let (code, rest) = self.0.split_at_checked(4)?;
+        let is_code = code.bytes().all(|byte| byte.is_ascii_alphabetic());
+        (is_code && rest.len() >= 6 && rest.bytes().any(|byte| byte.is_ascii_digit())).then(|| Self(rest.into()))
+    }
+
+    /// Itself, and the same without its carrier's code: people write it both ways.
+    pub fn spellings(&self) -> impl Iterator<Item = Self> + use<> {
+        std::iter::once(self.clone()).chain(self.stem())
+    }
+
+    /// Whether both are one number, of which one may lack the carrier's code.
+    pub fn may_be(&self, other: &Self) -> bool {
+        self == other || self.stem().as_ref() == Some(other) || other.stem().as_ref() == Some(self)
+    }
 }
 
 impl fmt::Display for BillNo {
@@ -332,8 +349,18 @@ impl Routing {
             let why = format!("more than {BILLS_MAX} bills of lading");
             return Err(InvalidId::new("routing", "bills", why));
         }
+        let Details {
+            references, vessels, ..
+        } = &self.details;
+        if references.len().max(vessels.len()) > REFERENCES_MAX {
+            let why = format!("more than {REFERENCES_MAX} references or vessels");
+            return Err(InvalidId::new("routing", "references", why));
+        }
         let calls = self.inbound.iter().chain(&self.outbound).flat_map(VesselCall::names);
-        let mut names = calls.chain([&self.loading_port, &self.discharge_port]);
+        let mut names = calls
+            .chain([&self.loading_port, &self.discharge_port])
+            .chain(references)
+            .chain(vessels);
         names.find(|name| name.len() > NAME_MAX).map_or(Ok(()), |name| {
             let why = format!("a vessel, voyage or port is longer than {NAME_MAX} bytes");
             Err(InvalidId::new("routing", name, why))
@@ -361,10 +388,11 @@ impl Routing {
         self.full |= other.full;
     }
 
-    /// Whether rules see the same in both: only times may differ.
+    /// Whether both have the same route: only times and details may differ.
     pub(crate) fn same_route(&self, other: &Self) -> bool {
         let [one, other] = [self, other].map(|routing| {
             let mut routing = routing.clone();
+            routing.details = Details::default();
             for call in routing.inbound.iter_mut().chain(&mut routing.outbound) {
                 (call.arrives_at, call.departs_at) = (None, None);
             }

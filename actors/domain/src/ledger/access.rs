@@ -59,6 +59,8 @@ impl Ledger {
             | ExternalBody::Document(DocumentCommand::Declare { announcement, .. }) => {
                 let open = self.open_inspection(&announcement.equipment);
                 let own = open.filter(|open| !open.is_unannounced() && !self.comes_to(open, announcement));
+                let own =
+                    own.filter(|open| open.terminal == announcement.terminal || !self.is_filed_late(announcement));
                 [Some(&announcement.terminal), own.map(|open| &open.terminal)]
             }
             ExternalBody::Visit(VisitCommand::RecordArrival {
@@ -121,8 +123,16 @@ impl Ledger {
                     ..
                 },
             ) if of_container(equipment).is_some() => [of_container(equipment), None],
-            ExternalBody::Document(DocumentCommand::Begin { terminal, .. }) => [Some(terminal), None],
-            ExternalBody::Document(DocumentCommand::Cancel { equipment, .. }) => [of_container(equipment), None],
+            ExternalBody::Visit(VisitCommand::ChangeCall(change)) => [Some(&change.terminal), change.to.as_ref()],
+            ExternalBody::Visit(VisitCommand::SetStandingPermit { from, to, .. }) => [Some(from), Some(to)],
+            ExternalBody::Document(DocumentCommand::Report(command)) => [Some(&command.report.terminal), None],
+            ExternalBody::Visit(VisitCommand::ConfirmDelivery { terminal, .. })
+            | ExternalBody::Document(
+                DocumentCommand::Begin { terminal, .. } | DocumentCommand::Refuse { terminal, .. },
+            ) => [Some(terminal), None],
+            ExternalBody::Document(
+                DocumentCommand::Cancel { equipment, .. } | DocumentCommand::CancelBills { equipment, .. },
+            ) => [of_container(equipment), None],
             ExternalBody::Document(_) => [None, None],
             ExternalBody::RecordExit { .. } | ExternalBody::Visit(VisitCommand::RecordExit { .. }) => [None, None],
             _ => return vec![Scope::Port],

@@ -9,6 +9,7 @@ use super::{Decision, Ledger};
 use crate::base::finding::{Finding, FindingCode, is_exercise};
 use crate::base::id::{InspectionNo, PassNo, SourceId, TerminalId};
 use crate::base::version::Rule;
+use crate::freight::consignments::as_one_load;
 use crate::freight::declarations::{
     are_other_consignments, change_of_goods, change_of_load, contradiction, declarant_differences, declares_goods,
     is_relabelled, mass_difference, plan_differences, revised, says_nothing, together, undeclared_dangerous_goods,
@@ -18,8 +19,10 @@ use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{Announcement, FINDINGS_MAX, Party};
 use crate::freight::routing::Direction;
+use crate::log::command::Revision;
 use crate::log::event::{Amendment, Event};
 use crate::log::outcome::{AnnouncedField, Answer, Outcome, Refusal, RefusalReason};
+use crate::screening::comparison::Known;
 use crate::screening::gate::{is_contradiction, needs_review};
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::Tier;
@@ -46,6 +49,8 @@ impl Ledger {
             check_exercise(open, &announcement)?;
             if open.is_unannounced() {
                 return self.adopt(open, announcement);
+            } else if self.reconciles() {
+                return self.file(open, source, announcement, Revision::Original);
             }
             if self.holds(Rule::DocumentsAreCombined)
                 && let Some(placing) = self.placing(open, &announcement.manifest)
@@ -69,6 +74,9 @@ impl Ledger {
             own.extend(self.unknown_terminal(&announcement.terminal));
         }
         own.extend(self.contradicts_history(&announcement));
+        if self.reconciles() && announcement.manifest.is_empty_container() {
+            own.extend(self.findings_for(Known::default().revise(Some(&announcement.manifest), None), false));
+        }
         // Nearly all of them: there may be millions of these answers, and this one is short.
         let answer = match own.is_empty() || !self.holds(Rule::DeclarationsAreJudged) {
             true => Answer::Inspection {
@@ -199,7 +207,7 @@ impl Ledger {
 
     /// Whether a manifest belongs to a further declaration: it has a reference that none of the others has, and they have some, or
     /// say nothing at all.
-    fn is_further(&self, open: &Inspection, manifest: &PackedManifest) -> bool {
+    pub(super) fn is_further(&self, open: &Inspection, manifest: &PackedManifest) -> bool {
         let Some(reference) = reference(manifest).filter(|_| !says_nothing(manifest)) else {
             return false;
         };
@@ -213,7 +221,13 @@ impl Ledger {
 
     /// Whether two documents with different references declare one consignment twice, and not two equal ones.
     pub(super) fn is_same_lot(&self, one: &PackedManifest, other: &PackedManifest) -> bool {
-        one.same_cargo(other) && !(self.holds(Rule::VisitsAreTracked) && are_other_consignments(one, other))
+        let is_other_leg = || {
+            one.routing.inbound.is_some() != other.routing.inbound.is_some()
+                && one.routing.is_outbound() != other.routing.is_outbound()
+        };
+        one.same_cargo(other)
+            && !(self.reconciles() && is_other_leg())
+            && !(self.holds(Rule::VisitsAreTracked) && are_other_consignments(one, other))
     }
 
     pub(super) fn amend(
@@ -299,7 +313,8 @@ impl Ledger {
         } = change;
         let redeclared = declaration.is_some() || replaces.is_some();
         // In front of the document's other findings, which may not all fit.
-        let unread = Vec::from_iter(unread_text(&of_document).filter(|one| !case.findings.contains(one)));
+        let mut unread = self.unread_in(case, declaration.as_ref(), &of_document);
+        unread.retain(|one| !case.findings.contains(one));
         if !redeclared && amendment == Amendment::default() && unread.is_empty() {
             return Decision::nothing_new(Answer::Announced {
                 inspection: case.no,
@@ -329,36 +344,26 @@ impl Ledger {
             }
             let all = together(&declarations);
             all.check().map_err(|error| invalid("manifest", &error))?;
-            let gated = self.holds(Rule::ReleasesAreGated);
-            let has_goods = |each: &[PackedManifest]| each.iter().any(|one| declares_goods(one));
-            let vanished = gated && has_goods(case.each_declaration()) && !has_goods(&declarations);
-            let vanished = vanished.then(|| "the retraction of all declared goods".to_owned());
-            let is_plan = |one: &PackedManifest| DocumentKind::of(one) == DocumentKind::Plan;
-            if let Some((new, old)) = declaration.as_ref().zip(replaced(case, replaces))
-                && gated
-                && is_plan(old)
-                && !is_plan(new)
-            {
+            if self.reconciles() {
+                let known = self.known(case);
+                findings.extend(self.findings_for(known.revise(declaration.as_ref(), replaces), known.judged));
+                let new = declaration
+                    .as_ref()
+                    .filter(|_| !case.is_simulated() && !findings.iter().any(is_contradiction));
                 findings.extend(
-                    plan_differences(old, new).map(|detail| Finding::new(FindingCode::PlanDiffers, "manifest", detail)),
+                    new.and_then(|new| self.contradicts_retracted(&case.equipment, new, case.each_declaration())),
                 );
-            }
-            if !is_changeable(case)
-                && let Some(what) = change_of_load(&all, &case.manifest).or(vanished)
-            {
-                findings.push(Finding::new(
-                    FindingCode::GoodsLate,
-                    "manifest",
-                    format!("{what} came when the container was {}", case.stage),
-                ));
-            } else if let Some((new, old)) = declaration.as_ref().zip(replaced(case, replaces))
-                && let Some(what) = self.changed_goods(new, old)
-            {
-                let detail = format!("an amendment declares {what}");
-                findings.push(Finding::new(FindingCode::GoodsDiffer, "manifest", detail));
-            }
-            if gated && !findings.iter().any(is_contradiction) && !all.same_cargo(&case.manifest) {
-                findings.extend(self.cross_check(case, declaration.as_ref(), &declarations, &all));
+                if as_one_load(&declarations) != all {
+                    let detail = "house bills and their master bill, or the legs of a transhipment";
+                    findings.push(Finding::new(FindingCode::SameLoad, "manifest", detail));
+                }
+            } else {
+                self.compare_in_version_4(
+                    case,
+                    (declaration.as_ref(), replaces),
+                    (&declarations, &all),
+                    &mut findings,
+                );
             }
         }
         findings.extend(unread);
@@ -404,6 +409,47 @@ impl Ledger {
         )
     }
 
+    /// How changed declarations were compared before the table of differences.
+    fn compare_in_version_4(
+        &self,
+        case: &Inspection,
+        (declaration, replaces): (Option<&PackedManifest>, Option<u32>),
+        (declarations, all): (&[PackedManifest], &PackedManifest),
+        findings: &mut Vec<Finding>,
+    ) {
+        let gated = self.holds(Rule::ReleasesAreGated);
+        let has_goods = |each: &[PackedManifest]| each.iter().any(|one| declares_goods(one));
+        let vanished = gated && has_goods(case.each_declaration()) && !has_goods(declarations);
+        let vanished = vanished.then(|| "the retraction of all declared goods".to_owned());
+        let is_plan = |one: &PackedManifest| DocumentKind::of(one) == DocumentKind::Plan;
+        if let Some((new, old)) = declaration.zip(replaced(case, replaces))
+            && gated
+            && is_plan(old)
+            && !is_plan(new)
+        {
+            findings.extend(
+                plan_differences(old, new).map(|detail| Finding::new(FindingCode::PlanDiffers, "manifest", detail)),
+            );
+        }
+        if !is_changeable(case)
+            && let Some(what) = change_of_load(all, &case.manifest).or(vanished)
+        {
+            findings.push(Finding::new(
+                FindingCode::GoodsLate,
+                "manifest",
+                format!("{what} came when the container was {}", case.stage),
+            ));
+        } else if let Some((new, old)) = declaration.zip(replaced(case, replaces))
+            && let Some(what) = self.changed_goods(new, old)
+        {
+            let detail = format!("an amendment declares {what}");
+            findings.push(Finding::new(FindingCode::GoodsDiffer, "manifest", detail));
+        }
+        if gated && !findings.iter().any(is_contradiction) && !all.same_cargo(&case.manifest) {
+            findings.extend(self.cross_check(case, declaration, declarations, all));
+        }
+    }
+
     /// Compares a changed load, `all` of `declarations`, with the plan, between carrier and declarant, and with earlier documents.
     fn cross_check(
         &self,
@@ -430,7 +476,7 @@ impl Ledger {
     }
 
     /// Cuts new findings to the room that an inspection has left. The release gate still gets the first that needs a review.
-    fn limit_findings(&self, case: &Inspection, findings: &mut Vec<Finding>) {
+    pub(super) fn limit_findings(&self, case: &Inspection, findings: &mut Vec<Finding>) {
         let needed = self.holds(Rule::ReleasesAreGated) && !case.findings.iter().any(needs_review);
         let first = findings.iter().position(needs_review).filter(|_| needed);
         let room = OWN_FINDINGS_MAX.saturating_sub(case.findings.len());

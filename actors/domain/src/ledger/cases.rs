@@ -203,6 +203,14 @@ impl Cases {
         self.take_besides(from, |case| &mut case.scans)
     }
 
+    pub(super) fn put_reports(&self, out: &mut Vec<u8>) {
+        self.put_besides(out, |case| &case.reports);
+    }
+
+    pub(super) fn take_reports(&mut self, from: &mut Reader<'_>) -> Result<(), CodecError> {
+        self.take_besides(from, |case| &mut case.reports)
+    }
+
     fn put_besides<T: Canonical + Default + PartialEq>(&self, out: &mut Vec<u8>, part: fn(&Inspection) -> &T) {
         let some: Vec<_> = self
             .from(InspectionNo(0))

@@ -106,6 +106,7 @@ impl Ledger {
                 analysis,
             } => self.reanalyse_scan(*inspection, *scan, analysis.clone()),
             ClusterCommand::LapseVisit { inspection } => self.lapse(*inspection),
+            ClusterCommand::NoteBill { inspection, bill } => self.note_bill(*inspection, bill),
             ClusterCommand::SetZone { node, zone } => self.set_zone(*node, zone),
             ClusterCommand::DeleteReadings {
                 fate,

@@ -20,6 +20,7 @@ use crate::freight::routing::{ArrivalMode, Routing};
 use crate::log::command::{DocumentCommand, Revision};
 use crate::log::event::{Amendment, Event};
 use crate::log::outcome::{Answer, Outcome, Refusal};
+use crate::screening::comparison::is_really_empty;
 use crate::screening::gate::needs_review;
 use crate::screening::inspection::{Inspection, Stage};
 
@@ -63,6 +64,18 @@ impl Ledger {
                 latest,
                 ..
             } => self.gate_out(by, equipment, gate, empty, latest),
+            DocumentCommand::CancelBills {
+                equipment,
+                reference,
+                bills,
+            } => self.cancel_bills(equipment, &reference, &bills),
+            DocumentCommand::Refuse {
+                terminal,
+                document,
+                what,
+            } => self.note_refusal(by, terminal, document, &what),
+            // It leads to several events; see `apply_request`.
+            DocumentCommand::Report(_) => Decision::nothing_new(Answer::Done),
             DocumentCommand::Restow(equipment) => self.record_restow(by, equipment),
             DocumentCommand::Store(document) => Decision::event(Event::DocumentStored(document)),
         }
@@ -82,6 +95,9 @@ impl Ledger {
             return self.announce(source, announcement);
         };
         check_exercise(open, &announcement)?;
+        if self.reconciles() {
+            return self.file(open, source, announcement, revision);
+        }
         let kind = DocumentKind::of(&announcement.manifest);
         let Some(at) = earlier_version(open, &announcement.manifest).filter(|_| kind != DocumentKind::Plan) else {
             return match self.placing(open, &announcement.manifest) {
@@ -243,7 +259,7 @@ impl Ledger {
         }
     }
 
-    fn cancel(&self, equipment: EquipmentId, wanted: &str) -> Result<Decision, Refusal> {
+    pub(super) fn cancel(&self, equipment: EquipmentId, wanted: &str) -> Result<Decision, Refusal> {
         let case = self.announced(&equipment)?;
         let answer = |stage| Answer::Announced {
             inspection: case.no,
@@ -254,9 +270,12 @@ impl Ledger {
         };
         let known = case.each_declaration();
         let at = known.iter().position(|one| is_message(one, wanted));
-        // Another document announced it, or a plan has been overtaken by a manifest: the container still comes.
-        let Some(at) = at.filter(|at| DocumentKind::of(&known[*at]) != DocumentKind::Plan || !has_manifest(case))
-        else {
+        // Another document announced it, or it is here and its manifest has overtaken the plan.
+        let Some(at) = at.filter(|at| {
+            DocumentKind::of(&known[*at]) != DocumentKind::Plan
+                || !has_manifest(case)
+                || (self.reconciles() && !case.was_seen())
+        }) else {
             return Decision::nothing_new(answer(case.stage));
         };
         if known.len() == 1 {
@@ -305,7 +324,7 @@ impl Ledger {
     }
 
     /// Whether controls wait for a container that has no open inspection.
-    fn is_wanted(&self, equipment: &EquipmentId) -> bool {
+    pub(super) fn is_wanted(&self, equipment: &EquipmentId) -> bool {
         self.hold_on(equipment).is_some() || self.was_withdrawn(equipment) || self.is_stopped(equipment)
     }
 
@@ -319,6 +338,7 @@ impl Ledger {
         };
         let needless = match routing.arrived {
             None => return false,
+            Some(ArrivalMode::GateIn) if self.reconciles() => is_really_empty(manifest),
             Some(ArrivalMode::GateIn) => manifest.empty,
             Some(ArrivalMode::Discharge) => {
                 self.just_left(equipment).is_some_and(is_of_last_visit)
@@ -359,7 +379,7 @@ fn is_same_leg(one: &PackedManifest, other: &PackedManifest) -> bool {
 }
 
 /// The finding about a plan's description of the cargo, which a manifest replaces in the case and for rules.
-fn unused_description(open: &Inspection, new: &PackedManifest) -> Option<Finding> {
+pub(super) fn unused_description(open: &Inspection, new: &PackedManifest) -> Option<Finding> {
     let all = || open.each_declaration().iter().chain([new]);
     let (plans, manifests): (Vec<_>, Vec<_>) = all().partition(|one| DocumentKind::of(one) == DocumentKind::Plan);
     let declared = Vec::from_iter(
@@ -379,7 +399,7 @@ fn fills_empty(open: &Inspection, new: &PackedManifest) -> bool {
     open.manifest.empty && new.routing.full && !new.empty
 }
 
-fn omits_dangerous_goods(plan: &PackedManifest, earlier: &PackedManifest) -> bool {
+pub(super) fn omits_dangerous_goods(plan: &PackedManifest, earlier: &PackedManifest) -> bool {
     let mut numbers = earlier.goods.iter().filter_map(|item| item.dangerous_goods);
     numbers.any(|number| plan.goods.iter().all(|item| item.dangerous_goods != Some(number)))
 }
@@ -394,7 +414,7 @@ fn is_blank(manifest: &PackedManifest) -> bool {
 }
 
 /// Whether a manifest came from the EDIFACT message with this reference.
-fn is_message(manifest: &PackedManifest, wanted: &str) -> bool {
+pub(super) fn is_message(manifest: &PackedManifest, wanted: &str) -> bool {
     let known = reference(manifest).and_then(MessageReference::read);
     let from_message = DocumentKind::of(manifest) != DocumentKind::Declaration;
     from_message
@@ -408,7 +428,7 @@ pub(super) fn is_revision_of(known: &PackedManifest, manifest: &PackedManifest) 
 }
 
 /// The position of the declaration of the same kind and reference.
-fn earlier_version(open: &Inspection, manifest: &PackedManifest) -> Option<usize> {
+pub(super) fn earlier_version(open: &Inspection, manifest: &PackedManifest) -> Option<usize> {
     let kind = DocumentKind::of(manifest);
     let same = |known: &PackedManifest| match (reference(known), reference(manifest)) {
         _ if kind == DocumentKind::CargoManifest => is_revision_of(known, manifest),
@@ -420,13 +440,13 @@ fn earlier_version(open: &Inspection, manifest: &PackedManifest) -> Option<usize
 }
 
 /// Whether only the bytes of the two documents differ.
-fn is_copy(known: &PackedManifest, manifest: &PackedManifest) -> bool {
+pub(super) fn is_copy(known: &PackedManifest, manifest: &PackedManifest) -> bool {
     let same = known.same_cargo(manifest) && known.parties == manifest.parties && known.routing == manifest.routing;
     same && reference(known) == reference(manifest)
 }
 
 /// Tells a changed declaration from a repetition that only added a finding.
-fn marked_if_amended(decision: Decision) -> Decision {
+pub(super) fn marked_if_amended(decision: Decision) -> Decision {
     let answer = match (&decision.event, decision.answer) {
         (
             Some(Event::Amended { .. }),

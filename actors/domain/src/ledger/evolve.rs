@@ -38,6 +38,7 @@ impl Ledger {
             events_in!(Policy) => self.evolve_policy(spot, actor, event),
             events_in!(Visit) => self.evolve_visit(spot, actor, event),
             events_in!(Movement) => self.evolve_movement(spot, &actor, event),
+            events_in!(Reconciliation) => self.evolve_reconciliation(spot, &actor, event),
             events_in!(Stop) => self.evolve_agency_hold(spot, &actor, event),
             events_in!(Scan) => return self.evolve_scan(spot, actor, event),
             events_in!(Scanner) => self.evolve_scanner(spot, &actor, event),
@@ -70,13 +71,29 @@ impl Ledger {
         let emergency = matches!(event, Event::Ruled { first: None, .. }) && self.holds(Rule::ReleasesAreGated);
         self.note_late(spot, no, &event);
         let may_add_bills = matches!(event, Event::Amended { .. } | Event::Moved { .. });
-        let mut find = None;
+        let (mut find, mut revoked, mut overtaken, reconciles) = (None, None, false, self.reconciles());
+        let is_hold = matches!(event, Event::HoldPlaced { .. } | Event::StopApplied { .. });
         self.cases.change(no, |case| {
-            let has_find = |case: &Inspection| case.stage == Stage::Seized || case.targeting.found() == Some(true);
-            let before = has_find(case);
+            let is_cleared = |case: &Inspection| matches!(case.stage, Stage::Released | Stage::Observed);
+            let (before, was_cleared) = (case.has_find(), is_cleared(case));
+            let known = (reconciles && case.visit.permit.is_some()).then(|| Vec::from_iter(case.causes()));
             case.follow(spot, by, event);
-            find = ((!before || may_add_bills) && has_find(case)).then(|| (case.clone(), !before));
+            find = ((!before || may_add_bills) && case.has_find()).then(|| (case.clone(), !before));
+            overtaken =
+                known.is_some_and(|known| case.causes().any(|cause| !cause.0.is_step() && !known.contains(&cause)));
+            if (was_cleared || is_hold) && !is_cleared(case) && !case.is_simulated() {
+                revoked = Some((case.terminal.clone(), case.equipment.clone()));
+            }
         });
+        if let Some((terminal, equipment)) = revoked {
+            self.expect_delivery(spot, &terminal, equipment);
+        }
+        if overtaken {
+            self.overtake_permit(no);
+        }
+        if ruled {
+            self.accept_causes(no);
+        }
         if let Some((case, is_new)) = find {
             self.note_find(spot, &case, is_new);
         }

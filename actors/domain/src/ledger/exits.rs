@@ -21,7 +21,7 @@ use crate::screening::visit::Agency;
 
 /// Guards and cameras of one gate report the same exit within this time, milliseconds of log time. A container that goes out later
 /// has been in the port again.
-const SEEN_AGAIN_MS: u64 = 3600 * 1000;
+pub(super) const SEEN_AGAIN_MS: u64 = 3600 * 1000;
 
 /// The containers that left within the last day of log time, so that a second report of the same departure is known for one.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -72,7 +72,8 @@ pub(super) fn is_free(ledger: &Ledger, case: &Inspection) -> bool {
         LeavesUnreleased,
         true,
         match case.stage {
-            Stage::Released | Stage::Observed => ledger.release_gate(case).is_empty() || case.is_simulated(),
+            Stage::Released => ledger.may_leave(case),
+            Stage::Observed => ledger.release_gate(case).is_empty() || case.is_simulated(),
             Stage::Seized => other_agency(case).is_none(),
             Stage::UnderReview | Stage::Held => mutant!(
                 GateOverlooksDecision,
@@ -223,6 +224,17 @@ impl Ledger {
         equipment: EquipmentId,
         gate: String,
     ) -> Result<Decision, Refusal> {
+        self.decide_exit(by, equipment, gate, true)
+    }
+
+    /// A permit covers only a move `by_land`.
+    pub(super) fn decide_exit(
+        &self,
+        by: &Principal,
+        equipment: EquipmentId,
+        gate: String,
+        by_land: bool,
+    ) -> Result<Decision, Refusal> {
         if gate.len() > TEXT_MAX {
             return Err(Refusal::new(
                 RefusalReason::InvalidArgument,
@@ -235,7 +247,7 @@ impl Ledger {
         if let Some(case) = case.filter(|case| self.is_of_other_terminal(by, case)) {
             return self.record_foreign_exit(by, case, &gate);
         }
-        if let Some(moving) = case.and_then(|case| self.start_move(case, &gate)) {
+        if let Some(moving) = case.filter(|_| by_land).and_then(|case| self.start_move(case, &gate)) {
             return Ok(moving);
         }
         let inspection = case.map(|case| case.no);
@@ -247,10 +259,12 @@ impl Ledger {
                 },
                 Answer::Exit { inspection, free: true },
             ),
-            (None, left @ Some(_)) => Decision::nothing_new(Answer::Exit {
-                inspection: left,
-                free: true,
-            }),
+            (None, left @ Some(_)) if !(self.reconciles() && self.is_wanted(&equipment)) => {
+                Decision::nothing_new(Answer::Exit {
+                    inspection: left,
+                    free: true,
+                })
+            }
             _ => {
                 let answer = Answer::Exit {
                     inspection,

@@ -1,7 +1,7 @@
 //! Enforces the release gate (P19) on rulings, and raises the alarms about what passed it or came too late.
 
 use super::{Decision, Ledger};
-use crate::base::id::{InspectionNo, Principal};
+use crate::base::id::{CommandNo, InspectionNo, Principal};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
@@ -16,6 +16,9 @@ impl Ledger {
     /// What is still open before a container may leave, most important first. Before cluster version 4, only the entries
     /// that those versions enforce.
     pub fn release_gate(&self, case: &Inspection) -> Vec<Blocker> {
+        if case.stage == Stage::Released && self.reconciles() && !case.is_simulated() {
+            return self.opened_since_release(case);
+        }
         let pending = match self.awaits_selection(case) {
             true if self.awaits_manifest(case) => Pending::Manifest,
             true if self.awaits_arrival(case) => Pending::Arrival,
@@ -23,11 +26,53 @@ impl Ledger {
             false => Pending::Nothing,
         };
         let mut open = case.blockers(pending);
+        open.retain(|one| *one != Blocker::Unscreened || self.reconciles());
         if !self.holds(Rule::ReleasesAreGated) && !open.is_empty() {
             open.retain(|one| !one.emergency_overrides());
             open.extend((open.is_empty() && case.stage != Stage::Observed).then_some(Blocker::Decision));
         }
         open
+    }
+
+    /// Whether customs lets a container go. Barriers, webhooks, CUSRES and the check at its departure all ask this.
+    pub fn may_leave(&self, case: &Inspection) -> bool {
+        case.stage == Stage::Released && self.release_gate(case).is_empty()
+    }
+
+    /// The entries that the release of a container did not close. There are none unless a revocation was missed.
+    fn opened_since_release(&self, case: &Inspection) -> Vec<Blocker> {
+        let accepted = self
+            .reconciliation
+            .accepted
+            .get(&case.no)
+            .map_or(&[][..], Vec::as_slice);
+        let is_new = |(blocker, count): &(Blocker, u64)| {
+            !accepted
+                .iter()
+                .any(|(name, known)| name == blocker.as_str() && known >= count)
+        };
+        case.causes().filter(is_new).map(|(blocker, _)| blocker).collect()
+    }
+
+    /// Records the entries that an officer's release has closed, or one under the rules of an earlier cluster version.
+    pub(super) fn accept_causes(&mut self, no: InspectionNo) {
+        let released = self
+            .cases
+            .get(no)
+            .filter(|case| case.stage == Stage::Released && self.reconciles());
+        let causes = released.into_iter().flat_map(|case| case.causes());
+        let causes = Vec::from_iter(causes.map(|(blocker, count)| (blocker.as_str().to_owned(), count)));
+        match causes.is_empty() {
+            true => self.reconciliation.accepted.remove(&no),
+            false => self.reconciliation.accepted.insert(no, causes),
+        };
+    }
+
+    /// An inspection that has changed since a command, and is released although an entry of its gate is open.
+    pub(super) fn missed_revocation(&self, since: CommandNo) -> Option<(InspectionNo, Vec<Blocker>)> {
+        let mut released = self.changed_since(since).filter(|case| case.stage == Stage::Released);
+        let case = released.find(|case| !self.may_leave(case))?;
+        Some((case.no, self.release_gate(case)))
     }
 
     /// Whether a container's selection waits for its goods to be declared, so that it is ranked by them. A hold does not wait.
@@ -119,7 +164,7 @@ impl Ledger {
     }
 
     /// Raises an alarm if an event, which is not applied yet, brings a hit or a contradiction about a container that has left.
-    /// A document that follows a departure opens another inspection.
+    /// A document that follows a departure, and is not filed with the ended visit, opens another inspection.
     pub(super) fn note_late(&mut self, spot: Spot, no: InspectionNo, event: &Event) {
         let Some(case) = self.cases.get(no).filter(|_| self.holds(Rule::ReleasesAreGated)) else {
             return;

@@ -30,6 +30,7 @@ mod leaves;
 mod log_keys;
 mod policies;
 mod replay;
+mod reports;
 mod retention;
 mod rollout;
 mod roster;
@@ -64,6 +65,7 @@ pub use leaves::Leaves;
 pub use log_keys::LogKey;
 pub use policies::Activation;
 pub use replay::{Excerpt, Proved, Replay};
+pub use reports::StandingPermit;
 pub use rollout::{COMPARISONS_MAX, Candidate, Checkpoint, Ending, Rollout, Run};
 pub use scans::{Downtime, ScanTarget, Scanner};
 pub use state::Ledger;
@@ -171,7 +173,19 @@ impl Ledger {
         self.prefetch(&fingerprints);
         let mut leaves = Leaves::after(EntryNo(self.log.size()), commands.len());
         let both = commands.into_iter().zip(fingerprints);
-        let outcomes = both.map(|(command, fingerprint)| self.decide_and_evolve(command, fingerprint, &mut leaves));
+        let outcomes = both.map(|(command, fingerprint)| {
+            let before = self.number;
+            let outcome = self.decide_and_evolve(command, fingerprint, &mut leaves);
+            // A planted mistake is for the simulation's own checks to find.
+            if cfg!(all(debug_assertions, not(feature = "mutants"))) {
+                assert_eq!(
+                    self.missed_revocation(before),
+                    None,
+                    "a release outlasts a new entry of its gate (P19)"
+                );
+            }
+            outcome
+        });
         let outcomes = outcomes.collect();
         self.log.extend(leaves.hash().iter().copied());
         (outcomes, leaves)
@@ -268,7 +282,15 @@ impl Ledger {
             request,
             principal: principal.clone(),
         };
-        let outcome = self.apply_to_visit(by, (&source, &principal), body, leaves);
+        let outcome = self.apply_request(
+            &mut reports::Request {
+                by,
+                source: &source,
+                principal: &principal,
+                leaves,
+            },
+            body,
+        );
         self.keep_personal(parties, &outcome);
         self.keep_model(model, &outcome);
         self.keep_ruling(first, &outcome);

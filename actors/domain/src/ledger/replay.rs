@@ -110,9 +110,10 @@ impl Ledger {
         }
         match &leaf.event {
             Event::DriftAlarmed { .. } | Event::CanaryRolledBack { .. } => Err(NO_CAUSE.to_owned()),
-            Event::StopApplied { .. } | Event::StopRemoved { .. } | Event::RelatedFindNoted { .. } => {
-                Err(NO_CAUSE.to_owned())
-            }
+            Event::StopApplied { .. }
+            | Event::StopRemoved { .. }
+            | Event::RelatedFindNoted { .. }
+            | Event::CauseRemoved { .. } => Err(NO_CAUSE.to_owned()),
             Event::RolloutStopped { .. } if leaf.actor == Actor::Cluster => Err(NO_CAUSE.to_owned()),
             Event::Restored { former, size, root, .. } => {
                 match (Some(*former), *size, *root) == (self.cluster, self.log.size(), self.log.root()) {
@@ -208,6 +209,17 @@ impl Ledger {
                 return match *released == self.is_held_by_one_stop(case) {
                     true => Ok(()),
                     false => Err("the rules give another stage after the hold".to_owned()),
+                };
+            }
+            Event::Reported {
+                inspection: Some(no),
+                selects_again: true,
+                ..
+            } => {
+                let case = self.known_inspection(*no).map_err(refused)?;
+                return match self.may_select_again(case) {
+                    true => Ok(()),
+                    false => Err(format!("it selects a container again that is {}", case.stage)),
                 };
             }
             Event::Adjudicated { inspection, .. } => self.open_seal(*inspection, None)?,

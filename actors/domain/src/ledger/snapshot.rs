@@ -6,6 +6,7 @@ use imbl::OrdMap;
 use super::Ledger;
 use super::exits::Departures;
 use super::four_eyes::Origins;
+use super::reports::Reconciliation;
 use super::rollout::Rollout;
 use super::scans::Registry;
 use super::targeting::{Sharing, Targets};
@@ -131,6 +132,11 @@ impl Canonical for Ledger {
             self.cases.put_scans(out);
             self.scans.put(out);
         }
+        if self.reconciles() {
+            self.cases.put_reports(out);
+            self.reconciliation.put(out);
+            self.stops.earlier_finds.put(out);
+        }
     }
 
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
@@ -200,6 +206,7 @@ impl Canonical for Ledger {
             stops: AgencyHolds::default(),
             history: History::default(),
             scans: Registry::default(),
+            reconciliation: Reconciliation::default(),
         };
         if version.is_some() != (ledger.version > Version::V1.number()) {
             let why = format!("a snapshot of version {} does not have this format", ledger.version);
@@ -276,6 +283,12 @@ impl Canonical for Ledger {
             ledger.cases.take_scans(from)?;
             ledger.scans = Canonical::take(from)?;
         }
+        if ledger.reconciles() {
+            ledger.cases.take_reports(from)?;
+            ledger.reconciliation = Canonical::take(from)?;
+            ledger.stops.earlier_finds = Canonical::take(from)?;
+        }
+        ledger.stops.index_stems();
         ledger.restore_pinned_responses();
         Ok(ledger)
     }

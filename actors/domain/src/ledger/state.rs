@@ -106,6 +106,7 @@ pub struct Ledger {
     pub(super) history: History,
     /// Only from cluster version 5 on.
     pub(super) scans: super::scans::Registry,
+    pub(super) reconciliation: super::reports::Reconciliation,
 }
 
 impl Ledger {

@@ -30,7 +30,7 @@ use crate::log::transitions::Spot;
 
 pub(super) use agency_holds::AgencyHolds;
 pub use agency_holds::{LiftRequest, StopRecord};
-pub(super) use history::{End, History};
+pub(super) use history::{End, Ended, History};
 pub(super) use journey::Journey;
 use moves::Report;
 
@@ -55,6 +55,16 @@ impl Ledger {
             VisitCommand::LiftStop { key, reason } => self.lift_agency_hold(by, key, reason),
             VisitCommand::Close { inspection, reason } => self.close_visit(inspection, reason),
             VisitCommand::ReportNqr { inspection, status } => self.report_nqr(inspection, status),
+            VisitCommand::SetStandingPermit {
+                from,
+                to,
+                within_ms,
+                reason,
+            } => self.set_standing_permit(from, to, within_ms, reason),
+            VisitCommand::WithdrawCause { cause, reason } => self.withdraw_cause(by, cause, reason),
+            VisitCommand::ConfirmDelivery { terminal, log_size } => self.confirm_delivery(terminal, log_size),
+            // It leads to several events; see `apply_request`.
+            VisitCommand::ChangeCall(_) => Decision::nothing_new(Answer::Done),
         }
     }
 
@@ -136,7 +146,7 @@ impl Ledger {
         if self.journey(open, announcement) != Journey::Later {
             let routing = announcement.manifest.routing();
             let exit = self.unreported_exit(open, &announcement.terminal, routing.arrived);
-            return exit.or_else(|| self.announced_long_after(open, &routing));
+            return exit.or_else(|| self.announced_long_after(open, &routing, announcement.manifest.is_documented()));
         }
         let detail = "no loading or gate-out was reported for its previous visit, which is now closed";
         // A list that is too long stays so, and is refused.
@@ -236,8 +246,10 @@ impl Ledger {
                 inspection, arrived, ..
             } => {
                 self.follow(spot, inspection, actor, event);
-                if arrived == Some(ArrivalMode::GateIn) {
-                    self.note_gate_in(inspection);
+                match arrived {
+                    Some(ArrivalMode::GateIn) => self.note_gate_in(inspection),
+                    Some(ArrivalMode::Discharge) => self.note_discharge(inspection),
+                    None => {}
                 }
                 self.recheck_agency_holds(inspection);
             }

@@ -12,7 +12,6 @@ use crate::log::command::WebhookCommand;
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
 use crate::log::transitions::Spot;
-use crate::screening::inspection::Stage;
 
 fn invalid<T>(field: &str, why: impl Into<String>) -> Result<T, Refusal> {
     Err(Refusal::new(RefusalReason::InvalidArgument, field, why))
@@ -37,7 +36,7 @@ impl Ledger {
 
     /// Whether an event of this log is a release that no longer holds: its container was stopped again, or its visit has ended.
     pub fn is_superseded_release(&self, event: &Event) -> bool {
-        let released = |no| self.inspection(no).is_some_and(|case| case.stage == Stage::Released);
+        let released = |no| self.inspection(no).is_some_and(|case| self.may_leave(case));
         event.clearance() == Some(true) && !event.subjects().inspections.into_iter().any(released)
     }
 

@@ -16,12 +16,12 @@ use crate::base::id::Timestamp;
 
 pub use actor::{AbortCause, ActorBody, ActorCommand};
 pub use cluster::ClusterCommand;
-pub use document::{DocumentCommand, Revision, StoredDocument};
+pub use document::{DocumentCommand, ReportCommand, Revision, StoredDocument};
 pub use external::{ExternalBody, ExternalCommand};
 pub use rollout::RolloutCommand;
 pub use scan::ScanCommand;
 pub use targeting::{Summary, TargetingCommand};
-pub use visit::VisitCommand;
+pub use visit::{CallChange, VisitCommand};
 pub use webhook::WebhookCommand;
 
 /// One command, stamped by the leader.

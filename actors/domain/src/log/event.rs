@@ -35,6 +35,7 @@ use crate::screening::fusion::Verdict;
 use crate::screening::inspection::{Ruling, Stage};
 use crate::screening::policy::Policy;
 use crate::screening::privacy::{PrivacyRetention, Record};
+use crate::screening::report::Report;
 use crate::screening::retention::{DeletionRule, Fate, Retention};
 use crate::screening::rollout::{Canary, Comparison, Evaluation, FairnessCheck, Requirements, Side};
 use crate::screening::ruling::FirstRuling;
@@ -43,7 +44,7 @@ use crate::screening::selection::draw::PublicKey;
 use crate::screening::selection::{Controls, Hold, Selection};
 use crate::screening::sharing;
 use crate::screening::targeting::{Action, ListVersion, RuleSpec};
-use crate::screening::visit::{Closure, Collector, NqrStatus, Stop, StopKey};
+use crate::screening::visit::{Cause, Closure, Collector, NqrStatus, Stop, StopKey};
 use crate::sensing::evidence::{Evidence, Modality};
 use crate::sensing::lane::LaneSpec;
 use crate::sensing::scan::{Analysis, Scan, ScannerSpec};
@@ -1118,6 +1119,69 @@ events! {
             requirements: Requirements,
             /// Why.
             reason: String,
+        },
+    }
+
+    Reconciliation {
+        /// A report that changes no declaration was kept.
+        157 => Reported as "reported" about [inspection, equipment] personal [report] {
+            /// Its visit, open or ended; none for a move outside any visit.
+            inspection: Option<InspectionNo>,
+            /// The container.
+            equipment: EquipmentId,
+            /// What it says.
+            report: Arc<Report>,
+            /// The container is scored and selected again, and must not leave until then.
+            selects_again: bool,
+        },
+        /// A standing permit was issued or cancelled.
+        158 => StandingPermitSet as "standing_permit_set" about [] {
+            /// The terminal of origin.
+            from: TerminalId,
+            /// The destination.
+            to: TerminalId,
+            /// The transit time in milliseconds; none if it was cancelled.
+            within_ms: Option<u64>,
+            /// Why.
+            reason: String,
+        },
+        /// An officer asked to withdraw a find or a watch list.
+        159 => WithdrawalRequested as "withdrawal_requested" about [] {
+            /// Which.
+            cause: Cause,
+            /// Why.
+            reason: String,
+            /// When the request expires.
+            ends: Timestamp,
+        },
+        /// A second officer agreed. A list is removed with this.
+        160 => CauseWithdrawn as "cause_withdrawn" about [] {
+            /// Which.
+            cause: Cause,
+            /// The first officer.
+            first: Principal,
+            /// The second one's reason.
+            reason: String,
+        },
+        /// A withdrawn find or list was taken from a container that it stopped.
+        161 => CauseRemoved as "cause_removed" about [inspection, equipment] {
+            /// The inspection.
+            inspection: InspectionNo,
+            /// The container.
+            equipment: EquipmentId,
+            /// Which.
+            cause: Cause,
+            /// The controls that remain; none if they stay as they are.
+            controls: Option<Controls>,
+            /// Its new stage, if that changes.
+            stage: Option<Stage>,
+        },
+        /// A terminal's gateway has sent the statuses of its containers.
+        162 => DeliveryConfirmed as "delivery_confirmed" about [] {
+            /// The terminal.
+            terminal: TerminalId,
+            /// They reflect this many entries of the log; none if the gateway was retired.
+            log_size: Option<u64>,
         },
     }
 

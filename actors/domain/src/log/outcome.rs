@@ -111,13 +111,20 @@ pub enum Answer {
         /// Its inspection.
         inspection: InspectionNo,
     },
+    /// It was applied to many containers.
+    Containers {
+        /// Those that it changed.
+        changed: u64,
+        /// Those that it concerns and had to leave as they are.
+        unchanged: u64,
+    },
 }
 
 canonical!(enum Answer {
     1 => Done, 2 => Inspection { inspection, known }, 3 => Placed { epoch }, 4 => Pass { pass }, 5 => Node { node },
     6 => Announced { inspection, known, stage, findings, unchanged }, 7 => Exit { inspection, free },
     8 => AwaitsOfficer, 19 => Amended { inspection, stage, findings, unchanged }, 20 => Moving { inspection },
-    21 => OnHold { inspection }
+    21 => OnHold { inspection }, 22 => Containers { changed, unchanged }
 });
 
 impl Answer {

@@ -1,6 +1,7 @@
 //! State transitions: the effect of each event on its inspection. The ledger applies them live and [`crate::rebuilding`] replays
 //! them later; both call this code, so they cannot diverge.
 
+mod reports;
 mod scans;
 mod targeting;
 mod visit;
@@ -9,6 +10,7 @@ use std::sync::Arc;
 
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::{CommandNo, Digest, EntryNo, Epoch, InspectionNo, PassNo, SourceId, Timestamp};
+use crate::freight::consignments::as_one_load;
 use crate::freight::declarations::{is_relabelled, revised, together};
 use crate::freight::manifest::Announcement;
 use crate::freight::manifest::packed::PackedManifest;
@@ -73,6 +75,7 @@ impl Inspection {
             rollout: CaseRollout::default(),
             visit: Visit::default(),
             scans: Vec::new(),
+            reports: Vec::new(),
         }
     }
 
@@ -101,6 +104,14 @@ impl Inspection {
         if self.is_routine_revision(&event) {
             self.attention.facts = Some(facts);
             return self.follow_scans(spot, event);
+        }
+        if let Event::Reported {
+            selects_again: false, ..
+        } = event
+        {
+            // What follows from it has entries of its own.
+            self.attention.facts = Some(facts);
+            return self.follow_reports(spot, by, event);
         }
         self.attention.facts = None;
         let awaited = self.attention.awaited.take().filter(|one| spot.at < one.ends());
@@ -255,6 +266,7 @@ impl Inspection {
             Event::Withdrawn { .. } => self.stage = Stage::Withdrawn,
             events_in!(Movement) | events_in!(Stop) => self.follow_visit(spot, by, event),
             events_in!(Scanner) => self.follow_scans(spot, event),
+            events_in!(Reconciliation) => self.follow_reports(spot, by, event),
             other => self.follow_targeting(spot, by, other),
         }
     }
@@ -393,7 +405,10 @@ impl Inspection {
     /// Adds, replaces or removes a declaration.
     fn declare(&mut self, declaration: Option<PackedManifest>, replaces: Option<u32>) {
         let declarations = revised(self.each_declaration(), declaration, replaces);
-        self.manifest = together(&declarations);
+        self.manifest = match self.findings.iter().any(|one| one.code == FindingCode::SameLoad) {
+            true => as_one_load(&declarations),
+            false => together(&declarations),
+        };
         self.declarations = match declarations.len() {
             1 => Vec::new(),
             _ => declarations,

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::base::id::{InspectionNo, TerminalId};
-use crate::freight::routing::{VesselCall, search_key};
+use crate::freight::routing::{ArrivalMode, VesselCall, search_key};
 use crate::ledger::Ledger;
 use crate::screening::inspection::{Inspection, Stage};
 
@@ -44,6 +44,10 @@ pub struct CallContainer {
     pub outbound: bool,
     /// No discharge or gate-in is reported, and no lane has seen it.
     pub expected: bool,
+    /// The vessel's discharge is reported without it.
+    pub shortlanded: bool,
+    /// It was discharged, and no manifest or plan had announced it, or no manifest declares its goods.
+    pub overlanded: bool,
     /// How far it is.
     pub progress: Progress,
 }
@@ -68,6 +72,11 @@ impl Call {
         let exact = [format!("{name}{voyage}"), format!("{id}{voyage}"), id, voyage];
         name.contains(&wanted) || exact.contains(&wanted)
     }
+}
+
+fn is_overlanded(case: &Inspection) -> bool {
+    let discharged = case.visit.arrival.is_some_and(|one| one.mode == ArrivalMode::Discharge);
+    discharged && (case.lacks_goods() || case.documents().all(|one| one.routing().arrived.is_some()))
 }
 
 /// The calls of the open inspections that `visible` accepts, earliest first. A transhipment counts for two calls.
@@ -96,6 +105,8 @@ pub fn calls(ledger: &Ledger, visible: impl Fn(&Inspection) -> bool) -> Vec<Call
                 inspection: case.no,
                 outbound,
                 expected: !case.was_seen(),
+                shortlanded: !outbound && ledger.is_shortlanded(case),
+                overlanded: !outbound && is_overlanded(case),
                 progress: Progress::of(ledger, case),
             });
         }

@@ -1,4 +1,5 @@
-//! Whatever has lasted too long: a missing manifest, a storage deadline, a move, a suspicious scan without an officer, a quiet scanner.
+//! Whatever has lasted too long: a missing manifest, a storage deadline, a move, a suspicious scan without an officer, a quiet scanner,
+//! an undelivered hold.
 
 use std::collections::BTreeMap;
 
@@ -33,8 +34,11 @@ pub struct Deadlines {
 pub fn alarm_changes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> Vec<ClusterCommand> {
     let causes = causes(ledger, deadlines, now);
     let over = ledger.alarms().iter().filter(|(key, _)| {
-        use AlarmKey::{Manifest, Scan, Scanner, Storage, Transit};
-        let own = matches!(key, Manifest(_) | Storage(_) | Transit(_) | Scan(_) | Scanner(_));
+        use AlarmKey::{Manifest, Scan, Scanner, Storage, Transit, Undelivered};
+        let own = matches!(
+            key,
+            Manifest(_) | Storage(_) | Transit(_) | Scan(_) | Scanner(_) | Undelivered(_)
+        );
         own && ledger.alarms().stands(key) && !causes.contains_key(key)
     });
     let mut commands = Vec::from_iter(over.map(|(alarm, _)| ClusterCommand::ClearAlarm { alarm: alarm.clone() }));
@@ -102,6 +106,7 @@ fn causes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> BTreeMap<Ala
             format!("{id} has delivered no scan for over {minutes} min; check the scanner, its folder and its gateway");
         causes.insert(AlarmKey::Scanner(id.clone()), detail);
     }
+    causes.extend(ledger.undelivered(now));
     causes.extend(alarms(ledger, &undeclared, AlarmKey::Manifest, "has no manifest"));
     causes.extend(alarms(
         ledger,

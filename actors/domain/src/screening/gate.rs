@@ -8,7 +8,7 @@ use crate::freight::routing::Direction;
 use crate::screening::fusion::{FusionRule, Reason, Verdict};
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::Tier;
-use crate::screening::selection::ListHit;
+use crate::screening::selection::{Ground, ListHit};
 use crate::screening::visit::NqrStatus;
 
 /// Who can close an entry of the gate.
@@ -119,6 +119,9 @@ blockers! {
     WatchlistHit "watchlist_hit" TwoOfficers EmergencyOnly
         "A watch-list hit is open."
         "Two officers have to dismiss it (`watchlist dismiss`); if it is a true match, hold or seize the container.";
+    Unscreened "unscreened" TwoOfficers TakesTwo
+        "A name was erased or unreadable, so the watch lists were not checked."
+        "Check the parties in the original (`watchlist check`), then have two officers release it.";
     Identity "identity" Officer Refused
         "A scanner saw it, and its number is missing or misread."
         "Name the container (`scanner identify`), or close the visit if there is none (`inspection close`).";
@@ -173,9 +176,12 @@ impl Blocker {
     }
 
     /// Whether it is a step that selections and conclusions route a container through. The others outlast those steps and a waiver.
-    fn is_step(self) -> bool {
-        use Blocker::{Decision, DocumentCheck, Examination, Hold, Scan, Screening};
-        matches!(self, Screening | Scan | Examination | DocumentCheck | Hold | Decision)
+    pub(crate) fn is_step(self) -> bool {
+        use Blocker::{Decision, DocumentCheck, Examination, Hold, Scan, Screening, Unscreened};
+        matches!(
+            self,
+            Screening | Unscreened | Scan | Examination | DocumentCheck | Hold | Decision
+        )
     }
 }
 
@@ -229,7 +235,31 @@ fn is_overlooked(blocker: Blocker) -> bool {
 }
 
 impl Inspection {
-    /// The open entries. A release closes them all; whatever opens one later also revokes the release.
+    /// The entries whose condition holds, whatever the stage, each with its number of causes. That number never falls while
+    /// the entry is open, so a release covers exactly the causes that it knew.
+    pub(crate) fn causes(&self) -> impl Iterator<Item = (Blocker, u64)> {
+        let findings = |test: fn(&Finding) -> bool| self.findings.iter().filter(|one| test(one)).count();
+        let open = Blocker::ALL
+            .iter()
+            .filter(|one| self.is_blocked_by(**one, Pending::Nothing));
+        open.map(move |blocker| {
+            let count = match blocker {
+                Blocker::WatchlistHit => self.targeting.selection.iter().flat_map(|one| one.hits()).count(),
+                Blocker::Contradiction => findings(is_contradiction),
+                Blocker::UnreadText => findings(|one| one.code == FindingCode::TextUnread),
+                Blocker::UnreleasedExit => findings(|one| one.code == FindingCode::LeftUnreleased),
+                _ => 1,
+            };
+            (*blocker, count as u64)
+        })
+    }
+
+    /// Whether it is seized, or its latest examination made a find.
+    pub(crate) fn has_find(&self) -> bool {
+        self.stage == Stage::Seized || self.targeting.found() == Some(true)
+    }
+
+    /// The open entries of a container that is not released. The ledger knows which ones a release has closed.
     pub(crate) fn blockers(&self, pending: Pending) -> Vec<Blocker> {
         match self.stage {
             // An observed container was never released: it leaves by the port's other process, unless something is found in it.
@@ -246,8 +276,12 @@ impl Inspection {
 
     /// Whether an entry would stay open after all its steps, so that no selection, waiver or conclusion may release it.
     pub(crate) fn needs_officer(&self) -> bool {
-        let mut lasting = Blocker::ALL.iter().filter(|one| !one.is_step());
-        lasting.any(|one| self.is_blocked_by(*one, Pending::Nothing))
+        self.lasting_blockers().next().is_some()
+    }
+
+    pub(crate) fn lasting_blockers(&self) -> impl Iterator<Item = Blocker> {
+        let lasting = Blocker::ALL.iter().copied().filter(|one| !one.is_step());
+        lasting.filter(|one| self.is_blocked_by(*one, Pending::Nothing))
     }
 
     /// Turns a verdict for release into one for review if an entry is open. A conclusion re-derives with the gate as it was then.
@@ -293,6 +327,10 @@ impl Inspection {
             Blocker::Scan => !unscreened && (self.is_waiting() || self.stage.lane().is_some()),
             Blocker::Examination => targeting.examination_due,
             Blocker::DocumentCheck => targeting.review_due,
+            Blocker::Unscreened => {
+                let mut grounds = targeting.selection.iter().flat_map(|one| &one.grounds);
+                targeting.review_due && grounds.any(|ground| *ground == Ground::Unscreened)
+            }
             // These follow from the stage.
             Blocker::Seizure | Blocker::Decision => false,
         }

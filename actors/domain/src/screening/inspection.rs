@@ -13,6 +13,7 @@ use crate::freight::manifest::packed::PackedManifest;
 use crate::screening::drift::ChartKey;
 use crate::screening::fusion::{Case, FusionRule, Verdict, required_of};
 use crate::screening::policy::Policy;
+use crate::screening::report::RecordedReport;
 use crate::screening::rescan::SecondLook;
 use crate::screening::rollout::CaseRollout;
 use crate::screening::ruling::{Attention, Awaited, Reservation};
@@ -198,12 +199,14 @@ pub struct Inspection {
     pub visit: Visit,
     /// The scans of installed scanners and repeat passes, in order of recording.
     pub scans: Vec<RecordedScan>,
+    /// What was reported besides its declarations, in order of recording.
+    pub reports: Vec<RecordedReport>,
 }
 
 canonical!(struct Inspection {
     no, version, equipment, terminal, source, other_sources, announced_at, ready_at, due_at, priority, manifest,
     findings, stage, passes, pass_epoch, pass_complete, evidence, conclusion, adjudications, departed_at
-} besides { declarations, attention, second_look, rollout, targeting, visit, scans });
+} besides { declarations, attention, second_look, rollout, targeting, visit, scans, reports });
 
 impl Inspection {
     /// Positions of the evidence that counts for a conclusion: the manifest's, as it was weighed last, that of the pass that

@@ -3,6 +3,7 @@
 pub(crate) mod adjudication;
 pub mod casework;
 pub(crate) mod chart_key;
+pub(crate) mod comparison;
 pub mod drift;
 pub mod examination;
 pub mod fusion;
@@ -11,6 +12,7 @@ pub mod inspection;
 pub mod policy;
 pub mod privacy;
 pub mod radiation_alarm;
+pub mod report;
 pub mod rescan;
 pub mod retention;
 pub mod rollout;

@@ -1,6 +1,7 @@
 //! The policy: everything about fusing and deciding that a port may choose, as integers, by digest.
 
 mod check;
+mod differences;
 mod drift_baseline;
 mod encoding;
 pub(crate) mod four_eyes;
@@ -20,6 +21,7 @@ use crate::freight::exchange::ExchangeRates;
 use crate::sensing::evidence::{Modality, ThreatFamily};
 
 pub use check::{InvalidPolicy, NAME_MAX, POINTS_MAX, RULES_MAX};
+pub use differences::{Difference, Response};
 pub use drift_baseline::{SUM_LIMIT, Share, ShareReference, Watch, WeightReference};
 pub use selection::{CERTAIN_PPM, History, SelectionPolicy};
 pub use sensor_kind::{Algorithm, CUSTOM_FAMILIES_MAX, SCORE_POINTS_MAX, SENSOR_KINDS_MAX, ScorePoint, SensorKind};
@@ -206,6 +208,8 @@ pub struct Policy {
     pub sensor_kinds: Vec<SensorKind>,
     /// The threat families that the port defines, each a [`ThreatFamily::Custom`].
     pub custom_families: Vec<FamilyRule>,
+    /// Its rows of the table of differences, in order of their kinds. The other kinds have their default.
+    pub differences: Vec<(Difference, Response)>,
 }
 
 /// The fusion algorithm of this version: see [`crate::fusion`].
@@ -225,7 +229,9 @@ impl Policy {
     pub fn since(&self) -> Version {
         let modalities = self.named_modalities().map(|(_, modality)| modality);
         let newest = modalities.map(Modality::since).max().unwrap_or(Version::V1);
-        if !self.sections().is_empty() {
+        if !self.differences.is_empty() {
+            return Version::V5;
+        } else if !self.sections().is_empty() {
             return newest.max(Version::V3);
         }
         match self.two_officers.is_empty() && self.image_model.is_none() && self.look_again.is_none() {
@@ -412,6 +418,7 @@ impl Policy {
             selection: None,
             sensor_kinds: Vec::new(),
             custom_families: Vec::new(),
+            differences: Vec::new(),
         }
     }
 }

@@ -121,6 +121,26 @@ pub struct RelatedFind {
 
 canonical!(struct RelatedFind { inspection, bill, reviewed });
 
+/// What stops many containers at once, and can be withdrawn if it was a mistake.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Cause {
+    /// The find or seizure in this inspection.
+    Find(InspectionNo),
+    /// A watch list.
+    List(ListName),
+}
+
+canonical!(enum Cause { 1 => Find(inspection), 2 => List(name) });
+
+impl fmt::Display for Cause {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Find(no) => write!(f, "the find in {no}"),
+            Self::List(name) => write!(f, "the watch list {name}"),
+        }
+    }
+}
+
 /// A permit to move under customs control. It is not a release.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Permit {

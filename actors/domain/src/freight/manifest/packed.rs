@@ -11,7 +11,7 @@ use super::{Document, GOODS_ITEMS_MAX, GoodsItem, Manifest, PARTIES_MAX, Party, 
 use crate::base::codec::{Canonical, CodecError, Reader, from_bytes, skip_list, to_bytes};
 use crate::base::id::InvalidId;
 use crate::base::text::Text;
-use crate::freight::routing::Routing;
+use crate::freight::routing::{Details, Routing};
 
 /// A [`Manifest`] together with its canonical bytes, each made from the other when it is first needed. Clones are cheap and share
 /// both.
@@ -36,6 +36,7 @@ struct Outline {
     /// Within every limit for sure; if not, only a closer look can tell.
     small: bool,
     documented: bool,
+    empty: bool,
 }
 
 impl Outline {
@@ -52,7 +53,7 @@ impl Outline {
         Option::<u64>::skip(&mut here)?;
         Option::<u64>::skip(&mut here)?;
         Text::skip(&mut here)?;
-        bool::skip(&mut here)?;
+        let empty = bool::take(&mut here)?;
         Text::skip(&mut here)?;
         let seals = skip_list::<Text>(&mut here)?;
         let end = at(&here);
@@ -61,6 +62,7 @@ impl Outline {
         Ok(Self {
             cargo: (start, end),
             documented,
+            empty,
             small: routing.check().is_ok()
                 && goods <= GOODS_ITEMS_MAX
                 && seals <= SEALS_MAX
@@ -101,13 +103,33 @@ impl PackedManifest {
             && self.goods.iter().any(|item| item.description.len() > TEXT_MAX)
     }
 
+    /// Whether it calls the container empty, without decoding the rest.
+    pub(crate) fn is_empty_container(&self) -> bool {
+        self.packed().outline.empty
+    }
+
     /// Was it read from a document?
     pub(crate) fn is_documented(&self) -> bool {
         self.packed().outline.documented
     }
 
-    /// How the container comes and goes, without decoding the rest.
+    /// How the container comes and goes, without its details, and without decoding the rest.
     pub(crate) fn routing(&self) -> Routing {
+        Routing {
+            details: Details::default(),
+            ..self.whole_routing()
+        }
+    }
+
+    /// Whether its routing has details, and so needs cluster version 5.
+    pub(crate) fn has_details(&self) -> bool {
+        match self.open.get() {
+            Some(open) => open.routing.details != Details::default(),
+            None => self.whole_routing().details != Details::default(),
+        }
+    }
+
+    fn whole_routing(&self) -> Routing {
         match (self.open.get(), self.packed.get()) {
             (None, Some(packed)) => take_routing(&mut Reader::new(&packed.bytes)).expect("it was passed over before"),
             _ => self.routing.clone(),

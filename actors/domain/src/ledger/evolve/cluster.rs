@@ -71,7 +71,13 @@ impl Ledger {
                 self.placements.insert(key, placement);
             }
             Event::VersionActivated { version } => {
+                let reconciled = self.reconciles();
                 self.version = version;
+                if self.reconciles() && !reconciled {
+                    for no in Vec::from_iter(self.cases.from(crate::base::id::InspectionNo(0)).map(|case| case.no)) {
+                        self.accept_causes(no);
+                    }
+                }
                 if self.holds(Rule::VersionOnRecord) {
                     self.version_active = Some(Activation::at(spot, actor, String::new()));
                 }

@@ -46,6 +46,9 @@ impl Ledger {
             Event::Departed { inspection, equipment } => {
                 let counts = self.cases.get(inspection).is_some_and(|case| !case.is_simulated());
                 let seizer = self.seizer_of(inspection);
+                if let Some(detail) = self.cases.get(inspection).and_then(|case| self.unnoticed_refusal(case)) {
+                    self.raise(AlarmKey::Late(equipment.clone()), entry, at, detail);
+                }
                 if counts {
                     self.end_holds(&equipment);
                 }
@@ -109,6 +112,7 @@ impl Ledger {
         self.personal.remove(&no);
         self.sealed.remove(&no);
         self.removals.remove(&no);
+        self.reconciliation.accepted.remove(&no);
         self.closed += u64::from(counts);
         self.expiring.extend(requests.iter().map(|key| (self.now, *key)));
     }

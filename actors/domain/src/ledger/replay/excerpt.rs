@@ -57,6 +57,7 @@ impl Ledger {
             | Event::Disputed { .. }
             | Event::Amended { .. }
             | Event::Moved { .. }
+            | Event::Reported { .. }
             | Event::StopRemoved { .. }
             | Event::VisitClosed { .. }
             | Event::Departed { .. } => self.rederive_of_case(leaf),

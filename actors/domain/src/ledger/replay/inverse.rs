@@ -354,6 +354,26 @@ fn visit_command(event: &Event) -> Option<VisitCommand> {
             reason: reason.clone(),
         },
         Event::NqrReported { inspection, status, .. } => VisitCommand::ReportNqr { inspection, status },
+        Event::StandingPermitSet {
+            ref from,
+            ref to,
+            within_ms,
+            ref reason,
+        } => VisitCommand::SetStandingPermit {
+            from: from.clone(),
+            to: to.clone(),
+            within_ms,
+            reason: reason.clone(),
+        },
+        Event::WithdrawalRequested {
+            ref cause, ref reason, ..
+        }
+        | Event::CauseWithdrawn {
+            ref cause, ref reason, ..
+        } => VisitCommand::WithdrawCause {
+            cause: cause.clone(),
+            reason: reason.clone(),
+        },
         Event::StopPlaced { ref key, note } => VisitCommand::PlaceStop { key: key.clone(), note },
         Event::StopLiftRequested {
             ref key, ref reason, ..

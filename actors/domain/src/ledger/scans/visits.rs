@@ -221,6 +221,11 @@ impl Ledger {
             ) => (equipment, *latest),
             _ => return None,
         };
+        self.lapse_if_left(equipment, latest)
+    }
+
+    /// The same for an exit that was no later than `latest`.
+    pub(in crate::ledger) fn lapse_if_left(&self, equipment: &EquipmentId, latest: Option<Timestamp>) -> Option<Event> {
         let case = self.open_inspection(equipment).filter(|case| self.may_lapse(case))?;
         let mut captured = case.scans.iter().map(|one| one.scan.captured_at);
         let is_earlier = latest.is_some_and(|left_at| captured.any(|at| at.millis_since(left_at) > CLOCKS_APART_MS));

@@ -4,16 +4,18 @@ use std::sync::Arc;
 
 use super::select::empty_selection;
 use super::{CARRIED_MS, Carried};
-use crate::base::id::{Digest, InspectionNo, RuleNo, Timestamp};
+use crate::base::id::{Digest, InspectionNo, ListName, RuleNo, Timestamp};
 use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
 use crate::log::event::{Actor, Event, events_outside};
 use crate::log::transitions::Spot;
+use crate::screening::gate::Blocker;
 use crate::screening::policy::Tier;
 use crate::screening::selection::{Day, Ground, Hold, Selection};
 use crate::screening::targeting::{Action, DrawKey, Request, RuleRecord, WatchList};
+use crate::screening::visit::Cause;
 
 /// The most rules that are kept, including those that have ended.
 const RULES_KEPT: usize = 1000;
@@ -55,13 +57,11 @@ impl Ledger {
             }
             (Event::RuleRetired { rule, .. }, _) => self.change_rule(*rule, |rule| rule.retired = Some(at)),
             (Event::ListImported { list }, Some(by)) => {
-                let list = list.clone();
-                targets.lists.insert(list.name.clone(), WatchList { list, by, at });
+                let (name, list) = (list.name.clone(), list.clone());
+                targets.lists.insert(name.clone(), WatchList { list, by, at });
+                self.reinstate(&Cause::List(name));
             }
-            (Event::ListRemoved { name, .. }, _) => {
-                targets.lists.remove(name);
-                self.alarms.forget(&AlarmKey::List(name.clone()));
-            }
+            (Event::ListRemoved { name, .. }, _) => self.forget_list(name),
             (Event::HoldPlaced { equipment, note, .. }, Some(by)) => {
                 let note = *note;
                 targets
@@ -117,6 +117,11 @@ impl Ledger {
         if let Some(no) = event.subjects().inspections.first() {
             self.follow(spot, *no, actor, event);
         }
+    }
+
+    pub(in crate::ledger) fn forget_list(&mut self, name: &ListName) {
+        self.targets.lists.remove(name);
+        self.alarms.forget(&AlarmKey::List(name.clone()));
     }
 
     pub(super) fn change_rule(&mut self, no: RuleNo, change: impl FnOnce(&mut RuleRecord)) {
@@ -186,7 +191,11 @@ impl Ledger {
         // Neither a waiver nor a dispute ends with the announcement.
         let controls = &mut Arc::make_mut(&mut selection).controls;
         controls.add(&case.targeting.suspended);
-        controls.review |= self.needs_review(case);
+        controls.review |= match self.reconciles() {
+            // The next announcement has to bring a manifest anyway.
+            true => case.lasting_blockers().any(|one| one != Blocker::Manifest),
+            false => self.needs_review(case),
+        };
         controls.examine |= case.suspicion() == Tier::Exam && case.targeting.found().is_none();
         if self.holds(Rule::ReleasesAreGated) {
             let dismissed =

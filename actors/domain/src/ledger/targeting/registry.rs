@@ -80,6 +80,7 @@ impl Ledger {
             let why = format!("there are {LISTS_MAX} watch lists; remove one first");
             return refuse(RefusalReason::TooMany, "name", why);
         }
+        self.check_not_withdrawn(&list.name)?;
         Decision::event(Event::ListImported { list })
     }
 

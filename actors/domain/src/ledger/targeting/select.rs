@@ -443,7 +443,7 @@ impl Ledger {
     }
 
     /// The stage of a container without a conclusion that needs these controls.
-    pub(super) fn first_stage(&self, case: &Inspection, lane: bool, review: bool, held: bool) -> Stage {
+    pub(in crate::ledger) fn first_stage(&self, case: &Inspection, lane: bool, review: bool, held: bool) -> Stage {
         if lane || case.second_look.is_some() {
             match case.ready_at <= self.now {
                 true => Stage::Queued,

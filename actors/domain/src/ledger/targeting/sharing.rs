@@ -107,7 +107,7 @@ impl Ledger {
     }
 
     /// Refuses the removal of a list that a partner relies on.
-    pub(super) fn check_unshared(&self, list: &ListName) -> Result<(), Refusal> {
+    pub(in crate::ledger) fn check_unshared(&self, list: &ListName) -> Result<(), Refusal> {
         match self.shares().find(|(_, share)| share.terms.list == *list) {
             Some((name, _)) => {
                 let why = format!("{list} is shared as {name}; revoke that first (`sharing revoke`)");

@@ -3,9 +3,10 @@
 //! A command changes the registry here. The ledger then writes an entry for each container that this affects, before it takes the
 //! next command, so that an inspection's own entries say everything about it.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use imbl::{OrdMap, OrdSet};
+use imbl::{OrdMap, OrdSet, Vector};
 
 use crate::auth::access::{Name, Role};
 use crate::base::codec::canonical;
@@ -14,17 +15,17 @@ use crate::base::id::{Digest, EntryNo, InspectionNo, Principal, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::base::version::Rule;
 use crate::freight::equipment::EquipmentId;
-use crate::freight::routing::{Bill, BillNo};
+use crate::freight::routing::{Bill, BillNo, Routing};
 use crate::ledger::validation::{check_reason, refuse};
 use crate::ledger::{CARRIED_MS, Decision, HOLDS_MAX, Ledger};
-use crate::log::event::{Actor, Event, events_outside};
+use crate::log::event::{Actor, Amendment, Event, events_outside};
 use crate::log::outcome::Answer;
 use crate::log::transitions::Spot;
 use crate::screening::gate::Blocker;
 use crate::screening::inspection::{Inspection, Ruling, Stage};
 use crate::screening::policy::Tier;
 use crate::screening::ruling::WAITS_MS;
-use crate::screening::visit::{Agency, Stop, StopKey, StopTarget};
+use crate::screening::visit::{Agency, Cause, Stop, StopKey, StopTarget};
 
 /// The first person's request to lift an agency hold, pending four-eyes approval.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -52,7 +53,7 @@ canonical!(struct StopRecord { stop, lift });
 
 /// The latest find on a bill.
 #[derive(Debug, Clone, Copy, PartialEq)]
-struct BillFind {
+pub(in crate::ledger) struct BillFind {
     inspection: InspectionNo,
     entry: EntryNo,
     at: Timestamp,
@@ -67,13 +68,48 @@ pub(in crate::ledger) struct AgencyHolds {
     /// A container keeps the hold on a bill even if it is announced again without that bill.
     by_container: OrdMap<EquipmentId, Vec<StopKey>>,
     finds: OrdMap<BillNo, BillFind>,
+    /// From cluster version 5 on, the finds that later ones on their bills have displaced, oldest first. Snapshots hold them apart.
+    pub(in crate::ledger) earlier_finds: Vector<(BillNo, BillFind)>,
+    /// The held bills that begin with a carrier's code, by their number without it. Derived from `records`.
+    stems: OrdMap<BillNo, OrdSet<BillNo>>,
     /// Inspections that may lack an entry. Empty between commands.
     unsettled: OrdSet<InspectionNo>,
 }
 
-canonical!(struct AgencyHolds { records, by_container, finds } besides { unsettled });
+canonical!(struct AgencyHolds { records, by_container, finds } besides { earlier_finds, stems, unsettled });
 
 impl AgencyHolds {
+    pub(in crate::ledger) fn index_stems(&mut self) {
+        self.stems.clear();
+        for key in self.records.clone().keys() {
+            self.index_stem(key);
+        }
+    }
+
+    fn index_stem(&mut self, key: &StopKey) {
+        if let StopTarget::Bill(number) = &key.target
+            && let Some(stem) = number.stem()
+        {
+            self.stems.entry(stem).or_default().insert(number.clone());
+        }
+    }
+
+    pub(in crate::ledger) fn has_find_of(&self, no: InspectionNo) -> bool {
+        let earlier = self.earlier_finds.iter().map(|(_, find)| find);
+        self.finds.values().chain(earlier).any(|find| find.inspection == no)
+    }
+
+    /// The finds that it has displaced count again.
+    pub(in crate::ledger) fn forget_find(&mut self, no: InspectionNo) {
+        let all = std::mem::take(&mut self.earlier_finds)
+            .into_iter()
+            .chain(std::mem::take(&mut self.finds));
+        for (bill, find) in all.filter(|(_, find)| find.inspection != no) {
+            let displaced = self.finds.insert(bill.clone(), find);
+            self.earlier_finds.extend(displaced.map(|one| (bill, one)));
+        }
+    }
+
     fn attach(&mut self, equipment: &EquipmentId, key: &StopKey) {
         let keys = self.by_container.entry(equipment.clone()).or_default();
         if !keys.contains(key) {
@@ -86,6 +122,55 @@ impl Ledger {
     /// The agency holds in force: those on containers by number, then those on bills.
     pub fn stops(&self) -> impl Iterator<Item = &StopRecord> {
         self.stops.records.values()
+    }
+
+    /// The holds on a bill. From cluster version 5 on, either side may lack the carrier's code.
+    pub fn holds_on_bill<'a>(&'a self, bill: &BillNo) -> impl Iterator<Item = &'a StopKey> + use<'a> {
+        let mut numbers = self.spellings(bill);
+        numbers.extend(
+            self.stops
+                .stems
+                .get(bill)
+                .filter(|_| self.reconciles())
+                .into_iter()
+                .flatten()
+                .cloned(),
+        );
+        let keys = numbers.into_iter().flat_map(|number| {
+            Agency::ALL.map(|agency| StopKey {
+                target: StopTarget::Bill(number.clone()),
+                agency,
+            })
+        });
+        keys.filter_map(|key| Some(&self.stops.records.get(&key)?.stop.key))
+    }
+
+    fn spellings(&self, bill: &BillNo) -> Vec<BillNo> {
+        bill.spellings().take(if self.reconciles() { 2 } else { 1 }).collect()
+    }
+
+    /// Adds a held bill that the leader has found in a personal field, which the ledger cannot read.
+    pub(in crate::ledger) fn note_bill(&self, no: InspectionNo, number: &BillNo) -> Result<Decision, Refusal> {
+        let case = self.known_inspection(no)?;
+        if case.routing().has_bill(number) || self.holds_on_bill(number).next().is_none() {
+            return Decision::nothing_new(Answer::Done);
+        }
+        let bills = vec![Bill {
+            number: number.clone(),
+            house: false,
+        }];
+        Decision::event(Event::Moved {
+            inspection: no,
+            equipment: case.equipment.clone(),
+            amendment: Amendment::default(),
+            routing: Some(Arc::new(Routing {
+                bills,
+                ..Routing::default()
+            })),
+            arrived: None,
+            planned_mass_g: None,
+            released: case.stage == Stage::Released,
+        })
     }
 
     pub(in crate::ledger) fn is_stopped(&self, equipment: &EquipmentId) -> bool {
@@ -161,7 +246,7 @@ impl Ledger {
     }
 
     /// Reads every open inspection: holds and finds are rare, and an index would slow every announcement down.
-    fn recheck_agency_holds_where(&mut self, affected: impl Fn(&Inspection) -> bool) {
+    pub(in crate::ledger) fn recheck_agency_holds_where(&mut self, affected: impl Fn(&Inspection) -> bool) {
         let cases = self.cases.from(InspectionNo(0)).filter(|case| affected(case));
         self.stops.unsettled.extend(cases.map(|case| case.no));
     }
@@ -175,7 +260,7 @@ impl Ledger {
         }
     }
 
-    /// Registers a find on these bills, which are sorted.
+    /// Registers a find on these bills.
     pub(super) fn stop_bills(&mut self, spot: Spot, inspection: InspectionNo, bills: Vec<Bill>) {
         if bills.is_empty() {
             return;
@@ -185,14 +270,30 @@ impl Ledger {
             entry: spot.entry,
             at: spot.at,
         };
+        let numbers = BTreeSet::from_iter(bills.iter().flat_map(|bill| self.spellings(&bill.number)));
+        let reconciles = self.reconciles();
+        if reconciles {
+            self.reinstate(&Cause::Find(inspection));
+            let AgencyHolds {
+                finds, earlier_finds, ..
+            } = &mut self.stops;
+            let displaced = numbers
+                .iter()
+                .filter_map(|bill| Some((bill.clone(), *finds.get(bill)?)));
+            let all = std::mem::take(earlier_finds).into_iter().chain(displaced);
+            *earlier_finds = all
+                .filter(|(_, one)| spot.at.millis_since(one.at) <= CARRIED_MS)
+                .collect();
+        }
         let current = std::mem::take(&mut self.stops.finds).into_iter();
         let current = current.filter(|(_, one)| spot.at.millis_since(one.at) <= CARRIED_MS);
-        self.stops.finds = current
-            .chain(bills.iter().map(|bill| (bill.number.clone(), find)))
-            .collect();
+        self.stops.finds = current.chain(numbers.iter().map(|bill| (bill.clone(), find))).collect();
         self.recheck_agency_holds_where(|other| {
             let mut others = other.routing().bills.into_iter();
-            others.any(|one| bills.binary_search_by(|bill| bill.number.cmp(&one.number)).is_ok())
+            others.any(|one| {
+                numbers.contains(&one.number)
+                    || (reconciles && one.number.spellings().any(|bill| numbers.contains(&bill)))
+            })
         });
     }
 
@@ -215,18 +316,16 @@ impl Ledger {
             }
             self.stops.unsettled.remove(&no);
         }
-        None
+        self.permit_entry_due()
     }
 
     fn stop_entry_for(&self, case: &Inspection) -> Option<Event> {
         let (inspection, equipment, stops) = (case.no, case.equipment.clone(), &self.stops);
-        let bills = case.routing().bills;
-        let of_bills = bills.iter().flat_map(|bill| {
-            Agency::ALL.map(|agency| StopKey {
-                target: StopTarget::Bill(bill.number.clone()),
-                agency,
-            })
-        });
+        let bills = match self.reconciles() {
+            true => case.possible_bills(),
+            false => case.routing().bills.into_iter().map(|bill| bill.number).collect(),
+        };
+        let of_bills = bills.iter().flat_map(|bill| self.holds_on_bill(bill)).cloned();
         let own = stops.by_container.get(&equipment).into_iter().flatten().cloned();
         let mut wanted = own.chain(of_bills).filter_map(|key| stops.records.get(&key));
         if let Some(record) = wanted.find(|record| !case.visit.stops.contains(&record.stop)) {
@@ -249,17 +348,26 @@ impl Ledger {
                 released: self.is_held_by_one_stop(case),
             });
         }
+        self.withdrawal_entry_for(case).or_else(|| self.find_entry_for(case))
+    }
+
+    pub(in crate::ledger) fn find_entry_for(&self, case: &Inspection) -> Option<Event> {
         let is_news = |find: &&BillFind| {
             let related = case.visit.related_find.as_ref();
             let unseen = related.is_none_or(|one| one.reviewed.is_some_and(|reviewed| reviewed < find.entry));
             unseen && find.inspection != case.no && self.now.millis_since(find.at) <= CARRIED_MS
         };
-        let mut bills = bills.into_iter().filter(|_| case.stage != Stage::Seized);
+        let mut bills = case.routing().bills.into_iter().filter(|_| case.stage != Stage::Seized);
         bills.find_map(|bill| {
             Some(Event::RelatedFindNoted {
-                inspection,
-                equipment: equipment.clone(),
-                find: stops.finds.get(&bill.number).filter(is_news)?.inspection,
+                inspection: case.no,
+                equipment: case.equipment.clone(),
+                find: self
+                    .spellings(&bill.number)
+                    .iter()
+                    .filter_map(|one| self.stops.finds.get(one))
+                    .find(is_news)?
+                    .inspection,
                 bill: bill.number,
             })
         })
@@ -267,6 +375,12 @@ impl Ledger {
 
     /// Whether customs has no reason of its own to keep the container, so that lifting its last agency hold releases it.
     pub(in crate::ledger) fn is_held_by_one_stop(&self, case: &Inspection) -> bool {
+        let only = case.visit.stops.len() == 1 && self.release_gate(case) == [Blocker::Stop];
+        case.stage == Stage::UnderReview && only && self.was_approved(case)
+    }
+
+    /// Whether its last ruling, or else its evidence, is for a release, and nothing has happened since that the gate does not list.
+    pub(in crate::ledger) fn was_approved(&self, case: &Inspection) -> bool {
         let approved = match (case.adjudications.last(), &case.conclusion) {
             (Some(last), _) => last.ruling == Ruling::Release,
             (None, Some(conclusion)) => conclusion.verdict.without_outstanding().tier == Tier::Release,
@@ -277,8 +391,7 @@ impl Ledger {
             .iter()
             .any(|one| one.code == FindingCode::EvidenceAfterConclusion);
         let undisturbed = !late_evidence && !case.rollout.observed && case.awaited(self.now).is_none();
-        let only = case.visit.stops.len() == 1 && self.release_gate(case) == [Blocker::Stop];
-        case.stage == Stage::UnderReview && only && approved && undisturbed
+        approved && undisturbed
     }
 
     pub(in crate::ledger) fn evolve_agency_hold(&mut self, spot: Spot, actor: &Actor, event: Event) {
@@ -295,6 +408,11 @@ impl Ledger {
                             .unsettled
                             .extend(self.cases.of(equipment).map(|case| case.no));
                     }
+                    StopTarget::Bill(number) if self.reconciles() => {
+                        self.recheck_agency_holds_where(|case| {
+                            case.possible_bills().iter().any(|one| one.may_be(number))
+                        });
+                    }
                     StopTarget::Bill(number) => self.recheck_agency_holds_where(|case| case.routing().has_bill(number)),
                 }
                 let stop = Arc::new(Stop {
@@ -303,6 +421,7 @@ impl Ledger {
                     at: spot.at,
                     note,
                 });
+                self.stops.index_stem(&key);
                 self.stops.records.insert(key, StopRecord { stop, lift: None });
             }
             (Event::StopLiftRequested { key, reason, ends }, Some(by)) => {
@@ -333,6 +452,7 @@ impl Ledger {
     fn remove_agency_hold(&mut self, key: &StopKey) {
         let stops = &mut self.stops;
         stops.records.remove(key);
+        stops.index_stems();
         let stopped = stops.by_container.iter().filter(|(_, keys)| keys.contains(key));
         for (equipment, mut keys) in Vec::from_iter(stopped.map(|(one, keys)| (one.clone(), keys.clone()))) {
             stops.unsettled.extend(self.cases.of(&equipment).map(|case| case.no));

@@ -2,7 +2,7 @@
 
 use imbl::{OrdMap, Vector};
 
-use crate::base::codec::{canonical, from_bytes, to_bytes};
+use crate::base::codec::{Canonical, CodecError, Reader, canonical, from_bytes, put_tagged, take_tagged, to_bytes};
 use crate::base::finding::{Finding, FindingCode, is_exercise};
 use crate::base::id::{InspectionNo, TerminalId, Timestamp};
 use crate::base::version::Rule;
@@ -16,6 +16,7 @@ use crate::ledger::Ledger;
 use crate::ledger::announcements::reference;
 use crate::ledger::documents::is_revision_of;
 use crate::log::transitions::Spot;
+use crate::screening::report::RecordedReport;
 
 /// How long a record is kept, in milliseconds: 30 days.
 const KEPT_MS: u64 = 30 * 24 * 3600 * 1000;
@@ -51,9 +52,48 @@ canonical!(struct Record { inspection, at, end, documents });
 struct Documents {
     routing: Routing,
     declarations: Vec<PackedManifest>,
+    /// Its terminal and reports, from cluster version 5 on.
+    reported: (Option<TerminalId>, Vec<RecordedReport>),
 }
 
-canonical!(struct Documents { routing, declarations });
+const REPORTED: u8 = 1;
+
+impl Canonical for Documents {
+    fn put(&self, out: &mut Vec<u8>) {
+        self.routing.put(out);
+        self.declarations.put(out);
+        put_tagged(REPORTED, &self.reported, out);
+    }
+
+    fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
+        Ok(Self {
+            routing: Canonical::take(from)?,
+            declarations: Canonical::take(from)?,
+            reported: take_tagged(REPORTED, "reports", from)?,
+        })
+    }
+}
+
+/// A visit whose container has left.
+pub(in crate::ledger) struct Ended {
+    pub(in crate::ledger) inspection: InspectionNo,
+    pub(in crate::ledger) equipment: EquipmentId,
+    /// When its end was recorded.
+    pub(in crate::ledger) at: Timestamp,
+    /// Its departure was reported then, and not only presumed.
+    pub(in crate::ledger) was_reported: bool,
+    pub(in crate::ledger) routing: Routing,
+    pub(in crate::ledger) declarations: Vec<PackedManifest>,
+    pub(in crate::ledger) reports: Vec<RecordedReport>,
+    terminal: Option<TerminalId>,
+}
+
+impl Ended {
+    /// The terminal of a visit that ended before cluster version 5 is unknown.
+    pub(in crate::ledger) fn may_be_at(&self, terminal: &TerminalId) -> bool {
+        self.terminal.as_ref().is_none_or(|own| own == terminal)
+    }
+}
 
 /// Empty before cluster version 4. Cloning is O(1).
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -98,6 +138,23 @@ impl Documents {
 }
 
 impl History {
+    /// Adds a late report to an ended visit, unless that has `most` already. The decision log has it in any case.
+    pub(in crate::ledger) fn add_report(
+        &mut self,
+        equipment: &EquipmentId,
+        no: InspectionNo,
+        report: RecordedReport,
+        most: usize,
+    ) {
+        let mut records = self.records.get_mut(equipment).into_iter().flatten();
+        if let Some(record) = records.find(|one| one.inspection == no && one.end != End::Retracted)
+            && let Some(mut documents) = record.documents().filter(|one| one.reported.1.len() < most)
+        {
+            documents.reported.1.push(report);
+            record.documents = to_bytes(&documents);
+        }
+    }
+
     fn add(&mut self, equipment: &EquipmentId, record: Record) {
         let now = record.at;
         let records = self.records.entry(equipment.clone()).or_default();
@@ -140,6 +197,10 @@ impl Ledger {
         let mut documents = to_bytes(&Documents {
             routing: case.routing(),
             declarations: kept.map(|(_, one)| one.clone()).collect(),
+            reported: match self.reconciles() && end != End::Retracted {
+                true => (Some(case.terminal.clone()), case.reports.clone()),
+                false => Default::default(),
+            },
         });
         documents.shrink_to_fit();
         let record = Record {
@@ -159,6 +220,28 @@ impl Ledger {
     fn departed(&self, equipment: &EquipmentId) -> impl Iterator<Item = Documents> {
         let records = self.records(equipment, &[End::Left, End::PresumedLeft]);
         records.filter_map(Record::documents)
+    }
+
+    /// The recent visits of a container that it has left, oldest first.
+    pub(in crate::ledger) fn ended_visits(&self, equipment: &EquipmentId) -> impl Iterator<Item = Ended> {
+        self.records(equipment, &[End::Left, End::PresumedLeft])
+            .filter_map(|record| {
+                let Documents {
+                    routing,
+                    declarations,
+                    reported: (terminal, reports),
+                } = record.documents()?;
+                Some(Ended {
+                    inspection: record.inspection,
+                    equipment: equipment.clone(),
+                    at: record.at,
+                    was_reported: record.end == End::Left,
+                    routing,
+                    declarations,
+                    reports,
+                    terminal,
+                })
+            })
     }
 
     /// The visits of a container that ended with its departure, oldest first: when, and whether that was reported.
@@ -217,7 +300,9 @@ impl Ledger {
         new: &PackedManifest,
         in_force: &[PackedManifest],
     ) -> Option<Finding> {
-        let repeats = |new: &PackedManifest, old: &PackedManifest| self.changed_goods(new, old).is_none();
+        let repeats = |new: &PackedManifest, old: &PackedManifest| {
+            self.changed_goods(new, old).is_none() || self.only_corrects(new, old)
+        };
         let retracted = self.records(equipment, &[End::Retracted]).filter_map(Record::documents);
         let missing: Vec<PackedManifest> = retracted
             .filter(|old| old.routing.same_call(&new.routing) != Some(false) || old.routing.shares_bill(&new.routing))

@@ -59,8 +59,15 @@ impl Ledger {
     }
 
     /// Revokes an old release if nothing ties a new document to this visit. [`Self::journey`] has dealt with inbound calls.
-    pub(super) fn announced_long_after(&self, open: &Inspection, new: &Routing) -> Option<Event> {
-        if new.inbound.is_some() || !self.is_revocable(open) || self.idle_ms(open) <= RELEASE_TRUSTED_MS {
+    pub(super) fn announced_long_after(&self, open: &Inspection, new: &Routing, documented: bool) -> Option<Event> {
+        // Declarations and yard lists follow an arrival as a matter of course. A bare announcement does not.
+        let is_repeat = self.reconciles() && !documented && open.visit.arrival.is_some();
+        let trusted_ms = if is_repeat {
+            ROLLED_WITHIN_MS
+        } else {
+            RELEASE_TRUSTED_MS
+        };
+        if new.inbound.is_some() || !self.is_revocable(open) || self.idle_ms(open) <= trusted_ms {
             return None;
         }
         let known = open.routing();
@@ -106,6 +113,16 @@ impl Ledger {
         let since = dated.unwrap_or(open.ready_at).max(open.announced_at);
         let long_ago = self.now.millis_since(since) > STAY_MS;
         let discharged = arrival.is_some_and(|one| one.mode == ArrivalMode::Discharge);
+        let stated = open.documents().filter_map(|one| one.routing.details.moved_at).max();
+        if manifest
+            .routing
+            .details
+            .moved_at
+            .zip(stated)
+            .is_some_and(|(moved_at, last)| moved_at <= last)
+        {
+            return false;
+        }
         match (new.arrived, &new.inbound) {
             (Some(ArrivalMode::GateIn), _) => {
                 // A mistyped number at another terminal's gate must not end a visit.
@@ -120,6 +137,8 @@ impl Ledger {
                 let arrives_again =
                     arrival.is_some_and(|first| new.arrived.is_some() || call.arrives_at > Some(first.at));
                 let due = known.inbound.as_ref().and_then(|first| first.arrives_at);
+                // Without a stated arrival, nothing shows that the first vessel is still to come.
+                let due = due.or((self.reconciles() && declares_goods(manifest)).then_some(open.ready_at));
                 let has_called =
                     due.is_some_and(|at| self.now.millis_since(at.max(open.announced_at)) > ROLLED_WITHIN_MS);
                 (open.was_seen() || long_ago || has_called)

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use crate::base::id::{InspectionNo, Principal, TerminalId, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::freight::amendment::Amendment;
+use crate::freight::document::DocumentKind;
 use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::Party;
 use crate::freight::routing::{ArrivalMode, BILLS_MAX, Direction, Routing};
@@ -14,6 +15,7 @@ use crate::ledger::{Decision, Ledger};
 use crate::log::event::Event;
 use crate::log::outcome::Answer;
 use crate::screening::inspection::{Inspection, Stage};
+use crate::screening::policy::{Difference, Response};
 use crate::screening::visit::{Collector, IdentityCheck, TRANSIT_MAX_MS};
 
 /// The most collectors that an open inspection keeps. Further ones are logged without it, and still raise their alarm.
@@ -85,7 +87,17 @@ impl Ledger {
     /// Whether it is an export whose gate-in is still to be reported. The mere passing of time never changes this.
     pub(in crate::ledger) fn expects_gate_in(&self, case: &Inspection) -> bool {
         let last = self.history.gate_ins.get(&case.terminal);
-        last.is_some_and(|at| case.announced_at <= at.plus_millis(REPORTING_MS))
+        let is_manifested = || {
+            case.each_declaration()
+                .iter()
+                .any(|one| DocumentKind::of(one) == DocumentKind::CargoManifest)
+        };
+        let is_required = || {
+            self.reconciles()
+                && self.response_to(Difference::MissingGateIn) == Response::Stop
+                && (last.is_some() || is_manifested())
+        };
+        (last.is_some_and(|at| case.announced_at <= at.plus_millis(REPORTING_MS)) || is_required())
             && !case.was_handled()
             && is_export(case)
     }
@@ -93,12 +105,15 @@ impl Ledger {
     pub(in crate::ledger) fn is_destination(&self, case: &Inspection, terminal: &TerminalId) -> bool {
         let permit = case.visit.valid_permit(self.now);
         permit.is_some_and(|permit| permit.destination == *terminal)
+            || self.standing_permit_for(case, Some(terminal)).is_some()
     }
 
     /// The event for what is new in a report.
     pub(super) fn moved(&self, case: &Inspection, report: &Report) -> Option<Event> {
         let elsewhere = report.terminal.as_ref().filter(|terminal| **terminal != case.terminal);
-        let transferred = report.routing.arrived.is_some() && elsewhere.is_some_and(|to| self.is_destination(case, to));
+        // Only a caller with a role at both terminals can report a first arrival at another one.
+        let comes_to = |to| self.is_destination(case, to) || (self.reconciles() && !case.was_seen());
+        let transferred = report.routing.arrived.is_some() && elsewhere.is_some_and(comes_to);
         let in_transit = transferred || case.visit.is_in_transit();
         let arrived = report
             .routing
@@ -123,7 +138,7 @@ impl Ledger {
         let routing = news(case, report).filter(|_| !in_transit || arrived.is_none());
         let planned_mass_g = report
             .planned_mass_g
-            .filter(|mass| Some(*mass) != case.planned_mass_g());
+            .filter(|mass| !self.reconciles() && Some(*mass) != case.planned_mass_g());
         let changes =
             planned_mass_g.is_some() || routing.is_some() || arrived.is_some() || amendment != Amendment::default();
         changes.then(|| Event::Moved {
@@ -223,7 +238,12 @@ impl Ledger {
         })
     }
 
-    pub(super) fn collected(&self, by: &Principal, equipment: &EquipmentId, collector: &Collector) -> Option<Event> {
+    pub(in crate::ledger) fn collected(
+        &self,
+        by: &Principal,
+        equipment: &EquipmentId,
+        collector: &Collector,
+    ) -> Option<Event> {
         let inspection = match self.open_inspection(equipment).filter(|case| !case.is_simulated()) {
             Some(case) if self.is_of_other_terminal(by, case) || case.visit.collectors.len() >= COLLECTORS_MAX => None,
             Some(case) => Some(case.no),

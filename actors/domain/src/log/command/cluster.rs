@@ -225,6 +225,13 @@ pub enum ClusterCommand {
         /// The inspection.
         inspection: InspectionNo,
     },
+    /// A party or remark of an inspection has the number of a held bill.
+    NoteBill {
+        /// The inspection.
+        inspection: InspectionNo,
+        /// The bill.
+        bill: crate::freight::routing::BillNo,
+    },
 }
 
 canonical!(enum ClusterCommand {
@@ -241,5 +248,6 @@ canonical!(enum ClusterCommand {
     20 => AdvanceWebhooks { progress }, 21 => SuspendWebhook { name, run },
     22 => ChargeShare { share, secret, rotations, identifiers },
     16 => CompareShadow { run, comparisons }, 17 => AssessCanary { run, inspection, pass, evidence },
-    27 => ReanalyseScan { inspection, scan, analysis }, 28 => LapseVisit { inspection }
+    27 => ReanalyseScan { inspection, scan, analysis }, 28 => LapseVisit { inspection },
+    29 => NoteBill { inspection, bill }
 });

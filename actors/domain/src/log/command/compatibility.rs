@@ -1,8 +1,8 @@
 //! Version compatibility: the cluster version that a command needs, and how it is downgraded for older nodes.
 
 use super::{
-    ActorBody, ActorCommand, ClusterCommand, CommandBody, DocumentCommand, ExternalBody, ExternalCommand,
-    TargetingCommand,
+    ActorBody, ActorCommand, ClusterCommand, CommandBody, DocumentCommand, ExternalBody, ExternalCommand, Revision,
+    TargetingCommand, VisitCommand,
 };
 use crate::auth::session::Login;
 use crate::base::finding::{Finding, FindingCode};
@@ -42,12 +42,13 @@ impl CommandBody {
             .map(|_| Version::V3);
         let newest = by_findings.max(by_policy).max(by_lane).max(by_text);
         let newest = newest.max(declaration.filter(|one| is_of_version_4(one)).map(|_| Version::V4));
+        let newest = newest.max(declaration.filter(|one| one.has_details()).map(|_| Version::V5));
         let newest = newest.max(self.has_custom_names().then_some(Version::V3));
         by_kind.max(newest.unwrap_or(Version::V1))
     }
 
     fn kind_needs(&self) -> Version {
-        use {ActorBody as A, ClusterCommand as C, ExternalBody as E};
+        use {ActorBody as A, ClusterCommand as C, DocumentCommand as D, ExternalBody as E, VisitCommand as V};
         match self {
             Self::External(ExternalCommand {
                 body:
@@ -124,6 +125,26 @@ impl CommandBody {
                 body: E::GrantRole { grant, .. } | E::RevokeRole { grant, .. },
                 ..
             }) => grant.role.since(),
+            Self::External(ExternalCommand {
+                body:
+                    E::Visit(
+                        V::ChangeCall(_)
+                        | V::SetStandingPermit { .. }
+                        | V::WithdrawCause { .. }
+                        | V::ConfirmDelivery { .. },
+                    )
+                    | E::Document(
+                        D::Report(_)
+                        | D::CancelBills { .. }
+                        | D::Refuse { .. }
+                        | D::Declare {
+                            revision: Revision::Change,
+                            ..
+                        },
+                    ),
+                ..
+            })
+            | Self::Cluster(C::NoteBill { .. }) => Version::V5,
             Self::External(ExternalCommand {
                 body: E::Visit(_) | E::Document(DocumentCommand::GateOut { .. } | DocumentCommand::Restow(_)),
                 ..
@@ -277,8 +298,14 @@ fn is_of_version_4(declaration: &PackedManifest) -> bool {
     !declaration.routing().is_empty() || roles.any(|role| role.in_words_of(Version::V3) != role)
 }
 
-/// Before cluster version 4 a manifest has no routing, and fewer roles.
-fn simplify_for(version: Version, declaration: Option<&mut PackedManifest>, findings: &mut Vec<Finding>) {
+/// Before cluster version 5 a routing has no details. Before version 4 a manifest has no routing, and fewer roles.
+fn simplify_for(version: Version, mut declaration: Option<&mut PackedManifest>, findings: &mut Vec<Finding>) {
+    if let Some(declaration) = declaration
+        .as_mut()
+        .filter(|one| version < Version::V5 && one.has_details())
+    {
+        declaration.routing = declaration.routing();
+    }
     let Some(declaration) = declaration.filter(|one| version < Version::V4 && is_of_version_4(one)) else {
         return;
     };

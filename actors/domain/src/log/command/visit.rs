@@ -3,10 +3,10 @@
 use crate::base::codec::{Canonical, canonical};
 use crate::base::id::{Digest, InspectionNo, TerminalId};
 use crate::freight::equipment::EquipmentId;
-use crate::freight::routing::ArrivalMode;
-use crate::screening::visit::{Collector, NqrStatus, StopKey};
+use crate::freight::routing::{ArrivalMode, VesselCall};
+use crate::screening::visit::{Cause, Collector, NqrStatus, StopKey};
 
-/// A command about a visit. All need cluster version 4.
+/// A command about a visit. All need at least cluster version 4.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum VisitCommand {
     /// An announced container has reached a terminal or scanner site.
@@ -75,13 +75,56 @@ pub enum VisitCommand {
         /// The order or the result.
         status: NqrStatus,
     },
+    /// Moves or cancels a vessel call. It needs cluster version 5, as do the following.
+    ChangeCall(CallChange),
+    /// Issues or cancels a standing permit.
+    SetStandingPermit {
+        /// The terminal of origin.
+        from: TerminalId,
+        /// The destination.
+        to: TerminalId,
+        /// The transit time that is allowed, in milliseconds; none to cancel it.
+        within_ms: Option<u64>,
+        /// Why.
+        reason: String,
+    },
+    /// Requests that a wrong find or watch list be withdrawn, or approves a colleague's request.
+    WithdrawCause {
+        /// Which.
+        cause: Cause,
+        /// Why.
+        reason: String,
+    },
+    /// A gateway has sent a terminal the statuses of its containers.
+    ConfirmDelivery {
+        /// The terminal.
+        terminal: TerminalId,
+        /// They reflect this many entries of the log; none to retire the gateway.
+        log_size: Option<u64>,
+    },
 }
+
+/// The move or cancellation of a vessel call.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CallChange {
+    /// The vessel and voyage.
+    pub call: VesselCall,
+    /// Where it was expected.
+    pub terminal: TerminalId,
+    /// Where it calls instead; none if it omits the port.
+    pub to: Option<TerminalId>,
+    /// Why.
+    pub reason: String,
+}
+
+canonical!(struct CallChange { call, terminal, to, reason });
 
 canonical!(enum VisitCommand {
     1 => RecordArrival { equipment, terminal, mode }, 2 => RecordExit { equipment, gate, collector },
     3 => PermitMove { inspection, destination, within_ms, returns, reason }, 4 => CancelPermit { inspection, reason },
     5 => PlaceStop { key, note }, 6 => LiftStop { key, reason }, 7 => Close { inspection, reason },
-    8 => ReportNqr { inspection, status }
+    8 => ReportNqr { inspection, status }, 9 => ChangeCall(change), 10 => SetStandingPermit { from, to, within_ms, reason },
+    11 => WithdrawCause { cause, reason }, 12 => ConfirmDelivery { terminal, log_size }
 });
 
 impl VisitCommand {

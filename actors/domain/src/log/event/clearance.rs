@@ -1,6 +1,6 @@
 //! The effect of an event on the clearance of its container.
 
-use super::Event;
+use super::{Event, events_in};
 use crate::base::finding::FindingCode;
 use crate::screening::inspection::{Ruling, Stage};
 use crate::screening::policy::Tier;
@@ -48,7 +48,63 @@ impl Event {
             | Self::Announced { .. }
             | Self::Withdrawn { .. }
             | Self::Departed { .. } => Some(false),
-            _ => None,
+            Self::Reported { selects_again, .. } => selects_again.then_some(false),
+            Self::CauseRemoved { stage, .. } => stage.map(|stage| stage == Stage::Released),
+            // No wildcard: a new event about containers does not compile until it is classified.
+            Self::DocumentStored(_)
+            | Self::AnnouncedAgain { .. }
+            | Self::Amended { .. }
+            | Self::LeftUnreleased { .. }
+            | Self::MovePermitted { .. }
+            | Self::PermitCancelled { .. }
+            | Self::MoveStarted { .. }
+            | Self::Collected { .. }
+            | Self::StopPlaced { .. }
+            | Self::StopLiftRequested { .. }
+            | Self::StopLifted { .. }
+            | Self::StopRemoved { .. }
+            | Self::Profiled { .. }
+            | Self::Enqueued { .. }
+            | Self::Assigned { .. }
+            | Self::PassStarted { .. }
+            | Self::EvidenceRecorded { .. }
+            | Self::Aborted { .. }
+            | Self::SecondLookGranted { .. }
+            | Self::Observed { .. }
+            | Self::EvidenceAfterConclusion { .. }
+            | Self::ScannerDefined { .. }
+            | Self::ScannerRemoved { .. }
+            | Self::Reserved { .. }
+            | Self::RulingSealed { .. }
+            | Self::RulingsDiffer { .. }
+            | Self::RemovalAuthorized { .. }
+            | Self::RuleAdded { .. }
+            | Self::RuleRetired { .. }
+            | Self::ListImported { .. }
+            | Self::ListRemoved { .. }
+            | Self::HoldPlaced { .. }
+            | Self::ApprovalRequested { .. }
+            | Self::Approved { .. }
+            | Self::DrawKeySet { .. }
+            | Self::ExaminationRecorded { .. }
+            | Self::PhotoAdded { .. }
+            | Self::StandingPermitSet { .. }
+            | Self::WithdrawalRequested { .. }
+            | Self::CauseWithdrawn { .. }
+            | Self::DeliveryConfirmed { .. }
+            | events_in!(Cluster)
+            | events_in!(Lane)
+            | events_in!(Policy)
+            | events_in!(Alarm)
+            | events_in!(Retention)
+            | events_in!(Access)
+            | events_in!(Drill)
+            | events_in!(LogKey)
+            | events_in!(Casework)
+            | events_in!(Privacy)
+            | events_in!(Sharing)
+            | events_in!(Rollout)
+            | events_in!(Webhook) => None,
         }
     }
 }

@@ -9,6 +9,7 @@ use crate::freight::manifest::{Announcement, Party, Personal};
 use crate::log::command::StoredDocument;
 use crate::screening::examination::Examination;
 use crate::screening::privacy::Record;
+use crate::screening::report::Report;
 use crate::screening::selection::{Hold, Selection};
 use crate::screening::sharing;
 use crate::screening::targeting::{ListVersion, RuleSpec};
@@ -44,6 +45,12 @@ impl PersonalRecords for PackedManifest {
 impl PersonalRecords for Arc<Collector> {
     fn add_records(&self, inspection: Option<InspectionNo>, records: &mut Vec<Record>) {
         self.parties.add_records(inspection, records);
+    }
+}
+
+impl PersonalRecords for Arc<Report> {
+    fn add_records(&self, inspection: Option<InspectionNo>, records: &mut Vec<Record>) {
+        self.content.add_records(inspection, records);
     }
 }
 

@@ -55,6 +55,9 @@ impl Policy {
         for family in ThreatFamily::ALL {
             self.check_family(family)?;
         }
+        if !self.differences.is_sorted_by(|one, next| one.0 < next.0) {
+            return bad("differences", "a kind is repeated or out of order");
+        }
         self.check_custom_families()?;
         self.check_sensor_kinds()?;
         self.check_modalities()?;

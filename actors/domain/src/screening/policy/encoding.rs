@@ -16,6 +16,7 @@ const EXCHANGE_RATES: u16 = 1;
 const SELECTION: u16 = 2;
 const SENSOR_KINDS: u16 = 3;
 const CUSTOM_FAMILIES: u16 = 4;
+const DIFFERENCES: u16 = 5;
 
 /// A tag and the canonical bytes of its content.
 type Section = (u16, Vec<u8>);
@@ -28,6 +29,7 @@ impl Policy {
             (SELECTION, self.selection.as_ref().map(to_bytes)),
             (SENSOR_KINDS, list_bytes(&self.sensor_kinds)),
             (CUSTOM_FAMILIES, list_bytes(&self.custom_families)),
+            (DIFFERENCES, list_bytes(&self.differences)),
         ];
         all.into_iter().filter_map(|(tag, bytes)| Some((tag, bytes?))).collect()
     }
@@ -44,6 +46,7 @@ impl Policy {
                 SELECTION => self.selection = Some(from_bytes(&bytes)?),
                 SENSOR_KINDS => self.sensor_kinds = read_list(&bytes)?,
                 CUSTOM_FAMILIES => self.custom_families = read_list(&bytes)?,
+                DIFFERENCES => self.differences = read_list(&bytes)?,
                 // Skipping it would make this node decide differently from the others.
                 _ => return invalid(format!("section {tag} is unknown; install a newer portcullis")),
             }
@@ -122,6 +125,7 @@ impl Canonical for Policy {
             selection: None,
             sensor_kinds: Vec::new(),
             custom_families: Vec::new(),
+            differences: Vec::new(),
         };
         if algorithm & TWO_OFFICERS > 0 {
             policy.two_officers = Canonical::take(from)?;

@@ -13,7 +13,7 @@ use crate::base::finding::FindingCode;
 use crate::freight::document::DocumentKind;
 use crate::freight::equipment::Iso6346;
 use crate::freight::manifest::{GoodsItem, Manifest};
-use crate::freight::routing::{Routing, search_key};
+use crate::freight::routing::{BillNo, Routing, search_key};
 use crate::screening::inspection::Inspection;
 
 /// The most steps of one evaluation. Each node costs one step, and so does each 32 bytes of text and each seal compared.
@@ -69,11 +69,37 @@ pub(super) fn evaluate(expr: &Expr, inspection: &Inspection) -> Evaluation {
         routing: inspection.routing(),
         steps_left: STEPS_MAX,
     };
-    match evaluator.test(expr, None) {
+    let mut result = evaluator.test(expr, None);
+    for routing in other_routings(inspection, &evaluator.routing) {
+        if matches!(result, Ok(true) | Err(Unknown::BudgetExceeded)) {
+            break;
+        }
+        evaluator.routing = routing;
+        if let decisive @ (Ok(true) | Err(Unknown::BudgetExceeded)) = evaluator.test(expr, None) {
+            result = decisive;
+        }
+    }
+    match result {
         Ok(true) => Evaluation::Match,
         Ok(false) => Evaluation::NoMatch,
         Err(reason) => Evaluation::Unknown(reason),
     }
+}
+
+/// The combined routing with the vessel and ports of each single document in their place. A rule matches if it does for any.
+fn other_routings(inspection: &Inspection, combined: &Routing) -> Vec<Routing> {
+    let mut all = Vec::new();
+    for document in inspection.detailed_documents() {
+        let mut routing = document.routing();
+        let outbound = routing.is_outbound();
+        (routing.direction, routing.arrived) = (combined.direction, None);
+        routing.fill_gaps(combined);
+        routing.inbound.take_if(|_| outbound);
+        if !routing.same_route(combined) && !all.contains(&routing) {
+            all.push(routing);
+        }
+    }
+    all
 }
 
 /// The type check ensures that only values of the same variant are compared.
@@ -185,7 +211,9 @@ impl<'a> Evaluator<'a> {
             (UnaryOp::InSeals, Value::String(text)) => {
                 let seals = &self.manifest.seals;
                 self.spend(seals.len().saturating_mul(1 + text.len() / BYTES_PER_STEP))?;
-                Value::Bool(seals.iter().any(|seal| seal.as_str() == text))
+                let reported = Vec::from_iter(self.inspection.detailed_documents().flat_map(|one| &one.seals));
+                self.spend(reported.len())?;
+                Value::Bool(seals.iter().chain(reported).any(|seal| seal.as_str() == text))
             }
             (UnaryOp::InBills, Value::String(text)) => {
                 let key = search_key(&text);
@@ -193,7 +221,10 @@ impl<'a> Evaluator<'a> {
                     .routing
                     .bills
                     .binary_search_by(|bill| bill.number.as_str().cmp(&key));
-                Value::Bool(found.is_ok())
+                let reported = Vec::from_iter(self.inspection.detailed_documents().flat_map(|one| &one.routing.bills));
+                self.spend(reported.len())?;
+                let is_reported = |wanted: BillNo| reported.iter().any(|bill| bill.number.may_be(&wanted));
+                Value::Bool(found.is_ok() || BillNo::new(&key).is_ok_and(is_reported))
             }
             _ => unreachable!("a condition is type-checked"),
         })

@@ -117,4 +117,9 @@ pub const VISIBLE_FINDINGS: &[FindingCode] = &[
     FindingCode::TextUnread,
     FindingCode::GoodsVague,
     FindingCode::DepartureUnreported,
+    FindingCode::SealChanged,
+    FindingCode::MassChanged,
+    FindingCode::GoodsCorrected,
+    FindingCode::RouteChanged,
+    FindingCode::DocumentRefused,
 ];

@@ -1,0 +1,314 @@
+//! Record first, then reconcile (P22): every report is kept with its visit, and compared with what that visit knew.
+//!
+//! Everything here needs cluster version 5.
+
+mod calls;
+mod declarations;
+mod deliveries;
+mod ended;
+mod exits;
+mod permits;
+mod withdrawals;
+
+use std::sync::Arc;
+
+use imbl::OrdMap;
+
+use super::announcements::{is_changeable, unread_text};
+use super::leaves::Leaves;
+use super::{Decision, Ledger};
+use crate::base::codec::canonical;
+use crate::base::finding::{Finding, FindingCode, is_exercise};
+use crate::base::id::{InspectionNo, Principal, SourceId};
+use crate::base::version::Rule;
+use crate::cluster::alarm::AlarmKey;
+use crate::freight::equipment::EquipmentId;
+use crate::freight::manifest::packed::PackedManifest;
+use crate::log::command::{DocumentCommand, ExternalBody, VisitCommand};
+use crate::log::event::{Actor, Event, events_outside};
+use crate::log::outcome::Outcome;
+use crate::log::transitions::Spot;
+use crate::screening::comparison::{Found, Known};
+use crate::screening::gate::needs_review;
+use crate::screening::inspection::Inspection;
+use crate::screening::policy::{Difference, Response};
+use crate::screening::report::{RecordedReport, Report};
+
+pub use permits::StandingPermit;
+
+/// The most reports that a visit keeps. A further one is logged by itself, and stops the container.
+const REPORTS_MAX: usize = 256;
+
+/// Cloning is O(1).
+#[derive(Debug, Clone, PartialEq, Default)]
+pub(super) struct Reconciliation {
+    /// For each container that an officer has released: the entries of the gate that this closed, with their number of causes.
+    pub(super) accepted: OrdMap<InspectionNo, Vec<(String, u64)>>,
+    discharged: calls::Discharged,
+    permits: permits::Permits,
+    withdrawals: withdrawals::Withdrawals,
+    deliveries: deliveries::Deliveries,
+}
+
+canonical!(struct Reconciliation { accepted, discharged, permits, withdrawals, deliveries });
+
+/// A request that is being applied.
+pub(super) struct Request<'a> {
+    pub(super) by: Actor,
+    pub(super) source: &'a SourceId,
+    pub(super) principal: &'a Principal,
+    pub(super) leaves: &'a mut Leaves,
+}
+
+impl Ledger {
+    pub(super) fn reconciles(&self) -> bool {
+        self.holds(Rule::ReportsAreReconciled)
+    }
+
+    /// Applies a request with all that it implies, or nothing.
+    pub(super) fn apply_request(&mut self, request: &mut Request<'_>, body: ExternalBody) -> Outcome {
+        if !self.reconciles() {
+            return self.apply_plainly(request, body);
+        }
+        let first = self
+            .use_standing_permit(request.principal, &body)
+            .or_else(|| self.reopen_for_hold(&body));
+        let undo = first.map(|event| {
+            let undo = (self.clone(), request.leaves.next());
+            self.log_before(request, event);
+            undo
+        });
+        let outcome = match body {
+            ExternalBody::Announce(ref announcement)
+            | ExternalBody::Document(DocumentCommand::Declare { ref announcement, .. })
+                if !is_exercise(&announcement.findings) =>
+            {
+                self.apply_declaration(request, body)
+            }
+            ExternalBody::Document(DocumentCommand::Report(report)) => self.apply_report(request, *report),
+            ExternalBody::Visit(VisitCommand::ChangeCall(change)) => self.change_call(request, &change),
+            body => self.apply_plainly(request, body),
+        };
+        if let (Outcome::Refused(_), Some((before, next))) = (&outcome, undo) {
+            *self = before;
+            request.leaves.truncate(next);
+        }
+        outcome
+    }
+
+    fn apply_plainly(&mut self, request: &mut Request<'_>, body: ExternalBody) -> Outcome {
+        self.apply_to_visit(
+            request.by.clone(),
+            (request.source, request.principal),
+            body,
+            request.leaves,
+        )
+    }
+
+    /// Logs an event that precedes the request's own.
+    fn log_before(&mut self, request: &mut Request<'_>, event: Event) {
+        self.log_beside(request, event);
+        self.take_number();
+    }
+
+    /// Logs an event that follows the request's own.
+    fn log_after(&mut self, request: &mut Request<'_>, event: Event) {
+        self.take_number();
+        self.log_beside(request, event);
+    }
+
+    /// The request stands even if its report is too large for the log, so customs is told instead.
+    fn log_beside(&mut self, request: &mut Request<'_>, event: Event) {
+        let subject = match &event {
+            Event::Reported { equipment, report, .. } => Some((equipment.clone(), report.terminal.clone())),
+            _ => None,
+        };
+        let outcome = self.carry_out(request.by.clone(), Decision::event(event), request.leaves);
+        if let (Outcome::Refused(refusal), Some((equipment, terminal))) = (outcome, subject) {
+            let (alarm, detail) = (
+                AlarmKey::Refused(terminal),
+                format!("a report about {equipment} was not kept: {}", refusal.detail),
+            );
+            self.log_beside(request, Event::AlarmRaised { alarm, detail });
+        }
+    }
+
+    pub(super) fn known<'a>(&self, case: &'a Inspection) -> Known<'a> {
+        let examinations = case.targeting.examinations.iter();
+        Known {
+            declarations: case.each_declaration(),
+            reports: &case.reports,
+            customs_seals: examinations.map(|one| one.examination.new_seal.as_str()).collect(),
+            judged: !is_changeable(case),
+            selective: self.policy().is_some_and(|(_, policy)| policy.selection.is_some()),
+        }
+    }
+
+    pub(super) fn response_to(&self, difference: Difference) -> Response {
+        self.policy().map_or(difference.default_response(), |(_, policy)| {
+            policy.response_to(difference)
+        })
+    }
+
+    /// The findings that the table of differences gives, those that stop first. `late`: the goods were already judged.
+    pub(super) fn findings_for(&self, found: Vec<Found>, late: bool) -> Vec<Finding> {
+        let (mut stops, mut notes) = (Vec::new(), Vec::new());
+        for Found {
+            kind, observed, detail, ..
+        } in found
+        {
+            let stopping = self.response_to(kind) == Response::Stop;
+            if !stopping || kind.default_response() != Response::Stop {
+                notes.push(Finding::new(kind.code(), kind.as_str(), &detail));
+            }
+            let code = match (observed, late) {
+                (true, _) => FindingCode::PlanDiffers,
+                (false, true) => FindingCode::GoodsLate,
+                (false, false) => FindingCode::GoodsDiffer,
+            };
+            stops.extend(stopping.then(|| Finding::new(code, "manifest", detail)));
+        }
+        [stops, notes].concat()
+    }
+
+    /// Whether the table of differences lets one document take the place of another without an officer.
+    pub(super) fn only_corrects(&self, new: &PackedManifest, old: &PackedManifest) -> bool {
+        let known = Known {
+            declarations: std::slice::from_ref(old),
+            selective: true,
+            ..Known::default()
+        };
+        self.reconciles()
+            && known
+                .revise(Some(new), Some(0))
+                .iter()
+                .all(|one| self.response_to(one.kind) != Response::Stop)
+    }
+
+    /// The findings about a document's unread text. That an officer has read the same place in another document does not count.
+    pub(super) fn unread_in(
+        &self,
+        case: &Inspection,
+        document: Option<&PackedManifest>,
+        of_document: &[Finding],
+    ) -> Vec<Finding> {
+        let digest = |one: &PackedManifest| one.document.as_ref().map(|document| document.digest);
+        let distinguished = |finding: Finding| {
+            let was_read = self.reconciles() && self.is_revocable(case) && case.findings.contains(&finding);
+            match document.filter(|_| was_read).and_then(digest) {
+                Some(new) if case.documents().all(|one| digest(one) != Some(new)) => {
+                    let detail = format!("in document {:.12}: {}", new.to_string(), finding.detail);
+                    Finding::new(finding.code, finding.field, detail)
+                }
+                _ => finding,
+            }
+        };
+        unread_text(of_document).map(distinguished).collect()
+    }
+
+    /// The event that adds findings to an open inspection, and revokes its release if one needs a review; none if all are known.
+    fn learn(&self, case: &Inspection, mut findings: Vec<Finding>) -> Option<Event> {
+        findings.retain(|one| !case.findings.contains(one));
+        let revokes = self.is_revocable(case) && findings.iter().any(needs_review);
+        self.limit_findings(case, &mut findings);
+        let (inspection, equipment) = (case.no, case.equipment.clone());
+        match revokes {
+            true => Some(Event::Disputed {
+                inspection,
+                equipment,
+                findings,
+            }),
+            false if findings.is_empty() => None,
+            false => Some(Event::AnnouncedAgain {
+                inspection,
+                equipment,
+                findings,
+            }),
+        }
+    }
+
+    /// The events that keep a report with an open visit. `news` are the findings that it has brought.
+    fn keep(&self, case: &Inspection, report: Report, news: &[Finding]) -> Vec<Event> {
+        if case.reports.len() >= REPORTS_MAX && !report.kind.is_exit() {
+            let detail = format!(
+                "it has more than {REPORTS_MAX} reports, and that of {} was not screened",
+                self.number
+            );
+            let stop = self.learn(case, vec![Finding::new(FindingCode::TextUnread, "reports", detail)]);
+            return stop
+                .into_iter()
+                .chain([reported(None, &case.equipment, report)])
+                .collect();
+        }
+        let asks = |one: &Finding| {
+            one.field
+                .parse()
+                .is_ok_and(|kind| self.response_to(kind) == Response::SelectAgain)
+        };
+        vec![Event::Reported {
+            inspection: Some(case.no).filter(|_| case.reports.len() < 2 * REPORTS_MAX),
+            equipment: case.equipment.clone(),
+            selects_again: !report.kind.is_exit() && self.may_select_again(case) && news.iter().any(asks),
+            report: Arc::new(report),
+        }]
+    }
+
+    pub(super) fn may_select_again(&self, case: &Inspection) -> bool {
+        is_changeable(case) && case.targeting.selection.is_some() && self.reconciles()
+    }
+
+    pub(super) fn evolve_reconciliation(&mut self, spot: Spot, actor: &Actor, event: Event) {
+        match event {
+            Event::Reported {
+                inspection: Some(no),
+                ref equipment,
+                ref report,
+                ..
+            } => {
+                if self.cases.get(no).is_some() {
+                    self.follow(spot, no, actor, event);
+                    self.recheck_agency_holds(no);
+                } else if let Actor::External { source, .. } = actor {
+                    let (report, source) = (Arc::clone(report), source.clone());
+                    self.history.add_report(
+                        equipment,
+                        no,
+                        RecordedReport {
+                            report,
+                            source,
+                            at: spot.at,
+                        },
+                        REPORTS_MAX,
+                    );
+                }
+            }
+            Event::Reported { .. } => {}
+            Event::StandingPermitSet {
+                from,
+                to,
+                within_ms,
+                reason,
+            } => self.evolve_standing_permit(spot, actor, (from, to), within_ms, reason),
+            Event::WithdrawalRequested { cause, reason, ends } => self.request_withdrawal(actor, cause, reason, ends),
+            Event::CauseWithdrawn { cause, .. } => self.evolve_withdrawal(cause),
+            Event::CauseRemoved { inspection, .. } => self.follow(spot, inspection, actor, event),
+            Event::DeliveryConfirmed { terminal, log_size } => self.evolve_delivery(terminal, log_size),
+            events_outside!(Reconciliation) => {}
+        }
+    }
+}
+
+/// The event for a report about an ended visit, or about none.
+fn reported(inspection: Option<InspectionNo>, equipment: &EquipmentId, report: Report) -> Event {
+    Event::Reported {
+        inspection,
+        equipment: equipment.clone(),
+        report: Arc::new(report),
+        selects_again: false,
+    }
+}
+
+/// Whether a document says nothing that a known one does not.
+fn repeats(new: &PackedManifest, known: &PackedManifest) -> bool {
+    new == known || (new.same_cargo(known) && new.parties == known.parties && new.routing == known.routing)
+}

@@ -1,0 +1,101 @@
+//! Whether revoked releases have reached the terminals that have an EDI gateway.
+
+use imbl::{OrdMap, Vector};
+
+use crate::base::codec::canonical;
+use crate::base::id::{EntryNo, TerminalId, Timestamp};
+use crate::base::refusal::{Refusal, RefusalReason};
+use crate::cluster::alarm::AlarmKey;
+use crate::freight::equipment::EquipmentId;
+use crate::ledger::validation::refuse;
+use crate::ledger::{Decision, Ledger};
+use crate::log::event::Event;
+use crate::log::outcome::Answer;
+use crate::log::transitions::Spot;
+
+/// A hold has to reach its terminal within this time, in milliseconds: 5 minutes.
+const DELIVERY_MS: u64 = 5 * 60 * 1000;
+/// The most holds that are remembered for one terminal: the oldest, and the latest.
+const PENDING_MAX: usize = 1000;
+const TERMINALS_MAX: usize = 1000;
+
+/// For each terminal whose gateway has ever confirmed a delivery, the holds since, oldest first.
+pub(super) type Deliveries = OrdMap<TerminalId, Vector<Pending>>;
+
+#[derive(Debug, Clone, PartialEq)]
+pub(super) struct Pending {
+    entry: EntryNo,
+    at: Timestamp,
+    equipment: EquipmentId,
+}
+
+canonical!(struct Pending { entry, at, equipment });
+
+impl Ledger {
+    /// Whether a confirmation would change anything, so that a node need not propose the others.
+    pub fn awaits_delivery(&self, terminal: &TerminalId, log_size: u64) -> bool {
+        let pending = self.reconciliation.deliveries.get(terminal);
+        pending.is_none_or(|all| all.front().is_some_and(|first| first.entry.0 < log_size))
+    }
+
+    pub(in crate::ledger) fn confirm_delivery(
+        &self,
+        terminal: TerminalId,
+        log_size: Option<u64>,
+    ) -> Result<Decision, Refusal> {
+        let deliveries = &self.reconciliation.deliveries;
+        match (log_size, deliveries.contains_key(&terminal)) {
+            (None, false) => refuse(
+                RefusalReason::InvalidArgument,
+                "terminal",
+                format!("no gateway has sent statuses to {terminal}"),
+            ),
+            (Some(_), false) if deliveries.len() >= TERMINALS_MAX => refuse(
+                RefusalReason::TooMany,
+                "terminal",
+                format!("{TERMINALS_MAX} terminals have a gateway; retire one first"),
+            ),
+            (Some(size), _) if !self.awaits_delivery(&terminal, size) => Decision::nothing_new(Answer::Done),
+            _ => Decision::event(Event::DeliveryConfirmed { terminal, log_size }),
+        }
+    }
+
+    pub(super) fn evolve_delivery(&mut self, terminal: TerminalId, log_size: Option<u64>) {
+        let deliveries = &mut self.reconciliation.deliveries;
+        match log_size {
+            Some(size) => {
+                let pending = deliveries.entry(terminal).or_default();
+                while pending.front().is_some_and(|first| first.entry.0 < size) {
+                    pending.pop_front();
+                }
+            }
+            None => drop(deliveries.remove(&terminal)),
+        }
+    }
+
+    pub(in crate::ledger) fn expect_delivery(&mut self, spot: Spot, terminal: &TerminalId, equipment: EquipmentId) {
+        if let Some(pending) = self.reconciliation.deliveries.get_mut(terminal) {
+            if pending.len() >= PENDING_MAX {
+                pending.pop_back();
+            }
+            pending.push_back(Pending {
+                entry: spot.entry,
+                at: spot.at,
+                equipment,
+            });
+        }
+    }
+
+    /// The alarms about holds that are overdue at `now`.
+    pub(crate) fn undelivered(&self, now: Timestamp) -> impl Iterator<Item = (AlarmKey, String)> {
+        self.reconciliation.deliveries.iter().filter_map(move |(terminal, pending)| {
+            pending.front().filter(|first| now.millis_since(first.at) > DELIVERY_MS)?;
+            let first = Vec::from_iter(pending.iter().take(5).map(|one| one.equipment.as_str())).join(", ");
+            let detail = format!(
+                "{terminal} has not been told of holds and revoked releases ({}, beginning with {first}); call the terminal, and check its EDI gateway",
+                pending.len()
+            );
+            Some((AlarmKey::Undelivered(terminal.clone()), detail))
+        })
+    }
+}

@@ -1,0 +1,268 @@
+//! Reports that come after their visit has ended. They release nothing, and what would have stopped the container raises an alarm.
+
+use super::declarations::revised_by;
+use super::{Request, repeats, reported};
+use crate::base::finding::{Finding, FindingCode, is_exercise};
+use crate::base::id::{EntryNo, InspectionNo, RuleNo, SourceId, Timestamp};
+use crate::cluster::alarm::AlarmKey;
+use crate::freight::consignments::{as_one_load, own_bills};
+use crate::freight::declarations::{are_other_consignments, says_nothing};
+use crate::freight::document::DocumentKind;
+use crate::freight::equipment::EquipmentId;
+use crate::freight::manifest::packed::PackedManifest;
+use crate::freight::manifest::{Announcement, Manifest};
+use crate::freight::routing::{Routing, VesselCall};
+use crate::ledger::announcements::{reference, unread_text};
+use crate::ledger::documents::is_revision_of;
+use crate::ledger::visits::Ended;
+use crate::ledger::{Decision, Ledger};
+use crate::log::command::{ExternalBody, Revision, TargetingCommand, VisitCommand};
+use crate::log::event::Event;
+use crate::log::outcome::{Answer, Outcome};
+use crate::log::transitions::Spot;
+use crate::screening::comparison::{Known, is_plan};
+use crate::screening::gate::needs_review;
+use crate::screening::inspection::{Inspection, Stage};
+use crate::screening::report::{RecordedReport, Report, ReportKind};
+use crate::screening::targeting::Evaluation;
+use crate::screening::visit::{StopKey, StopTarget};
+
+/// A report's local time may be this far behind log time if the port's time zone is not set: 12 hours, in milliseconds.
+pub(super) const ZONE_MS: u64 = 12 * 3600 * 1000;
+
+impl Ended {
+    /// The report of its departure.
+    pub(super) fn exit(&self) -> Option<&RecordedReport> {
+        let mut exits = self.reports.iter().filter(|one| one.report.kind.is_exit());
+        let last_in_time = exits.clone().rfind(|one| one.at == self.at);
+        last_in_time.or_else(|| exits.find(|one| one.at > self.at))
+    }
+
+    /// Whether a move was before its departure; none if the times do not tell.
+    pub(super) fn includes(&self, moved_at: Option<Timestamp>) -> Option<bool> {
+        let moved_at = moved_at?;
+        match self.exit().and_then(|exit| exit.report.moved_at()) {
+            Some(left_at) => (moved_at != left_at).then_some(moved_at < left_at),
+            None if moved_at > self.at => Some(false),
+            None => (self.was_reported && self.at.millis_since(moved_at) > ZONE_MS).then_some(true),
+        }
+    }
+
+    fn documents(&self) -> impl Iterator<Item = &PackedManifest> {
+        self.declarations.iter().chain(accepted(&self.reports))
+    }
+}
+
+impl Ledger {
+    /// The ended visit that a document or an arrival names, by its event time, or else its call, bill or reference. If the open visit
+    /// fits too, that one counts.
+    pub(super) fn ended_visit_of(&self, equipment: &EquipmentId, report: &Report) -> Option<Ended> {
+        let new = &report.content;
+        let fits_open = || {
+            let open = self.open_inspection(equipment);
+            open.is_some_and(|case| {
+                names(
+                    new,
+                    &case.routing(),
+                    case.each_declaration().iter().chain(accepted(&case.reports)),
+                )
+            })
+        };
+        self.ended_visits(equipment).find(|visit| {
+            visit.includes(report.moved_at()).unwrap_or_else(|| {
+                // A container that left by land may come back for the same call.
+                let has_sailed = visit.exit().is_some_and(|exit| exit.report.kind == ReportKind::Loading);
+                let may_return = !has_sailed
+                    && (report.kind == ReportKind::GateIn || (visit.exit().is_some() && new.routing.is_outbound()));
+                !may_return && names(new, &visit.routing, visit.documents()) && !fits_open()
+            })
+        })
+    }
+
+    /// Whether an announcement is about an ended visit at its own terminal, wherever the container is now.
+    pub(in crate::ledger) fn is_filed_late(&self, announcement: &Announcement) -> bool {
+        let ended = || self.ended_visit_of(&announcement.equipment, &Report::of(announcement));
+        self.reconciles()
+            && !is_exercise(&announcement.findings)
+            && ended().is_some_and(|visit| visit.may_be_at(&announcement.terminal))
+    }
+
+    /// Keeps a report with an ended visit, and raises the `late` alarm if it would have stopped the container.
+    pub(super) fn file_late(
+        &mut self,
+        request: &mut Request<'_>,
+        visit: &Ended,
+        report: Report,
+        revision: Revision,
+        of_document: &[Finding],
+    ) -> Outcome {
+        let (inspection, equipment, new) = (visit.inspection, &visit.equipment, &report.content);
+        let answer = match report.kind.is_exit() {
+            true => Answer::Exit {
+                inspection: Some(inspection),
+                free: true,
+            },
+            false => Answer::Announced {
+                inspection,
+                known: true,
+                stage: Stage::Departed,
+                findings: Vec::new(),
+                unchanged: Vec::new(),
+            },
+        };
+        let digest = |one: &PackedManifest| one.document.as_ref().map(|document| document.digest);
+        let is_read = visit.documents().any(|known| digest(known) == digest(new));
+        let unread = unread_text(of_document).next().filter(|_| !is_read);
+        let is_first_exit = report.kind.is_exit() && visit.exit().is_none();
+        if unread.is_none() && !is_first_exit && visit.documents().any(|known| repeats(new, known)) {
+            return self.carry_out(request.by.clone(), Decision::nothing_new(answer), request.leaves);
+        }
+        let cause = self.objection(visit, &report, revision, request.source);
+        let cause = cause.or(unread.map(|_| "a document with unread text".to_owned()));
+        let event = reported(Some(inspection), equipment, report);
+        let outcome = self.carry_out(request.by.clone(), Decision::answered(event, answer), request.leaves);
+        let alarm = AlarmKey::Late(equipment.clone());
+        let detail = cause.map(|what| format!("{what} arrived after {equipment} had left; see {inspection}"));
+        if let Some(detail) = detail.filter(|detail| self.is_new_cause(&alarm, detail)) {
+            self.log_after(request, Event::AlarmRaised { alarm, detail });
+        }
+        outcome
+    }
+
+    /// Why a late report would have stopped its container. The leader screens it against the watch lists.
+    fn objection(&self, visit: &Ended, report: &Report, revision: Revision, source: &SourceId) -> Option<String> {
+        let (new, all) = (&report.content, &visit.declarations);
+        let known = Known {
+            declarations: all,
+            reports: &visit.reports,
+            judged: true,
+            selective: true,
+            ..Known::default()
+        };
+        let peers = || {
+            (0..)
+                .zip(all)
+                .filter(|(_, old)| DocumentKind::of(old) == DocumentKind::of(new))
+        };
+        let is_same_lot = |old: &PackedManifest| {
+            own_bills(old) == own_bills(new)
+                && !are_other_consignments(old, new)
+                && (old.same_cargo(new) || !new.routing.bills.is_empty())
+        };
+        let version = peers()
+            .find(|(_, old)| is_version(old, new))
+            .or_else(|| peers().find(|(_, old)| is_same_lot(old)));
+        let found = match version {
+            _ if is_plan(new) || says_nothing(new) => known.report(new, None, source.as_str()),
+            Some((at, old)) => known.revise(Some(&revised_by(old, new.clone(), revision)), Some(at)),
+            None => known.revise(Some(new), None),
+        };
+        if let Some(finding) = self.findings_for(found, true).into_iter().find(needs_review) {
+            return Some(format!("a contradicting document ({})", finding.detail));
+        }
+        let spot = Spot {
+            entry: EntryNo(0),
+            number: self.number,
+            at: self.now,
+        };
+        let announcement = bare_announcement(visit, report, as_one_load(all));
+        let mut case = Inspection::opened(spot, visit.inspection, source.clone(), announcement, Vec::new());
+        (case.declarations, case.reports) = (all.clone(), visit.reports.clone());
+        let (bills, rules) = (case.possible_bills(), self.matching_rules(&case));
+        case.reports.push(RecordedReport {
+            report: report.clone().into(),
+            source: source.clone(),
+            at: self.now,
+        });
+        case.manifest = as_one_load(&[all.as_slice(), std::slice::from_ref(new)].concat());
+        case.manifest.gross_mass_g = as_one_load(all).declared_mass_g();
+        if let Some(key) = case
+            .possible_bills()
+            .difference(&bills)
+            .find_map(|bill| self.holds_on_bill(bill).next())
+        {
+            return Some(format!("a document that falls under the {key}"));
+        }
+        let rule = self
+            .matching_rules(&case)
+            .into_iter()
+            .find(|rule| !rules.contains(rule))?;
+        Some(format!("a document that matches {rule}"))
+    }
+
+    pub(super) fn matching_rules(&self, case: &Inspection) -> Vec<RuleNo> {
+        let active = self.rules().filter(|(_, rule)| rule.is_active(self.now));
+        let matching = active.filter(|(_, rule)| rule.spec.condition.evaluate(case) == Evaluation::Match);
+        matching.map(|(no, _)| no).collect()
+    }
+
+    /// A hold within a day of a reported exit opens a visit, so that the terminal is told: the report may have been a mistake.
+    pub(super) fn reopen_for_hold(&self, body: &ExternalBody) -> Option<Event> {
+        let (ExternalBody::Targeting(TargetingCommand::PlaceHold { equipment, .. })
+        | ExternalBody::Visit(VisitCommand::PlaceStop {
+            key: StopKey {
+                target: StopTarget::Container(equipment),
+                ..
+            },
+            ..
+        })) = body
+        else {
+            return None;
+        };
+        let no = self
+            .recent_departure(equipment)
+            .filter(|_| self.open_inspection(equipment).is_none())?;
+        let visit = self.ended_visits(equipment).find(|visit| visit.inspection == no)?;
+        let routing = Routing {
+            arrived: None,
+            full: false,
+            ..visit.routing.clone()
+        };
+        let manifest = Manifest {
+            routing,
+            ..Manifest::default()
+        };
+        let detail = format!("it was put on hold after the exit that ended {no}; if it has left, close this visit");
+        Some(Event::Announced {
+            inspection: InspectionNo(self.number.0),
+            announcement: bare_announcement(&visit, &visit.exit()?.report, manifest.into()),
+            findings: vec![Finding::new(FindingCode::PlanDiffers, "visit", detail)],
+        })
+    }
+}
+
+fn bare_announcement(visit: &Ended, report: &Report, manifest: PackedManifest) -> Announcement {
+    Announcement {
+        equipment: visit.equipment.clone(),
+        terminal: report.terminal.clone(),
+        ready_at: None,
+        due_at: None,
+        priority: 0,
+        manifest,
+        findings: Vec::new(),
+    }
+}
+
+fn accepted(reports: &[RecordedReport]) -> impl Iterator<Item = &PackedManifest> {
+    let all = reports.iter().map(|one| &*one.report);
+    all.filter(|one| !matches!(one.kind, ReportKind::Elsewhere | ReportKind::Refused))
+        .map(|one| &one.content)
+}
+
+fn is_version(old: &PackedManifest, new: &PackedManifest) -> bool {
+    reference(new).is_some_and(|wanted| reference(old) == Some(wanted) || is_revision_of(old, new))
+}
+
+/// Whether a document names a visit: by a voyage, or, if no call tells them apart, by a bill or its reference.
+fn names<'a>(new: &PackedManifest, routing: &Routing, documents: impl Iterator<Item = &'a PackedManifest>) -> bool {
+    let (own, documents) = (&new.routing, Vec::from_iter(documents));
+    let routings = || documents.iter().map(|one| &one.routing).chain([routing]);
+    let is_same = |one: &Option<VesselCall>, other: &Option<VesselCall>| {
+        let both = one.as_ref().zip(other.as_ref());
+        both.is_some_and(|(one, other)| !one.voyage.is_empty() && !other.voyage.is_empty() && one.may_be(other))
+    };
+    let is_next_leg = own.call().is_some() && routing.call().is_some() && routing.same_call(own) != Some(true);
+    routings().any(|known| is_same(&known.inbound, &own.inbound) || is_same(&known.outbound, &own.outbound))
+        || (!is_next_leg
+            && (routings().any(|known| known.shares_bill(own)) || documents.iter().any(|old| is_version(old, new))))
+}

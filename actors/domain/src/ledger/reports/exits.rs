@@ -1,0 +1,341 @@
+//! Reports that cannot open a visit: gate-outs, loadings, moves in other ports, and refused documents.
+
+use std::sync::Arc;
+
+use super::ended::ZONE_MS;
+use super::{Request, repeats, reported};
+use crate::base::finding::Finding;
+use crate::base::id::{Digest, Principal, TerminalId, Timestamp};
+use crate::base::refusal::{Refusal, RefusalReason};
+use crate::cluster::alarm::AlarmKey;
+use crate::freight::equipment::EquipmentId;
+use crate::freight::manifest::{FINDINGS_MAX, TEXT_MAX};
+use crate::freight::routing::{Direction, search_key};
+use crate::ledger::announcements::reference;
+use crate::ledger::documents::earlier_version;
+use crate::ledger::exits::SEEN_AGAIN_MS;
+use crate::ledger::validation::{check_reason, invalid};
+use crate::ledger::visits::Ended;
+use crate::ledger::{ANSWERS_KEPT_MS, Decision, Ledger};
+use crate::log::command::{ReportCommand, Revision};
+use crate::log::event::{Actor, Event};
+use crate::log::outcome::{Answer, Outcome};
+use crate::screening::comparison::{Found, is_really_empty};
+use crate::screening::inspection::Inspection;
+use crate::screening::policy::Difference;
+use crate::screening::report::{RecordedReport, Report, ReportKind};
+
+/// Two systems give one move times that are this far apart, in milliseconds.
+const SAME_MOVE_MS: u64 = 5 * 60 * 1000;
+
+impl Ledger {
+    pub(super) fn apply_report(&mut self, request: &mut Request<'_>, mut command: ReportCommand) -> Outcome {
+        if let Err(error) = command.report.content.check() {
+            return Outcome::Refused(invalid("report", &error));
+        } else if command.report.remark.len() > TEXT_MAX || command.findings.len() > FINDINGS_MAX {
+            let why = format!("its remark has more than {TEXT_MAX} bytes, or it has more than {FINDINGS_MAX} findings");
+            return Outcome::Refused(Refusal::new(RefusalReason::TooMany, "report", why));
+        }
+        command.report.content = command.report.content.sealed();
+        if command.report.kind.is_exit() {
+            return self.apply_exit(request, command);
+        }
+        let ReportCommand { equipment, report, .. } = command;
+        let ended = self.ended_visit_of(&equipment, &report);
+        if let Some(visit) = ended.filter(|_| report.kind == ReportKind::Refused) {
+            return self.file_late(request, &visit, report, Revision::Change, &[]);
+        }
+        let mut answer = Answer::Done;
+        let open = self.real_visit(&equipment);
+        match open
+            .filter(|case| report.kind == ReportKind::Refused || !self.is_of_other_terminal(request.principal, case))
+        {
+            None => self.log_before(request, reported(None, &equipment, report)),
+            Some(case) => {
+                let mut found = Vec::new();
+                if report.kind == ReportKind::Refused {
+                    let version = earlier_version(&case, &report.content).map(|at| &case.each_declaration()[at]);
+                    found = self.known(&case).report(&report.content, version, "a refused document");
+                    found.push(Found::observed(
+                        Difference::Refused,
+                        format!("a document was refused: {}", report.remark),
+                    ));
+                }
+                answer = Answer::Inspection {
+                    inspection: case.no,
+                    known: true,
+                };
+                if case.reports.last().is_none_or(|last| *last.report != report) {
+                    self.record(request, &case, report, self.findings_for(found, false));
+                }
+            }
+        }
+        self.carry_out(request.by.clone(), Decision::nothing_new(answer), request.leaves)
+    }
+
+    /// Shows customs that a document was refused, in whole or in part.
+    pub(in crate::ledger) fn note_refusal(
+        &self,
+        by: &Principal,
+        terminal: TerminalId,
+        document: Digest,
+        what: &str,
+    ) -> Result<Decision, Refusal> {
+        check_reason(what)?;
+        let (alarm, detail) = (
+            AlarmKey::Refused(terminal),
+            format!("document {document} of {by} was refused: {what}"),
+        );
+        let event = self
+            .is_new_cause(&alarm, &detail)
+            .then_some(Event::AlarmRaised { alarm, detail });
+        Ok(Decision {
+            event,
+            answer: Answer::Done,
+        })
+    }
+
+    fn real_visit(&self, equipment: &EquipmentId) -> Option<Arc<Inspection>> {
+        self.open_inspection(equipment)
+            .filter(|case| !case.is_simulated())
+            .cloned()
+    }
+
+    /// Logs a report with its findings. Those are the cluster's, so the sender does not become a source of the visit.
+    fn record(&mut self, request: &mut Request<'_>, case: &Inspection, report: Report, findings: Vec<Finding>) {
+        for event in self.keep(case, report, &findings) {
+            self.log_before(request, event);
+        }
+        if let Some(event) = self.cases.get(case.no).and_then(|case| self.learn(case, findings)) {
+            self.carry_out(Actor::Cluster, Decision::event(event), request.leaves);
+            self.take_number();
+        }
+    }
+
+    fn apply_exit(&mut self, request: &mut Request<'_>, command: ReportCommand) -> Outcome {
+        let ReportCommand {
+            equipment,
+            report,
+            collector,
+            findings,
+        } = command;
+        let (by, latest) = (request.principal, report.moved_at().map(|at| at.plus_millis(ZONE_MS)));
+        let ended = self
+            .ended_visits(&equipment)
+            .find(|visit| self.is_exit_of(visit, &report));
+        if let Some(event) = self.lapse_if_left(&equipment, latest).filter(|_| ended.is_none()) {
+            self.log_before(request, event);
+        }
+        let open = self
+            .real_visit(&equipment)
+            .filter(|case| ended.is_none() && !self.precedes(case, &report));
+        if let Some(mut event) = self.collected(by, &equipment, &collector) {
+            if let (Event::Collected { inspection, .. }, None) = (&mut event, &open) {
+                *inspection = ended.as_ref().map(|visit| visit.inspection);
+            }
+            self.log_before(request, event);
+        }
+        let gate = report.remark.clone();
+        let decision = match (ended, open) {
+            (Some(visit), _) => return self.file_late(request, &visit, report, Revision::Original, &findings),
+            (None, None) => {
+                let decision = self.exit_without_visit(&equipment, &report);
+                self.log_before(request, reported(None, &equipment, report));
+                decision
+            }
+            (None, Some(case)) if self.is_transfer(&case, &report) => {
+                self.compare_exit(request, &case, report, &findings, true);
+                Decision::nothing_new(Answer::Moving { inspection: case.no })
+            }
+            (None, Some(case)) if self.is_of_other_terminal(by, &case) => {
+                self.log_before(request, reported(None, &equipment, report));
+                self.record_exit(by, equipment, gate)
+            }
+            (None, Some(case)) => {
+                let by_land = report.kind == ReportKind::GateOut;
+                let permit = self.permit_under_standing(&case, None).filter(|_| by_land);
+                let is_permitted = permit.is_some() || case.visit.valid_permit(self.now).is_some();
+                permit.into_iter().for_each(|event| self.log_before(request, event));
+                self.compare_exit(request, &case, report, &findings, is_permitted);
+                self.decide_exit(by, equipment, gate, by_land)
+            }
+        };
+        self.carry_out(request.by.clone(), decision, request.leaves)
+    }
+
+    /// Whether an exit is the one that ended a visit, or an earlier one of that visit.
+    fn is_exit_of(&self, visit: &Ended, report: &Report) -> bool {
+        let open = self.real_visit(&visit.equipment);
+        let is_unclaimed = open.is_none() && !self.is_wanted(&visit.equipment);
+        let mut known = visit.reports.iter();
+        if known.any(|known| is_same_move(known, report, is_unclaimed.then_some(self.now))) {
+            return true;
+        } else if visit.exit().is_some() || !visit.may_be_at(&report.terminal) {
+            return false;
+        }
+        // A gate's own system, or the next arrival, has ended the visit before this report came.
+        match (report.moved_at(), open) {
+            (Some(at), Some(next)) => self.precedes(&next, report) || visit.at.millis_since(at) > ZONE_MS,
+            (Some(at), None) => at <= visit.at.plus_millis(if is_unclaimed { SEEN_AGAIN_MS } else { 0 }),
+            (None, _) => is_unclaimed && self.now.millis_since(visit.at) <= ANSWERS_KEPT_MS,
+        }
+    }
+
+    /// Whether a move was before a visit began, as when an exporter fetches the empty container.
+    pub(super) fn precedes(&self, case: &Inspection, report: &Report) -> bool {
+        let arrivals = case.documents().filter(|one| one.routing.arrived.is_some());
+        let arrived_at = arrivals.filter_map(|one| one.routing.details.moved_at).min();
+        if let Some((moved_at, arrived_at)) = report.moved_at().zip(arrived_at) {
+            return arrived_at.millis_since(moved_at) > SAME_MOVE_MS;
+        }
+        let is_old = report
+            .moved_at()
+            .is_some_and(|at| case.announced_at.millis_since(at) > ZONE_MS);
+        let is_booked = case.routing().direction == Some(Direction::Export) && report.kind != ReportKind::Loading;
+        is_really_empty(&report.content)
+            && !case.manifest.empty
+            && (is_old || (is_booked && !case.was_seen()))
+            && !self.is_wanted(&case.equipment)
+    }
+
+    /// The gate-out of a transfer can be reported after the arrival at its destination.
+    fn is_transfer(&self, case: &Inspection, report: &Report) -> bool {
+        let Some((at, origin)) = case
+            .visit
+            .transferred
+            .as_ref()
+            .filter(|_| report.kind == ReportKind::GateOut)
+        else {
+            return false;
+        };
+        let in_time = report
+            .moved_at()
+            .map_or(self.now.millis_since(*at) <= ANSWERS_KEPT_MS, |left_at| {
+                left_at <= at.plus_millis(SAME_MOVE_MS)
+            });
+        *origin == report.terminal && in_time
+    }
+
+    fn exit_without_visit(&self, equipment: &EquipmentId, report: &Report) -> Result<Decision, Refusal> {
+        if is_really_empty(&report.content) && !self.is_wanted(equipment) {
+            return Decision::nothing_new(Answer::Done);
+        }
+        let (alarm, gate) = (AlarmKey::Exit(equipment.clone()), report.remark.clone());
+        let event = match self.ended_visits(equipment).last() {
+            Some(Ended { inspection, .. }) => {
+                let detail =
+                    format!("{equipment} left again after {inspection} had ended, and was not announced; gate {gate}");
+                self.is_new_cause(&alarm, &detail)
+                    .then_some(Event::AlarmRaised { alarm, detail })
+            }
+            None => self
+                .is_new_cause(&alarm, "was never announced")
+                .then(|| Event::LeftUnreleased {
+                    inspection: None,
+                    equipment: equipment.clone(),
+                    gate,
+                }),
+        };
+        Ok(Decision {
+            event,
+            answer: Answer::Exit {
+                inspection: None,
+                free: false,
+            },
+        })
+    }
+
+    /// Keeps the report of an exit. What would have stopped the container revokes its release, so that the exit raises an alarm.
+    fn compare_exit(
+        &mut self,
+        request: &mut Request<'_>,
+        case: &Inspection,
+        report: Report,
+        of_document: &[Finding],
+        is_permitted: bool,
+    ) {
+        let (mut known, routing) = (self.known(case), case.routing());
+        known.judged = true;
+        let mut found = known.report(&report.content, None, request.source.as_str());
+        let by_land = report.kind == ReportKind::GateOut && !is_permitted && !case.manifest.empty;
+        match routing.direction.filter(|_| by_land) {
+            Some(Direction::Transhipment) => found.push(Found::observed(
+                Difference::Diversion,
+                "it is a transhipment, and left by land",
+            )),
+            Some(Direction::Export) => {
+                found.push(Found::observed(Difference::Route, "it is an export, and left by land"))
+            }
+            _ => {}
+        }
+        if self.is_shortlanded(case) {
+            found.push(
+                match case
+                    .reports
+                    .iter()
+                    .any(|one| one.report.kind == ReportKind::Shortlanded)
+                {
+                    true => Found::observed(Difference::Visit, "it left, and was reported as shortlanded"),
+                    false => Found::observed(
+                        Difference::Undischarged,
+                        "it left, and the discharge report of its call did not list it",
+                    ),
+                },
+            );
+        }
+        let mut findings = self.findings_for(found, true);
+        findings.extend(self.unread_in(case, Some(&report.content), of_document));
+        let rules = self.matching_rules(case);
+        self.record(request, case, report, findings);
+        // No selection follows an exit, so the rules are applied here.
+        let now = self
+            .cases
+            .get(case.no)
+            .map(|case| self.matching_rules(case))
+            .unwrap_or_default();
+        let selected = Vec::from_iter(case.targeting.selection.iter().flat_map(|one| one.rules()));
+        let (equipment, no) = (&case.equipment, case.no);
+        if let Some(rule) = now
+            .into_iter()
+            .find(|rule| !rules.contains(rule) && !selected.contains(rule))
+        {
+            let detail = format!("the report of the exit of {equipment} matches {rule}; see {no}");
+            self.log_before(
+                request,
+                Event::AlarmRaised {
+                    alarm: AlarmKey::Late(equipment.clone()),
+                    detail,
+                },
+            );
+        }
+    }
+
+    /// The cause of an alarm if a container leaves while nobody has looked at a refused document that names it.
+    pub(in crate::ledger) fn unnoticed_refusal(&self, case: &Inspection) -> Option<String> {
+        let alarm = AlarmKey::Refused(case.open_refusal()?.terminal.clone());
+        let is_unnoticed = self.alarms.get(&alarm).is_some_and(|one| one.acknowledged.is_none());
+        is_unnoticed.then(|| {
+            format!(
+                "{} has left, and a document that names it was refused; see {} and {alarm}",
+                case.equipment, case.no
+            )
+        })
+    }
+}
+
+/// Whether a report repeats or corrects a known exit. `now` is given if nothing waits for the container, so that a copy without a
+/// time can pass for a repetition.
+fn is_same_move(known: &RecordedReport, new: &Report, now: Option<Timestamp>) -> bool {
+    let old = &known.report;
+    let seals = |report: &Report| Vec::from_iter(report.content.seals.iter().map(|seal| search_key(seal)));
+    let (before, after) = (seals(old), seals(new));
+    let is_resealed = !before.is_empty() && !after.is_empty() && !after.iter().any(|seal| before.contains(seal));
+    let same_time = match old.moved_at().zip(new.moved_at()) {
+        Some((one, other)) => one.0.abs_diff(other.0) <= SAME_MOVE_MS,
+        None => now.is_some_and(|now| {
+            let is_copy = reference(&old.content) == reference(&new.content) && repeats(&new.content, &old.content);
+            is_copy || (old.content.same_cargo(&new.content) && now.millis_since(known.at) <= SEEN_AGAIN_MS)
+        }),
+    };
+    (old.kind, &old.terminal) == (new.kind, &new.terminal) && same_time && !is_resealed
+}

@@ -1,0 +1,191 @@
+//! Standing permits between two terminals, and the cancellation of permits that new facts have overtaken.
+
+use imbl::{OrdMap, OrdSet};
+
+use crate::base::codec::canonical;
+use crate::base::id::{InspectionNo, Principal, TerminalId, Timestamp};
+use crate::base::refusal::{Refusal, RefusalReason};
+use crate::freight::routing::{ArrivalMode, Direction};
+use crate::ledger::validation::{check_reason, refuse};
+use crate::ledger::{Decision, Ledger};
+use crate::log::command::{DocumentCommand, ExternalBody, VisitCommand};
+use crate::log::event::{Actor, Event};
+use crate::log::transitions::Spot;
+use crate::screening::gate::Blocker;
+use crate::screening::inspection::Inspection;
+use crate::screening::visit::TRANSIT_MAX_MS;
+
+/// The most standing permits.
+const PERMITS_MAX: usize = 1000;
+
+/// Lets transhipments and exports that no officer has to see move from one terminal to another.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct StandingPermit {
+    /// The transit time that is allowed, in milliseconds.
+    pub within_ms: u64,
+    /// The officer.
+    pub by: Principal,
+    /// When it was issued.
+    pub at: Timestamp,
+    /// Why.
+    pub reason: String,
+}
+
+canonical!(struct StandingPermit { within_ms, by, at, reason });
+
+#[derive(Debug, Clone, PartialEq, Default)]
+pub(super) struct Permits {
+    standing: OrdMap<(TerminalId, TerminalId), StandingPermit>,
+    /// The inspections whose unused permit has to be cancelled. Empty between commands.
+    overtaken: OrdSet<InspectionNo>,
+}
+
+canonical!(struct Permits { standing } besides { overtaken });
+
+impl Ledger {
+    /// The standing permits, by origin and destination.
+    pub fn standing_permits(&self) -> impl Iterator<Item = (&(TerminalId, TerminalId), &StandingPermit)> {
+        self.reconciliation.permits.standing.iter()
+    }
+
+    pub(in crate::ledger) fn set_standing_permit(
+        &self,
+        from: TerminalId,
+        to: TerminalId,
+        within_ms: Option<u64>,
+        reason: String,
+    ) -> Result<Decision, Refusal> {
+        check_reason(&reason)?;
+        let standing = &self.reconciliation.permits.standing;
+        let invalid = |field, why: String| refuse(RefusalReason::InvalidArgument, field, why);
+        match (within_ms, standing.contains_key(&(from.clone(), to.clone()))) {
+            _ if from == to => invalid("to", "a permit leads to another terminal".to_owned()),
+            (None, false) => invalid(
+                "to",
+                format!("there is no standing permit from {from} to {to}; see `permit ls`"),
+            ),
+            (Some(ms), _) if !(1..=TRANSIT_MAX_MS).contains(&ms) => invalid(
+                "within_ms",
+                "the transit time must be above 0 and at most 3 days".to_owned(),
+            ),
+            (Some(_), false) if standing.len() >= PERMITS_MAX => refuse(
+                RefusalReason::TooMany,
+                "",
+                format!("there are {PERMITS_MAX} standing permits; cancel one first"),
+            ),
+            _ => Decision::event(Event::StandingPermitSet {
+                from,
+                to,
+                within_ms,
+                reason,
+            }),
+        }
+    }
+
+    pub(super) fn evolve_standing_permit(
+        &mut self,
+        spot: Spot,
+        actor: &Actor,
+        way: (TerminalId, TerminalId),
+        within_ms: Option<u64>,
+        reason: String,
+    ) {
+        let standing = &mut self.reconciliation.permits.standing;
+        match (within_ms, actor) {
+            (Some(within_ms), Actor::External { principal, .. }) => standing.insert(
+                way,
+                StandingPermit {
+                    within_ms,
+                    by: principal.clone(),
+                    at: spot.at,
+                    reason,
+                },
+            ),
+            _ => standing.remove(&way),
+        };
+    }
+
+    /// The standing permit that covers a container, to this terminal or any. An import's gate-out is its departure, so it has none.
+    pub(in crate::ledger) fn standing_permit_for(
+        &self,
+        case: &Inspection,
+        to: Option<&TerminalId>,
+    ) -> Option<(&TerminalId, &StandingPermit)> {
+        let mut all = self.standing_permits();
+        let ((_, to), permit) = all.find(|((from, one), _)| *from == case.terminal && to.is_none_or(|to| to == one))?;
+        let sails = matches!(
+            case.routing().direction,
+            Some(Direction::Transhipment | Direction::Export)
+        );
+        let is_routine = self
+            .release_gate(case)
+            .iter()
+            .all(|one| matches!(one, Blocker::Screening | Blocker::Scan));
+        (sails && is_routine && !case.manifest.empty && case.stage.lane().is_none() && !case.is_simulated())
+            .then_some((to, permit))
+    }
+
+    /// The container's own permit under a standing one, unless it has one.
+    pub(super) fn permit_under_standing(&self, case: &Inspection, to: Option<&TerminalId>) -> Option<Event> {
+        let (to, permit) = self.standing_permit_for(case, to)?;
+        case.visit
+            .valid_permit(self.now)
+            .is_none()
+            .then(|| Event::MovePermitted {
+                inspection: case.no,
+                equipment: case.equipment.clone(),
+                destination: to.clone(),
+                within_ms: permit.within_ms,
+                returns: false,
+                reason: "standing permit".to_owned(),
+            })
+    }
+
+    /// The same for a gate's request. A gate-in may be reported before its gate-out.
+    pub(super) fn use_standing_permit(&self, by: &Principal, body: &ExternalBody) -> Option<Event> {
+        self.standing_permits().next()?;
+        let (equipment, to) = match body {
+            ExternalBody::RecordExit { equipment, .. }
+            | ExternalBody::Visit(VisitCommand::RecordExit { equipment, .. }) => (equipment, None),
+            ExternalBody::Visit(VisitCommand::RecordArrival {
+                equipment,
+                terminal,
+                mode: ArrivalMode::GateIn,
+            }) => (equipment, Some(terminal)),
+            ExternalBody::Announce(announcement)
+            | ExternalBody::Document(DocumentCommand::Declare { announcement, .. })
+                if announcement.manifest.routing().arrived == Some(ArrivalMode::GateIn) =>
+            {
+                (&announcement.equipment, Some(&announcement.terminal))
+            }
+            _ => return None,
+        };
+        let case = self.open_inspection(equipment)?;
+        self.permit_under_standing(case, to)
+            .filter(|_| to.is_some() || !self.is_of_other_terminal(by, case))
+    }
+
+    /// Marks an unused permit for cancellation: its issuer did not know of a new reason to keep the container.
+    pub(in crate::ledger) fn overtake_permit(&mut self, no: InspectionNo) {
+        self.reconciliation.permits.overtaken.insert(no);
+    }
+
+    pub(in crate::ledger) fn permit_entry_due(&mut self) -> Option<Event> {
+        while let Some(no) = self.reconciliation.permits.overtaken.get_min().copied() {
+            if let Some(case) = self
+                .cases
+                .get(no)
+                .filter(|case| case.visit.permit.is_some() && !case.visit.is_in_transit())
+            {
+                let reason = "there is a new reason to stop the container".to_owned();
+                return Some(Event::PermitCancelled {
+                    inspection: no,
+                    equipment: case.equipment.clone(),
+                    reason,
+                });
+            }
+            self.reconciliation.permits.overtaken.remove(&no);
+        }
+        None
+    }
+}

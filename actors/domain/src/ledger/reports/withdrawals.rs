@@ -1,0 +1,210 @@
+//! Two officers withdraw a wrong find or watch list once, with all that it stopped.
+
+use std::sync::Arc;
+
+use imbl::OrdMap;
+
+use crate::base::codec::canonical;
+use crate::base::id::{InspectionNo, ListName, Principal, Timestamp};
+use crate::base::refusal::{Refusal, RefusalReason};
+use crate::ledger::announcements::is_changeable;
+use crate::ledger::validation::{check_reason, refuse};
+use crate::ledger::{Decision, Ledger, LiftRequest};
+use crate::log::event::{Actor, Event};
+use crate::log::outcome::Answer;
+use crate::screening::gate::Blocker;
+use crate::screening::inspection::{Inspection, Stage};
+use crate::screening::ruling::WAITS_MS;
+use crate::screening::selection::{Channel, Controls, Ground, Selection};
+use crate::screening::visit::Cause;
+
+#[derive(Debug, Clone, PartialEq, Default)]
+pub(super) struct Withdrawals {
+    requests: OrdMap<Cause, LiftRequest>,
+    /// Until a list is imported again, or an inspection has another find.
+    withdrawn: OrdMap<Cause, ()>,
+}
+
+canonical!(struct Withdrawals { requests, withdrawn });
+
+impl Ledger {
+    /// The withdrawals that wait for a second officer.
+    pub fn withdrawal_requests(&self) -> impl Iterator<Item = (&Cause, &LiftRequest)> {
+        let all = self.reconciliation.withdrawals.requests.iter();
+        all.filter(|(_, request)| self.now < request.ends)
+    }
+
+    /// The open inspections that a find or list stops.
+    pub fn stopped_by(&self, cause: &Cause) -> impl Iterator<Item = &Arc<Inspection>> {
+        self.cases
+            .from(InspectionNo(0))
+            .filter(move |case| is_stopped_by(case, cause))
+    }
+
+    pub(in crate::ledger) fn withdraw_cause(
+        &self,
+        by: &Principal,
+        cause: Cause,
+        reason: String,
+    ) -> Result<Decision, Refusal> {
+        check_reason(&reason)?;
+        let is_in_force = match &cause {
+            Cause::List(name) => self
+                .check_unshared(name)
+                .map(|()| self.watch_lists().any(|one| one.list.name == *name))?,
+            Cause::Find(no) if self.cases.get(*no).is_some_and(|case| case.has_find()) => {
+                let why =
+                    format!("{no} still has its find; correct the examination record or reverse the seizure first");
+                return refuse(RefusalReason::WrongStage, "inspection", why);
+            }
+            Cause::Find(no) => self.stops.has_find_of(*no),
+        };
+        let stopped = self.stopped_by(&cause).count() as u64;
+        if !is_in_force && stopped == 0 {
+            return refuse(
+                RefusalReason::InvalidArgument,
+                "cause",
+                format!("{cause} is not in force, and stops no container"),
+            );
+        }
+        let Some((_, request)) = self.withdrawal_requests().find(|(one, _)| **one == cause) else {
+            let ends = self.now.plus_millis(WAITS_MS);
+            return Decision::answered(
+                Event::WithdrawalRequested { cause, reason, ends },
+                Answer::AwaitsOfficer,
+            );
+        };
+        if let Some(origin) = self.shared_origin(&request.by, by) {
+            let why = format!("{origin} made the request to withdraw {cause}; another officer has to approve it");
+            return refuse(RefusalReason::OwnRuling, "context.principal", why);
+        }
+        let (first, answer) = (
+            request.by.clone(),
+            Answer::Containers {
+                changed: stopped,
+                unchanged: 0,
+            },
+        );
+        Decision::answered(Event::CauseWithdrawn { cause, first, reason }, answer)
+    }
+
+    pub(super) fn request_withdrawal(&mut self, actor: &Actor, cause: Cause, reason: String, ends: Timestamp) {
+        if let Actor::External { principal, .. } = actor {
+            let current = self
+                .withdrawal_requests()
+                .map(|(cause, request)| (cause.clone(), request.clone()));
+            let request = LiftRequest {
+                by: principal.clone(),
+                reason,
+                ends,
+            };
+            self.reconciliation.withdrawals.requests = current.chain([(cause, request)]).collect();
+        }
+    }
+
+    pub(super) fn evolve_withdrawal(&mut self, cause: Cause) {
+        match &cause {
+            Cause::Find(no) => self.stops.forget_find(*no),
+            Cause::List(name) => self.forget_list(name),
+        }
+        self.recheck_agency_holds_where(|case| is_stopped_by(case, &cause));
+        self.reconciliation.withdrawals.requests.remove(&cause);
+        self.reconciliation.withdrawals.withdrawn.insert(cause, ());
+    }
+
+    /// A new find or list version ends its withdrawal, and any request for one.
+    pub(in crate::ledger) fn reinstate(&mut self, cause: &Cause) {
+        self.reconciliation.withdrawals.withdrawn.remove(cause);
+        self.reconciliation.withdrawals.requests.remove(cause);
+    }
+
+    /// A hit is raised once for each list name, so a true one in the corrected list would stay withdrawn.
+    pub(in crate::ledger) fn check_not_withdrawn(&self, name: &ListName) -> Result<(), Refusal> {
+        let mut selections = self
+            .cases
+            .from(InspectionNo(0))
+            .flat_map(|case| &case.targeting.selection);
+        if self.is_withdrawn(&Cause::List(name.clone()))
+            && selections.any(|one| one.hits().any(|hit| hit.list == *name))
+        {
+            let why = format!(
+                "{name} was withdrawn, and containers that it stopped are still in the port; import it under another name"
+            );
+            return refuse(RefusalReason::WrongStage, "name", why);
+        }
+        Ok(())
+    }
+
+    fn is_withdrawn(&self, cause: &Cause) -> bool {
+        self.reconciliation.withdrawals.withdrawn.contains_key(cause)
+    }
+
+    /// The entry that takes a withdrawn cause from an inspection.
+    pub(in crate::ledger) fn withdrawal_entry_for(&self, case: &Inspection) -> Option<Event> {
+        let mut withdrawn = self.reconciliation.withdrawals.withdrawn.keys();
+        let cause = withdrawn.find(|cause| is_stopped_by(case, cause))?.clone();
+        let selection = case
+            .targeting
+            .selection
+            .as_ref()
+            .filter(|_| matches!(cause, Cause::List(_)));
+        let controls = selection.and_then(|selection| self.controls_without_withdrawn(case, selection));
+        let mut after = case.clone();
+        after.remove_cause(&cause, controls.clone());
+        let (targeting, is_selected) = (
+            &after.targeting,
+            case.stage != Stage::Announced && !self.awaits_selection(case),
+        );
+        let stage = match &targeting.selection {
+            // Another find on its bills takes the place of this one.
+            _ if self.find_entry_for(&after).is_some() || !is_selected || case.awaited(self.now).is_some() => None,
+            Some(selection) if is_changeable(case) => {
+                let seen = case.passes.0 > 0 || !case.adjudications.is_empty() || targeting.found().is_some();
+                let held = targeting.examination_due || targeting.is_on_hold();
+                Some(self.first_stage(&after, selection.needs_lane(), targeting.review_due || seen, held))
+            }
+            _ => {
+                (self.release_gate(&after) == [Blocker::Decision] && self.was_approved(case)).then_some(Stage::Released)
+            }
+        };
+        Some(Event::CauseRemoved {
+            inspection: case.no,
+            equipment: case.equipment.clone(),
+            cause,
+            controls,
+            stage: stage.filter(|stage| *stage != case.stage),
+        })
+    }
+
+    /// The controls that the other grounds require; none if one of them may have asked for the document check too.
+    fn controls_without_withdrawn(&self, case: &Inspection, selection: &Selection) -> Option<Controls> {
+        let mut scan = case.stage.lane().is_some() || case.conclusion.is_some();
+        for ground in &selection.grounds {
+            match ground {
+                Ground::List(hit) if self.is_withdrawn(&Cause::List(hit.list.clone())) => {}
+                Ground::NotChecked(_) => {}
+                Ground::Everything | Ground::Budget | Ground::Random(_) | Ground::Risk(Channel::Scan) => scan = true,
+                _ => return None,
+            }
+        }
+        Some(Controls {
+            review: false,
+            scan: scan && selection.controls.scan,
+            ..selection.controls.clone()
+        })
+    }
+}
+
+fn is_stopped_by(case: &Inspection, cause: &Cause) -> bool {
+    match cause {
+        Cause::Find(no) => {
+            case.has_related_find()
+                && case
+                    .visit
+                    .related_find
+                    .as_ref()
+                    .is_some_and(|one| one.inspection == *no)
+        }
+        Cause::List(name) => case.open_hits().any(|hit| hit.list == *name),
+    }
+}

@@ -1,0 +1,57 @@
+//! The effect of reports and of withdrawn causes on an inspection.
+
+use std::sync::Arc;
+
+use super::Spot;
+use crate::log::event::{Actor, Event};
+use crate::screening::inspection::{Inspection, Stage};
+use crate::screening::report::RecordedReport;
+use crate::screening::selection::Controls;
+use crate::screening::visit::Cause;
+
+impl Inspection {
+    /// Other events change nothing.
+    pub(super) fn follow_reports(&mut self, spot: Spot, by: &Actor, event: Event) {
+        match (event, by) {
+            (
+                Event::Reported {
+                    report, selects_again, ..
+                },
+                Actor::External { source, .. },
+            ) => {
+                self.reports.push(RecordedReport {
+                    report,
+                    source: source.clone(),
+                    at: spot.at,
+                });
+                if selects_again {
+                    self.stage = Stage::Announced;
+                }
+            }
+            (
+                Event::CauseRemoved {
+                    cause, controls, stage, ..
+                },
+                _,
+            ) => {
+                self.remove_cause(&cause, controls);
+                self.stage = stage.unwrap_or(self.stage);
+            }
+            _ => {}
+        }
+    }
+
+    pub(crate) fn remove_cause(&mut self, cause: &Cause, controls: Option<Controls>) {
+        match cause {
+            Cause::Find(_) => self.visit.related_find = None,
+            Cause::List(name) => {
+                let hits = Vec::from_iter(self.open_hits().filter(|hit| hit.list == *name).map(|hit| hit.record));
+                self.targeting.dismissed.extend(hits);
+            }
+        }
+        if let Some((selection, controls)) = self.targeting.selection.as_mut().zip(controls) {
+            self.targeting.review_due &= controls.review;
+            Arc::make_mut(selection).controls = controls;
+        }
+    }
+}

@@ -1,0 +1,151 @@
+//! Whether goods are others than those that were known, or only corrected.
+
+use std::collections::BTreeSet;
+
+use crate::freight::declarations::{declares_goods, words};
+use crate::freight::document::DocumentKind;
+use crate::freight::manifest::packed::PackedManifest;
+use crate::freight::manifest::{GoodsItem, Manifest};
+use crate::screening::policy::Difference;
+
+/// Tobacco, chemicals, medicines, explosives and arms. In these HS chapters, two senders have to agree on the heading.
+const SENSITIVE_CHAPTERS: [&str; 6] = ["24", "28", "29", "30", "36", "93"];
+/// Shorter words differ by one letter, or are shared, by chance.
+const SIGNIFICANT_LETTERS: usize = 5;
+/// More new words than this are no slips, which also bounds the work.
+const RESPELLED_MAX: usize = 8;
+
+/// How descriptions are compared where there are no codes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Wording {
+    /// Every word has to be known: a sender revises its own text.
+    Same,
+    /// One word has to be known: the texts are by different senders.
+    Related,
+    /// Not at all: a scan will see the goods anyway.
+    Any,
+}
+
+/// The gravest difference between the goods of a new document and known ones.
+pub(super) fn changed(new: &Manifest, known: &Manifest, wording: Wording) -> Option<(Difference, String)> {
+    let codes = BTreeSet::from_iter(codes(known));
+    let vocabulary = BTreeSet::from_iter(known.goods.iter().flat_map(words));
+    let agrees = |code: &str, digits: usize| {
+        let same = |other: &&str| code.bytes().zip(other.bytes()).take(digits).all(|(a, b)| a == b);
+        codes.iter().any(same)
+    };
+    let mut respellings = 0..RESPELLED_MAX;
+    let mut kind_of = |item: &GoodsItem| {
+        let code = item.commodity_code.as_str();
+        if !code.is_empty() && !codes.is_empty() {
+            let kind = if agrees(code, 4) {
+                Difference::Correction
+            } else {
+                Difference::Goods
+            };
+            return (!agrees(code, usize::MAX)).then_some(kind);
+        }
+        let (shared, unknown): (Vec<_>, Vec<_>) = words(item).partition(|word| vocabulary.contains(word));
+        let mut is_respelled = |word: &String| {
+            word.bytes().all(|byte| byte.is_ascii_digit())
+                || (respellings.next().is_some() && vocabulary.iter().any(|known| is_spelling_of(word, known)))
+        };
+        match wording {
+            Wording::Any => None,
+            _ if vocabulary.is_empty() || (shared.is_empty() && unknown.is_empty()) => {
+                (wording == Wording::Related && !code.is_empty()).then_some(Difference::Goods)
+            }
+            _ if unknown.is_empty() => None,
+            Wording::Related if shared.iter().any(|word| word.len() >= SIGNIFICANT_LETTERS) => {
+                Some(Difference::Correction)
+            }
+            _ if unknown.iter().all(&mut is_respelled) => Some(Difference::Correction),
+            _ => Some(Difference::Goods),
+        }
+    };
+    let found = Vec::from_iter(new.goods.iter().filter_map(|item| Some((kind_of(item)?, item))));
+    let (gravest, first) = *found.iter().rev().max_by_key(|(kind, _)| *kind)?;
+    let each = found
+        .iter()
+        .filter(|(kind, item)| *kind == gravest && !item.commodity_code.is_empty());
+    let new_codes = BTreeSet::from_iter(each.map(|(_, item)| item.commodity_code.as_str()));
+    let what = match new_codes.is_empty() {
+        true => format!("{:?}, which it did not before", first.description.as_str()),
+        false => format!("goods of code {}", Vec::from_iter(new_codes).join(", ")),
+    };
+    Some((gravest, what))
+}
+
+fn codes(manifest: &Manifest) -> impl Iterator<Item = &str> {
+    let all = manifest.goods.iter().map(|item| item.commodity_code.as_str());
+    all.filter(|code| !code.is_empty())
+}
+
+/// Whether a word is a known one that was cut off, or has one letter added, dropped or changed.
+fn is_spelling_of(word: &str, known: &str) -> bool {
+    let (long, short) = (word.len().max(known.len()), word.len().min(known.len()));
+    let front = word.bytes().zip(known.bytes()).take_while(|(a, b)| a == b).count();
+    let back = word
+        .bytes()
+        .rev()
+        .zip(known.bytes().rev())
+        .take_while(|(a, b)| a == b)
+        .count();
+    known.starts_with(word) || (long >= SIGNIFICANT_LETTERS && (front + back).min(short) + 1 >= long)
+}
+
+/// What each declaration and each manifest of the way out says against the carrier's manifests, in words.
+///
+/// Carriers often code only the main goods, and loosely, so one shared HS chapter is agreement. Goods without a code may be any.
+pub(super) fn disagreements(all: &[PackedManifest]) -> impl Iterator<Item = String> {
+    all.iter().filter_map(|own| {
+        let is_declaration = match DocumentKind::of(own) {
+            DocumentKind::Declaration => true,
+            DocumentKind::CargoManifest if own.routing.is_outbound() => false,
+            _ => return None,
+        };
+        let describes_it = |other: &&PackedManifest| {
+            let (one, two) = (&own.routing, &other.routing);
+            DocumentKind::of(other) == DocumentKind::CargoManifest
+                && match is_declaration {
+                    true => one.bills.is_empty() || two.bills.is_empty() || one.shares_bill(two),
+                    false => two.inbound.is_some(),
+                }
+        };
+        let (carried, stated) = (classes(all.iter().filter(describes_it))?, classes([own].into_iter())?);
+        let agree = |one: &&str| {
+            stated
+                .iter()
+                .any(|other| one.starts_with(other) || other.starts_with(one))
+        };
+        (!carried.iter().any(agree)).then(|| {
+            let [carried, stated] = [&carried, &stated].map(|each| Vec::from_iter(each.iter().copied()).join(", "));
+            let other = if is_declaration {
+                "a declaration"
+            } else {
+                "the outbound manifest"
+            };
+            format!("the manifest has goods of HS {carried}, {other} of {stated}")
+        })
+    })
+}
+
+/// The chapters of the goods, or their headings in a sensitive chapter; none unless there are goods and all have a code.
+fn classes<'a>(documents: impl Iterator<Item = &'a PackedManifest>) -> Option<BTreeSet<&'a str>> {
+    let class = |item: &'a GoodsItem| {
+        let code = item.commodity_code.as_str();
+        let chapter = code.get(..2)?;
+        Some(
+            code.get(..4)
+                .filter(|_| SENSITIVE_CHAPTERS.contains(&chapter))
+                .unwrap_or(chapter),
+        )
+    };
+    let goods = documents.filter(|one| declares_goods(one)).flat_map(|one| &one.goods);
+    // An item that only carries a further UN number describes no goods of its own.
+    let named = goods.filter(|item| !item.commodity_code.is_empty() || !item.description.is_empty());
+    named
+        .map(class)
+        .collect::<Option<BTreeSet<_>>>()
+        .filter(|all| !all.is_empty())
+}

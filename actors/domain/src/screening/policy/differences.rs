@@ -1,0 +1,113 @@
+//! The table of differences: what a port does when a report differs from what it knew.
+
+use std::str::FromStr;
+
+use super::Policy;
+use crate::base::codec::canonical;
+use crate::base::finding::FindingCode;
+use crate::base::id::InvalidId;
+
+/// What follows from a difference. Holds, watch lists and rules test the new facts in any case.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Response {
+    /// A finding.
+    Note,
+    /// A finding, and the container is scored and selected again unless a lane or an officer has dealt with it.
+    SelectAgain,
+    /// An officer has to release the container. If it has left, an alarm is raised.
+    Stop,
+}
+
+canonical!(enum Response { 1 => Note, 2 => SelectAgain, 3 => Stop });
+
+impl Response {
+    /// The word in policy files and the API.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Note => "note",
+            Self::SelectAgain => "select_again",
+            Self::Stop => "stop",
+        }
+    }
+}
+
+impl FromStr for Response {
+    type Err = InvalidId;
+
+    fn from_str(text: &str) -> Result<Self, InvalidId> {
+        let mut all = [Self::Note, Self::SelectAgain, Self::Stop].into_iter();
+        all.find(|one| one.as_str() == text)
+            .ok_or_else(|| InvalidId::new("response", text, "expected note, select_again or stop"))
+    }
+}
+
+macro_rules! differences {
+    ($($tag:literal $variant:ident $name:literal $default:ident $code:ident $doc:literal;)*) => {
+        /// A kind of difference between a report and what was known.
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+        pub enum Difference {
+            $(#[doc = $doc] $variant,)*
+        }
+
+        canonical!(enum Difference { $($tag => $variant),* });
+
+        impl Difference {
+            /// Every kind, in order.
+            pub const ALL: &'static [Self] = &[$(Self::$variant),*];
+
+            /// The key in policy files and the API.
+            pub fn as_str(self) -> &'static str {
+                match self { $(Self::$variant => $name,)* }
+            }
+
+            /// The response of a policy that names none.
+            pub fn default_response(self) -> Response {
+                match self { $(Self::$variant => Response::$default,)* }
+            }
+
+            /// The finding that notes it.
+            pub(crate) fn code(self) -> FindingCode {
+                match self { $(Self::$variant => FindingCode::$code,)* }
+            }
+        }
+    };
+}
+
+differences! {
+    1 Seal "seal" Note SealChanged "A seal that no earlier document or examination had.";
+    2 Mass "mass" Note MassChanged "A mass that differs by more than 10 %.";
+    3 Correction "correction" Note GoodsCorrected "Another subheading of the same HS heading, or another spelling.";
+    4 Route "route" Note RouteChanged "Another destination or outbound vessel, or an export that leaves by land.";
+    5 Undischarged "undischarged" Note RouteChanged "It leaves, and the discharge report of its call did not list it.";
+    6 Refused "refused" Note DocumentRefused "A document that names it was refused.";
+    7 Load "load" Stop MassChanged "A mass that differs by more than 10 % and 5 t.";
+    8 Empty "empty" Stop ManifestDiffers "It is called empty, and is full or heavy in some document.";
+    9 Goods "goods" Stop ManifestDiffers "Goods of another HS heading or description.";
+    10 DangerousGoods "dangerous_goods" Stop ManifestDiffers "A UN number that was not declared.";
+    11 Diversion "diversion" Stop RouteChanged "A transhipment that leaves by land.";
+    12 Visit "visit" Stop RouteChanged "A move or voyage that does not fit this visit.";
+    13 MissingGateIn "missing_gate_in" Stop RouteChanged "A manifested export has no gate-in yet. It waits for one, not for an officer.";
+}
+
+impl FromStr for Difference {
+    type Err = InvalidId;
+
+    fn from_str(text: &str) -> Result<Self, InvalidId> {
+        Self::ALL
+            .iter()
+            .copied()
+            .find(|one| one.as_str() == text)
+            .ok_or_else(|| {
+                let known = Vec::from_iter(Self::ALL.iter().map(|one| one.as_str())).join(", ");
+                InvalidId::new("difference", text, format!("expected one of {known}"))
+            })
+    }
+}
+
+impl Policy {
+    /// What follows from a kind of difference.
+    pub fn response_to(&self, difference: Difference) -> Response {
+        let own = self.differences.iter().find(|(kind, _)| *kind == difference);
+        own.map_or(difference.default_response(), |(_, response)| *response)
+    }
+}
