@@ -42,6 +42,8 @@
 //! check_from = 9000                  # milli-decibans above the base rate; likewise scan_from and examine_from
 //! find_rate = 10.0                   # percent of examinations that find something
 //! history = 1000                     # thousandths of the weight of a trader's history that count
+//! [differences]                      # what follows when reports differ; may be left out
+//! seal = "stop"                      # or note, select_again
 //! [sensor_kinds.bio_agent]           # a custom modality; it needs a coefficient. May be left out
 //! families = ["biological"]          # built in, or defined as [families.biological]
 //! calibration = [{ score = 0.1, weight = -5000 }, { score = 0.9, weight = 40000 }]
@@ -67,6 +69,7 @@
 //! and no less: what is written reads back as a policy with the same digest, as long as its lists are in the order of
 //! [`Modality::ALL`] and [`ThreatFamily::ALL`], which is the order that reading gives them.
 
+mod differences;
 mod exchange_rates;
 mod look_again;
 mod selection;
@@ -174,6 +177,8 @@ pub struct PolicyFile {
     exchange_rates: Option<RatesEntry>,
     #[serde(skip_serializing_if = "Option::is_none")]
     selection: Option<SelectionEntry>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    differences: BTreeMap<String, String>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     sensor_kinds: BTreeMap<String, KindEntry>,
 }
@@ -338,6 +343,7 @@ pub fn policy_from_toml(text: &(impl AsRef<[u8]> + ?Sized)) -> Result<Policy, Po
         look_again: file.look_again.as_ref().map(LookAgainEntry::read).transpose()?,
         exchange_rates: file.exchange_rates.as_ref().map(RatesEntry::read).transpose()?,
         selection: file.selection.as_ref().map(SelectionEntry::read).transpose()?,
+        differences: differences::read(&file.differences)?,
         name: file.name,
         sensor_kinds: kinds,
     }
@@ -388,6 +394,7 @@ impl From<&Policy> for PolicyFile {
             image_model: policy.image_model.map(|model| model.to_string()),
             exchange_rates: policy.exchange_rates.as_ref().map(RatesEntry::from),
             selection: policy.selection.as_ref().map(SelectionEntry::from),
+            differences: differences::write(&policy.differences),
             sensor_kinds: policy
                 .sensor_kinds
                 .iter()

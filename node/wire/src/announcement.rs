@@ -140,11 +140,7 @@ pub fn encode_declaration(manifest: &Manifest) -> pb::Manifest {
 /// Writes a manifest. Names are sealed unless `open` says that the reader is the one who may see them.
 pub(crate) fn encode_manifest(manifest: &Manifest, open: bool) -> pb::Manifest {
     pb::Manifest {
-        document: manifest.document.as_ref().map(|document| pb::Document {
-            sha256: encode_digest(&document.digest),
-            format: document.format.to_string(),
-            reference: document.reference.as_ref().map(ToString::to_string),
-        }),
+        document: manifest.document.as_ref().map(encode_document),
         goods: manifest.goods.iter().map(encode_goods_item).collect(),
         gross_mass_g: manifest.gross_mass_g,
         tare_mass_g: manifest.tare_mass_g,
@@ -159,6 +155,14 @@ pub(crate) fn encode_manifest(manifest: &Manifest, open: bool) -> pb::Manifest {
 
 pub(crate) fn encode_digest(digest: &Digest) -> Bytes {
     Bytes::copy_from_slice(&digest.0)
+}
+
+pub(crate) fn encode_document(document: &Document) -> pb::Document {
+    pb::Document {
+        sha256: encode_digest(&document.digest),
+        format: document.format.to_string(),
+        reference: document.reference.as_ref().map(ToString::to_string),
+    }
 }
 
 fn decode_document(document: pb::Document) -> Result<Document, InvalidField> {

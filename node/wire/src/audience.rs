@@ -27,7 +27,7 @@ pub enum Audience {
 pub enum Disclosure {
     /// Everything.
     Whole,
-    /// Everything but a policy's selection rates and thresholds, or an alarm's text.
+    /// Everything but a policy's selection rates, thresholds and differences, or an alarm's text.
     Redacted,
     /// Kind, container, clearance, and where the container has to go or who took it. No actor, reason or screening result.
     PublicFields,
@@ -65,6 +65,7 @@ impl Audience {
             | E::Observed { .. }
             | E::MovePermitted { .. }
             | E::PermitCancelled { .. }
+            | E::StandingPermitSet { .. }
             | E::Collected { .. }
             | E::VisitClosed { .. }
             | E::HoldPlaced {
@@ -75,6 +76,8 @@ impl Audience {
             | E::NqrReported { .. }
             | E::ScanRecorded { .. }
             | E::ScanDetached { .. }
+            | E::Reported { .. }
+            | E::CauseRemoved { .. }
                 if event.clearance().is_some() =>
             {
                 Disclosure::Clearance
@@ -84,6 +87,10 @@ impl Audience {
             }
             E::RuleAdded { .. }
             | E::StopPlaced { .. }
+            | E::Reported { .. }
+            | E::WithdrawalRequested { .. }
+            | E::CauseWithdrawn { .. }
+            | E::CauseRemoved { .. }
             | E::StopLiftRequested { .. }
             | E::StopLifted { .. }
             | E::StopRemoved { .. }
@@ -120,7 +127,7 @@ impl Audience {
             | E::LegalHoldSet { .. }
             | E::PrivacyRetentionSet { .. } => Disclosure::Withheld,
             E::Founded { policy, .. } | E::PolicyAdded { policy } | E::PolicyAdopted { policy, .. } => {
-                redacted_if(policy.selection.is_some())
+                redacted_if(policy.selection.is_some() || !policy.differences.is_empty())
             }
             E::AlarmRaised { alarm, .. } | E::AlarmAcknowledged { alarm, .. } | E::AlarmShelved { alarm, .. } => {
                 redacted_if(is_confidential_alarm(alarm))
@@ -151,6 +158,7 @@ impl Audience {
             | E::Departed { .. }
             | E::Moved { .. }
             | E::MoveStarted { .. }
+            | E::DeliveryConfirmed { .. }
             | E::Amended { .. }
             | E::Withdrawn { .. }
             | E::Disputed { .. }
@@ -394,6 +402,7 @@ mod tests {
             samples::candidate_events(),
             crate::webhook::tests::events(),
             samples::visit_events().split_off(2),
+            samples::reconciliation_events().split_off(1),
         ]
         .concat();
         let confidential = Vec::from_iter(targeting.iter().map(Event::kind));
@@ -454,5 +463,20 @@ mod tests {
                 "police"
             ]
         );
+    }
+
+    #[test]
+    fn logistics_learns_only_the_clearance_from_reports_and_withdrawals() {
+        let mut kinds = Vec::new();
+        for event in samples::reconciliation_events() {
+            let shown = entry(Audience::Logistics, event.clone());
+            let text = String::from_utf8_lossy(&shown.encode_to_vec()).into_owned();
+            assert!(!text.contains(SECRET) && !text.contains("ofac"), "{text}");
+            let public = shown.event.unwrap();
+            assert_eq!(public.may_leave, event.clearance());
+            kinds.push(public.kind);
+        }
+        let expected = "delivery_confirmed standing_permit_set withheld clearance_changed withheld withheld withheld clearance_changed";
+        assert_eq!(kinds.join(" "), expected);
     }
 }

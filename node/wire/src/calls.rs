@@ -106,6 +106,8 @@ pub fn encode_summary(call: &Call) -> pb::VesselCallSummary {
     for container in &call.containers {
         summary.containers += 1;
         summary.expected += u32::from(container.expected);
+        summary.shortlanded += u32::from(container.shortlanded);
+        summary.overlanded += u32::from(container.overlanded);
         *match container.progress {
             Progress::WithoutManifest => &mut summary.without_manifest,
             Progress::Screening => &mut summary.screening,
@@ -130,6 +132,8 @@ pub fn encode_container(container: &CallContainer, inspection: pb::Inspection) -
         inspection: Some(inspection),
         outbound: container.outbound,
         expected: container.expected,
+        shortlanded: container.shortlanded,
+        overlanded: container.overlanded,
         progress: progress.into(),
     }
 }
@@ -145,6 +149,8 @@ mod tests {
             inspection: InspectionNo(no),
             outbound: false,
             expected: no == 1,
+            shortlanded: no == 1,
+            overlanded: no > 1,
             progress,
         };
         let progress = [Progress::WithoutManifest, Progress::Held, Progress::Held];
@@ -176,6 +182,7 @@ mod tests {
             summary.held,
         );
         assert_eq!(counts, (3, 1, 1, 2));
+        assert_eq!((summary.shortlanded, summary.overlanded), (1, 2));
         assert_eq!(CallFilter::decode("--", "").unwrap_err().field, "vessel");
     }
 }

@@ -11,6 +11,7 @@ mod log_key;
 mod movement;
 mod policy;
 mod privacy;
+mod reconciliation;
 mod retention;
 mod rollout;
 mod ruling;
@@ -60,6 +61,7 @@ pub fn encode_event_for(audience: Audience, entry: EntryNo, leaf: &Leaf) -> pb::
         Disclosure::PublicFields => pb::Event {
             details: targeting::encode_public_details(&leaf.event)
                 .or_else(|| scan::encode_public_details(&leaf.event))
+                .or_else(|| reconciliation::encode_details(&leaf.event, audience))
                 .or_else(|| movement::encode_details(&leaf.event, audience)),
             ..outline
         },
@@ -85,6 +87,7 @@ fn encode_details(entry: EntryNo, leaf: &Leaf, audience: Audience) -> Option<pb:
         events_in!(Policy) => policy::encode_details(event, audience),
         events_in!(Visit) => visit::encode_details(event),
         events_in!(Movement) => movement::encode_details(event, audience),
+        events_in!(Reconciliation) => reconciliation::encode_details(event, audience),
         events_in!(Stop) => stop::encode_details(event),
         events_in!(Scan) => scan::encode_details(entry, leaf),
         events_in!(Scanner) => scanner::encode_details(entry, leaf),

@@ -2,6 +2,7 @@
 
 mod gate;
 mod headline;
+pub(crate) mod reports;
 pub(crate) mod scans;
 
 use std::collections::BTreeSet;
@@ -11,7 +12,7 @@ use portcullis_domain::explanation::{Explanation, Headline, Sum, Term, explain, 
 use portcullis_domain::finding::{Exercise, Finding, FindingCode};
 use portcullis_domain::fusion::{Reason, Verdict, required_of};
 use portcullis_domain::id::{Digest, EntryNo, PassNo, Timestamp};
-use portcullis_domain::inspection::{Adjudication, Conclusion, Inspection};
+use portcullis_domain::inspection::{Adjudication, Conclusion, Inspection, Stage};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::policy::Policy;
@@ -73,6 +74,7 @@ pub fn encode_with_policy(
     };
     pb::Inspection {
         release_gate: gate::encode_gate(audience, &ledger.release_gate(case)),
+        may_leave: Some(ledger.may_leave(case)),
         ..encode_inspection_for(audience, case, policy.map(AsRef::as_ref), view, now)
     }
 }
@@ -163,6 +165,12 @@ pub fn encode_inspection_for(
         on_hold: inspection.targeting.hold.is_some() || !inspection.visit.stops.is_empty(),
         examination: encode_examination_result(inspection, audience).into(),
         release_gate: Vec::new(),
+        // Only the ledger knows whether a release stands.
+        may_leave: (inspection.stage != Stage::Released).then_some(false),
+        reports: match full && audience == Audience::Customs {
+            true => reports::encode_reports(inspection),
+            false => Vec::new(),
+        },
         visit: encode_visit(audience, inspection, full),
         proposed_tier: inspection
             .proposed_tier()
@@ -493,6 +501,8 @@ mod tests {
         assert!(sensors.contains(&pb::Modality::Nqr) && sensors.contains(&pb::Modality::Weighbridge));
         assert_eq!(all.examination(), ExaminationResult::Found);
         let mut expected = all.clone();
+        assert_eq!(all.reports[0].kind, "declaration");
+        expected.reports.clear();
         expected.set_examination(ExaminationResult::Unspecified);
         expected.adjudications[0].reason = "seizure reversed".to_owned();
         assert!(all.headline.as_ref().unwrap().sentence.contains("hold"));

@@ -35,6 +35,7 @@ pub mod photo;
 pub mod policy;
 pub mod reader;
 pub mod reading;
+pub mod reconciliation;
 pub mod report;
 pub mod report_request;
 pub mod retention;

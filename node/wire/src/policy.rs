@@ -8,8 +8,8 @@ use portcullis_domain::id::Digest;
 use portcullis_domain::ledger::{Activation, Ledger};
 use portcullis_domain::manifest::TEXT_MAX;
 use portcullis_domain::policy::{
-    CUSTOM_FAMILIES_MAX, CalibrationPoint, Coefficient, FamilyRule, FindingRule, ManifestModel, MaximumAge, NAME_MAX,
-    POINTS_MAX, Policy, RULES_MAX, Requirement, SENSOR_KINDS_MAX, Scope, Stopping,
+    CUSTOM_FAMILIES_MAX, CalibrationPoint, Coefficient, Difference, FamilyRule, FindingRule, ManifestModel, MaximumAge,
+    NAME_MAX, POINTS_MAX, Policy, RULES_MAX, Requirement, Response, SENSOR_KINDS_MAX, Scope, Stopping,
 };
 use portcullis_domain::rescan::LookAgain;
 use portcullis_domain::ruling::TwoOfficers;
@@ -69,6 +69,10 @@ pub fn decode_policy_digest(sha256: &[u8]) -> Result<Option<Digest>, InvalidFiel
 /// # Errors
 /// Names the first field that cannot be, from the policy.
 pub fn decode_policy(policy: pb::Policy) -> Result<Policy, InvalidField> {
+    if policy.differences_redacted() {
+        let why = "this copy lacks its table of differences; get the policy with a customs role";
+        return Err(InvalidField::new("differences_redacted", why));
+    }
     let stopping = invalid::required("stopping", policy.stopping)?;
     let [modalities, families] = [
         Modality::ALL.len() + policy.sensor_kinds.len().min(SENSOR_KINDS_MAX),
@@ -153,8 +157,20 @@ pub fn decode_policy(policy: pb::Policy) -> Result<Policy, InvalidField> {
             .map(decode_selection_policy)
             .transpose()
             .within("selection")?,
+        differences: decode_differences(policy.differences)?,
     };
     Ok(policy.in_order())
+}
+
+fn decode_differences(rows: Vec<pb::PolicyDifference>) -> Result<Vec<(Difference, Response)>, InvalidField> {
+    let mut rows = invalid::list("differences", rows, Difference::ALL.len(), |row| {
+        Ok((
+            invalid::parse("kind", &row.kind)?,
+            invalid::parse("response", &row.response)?,
+        ))
+    })?;
+    rows.sort_unstable();
+    Ok(rows)
 }
 
 fn decode_look_again(again: pb::PolicyLookAgain) -> Result<LookAgain, InvalidField> {
@@ -262,6 +278,16 @@ pub fn encode_policy_for(audience: Audience, policy: &Policy) -> pb::Policy {
             .selection
             .as_ref()
             .map(|section| encode_selection_policy(section, audience)),
+        differences: policy
+            .differences
+            .iter()
+            .filter(|_| audience == Audience::Customs)
+            .map(|(kind, response)| pb::PolicyDifference {
+                kind: kind.as_str().to_owned(),
+                response: response.as_str().to_owned(),
+            })
+            .collect(),
+        differences_redacted: (audience != Audience::Customs && !policy.differences.is_empty()).then_some(true),
     }
 }
 
@@ -508,5 +534,19 @@ mod tests {
         assert_eq!(decode_policy_digest(&[]), Ok(None));
         assert_eq!(decode_policy_digest(&[7; 32]), Ok(Some(Digest([7; 32]))));
         assert_eq!(decode_policy_digest(&[7; 31]).unwrap_err().field, "sha256");
+    }
+
+    #[test]
+    fn differences_read_back_in_any_order_and_only_customs_gets_them() {
+        let mut policy = Policy::first().in_order();
+        policy.differences = vec![(Difference::Seal, Response::Stop), (Difference::Load, Response::Note)];
+        let mut sent = encode_policy(&policy);
+        sent.differences.reverse();
+        assert_eq!(decode_policy(sent.clone()).unwrap(), policy);
+        sent.differences[1].response = "ignore".to_owned();
+        assert_eq!(decode_policy(sent).unwrap_err().field, "differences[1].response");
+        let public = encode_policy_for(Audience::Logistics, &policy);
+        assert_eq!(public.differences, []);
+        assert_eq!(decode_policy(public).unwrap_err().field, "differences_redacted");
     }
 }

@@ -159,7 +159,11 @@ impl Reader {
     /// The name of a `late:` alarm would tell a terminal that customs is after a container that has left, and that of a `collector:`
     /// alarm that a driver is on a watch list, and that of a `scan:` alarm that a scan is suspicious.
     fn knows_of_alarm(&self, key: &AlarmKey) -> bool {
-        !self.is_restricted() || !matches!(key, AlarmKey::Late(_) | AlarmKey::Collector(_) | AlarmKey::Scan(_))
+        match key {
+            AlarmKey::Late(_) | AlarmKey::Collector(_) | AlarmKey::Scan(_) => !self.is_restricted(),
+            AlarmKey::Refused(terminal) | AlarmKey::Undelivered(terminal) => self.covers(terminal),
+            _ => true,
+        }
     }
 
     /// The texts of other alarms can name containers of any terminal.

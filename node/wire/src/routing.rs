@@ -26,10 +26,12 @@ pub(crate) fn decode_routing(routing: pb::Routing) -> Result<Routing, InvalidFie
         })?,
         arrived: None,
         full: routing.full,
+        // Only the readers of documents supply these.
+        details: Default::default(),
     })
 }
 
-fn decode_call(call: pb::VesselCall) -> Result<VesselCall, InvalidField> {
+pub(crate) fn decode_call(call: pb::VesselCall) -> Result<VesselCall, InvalidField> {
     // A call without any of them would match every other call.
     let names = [&call.vessel_id, &call.vessel_name, &call.voyage];
     if names.iter().all(|name| search_key(name).is_empty()) {
@@ -52,7 +54,7 @@ pub(crate) fn encode_routing(routing: &Routing) -> Option<pb::Routing> {
         number: bill.number.to_string(),
         house: bill.house,
     };
-    (!routing.is_empty()).then(|| pb::Routing {
+    let shown = (!routing.is_empty()).then(|| pb::Routing {
         direction: routing.direction.map_or(0, |one| encode_direction(one).into()),
         inbound: routing.inbound.as_ref().map(encode_call),
         outbound: routing.outbound.as_ref().map(encode_call),
@@ -61,7 +63,9 @@ pub(crate) fn encode_routing(routing: &Routing) -> Option<pb::Routing> {
         bills: routing.bills.iter().map(bill).collect(),
         arrived: encode_arrival(routing.arrived).into(),
         full: routing.full,
-    })
+    });
+    // It may have only details.
+    shown.filter(|shown| *shown != pb::Routing::default())
 }
 
 pub(crate) fn encode_call(call: &VesselCall) -> pb::VesselCall {

@@ -2,6 +2,7 @@
 
 #[path = "../../../actors/domain/tests/domain/golden_events.rs"]
 mod golden_events;
+mod reconciliation;
 mod rollout;
 mod scan;
 mod targeting;
@@ -39,6 +40,7 @@ use portcullis_domain::reading::{
 use portcullis_domain::retention::{DeletionRule, Fate};
 
 use self::golden_events::golden_events;
+pub(crate) use self::reconciliation::reconciliation_events;
 pub(crate) use self::rollout::{candidate_events, observing_events};
 pub(crate) use self::scan::scan_events;
 pub(crate) use self::targeting::{SECRET, examined, selective_policy, targeting_events};
@@ -752,6 +754,7 @@ pub(crate) fn concluded(policy: &Policy) -> Inspection {
         targeting: portcullis_domain::selection::Targeting::default(),
         visit: Default::default(),
         scans: Vec::new(),
+        reports: Vec::new(),
     }
 }
 
@@ -767,6 +770,7 @@ pub(crate) fn events() -> Vec<Event> {
         crate::webhook::tests::events(),
         visit_events(),
         scan_events(),
+        reconciliation_events(),
     ]
     .concat()
 }

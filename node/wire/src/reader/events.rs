@@ -70,6 +70,7 @@ impl Reader {
             E::Enqueued { .. } | E::Assigned { .. } | E::PassStarted { .. } | E::Aborted { .. } => shown,
             // The audience gets only their public fields.
             E::Selected { .. } | E::Observed { .. } | E::HoldPlaced { .. } | events_in!(Movement) => shown,
+            E::StandingPermitSet { from, to, .. } if self.covers(from) || self.covers(to) => shown,
             events_in!(Scan) | events_in!(Ruling) if !self.status_only => shown,
             E::Concluded { verdict, .. } => decision_only(shown, "tier", verdict.tier.as_str()),
             E::Adjudicated { ruling, .. } | E::Ruled { ruling, .. } => decision_only(shown, "ruling", ruling.as_str()),

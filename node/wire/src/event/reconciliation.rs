@@ -1,0 +1,66 @@
+//! The details of events about reports, standing permits, withdrawals and deliveries.
+
+use portcullis_domain::event::{Event, events_outside};
+use portcullis_proto::v1::event::{self as of, Details};
+
+use crate::audience::Audience;
+use crate::inspection::reports::encode_report;
+use crate::reconciliation::encode_cause;
+
+/// None for an event of another area.
+pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Details> {
+    Some(match event {
+        Event::Reported {
+            inspection,
+            equipment,
+            report,
+            selects_again,
+        } => Details::Reported(of::Reported {
+            inspection: inspection.map(|no| no.0),
+            equipment_id: equipment.to_string(),
+            report: Some(encode_report(report)),
+            selects_again: *selects_again,
+        }),
+        Event::StandingPermitSet {
+            from,
+            to,
+            within_ms,
+            reason,
+        } => Details::StandingPermitSet(of::StandingPermitSet {
+            origin: from.to_string(),
+            destination: to.to_string(),
+            within_ms: *within_ms,
+            reason: match audience {
+                Audience::Customs => reason.clone(),
+                Audience::Logistics => String::new(),
+            },
+        }),
+        Event::WithdrawalRequested { cause, reason, ends } => Details::WithdrawalRequested(of::WithdrawalRequested {
+            cause: Some(encode_cause(cause)),
+            reason: reason.clone(),
+            ends_at_ms: ends.0,
+        }),
+        Event::CauseWithdrawn { cause, first, reason } => Details::CauseWithdrawn(of::CauseWithdrawn {
+            cause: Some(encode_cause(cause)),
+            first: first.to_string(),
+            reason: reason.clone(),
+        }),
+        Event::CauseRemoved {
+            inspection,
+            equipment,
+            cause,
+            controls: _,
+            stage,
+        } => Details::CauseRemoved(of::CauseRemoved {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            cause: Some(encode_cause(cause)),
+            stage: stage.map_or("", |stage| stage.as_str()).to_owned(),
+        }),
+        Event::DeliveryConfirmed { terminal, log_size } => Details::DeliveryConfirmed(of::DeliveryConfirmed {
+            terminal: terminal.to_string(),
+            log_size: *log_size,
+        }),
+        events_outside!(Reconciliation) => return None,
+    })
+}

@@ -1,0 +1,216 @@
+//! Requests about many containers at once: changed calls, standing permits, withdrawals and deliveries.
+
+use portcullis_domain::command::{CallChange, ExternalBody, ExternalCommand, VisitCommand};
+use portcullis_domain::id::InspectionNo;
+use portcullis_domain::ledger::Ledger;
+use portcullis_domain::outcome::Answer;
+use portcullis_domain::visit::Cause;
+use portcullis_proto::v1 as pb;
+
+use crate::audience::Audience;
+use crate::context::decode_context;
+use crate::invalid::{self, InvalidField, Within as _};
+use crate::reader::Reader;
+use crate::routing::decode_call;
+
+/// Reads the move of a call.
+///
+/// # Errors
+/// Names the first invalid field.
+pub fn decode_move_vessel_call(request: pb::MoveVesselCallRequest) -> Result<ExternalCommand, InvalidField> {
+    let context = decode_context(request.context)?;
+    Ok(
+        context.command(ExternalBody::Visit(VisitCommand::ChangeCall(CallChange {
+            call: decode_call(invalid::required("call", request.call)?).within("call")?,
+            terminal: invalid::parse("terminal", &request.terminal)?,
+            to: Some(invalid::parse("destination", &request.destination)?),
+            reason: invalid::reason(request.reason)?,
+        }))),
+    )
+}
+
+/// Reads the cancellation of a call.
+///
+/// # Errors
+/// Names the first invalid field.
+pub fn decode_cancel_vessel_call(request: pb::CancelVesselCallRequest) -> Result<ExternalCommand, InvalidField> {
+    let context = decode_context(request.context)?;
+    Ok(
+        context.command(ExternalBody::Visit(VisitCommand::ChangeCall(CallChange {
+            call: decode_call(invalid::required("call", request.call)?).within("call")?,
+            terminal: invalid::parse("terminal", &request.terminal)?,
+            to: None,
+            reason: invalid::reason(request.reason)?,
+        }))),
+    )
+}
+
+/// Reads a standing permit.
+///
+/// # Errors
+/// Names the first invalid field.
+pub fn decode_add_standing_permit(request: pb::AddStandingPermitRequest) -> Result<ExternalCommand, InvalidField> {
+    let context = decode_context(request.context)?;
+    Ok(context.command(ExternalBody::Visit(VisitCommand::SetStandingPermit {
+        from: invalid::parse("origin", &request.origin)?,
+        to: invalid::parse("destination", &request.destination)?,
+        within_ms: Some(invalid::positive("within_ms", request.within_ms)?),
+        reason: invalid::reason(request.reason)?,
+    })))
+}
+
+/// Reads the cancellation of a standing permit.
+///
+/// # Errors
+/// Names the first invalid field.
+pub fn decode_cancel_standing_permit(
+    request: pb::CancelStandingPermitRequest,
+) -> Result<ExternalCommand, InvalidField> {
+    let context = decode_context(request.context)?;
+    Ok(context.command(ExternalBody::Visit(VisitCommand::SetStandingPermit {
+        from: invalid::parse("origin", &request.origin)?,
+        to: invalid::parse("destination", &request.destination)?,
+        within_ms: None,
+        reason: invalid::reason(request.reason)?,
+    })))
+}
+
+/// Reads the confirmation of a delivery.
+///
+/// # Errors
+/// Names the first invalid field.
+pub fn decode_confirm_delivery(request: pb::ConfirmDeliveryRequest) -> Result<ExternalCommand, InvalidField> {
+    let context = decode_context(request.context)?;
+    Ok(context.command(ExternalBody::Visit(VisitCommand::ConfirmDelivery {
+        terminal: invalid::parse("terminal", &request.terminal)?,
+        log_size: Some(invalid::positive("log_size", request.log_size)?),
+    })))
+}
+
+/// Reads the retirement of a gateway.
+///
+/// # Errors
+/// Names the first invalid field.
+pub fn decode_retire_gateway(request: pb::RetireGatewayRequest) -> Result<ExternalCommand, InvalidField> {
+    let context = decode_context(request.context)?;
+    Ok(context.command(ExternalBody::Visit(VisitCommand::ConfirmDelivery {
+        terminal: invalid::parse("terminal", &request.terminal)?,
+        log_size: None,
+    })))
+}
+
+/// Reads the withdrawal of a find or list.
+///
+/// # Errors
+/// Names the first invalid field.
+pub fn decode_withdraw_cause(request: pb::WithdrawCauseRequest) -> Result<ExternalCommand, InvalidField> {
+    let context = decode_context(request.context)?;
+    Ok(context.command(ExternalBody::Visit(VisitCommand::WithdrawCause {
+        cause: decode_cause(request.cause)?,
+        reason: invalid::reason(request.reason)?,
+    })))
+}
+
+/// Reads the field `cause`.
+///
+/// # Errors
+/// Names the invalid field.
+pub fn decode_cause(cause: Option<pb::StopCause>) -> Result<Cause, InvalidField> {
+    Ok(match invalid::required("cause", cause.and_then(|one| one.cause))? {
+        pb::stop_cause::Cause::Find(no) => Cause::Find(InspectionNo(invalid::positive("cause.find", no)?)),
+        pb::stop_cause::Cause::List(name) => Cause::List(invalid::parse("cause.list", &name)?),
+    })
+}
+
+pub(crate) fn encode_cause(cause: &Cause) -> pb::StopCause {
+    pb::StopCause {
+        cause: Some(match cause {
+            Cause::Find(no) => pb::stop_cause::Cause::Find(no.0),
+            Cause::List(name) => pb::stop_cause::Cause::List(name.to_string()),
+        }),
+    }
+}
+
+/// How many containers a write has changed, and how many it has left as they are.
+pub fn encode_counts(answer: &Answer) -> [u32; 2] {
+    match answer {
+        Answer::Containers { changed, unchanged } => {
+            [*changed, *unchanged].map(|count| u32::try_from(count).unwrap_or(u32::MAX))
+        }
+        _ => [0, 0],
+    }
+}
+
+/// How many containers a find or list stops.
+pub fn count_stopped(ledger: &Ledger, cause: &Cause) -> u32 {
+    u32::try_from(ledger.stopped_by(cause).count()).unwrap_or(u32::MAX)
+}
+
+/// Writes the withdrawals that wait for a second officer.
+pub fn encode_pending_withdrawals(ledger: &Ledger) -> Vec<pb::PendingWithdrawal> {
+    Vec::from_iter(
+        ledger
+            .withdrawal_requests()
+            .map(|(cause, request)| pb::PendingWithdrawal {
+                cause: Some(encode_cause(cause)),
+                requested_by: request.by.to_string(),
+                reason: request.reason.clone(),
+                expires_at_ms: request.ends.0,
+                containers: count_stopped(ledger, cause),
+            }),
+    )
+}
+
+/// Writes the standing permits from or to a reader's terminals.
+pub fn encode_standing_permits(ledger: &Ledger, reader: &Reader) -> Vec<pb::StandingPermit> {
+    let for_customs = |text: &str| match reader.audience() {
+        Audience::Customs => text.to_owned(),
+        Audience::Logistics => String::new(),
+    };
+    let own = ledger
+        .standing_permits()
+        .filter(|((from, to), _)| reader.covers(from) || reader.covers(to));
+    Vec::from_iter(own.map(|((from, to), permit)| pb::StandingPermit {
+        origin: from.to_string(),
+        destination: to.to_string(),
+        within_ms: permit.within_ms,
+        issued_at_ms: permit.at.0,
+        by: for_customs(permit.by.as_str()),
+        reason: for_customs(&permit.reason),
+    }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::context::encode_context;
+    use crate::samples;
+
+    #[test]
+    fn a_cause_reads_back_and_is_required() {
+        for cause in [Cause::Find(InspectionNo(7)), Cause::List("ofac".parse().unwrap())] {
+            assert_eq!(decode_cause(Some(encode_cause(&cause))), Ok(cause));
+        }
+        assert_eq!(decode_cause(Some(pb::StopCause::default())).unwrap_err().field, "cause");
+    }
+
+    #[test]
+    fn a_move_needs_a_named_call_and_a_destination() {
+        let field = |voyage: &str, destination: &str| {
+            let request = pb::MoveVesselCallRequest {
+                context: Some(encode_context(&samples::context())),
+                call: Some(pb::VesselCall {
+                    voyage: voyage.to_owned(),
+                    ..Default::default()
+                }),
+                terminal: "T1".to_owned(),
+                destination: destination.to_owned(),
+                reason: "berth closed".to_owned(),
+            };
+            decode_move_vessel_call(request).err().map(|invalid| invalid.field)
+        };
+        assert_eq!(field("1W", "T2"), None);
+        assert_eq!(field("1W", "").unwrap(), "destination");
+        assert_eq!(field("", "T2").unwrap(), "call.vessel_name");
+    }
+}
