@@ -12,6 +12,7 @@ use crate::announcement::decode_equipment;
 use crate::audience::{Audience, CLEARANCE_CHANGED, Outline};
 use crate::inspection::{InspectionView, decode_view};
 use crate::invalid::{self, InvalidField};
+use crate::reader::voids_permit;
 use crate::token::{Conditions, TokenError, decode_page_token, decode_resume_token};
 use crate::vocabulary::{decode_stage, encode_stage};
 
@@ -101,7 +102,7 @@ impl WatchFilter {
         match event {
             Event::Amended { amendment, .. } | Event::Moved { amendment, .. } if amendment.terminal.is_some() => true,
             Event::MovePermitted { .. } | Event::Moved { .. } => self.wants_kind("permit_cancelled"),
-            _ => event.closes().is_some() && self.wants_kind("permit_cancelled"),
+            _ => (event.closes().is_some() || voids_permit(event)) && self.wants_kind("permit_cancelled"),
         }
     }
 

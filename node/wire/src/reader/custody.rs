@@ -3,12 +3,24 @@
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::Event;
 use portcullis_domain::id::{EntryNo, TerminalId};
+use portcullis_domain::inspection::Ruling;
+use portcullis_domain::visit::NqrStatus;
 
 use super::Reader;
 
 /// The container that an event names, as its subject or in the name of an alarm.
 pub fn container_of(event: &Event) -> Option<EquipmentId> {
     event.subjects().equipment
+}
+
+/// Whether an event ends an unused permit without a `permit_cancelled` of its own.
+pub(crate) fn voids_permit(event: &Event) -> bool {
+    match event {
+        Event::HoldPlaced { .. } | Event::StopApplied { .. } | Event::RelatedFindNoted { .. } => true,
+        Event::Adjudicated { ruling, .. } | Event::Ruled { ruling, .. } => *ruling != Ruling::Release,
+        Event::NqrReported { status, .. } => *status == NqrStatus::Alarm,
+        _ => false,
+    }
 }
 
 /// How a container relates to a reader's terminals at one entry.
@@ -104,7 +116,7 @@ impl Whereabouts {
                 None => None,
             },
             Event::PermitCancelled { .. } => self.permit.take(),
-            _ if event.closes().is_some() => self.permit.take(),
+            _ if event.closes().is_some() || (voids_permit(event) && !self.in_transit) => self.permit.take(),
             _ => None,
         };
         if let Some((destination, _)) = ended {

@@ -183,6 +183,11 @@ fn the_destination_of_a_permit_expects_the_container_and_gets_its_clearance_on_a
     let course = [
         (sample("move_permitted"), ["move_permitted", "move_permitted"]),
         (sample("permit_cancelled"), ["permit_cancelled", "permit_cancelled"]),
+        (sample("move_permitted"), ["move_permitted", "move_permitted"]),
+        (
+            sample("agency_hold_applied"),
+            ["clearance_changed false", "permit_cancelled"],
+        ),
         (sample("routing_changed"), ["routing_changed", ""]),
         (sample("move_permitted"), ["move_permitted", "move_permitted"]),
         (sample("collected"), ["collected", ""]),
@@ -218,4 +223,16 @@ fn a_terminal_does_not_learn_that_a_collector_raised_an_alarm() {
     let cleared = Event::AlarmCleared { alarm: key };
     let public = terminal("T1").encode_event(EntryNo(3), &leaf(cleared), &[(NO, Custody::Own)]);
     assert_eq!(public.kind, WITHHELD);
+}
+
+#[test]
+fn a_terminal_sees_only_its_own_refusals_and_undelivered_holds_and_no_text() {
+    for name in ["refused:T1", "undelivered:T1"] {
+        let detail = |at| {
+            terminal(at)
+                .redact_alarm(&name.parse().unwrap(), pb::Alarm::default())
+                .map(|shown| shown.detail)
+        };
+        assert_eq!(["T1", "T2"].map(detail), [Some(WITHHELD_TEXT.to_owned()), None]);
+    }
 }
