@@ -81,6 +81,8 @@ const HOLD_READERS: &[Role] = &[Officer, SeniorOfficer, Analyst, Auditor, FoodSa
 const TARGETERS: &[Role] = &[Analyst, SeniorOfficer];
 const NAME_READERS: &[Role] = &[Officer, SeniorOfficer, Analyst, Auditor, PrivacyOfficer];
 const GATES: &[Role] = &[System, Operator];
+/// Who moves and cancels vessel calls.
+const PLANNERS: &[Role] = &[System, Operator, Officer, SeniorOfficer];
 /// Who submits the records of installed scanners.
 pub(crate) const SUBMITTERS: &[Role] = &[Device, Operator];
 const RUNS: &[Role] = &[Operator, Administrator];
@@ -302,13 +304,21 @@ pub const METHODS: &[(&str, Who)] = &[
     ("TargetingService/RetireRule", Who::Roles(TARGETERS)),
     ("TargetingService/TestRule", Who::Roles(CUSTOMS)),
     ("TargetingService/WaiveSelection", Who::Roles(JUDGES)),
+    ("TargetingService/WithdrawCause", Who::Roles(JUDGES)),
+    ("VisitService/AddStandingPermit", Who::Roles(JUDGES)),
     ("VisitService/CancelPermit", Who::Roles(JUDGES)),
+    ("VisitService/CancelStandingPermit", Who::Roles(JUDGES)),
+    ("VisitService/CancelVesselCall", Who::Roles(PLANNERS)),
     ("VisitService/CloseVisit", Who::Roles(JUDGES)),
+    ("VisitService/ConfirmDelivery", Who::Roles(&[System])),
     ("VisitService/GetBill", Who::Roles(READERS)),
     ("VisitService/GetVesselCall", Who::Roles(READERS)),
+    ("VisitService/ListStandingPermits", Who::Roles(READERS)),
     ("VisitService/ListVesselCalls", Who::Roles(READERS)),
+    ("VisitService/MoveVesselCall", Who::Roles(PLANNERS)),
     ("VisitService/PermitMove", Who::Roles(JUDGES)),
     ("VisitService/RecordArrival", Who::Roles(GATES)),
+    ("VisitService/RetireGateway", Who::Roles(&[Operator])),
     ("WatchlistService/CheckName", Who::Roles(CUSTOMS)),
     ("WatchlistService/DismissHit", Who::Roles(JUDGES)),
     ("WatchlistService/ImportWatchlist", Who::Roles(TARGETERS)),
@@ -436,6 +446,13 @@ pub fn of_command(body: &ExternalBody) -> Who {
             VisitCommand::PermitMove { .. } => "VisitService/PermitMove",
             VisitCommand::CancelPermit { .. } => "VisitService/CancelPermit",
             VisitCommand::Close { .. } => "VisitService/CloseVisit",
+            VisitCommand::ChangeCall(change) if change.to.is_some() => "VisitService/MoveVesselCall",
+            VisitCommand::ChangeCall(_) => "VisitService/CancelVesselCall",
+            VisitCommand::SetStandingPermit { within_ms: None, .. } => "VisitService/CancelStandingPermit",
+            VisitCommand::SetStandingPermit { .. } => "VisitService/AddStandingPermit",
+            VisitCommand::WithdrawCause { .. } => "TargetingService/WithdrawCause",
+            VisitCommand::ConfirmDelivery { log_size: None, .. } => "VisitService/RetireGateway",
+            VisitCommand::ConfirmDelivery { .. } => "VisitService/ConfirmDelivery",
             VisitCommand::ReportNqr { .. } => "ExaminationService/ReportNqr",
             VisitCommand::PlaceStop { key, .. } | VisitCommand::LiftStop { key, .. } => {
                 return Who::Roles(roles_of(key.agency));

@@ -4,14 +4,17 @@ use std::sync::Arc;
 
 use portcullis_domain::command::{ExternalBody, TargetingCommand};
 use portcullis_domain::id::InspectionNo;
-use portcullis_domain::inspection::{Inspection, Stage};
+use portcullis_domain::inspection::{Inspection, Ruling, Stage};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::{Answer, RefusalReason};
 use portcullis_domain::selection::{Ground, Selection};
 use portcullis_domain::targeting::Action;
-use portcullis_domain::visit::Agency;
+use portcullis_domain::visit::{Agency, Cause};
 use portcullis_proto::v1 as pb;
 use portcullis_wire::context::decode_context;
+use portcullis_wire::reconciliation::{
+    count_stopped, decode_cause, decode_withdraw_cause, encode_counts, encode_pending_withdrawals,
+};
 use portcullis_wire::selection_record::{encode_selection, encode_selection_status};
 use portcullis_wire::stop::encode_agency;
 use portcullis_wire::targeting::encode_pending_approvals;
@@ -124,6 +127,44 @@ impl Core {
         })
     }
 
+    pub(super) async fn withdraw_cause(
+        &self,
+        asked: &Asked,
+        request: pb::WithdrawCauseRequest,
+    ) -> Result<pb::WithdrawCauseResponse, Status> {
+        let cause = decode_cause(request.cause.clone()).map_err(invalid)?;
+        let command = decode_withdraw_cause(request).map_err(invalid)?;
+        let Viewed { view, .. } = self.view(pb::Consistency::Quorum.into(), asked).await?;
+        // The ledger checks this for open inspections, and holds no closed ones.
+        if let Cause::Find(no) = cause
+            && view.ledger.inspection(no).is_none()
+            && let Some((case, _)) = self.closed(&view, no).await?
+        {
+            if case
+                .adjudications
+                .last()
+                .is_some_and(|last| last.ruling == Ruling::Seize)
+            {
+                let why = format!("{no} ended with a seizure, which stands; decide the other containers one by one");
+                return Err(absent(RefusalReason::WrongStage, "cause", why));
+            }
+            if case.targeting.found() == Some(true) {
+                let why = format!("{no} still has its find; correct the examination record first");
+                return Err(absent(RefusalReason::WrongStage, "cause", why));
+            }
+        }
+        let applied = self.write(command, asked).await?;
+        let awaits_officer = applied.answer == Answer::AwaitsOfficer;
+        Ok(pb::WithdrawCauseResponse {
+            applied: Some(encode_applied(&applied)),
+            awaits_officer,
+            containers: match awaits_officer {
+                true => count_stopped(&view.ledger, &cause),
+                false => encode_counts(&applied.answer)[0],
+            },
+        })
+    }
+
     pub(super) async fn list_approvals(
         &self,
         asked: &Asked,
@@ -139,6 +180,10 @@ impl Core {
         }
         Ok(pb::ListApprovalsResponse {
             approvals,
+            withdrawals: match agencies.contains(&Agency::Customs) {
+                true => encode_pending_withdrawals(&view.ledger),
+                false => Vec::new(),
+            },
             read_point: Some(read_point),
         })
     }

@@ -111,6 +111,17 @@ impl TargetingService for Gateway {
             .map(Response::new)
     }
 
+    async fn withdraw_cause(
+        &self,
+        request: Request<pb::WithdrawCauseRequest>,
+    ) -> Result<Response<pb::WithdrawCauseResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        self.core
+            .withdraw_cause(&asked, request.into_inner())
+            .await
+            .map(Response::new)
+    }
+
     async fn get_selection_status(
         &self,
         request: Request<pb::GetSelectionStatusRequest>,

@@ -1,12 +1,13 @@
-//! The visit service: arrivals, permits to move, closing, vessel calls and bills of lading.
+//! The visit service: arrivals, permits to move, closing, vessel calls, bills of lading and deliveries of statuses.
 
 use portcullis_actors::block_in_place;
 use portcullis_domain::calls::{Call, calls};
-use portcullis_domain::command::ExternalCommand;
+use portcullis_domain::command::{ExternalBody, ExternalCommand, VisitCommand};
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::{Applied, RefusalReason};
+use portcullis_domain::version::Rule;
 use portcullis_domain::visit::StopTarget;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::visit_service_server::VisitService;
@@ -17,7 +18,7 @@ use portcullis_wire::stop::decode_bill;
 use portcullis_wire::token::encode_page_token;
 use portcullis_wire::visit::{decode_cancel_permit, decode_close_visit, decode_permit_move, decode_record_arrival};
 use portcullis_wire::write::encode_applied;
-use portcullis_wire::{InvalidField, status};
+use portcullis_wire::{InvalidField, reconciliation, status};
 use tonic::{Request, Response, Status};
 
 use super::inspections::fitting;
@@ -67,6 +68,117 @@ impl VisitService for Gateway {
         let applied = self.core.write_request(request, decode_close_visit).await?;
         let applied = Some(encode_applied(&applied));
         Ok(Response::new(pb::CloseVisitResponse { applied }))
+    }
+
+    async fn move_vessel_call(
+        &self,
+        request: Request<pb::MoveVesselCallRequest>,
+    ) -> Result<Response<pb::MoveVesselCallResponse>, Status> {
+        let applied = self
+            .core
+            .write_request(request, reconciliation::decode_move_vessel_call)
+            .await?;
+        let [changed, unchanged] = reconciliation::encode_counts(&applied.answer);
+        let applied = Some(encode_applied(&applied));
+        Ok(Response::new(pb::MoveVesselCallResponse {
+            applied,
+            changed,
+            unchanged,
+        }))
+    }
+
+    async fn cancel_vessel_call(
+        &self,
+        request: Request<pb::CancelVesselCallRequest>,
+    ) -> Result<Response<pb::CancelVesselCallResponse>, Status> {
+        let applied = self
+            .core
+            .write_request(request, reconciliation::decode_cancel_vessel_call)
+            .await?;
+        let [changed, unchanged] = reconciliation::encode_counts(&applied.answer);
+        let applied = Some(encode_applied(&applied));
+        Ok(Response::new(pb::CancelVesselCallResponse {
+            applied,
+            changed,
+            unchanged,
+        }))
+    }
+
+    async fn add_standing_permit(
+        &self,
+        request: Request<pb::AddStandingPermitRequest>,
+    ) -> Result<Response<pb::AddStandingPermitResponse>, Status> {
+        let applied = self
+            .core
+            .write_request(request, reconciliation::decode_add_standing_permit)
+            .await?;
+        let applied = Some(encode_applied(&applied));
+        Ok(Response::new(pb::AddStandingPermitResponse { applied }))
+    }
+
+    async fn cancel_standing_permit(
+        &self,
+        request: Request<pb::CancelStandingPermitRequest>,
+    ) -> Result<Response<pb::CancelStandingPermitResponse>, Status> {
+        let applied = self
+            .core
+            .write_request(request, reconciliation::decode_cancel_standing_permit)
+            .await?;
+        let applied = Some(encode_applied(&applied));
+        Ok(Response::new(pb::CancelStandingPermitResponse { applied }))
+    }
+
+    async fn list_standing_permits(
+        &self,
+        request: Request<pb::ListStandingPermitsRequest>,
+    ) -> Result<Response<pb::ListStandingPermitsResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let Viewed { view, read_point } = self.core.view(request.get_ref().consistency, &asked).await?;
+        Ok(Response::new(pb::ListStandingPermitsResponse {
+            permits: reconciliation::encode_standing_permits(&view.ledger, &self.core.reader(&asked.caller)),
+            read_point: Some(read_point),
+        }))
+    }
+
+    async fn confirm_delivery(
+        &self,
+        request: Request<pb::ConfirmDeliveryRequest>,
+    ) -> Result<Response<pb::ConfirmDeliveryResponse>, Status> {
+        let (core, asked) = (&self.core, Asked::of(&self.core, &request));
+        let log_size = request.get_ref().log_size;
+        let command = reconciliation::decode_confirm_delivery(request.into_inner()).map_err(invalid)?;
+        // Even the answer that nothing waits is only for that terminal.
+        core.access.sign(&asked.caller, &mut command.clone())?;
+        let Viewed { view, .. } = core.view(pb::Consistency::Lease.into(), &asked).await?;
+        if !view.ledger.holds(Rule::ReportsAreReconciled) {
+            let why = "deliveries are tracked from cluster version 5 on; finish the upgrade".to_owned();
+            return Err(absent(RefusalReason::VersionNotActive, "", why));
+        }
+        if log_size > view.log_size {
+            let why = format!("the log has only {} entries; use the size from GetHead", view.log_size);
+            return Err(invalid(InvalidField::new("log_size", why)));
+        }
+        let applied = match &command.body {
+            ExternalBody::Visit(VisitCommand::ConfirmDelivery { terminal, .. })
+                if !view.ledger.awaits_delivery(terminal, log_size) =>
+            {
+                None
+            }
+            _ => Some(encode_applied(&core.write(command, &asked).await?)),
+        };
+        Ok(Response::new(pb::ConfirmDeliveryResponse { applied }))
+    }
+
+    async fn retire_gateway(
+        &self,
+        request: Request<pb::RetireGatewayRequest>,
+    ) -> Result<Response<pb::RetireGatewayResponse>, Status> {
+        let applied = self
+            .core
+            .write_request(request, reconciliation::decode_retire_gateway)
+            .await?;
+        let applied = Some(encode_applied(&applied));
+        Ok(Response::new(pb::RetireGatewayResponse { applied }))
     }
 
     async fn list_vessel_calls(
