@@ -146,6 +146,24 @@ groups:
           summary: "A scanner's record cannot be read in full"
           description: "Scanners with such records: {{ $value }}."
           runbook_url: docs/runbook.md#portcullisscanunreadable
+      - alert: PortcullisHoldUndelivered
+        expr: max(portcullis_alarms{about="undelivered"}) > 0
+        for: 0m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A hold has not reached its terminal"
+          description: "Terminals affected: {{ $value }}."
+          runbook_url: docs/runbook.md#portcullisholdundelivered
+      - alert: PortcullisDocumentRefused
+        expr: max(portcullis_alarms{about="refused"}) > 0
+        for: 0m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A document was refused, in whole or in part"
+          description: "Terminals affected: {{ $value }}."
+          runbook_url: docs/runbook.md#portcullisdocumentrefused
       - alert: PortcullisSelectionStalled
         expr: max(portcullis_alarms{about="selection"}) > 0
         for: 0m

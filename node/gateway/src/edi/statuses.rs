@@ -10,8 +10,10 @@ use futures::{StreamExt as _, TryStreamExt as _, stream};
 use portcullis_client::identity;
 use portcullis_command::client::Cluster;
 use portcullis_command::failure::{CallKind, Exit, Failure};
+use portcullis_command::output::remark;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::FindingCode;
+use portcullis_domain::outcome::RefusalReason;
 use portcullis_edifact::{Status, StatusReport, cusres};
 use portcullis_proto::v1::get_inspection_request::Target;
 use portcullis_proto::v1::inspection_service_client::InspectionServiceClient;
@@ -53,6 +55,8 @@ pub(super) struct Follower {
     position: Option<(String, u64)>,
     /// The endpoint that serves the events.
     node: usize,
+    /// The terminals for which the gateway may not confirm deliveries. Asking again would raise a security alarm.
+    denied: BTreeSet<String>,
 }
 
 impl Follower {
@@ -71,6 +75,7 @@ impl Follower {
         let continues = |(id, size): &(String, u64)| {
             *id == head.cluster_id && head.size.checked_sub(*size).is_some_and(|new| new <= BACKLOG_MAX)
         };
+        let has_grown = position != Some((head.cluster_id.clone(), head.size));
         let mut named = None;
         if let Some((_, from)) = position.filter(continues) {
             let events = timeout(
@@ -101,14 +106,51 @@ impl Follower {
         });
         latest.extend(reads.buffer_unordered(CONCURRENT_READS).try_collect::<Vec<_>>().await?);
         // One partner's full disk does not keep holds from the others.
+        let mut delivered = BTreeMap::new();
         for outbox in outboxes {
-            failure = send(gateway, &mut outbox.borrow_mut(), &latest).err().or(failure);
+            let mut outbox = outbox.borrow_mut();
+            let sent = send(gateway, &mut outbox, &latest);
+            // A partner that hears only of its own announcements does not stand for the terminal.
+            if outbox.partner.statuses == Scope::Terminal {
+                *delivered.entry(outbox.partner.terminal.clone()).or_insert(true) &= sent.is_ok();
+            }
+            failure = sent.err().or(failure);
+        }
+        for (terminal, _) in delivered.into_iter().filter(|(_, complete)| *complete && has_grown) {
+            failure = failure.or(self.confirm(cluster, terminal, head.size).await.err());
         }
         if let Some(failure) = failure {
             return Err(failure);
         }
         self.position = Some((head.cluster_id, head.size));
         Ok(())
+    }
+
+    /// Tells the cluster how much of the log a terminal's outboxes reflect.
+    async fn confirm(&mut self, cluster: &Cluster, terminal: String, log_size: u64) -> Result<(), Failure> {
+        if self.denied.contains(&terminal) {
+            return Ok(());
+        }
+        let request = v1::ConfirmDeliveryRequest {
+            context: Some(v1::RequestContext {
+                source: "edi".to_owned(),
+                request_id: format!("delivery-{:032x}", rand::random::<u128>()),
+                principal: "edi".to_owned(),
+            }),
+            terminal: terminal.clone(),
+            log_size,
+        };
+        match cluster.ask_if_supported(&request).await {
+            Err(failure) if failure.reason.as_deref() == Some(RefusalReason::VersionNotActive.as_str()) => Ok(()),
+            Err(failure) if failure.exit == Exit::Denied => {
+                remark(format!(
+                    "Deliveries to {terminal} are not confirmed. Grant the gateway the role system there, and restart it."
+                ));
+                self.denied.insert(terminal);
+                Ok(())
+            }
+            other => other.map(drop),
+        }
     }
 }
 
@@ -201,12 +243,18 @@ fn status_of(inspection: &v1::Inspection) -> Status {
         .adjudications
         .last()
         .is_some_and(|last| last.ruling() == v1::Ruling::Seize);
+    let closure = inspection.visit.as_ref().and_then(|visit| visit.closure.as_ref());
+    let superseded = closure.is_some_and(|closure| closure.later_visit);
     match (inspection.stage(), inspection.channel()) {
         (Stage::Closed, _) if seized || inspection.on_hold => Status::Detained,
         (Stage::Withdrawn | Stage::Closed, _) => Status::Withdrawn,
+        // Nobody saw it leave, so the terminal could apply its release to the next load.
+        (Stage::Departed, _) if superseded && !seized && !inspection.on_hold => Status::Withdrawn,
         (Stage::Departed, _) if !seized && !inspection.on_hold => Status::Released,
         (Stage::Seized | Stage::Departed, _) => Status::Detained,
         _ if inspection.on_hold => Status::Detained,
+        // Older nodes do not set `may_leave`.
+        (Stage::Released, _) if inspection.may_leave == Some(false) => Status::Review,
         (Stage::Released, _) => Status::Released,
         (Stage::Observed, _) => Status::Observed,
         (Stage::Held, v1::Channel::Examination) => Status::Examination,
@@ -434,5 +482,31 @@ mod tests {
             };
             assert_eq!(status_of(&held), Status::Detained);
         }
+    }
+
+    #[test]
+    fn a_release_is_sent_only_while_the_container_may_leave() {
+        let states = [None, Some(false), Some(true)].map(|may_leave| {
+            Some(v1::Inspection {
+                may_leave,
+                ..at(1, Stage::Released)
+            })
+        });
+        assert_eq!(codes(Scope::Terminal, states.to_vec()), ["4", "5", "4"]);
+    }
+
+    #[test]
+    fn a_superseded_visit_loses_its_release() {
+        let mut ended = at(1, Stage::Departed);
+        ended
+            .visit
+            .get_or_insert_default()
+            .closure
+            .get_or_insert_default()
+            .later_visit = true;
+        assert_eq!(
+            codes(Scope::Terminal, vec![Some(at(1, Stage::Released)), Some(ended)]),
+            ["4", "5"]
+        );
     }
 }
