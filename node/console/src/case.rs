@@ -97,6 +97,7 @@ async fn page(api: ApiClient, frame: Frame, Path(inspection): Path<u64>) -> Resp
                 }
                 (Box::pin(crate::scans::section(api, &frame, case)).await)
                 (visit::section(&frame, case))
+                (crate::documents::section(&case.reports))
                 (history::decisions(case, &found.timeline))
                 (examined.section)
                 (notes::section(&frame, case, &casework.notes))

@@ -100,7 +100,7 @@ pub(crate) fn timeline(found: &pb::GetInspectionResponse) -> Markup {
                     @for one in &found.timeline {
                         tr {
                             td.nw { (dated(one.at_ms)) }
-                            td { (event(one)) }
+                            td { (event(one)) @if let Some(subject) = crate::documents::subject(one) { ": " (subject) } }
                             td.m { (actor(one)) }
                             td.r.nw { a href=(format!("/log/{}", one.entry)) { (say!("entry-number", number = one.entry)) } }
                         }

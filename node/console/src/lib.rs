@@ -40,6 +40,7 @@ mod compare;
 mod controls;
 mod decision;
 mod declaration;
+mod documents;
 mod evidence;
 mod examinations;
 mod form;

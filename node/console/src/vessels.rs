@@ -60,7 +60,7 @@ async fn list(api: &ApiClient, frame: &Frame, vessel: &str, problem: Option<(Sta
     (problem.map_or(StatusCode::OK, |(code, _)| code), page).into_response()
 }
 
-fn counts(call: &pb::VesselCallSummary) -> [(String, String); 7] {
+fn counts(call: &pb::VesselCallSummary) -> [(String, String); 9] {
     [
         (say!("vessels-containers"), call.containers),
         (say!("vessels-expected"), call.expected),
@@ -69,6 +69,8 @@ fn counts(call: &pb::VesselCallSummary) -> [(String, String); 7] {
         (progress(pb::CallProgress::Selected), call.selected),
         (progress(pb::CallProgress::Held), call.held),
         (progress(pb::CallProgress::Released), call.released),
+        (say!("vessels-shortlanded"), call.shortlanded),
+        (say!("vessels-overlanded"), call.overlanded),
     ]
     .map(|(name, count)| (name, number(count.into())))
 }
@@ -179,7 +181,12 @@ fn row(one: &pb::CallContainer) -> Markup {
         tr {
             td { (case_link(&case.equipment_id, Some(case.number))) }
             td { @match one.progress() { pb::CallProgress::Held => b { (progress(one.progress())) }, other => (progress(other)) } }
-            td { @if one.expected { (say!("vessels-expected")) } @else { (say!("vessels-arrived")) } }
+            td {
+                @if one.shortlanded { b { (say!("vessels-shortlanded")) } }
+                @else if one.overlanded { b { (say!("vessels-overlanded")) } }
+                @else if one.expected { (say!("vessels-expected")) }
+                @else { (say!("vessels-arrived")) }
+            }
             td { @if one.outbound { (say!("vessels-outbound")) } @else { (say!("vessels-inbound")) } }
             td { (direction(routing.direction())) }
             td {

@@ -82,7 +82,7 @@ pub(crate) fn subject(alarm: &pb::Alarm) -> (&str, &str) {
 
 fn rank(alarm: &pb::Alarm) -> u8 {
     match subject(alarm).0 {
-        "exit" | "late" | "radiation" | "transit" | "collector" | "scan" => 1,
+        "exit" | "late" | "radiation" | "transit" | "collector" | "scan" | "undelivered" => 1,
         "drift" | "storage" => 3,
         _ => 2,
     }
@@ -139,6 +139,8 @@ pub(crate) fn remedy(alarm: &pb::Alarm) -> String {
         "scan" => say!("remedy-scan"),
         "scanner" => say!("remedy-scanner"),
         "record" => say!("remedy-record"),
+        "refused" => say!("remedy-refused"),
+        "undelivered" => say!("remedy-undelivered"),
         "selection" => say!("remedy-selection"),
         "drift" => say!("remedy-drift"),
         "node" => say!("remedy-node"),

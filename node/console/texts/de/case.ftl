@@ -313,6 +313,8 @@ gate-suspicious_scan = Auffälliger Scan
 gate-step-suspicious_scan = Diesen Scan ansehen und entscheiden, sobald der Fall zur Prüfung oder Beschau vorliegt.
 gate-unread_text = Ungeprüfter Text
 gate-step-unread_text = Ein Dokument enthält Text, der Beteiligte oder Waren nennen kann. Das Original lesen, dann entscheiden.
+gate-unscreened = Ungeprüfter Name
+gate-step-unscreened = Ein Name war gelöscht oder unlesbar. Die Beteiligten im Original mit den Listen abgleichen, dann zu zweit freigeben.
 gate-other_port = Ladung für einen anderen Hafen
 gate-step-other_port = Entscheiden, falls er doch hier gelöscht wird; sonst den Aufenthalt abschließen.
 gate-watchlist_hit = Listentreffer
@@ -471,6 +473,27 @@ record-action = { $action ->
    *[other] { $action }
 }
 record-provenance = Herkunft der Messergebnisse
+documents-title = Dokumente und Meldungen
+documents-what = Meldung
+documents-source = Quelle
+documents-seals = Siegel
+documents-mass = Masse
+documents-load = Beladung
+documents-empty = Leer
+documents-full = Voll
+documents-kind = { $kind ->
+    [declaration] Anmeldung
+    [document] Dokument
+    [displaced] Abgelöstes Dokument
+    [discharge] Löschung
+    [gate_in] Anlieferung
+    [gate_out] Auslieferung
+    [loading] Verladung
+    [shortlanded] Nicht an Bord
+    [elsewhere] Bewegung in einem anderen Hafen
+    [refused] Abgelehntes Dokument
+   *[other] { $kind }
+}
 record-policy = Ergebnis und Richtlinie
 record-printed = Gedruckt
 what-happened = Verlauf
@@ -503,6 +526,12 @@ finding-UNANNOUNCED = Ein Scanner hat den Container erfasst, und kein Dokument n
 finding-SCAN_UNREADABLE = Der Datensatz eines Scanners oder eine seiner Dateien fehlt oder ist unlesbar.
 finding-IMAGE_COPIED = Das Bild ist die Kopie eines früheren Scans aus einem anderen Aufenthalt.
 finding-SHARED_IMAGE = Mehrere Container teilen sich das Bild.
+finding-SEAL_CHANGED = Eine Meldung nennt ein Siegel, das in keinem früheren Dokument stand.
+finding-MASS_CHANGED = Eine Meldung nennt eine andere Masse als bisher bekannt.
+finding-GOODS_CORRECTED = Die Unterposition oder die Bezeichnung der Waren wurde berichtigt.
+finding-ROUTE_CHANGED = Der Container nimmt einen anderen Weg als angemeldet.
+finding-DOCUMENT_REFUSED = Ein Dokument, das den Container nennt, wurde abgelehnt.
+finding-SAME_LOAD = Mehrere Dokumente beschreiben dieselbe Ladung; ihre Massen werden nicht addiert.
 finding-TERMINAL_UNKNOWN = An dem genannten Terminal gibt es keine Spur, die ihn durchleuchten könnte.
 finding-XML_DECLARATION_MISSING = Dem Dokument fehlt die XML-Deklaration.
 finding-BYTE_ORDER_MARK = Das Dokument beginnt mit einer Bytereihenfolge-Marke.

@@ -307,6 +307,8 @@ gate-suspicious_scan = Suspicious scan
 gate-step-suspicious_scan = Look at that scan, and decide once the case is under review or held.
 gate-unread_text = Unscreened text
 gate-step-unread_text = A document has text that may name a party or goods. Read the original, then decide.
+gate-unscreened = Unscreened name
+gate-step-unscreened = A name was erased or unreadable. Check the parties in the original against the watch lists; two officers then release it.
 gate-other_port = Cargo for another port
 gate-step-other_port = Decide if it is discharged here after all; otherwise close the visit.
 gate-watchlist_hit = Watch-list hit
@@ -465,6 +467,27 @@ record-action = { $action ->
    *[other] { $action }
 }
 record-provenance = Provenance of the evidence
+documents-title = Documents and reports
+documents-what = Report
+documents-source = Source
+documents-seals = Seals
+documents-mass = Mass
+documents-load = Load
+documents-empty = Empty
+documents-full = Full
+documents-kind = { $kind ->
+    [declaration] Declaration
+    [document] Document
+    [displaced] Displaced document
+    [discharge] Discharge
+    [gate_in] Gate-in
+    [gate_out] Gate-out
+    [loading] Loading
+    [shortlanded] Shortlanded
+    [elsewhere] Move in another port
+    [refused] Refused document
+   *[other] { $kind }
+}
 record-policy = Conclusion and policy
 record-printed = Printed
 what-happened = Timeline
