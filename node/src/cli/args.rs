@@ -182,9 +182,12 @@ Examples:
     /// Put containers and bills of lading on hold, also before they are announced, and lift holds.
     #[command(subcommand)]
     Hold(super::HoldCommand),
-    /// List vessel calls, and show how far their containers are.
+    /// List, move and cancel vessel calls, and show how far their containers are.
     #[command(subcommand)]
     Vessel(super::VesselCommand),
+    /// Manage standing permits to move containers between terminals.
+    #[command(subcommand)]
+    Permit(super::PermitCommand),
     /// Show the containers and holds of a bill of lading.
     #[command(subcommand)]
     Bill(super::BillCommand),

@@ -32,6 +32,7 @@ const GROUPS: [(&str, &[Entry]); 6] = [
             ("hold", "place and lift holds"),
             ("vessel", "vessel calls"),
             ("bill", "bills of lading"),
+            ("permit", "standing permits to move"),
             ("watchlist", "sanctions lists and hits"),
             ("exercise", "training containers"),
         ],

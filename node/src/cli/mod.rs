@@ -25,6 +25,7 @@ mod device;
 mod digest;
 mod doctor;
 mod drill;
+mod edi;
 mod events;
 mod examination;
 pub(crate) mod exercise;
@@ -43,6 +44,7 @@ mod looks;
 mod model_server;
 mod moment;
 mod node;
+mod permit;
 mod pki;
 mod policy;
 mod privacy;
@@ -84,7 +86,6 @@ use clap::parser::ValueSource;
 use clap::{CommandFactory as _, FromArgMatches as _};
 pub(crate) use portcullis_command::global::print_document;
 use portcullis_command::{files, json};
-use portcullis_gateway::edi;
 
 pub use access::AccessCommand;
 pub use alarm::AlarmCommand;
@@ -104,6 +105,7 @@ pub use demo::DemoArgs;
 pub use device::{DeviceCheckArgs, DeviceCommand};
 pub use doctor::DoctorArgs;
 pub use drill::DrillCommand;
+pub use edi::EdiCommand;
 pub use events::{EventsCommand, TailArgs};
 pub use examination::ExaminationCommand;
 pub use exercise::ExerciseArgs;
@@ -119,6 +121,7 @@ pub use learning::{
 };
 pub use log::LogCommand;
 pub use node::{NodeCommand, NodeJoinArgs, NodeRunArgs, NodeSetupArgs};
+pub use permit::PermitCommand;
 pub use pki::PkiCommand;
 pub use policy::PolicyCommand;
 pub use portcullis_bench::args::{
@@ -127,7 +130,6 @@ pub use portcullis_bench::args::{
     ReadConsistency, ReportBenchArgs, RestartArgs, SearchBenchArgs, StreamArgs, Target,
 };
 pub use portcullis_command::global::GlobalOptions;
-pub use portcullis_gateway::edi::EdiCommand;
 pub use privacy::PrivacyCommand;
 pub use proof::{ProofArgs, VerifyArgs as LogVerifyArgs};
 pub use reasons::ErrorsArgs;
@@ -142,11 +144,12 @@ pub use scanner::ScannerArgs;
 pub use screen::ScreenArgs;
 pub use search::{Period, SearchArgs};
 pub use selection::SelectionCommand;
+pub use selection::WithdrawCauseArgs;
 pub use sharing::{Reasoned, SharingCommand};
 pub use shell::ShellCommand;
 pub use trust::TrustArgs;
 pub use upgrade::UpgradeCommand;
-pub use vessel::VesselCommand;
+pub use vessel::{CallChangeArgs, VesselCommand};
 pub use visit::{CollectorArgs, VisitCommand};
 pub use wait::WaitArgs;
 pub use watchlist::{EvaluateNamesArgs, WatchlistCommand};
@@ -266,6 +269,7 @@ async fn run(global: &GlobalOptions, command: ClientCommand, flags: Flags) -> Re
         ClientCommand::Report(args) => Box::pin(report::run(cluster, output, args)).await,
         ClientCommand::Hold(command) => Box::pin(hold::run(cluster, output, command)).await,
         ClientCommand::Vessel(command) => Box::pin(vessel::run(cluster, output, command)).await,
+        ClientCommand::Permit(command) => Box::pin(permit::run(cluster, output, command)).await,
         ClientCommand::Bill(command) => Box::pin(bill::run(cluster, output, command)).await,
         ClientCommand::Webhook(command) => Box::pin(webhook::run(cluster, output, command)).await,
         ClientCommand::Selection(command) => selection::run(cluster, output, command).await,

@@ -2,12 +2,14 @@
 
 mod show;
 mod status;
+mod withdraw;
 
 use clap::{Args, Subcommand};
 use portcullis_proto::v1;
 use portcullis_proto::v1::get_inspection_request::Target;
 use serde_json::json;
 
+pub use self::withdraw::WithdrawCauseArgs;
 use super::json::to_json;
 use super::request::{RequestOptions, context, encode, report};
 use super::rule::with_option;
@@ -40,6 +42,11 @@ Example:
         #[command(flatten)]
         options: RequestOptions,
     },
+    /// Withdraw a wrong find or watch list from all containers that it stops. It takes effect when a second officer runs the same command.
+    #[command(after_help = "\
+Example:
+  portcullis selection withdraw --find MSKU1234565 --reason \"laboratory result is negative\"")]
+    Withdraw(WithdrawCauseArgs),
     /// Show today's and yesterday's selections against the scan budget, and the rates and the key of the random draw.
     #[command(after_help = "\
 Example:
@@ -102,15 +109,18 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Selecti
             let more = json!({ "inspection": inspection, "awaits_officer": waived.awaits_officer });
             report(output, waived.applied, &context, more, &done)
         }
+        SelectionCommand::Withdraw(args) => withdraw::run(cluster, output, args).await,
         SelectionCommand::Status => status::run(cluster, output).await,
         SelectionCommand::Approvals => {
             let consistency = v1::Consistency::Quorum.into();
             let listed = cluster.ask(&v1::ListApprovalsRequest { consistency }).await?;
             output.document(
                 || to_json("ListApprovalsResponse", &listed),
-                |layout| match listed.approvals.is_empty() {
-                    true => "No requests are waiting for a second officer.".to_owned(),
-                    false => approvals(&listed.approvals, layout),
+                |layout| match (&listed.approvals[..], &listed.withdrawals[..]) {
+                    ([], []) => "No requests are waiting for a second officer.".to_owned(),
+                    (single, []) => approvals(single, layout),
+                    ([], causes) => withdraw::pending(causes, layout),
+                    (single, causes) => [approvals(single, layout), withdraw::pending(causes, layout)].join("\n\n"),
                 },
             )?;
             Ok(Exit::Ok)

@@ -1,8 +1,11 @@
 //! `portcullis vessel`.
 
+mod change;
+
 use clap::Subcommand;
 use portcullis_proto::v1;
 
+pub use self::change::CallChangeArgs;
 use super::json::to_json;
 use super::words;
 use crate::client::Cluster;
@@ -40,6 +43,23 @@ Examples:
         #[arg(long)]
         terminal: Option<String>,
     },
+    /// Move the containers that a call still expects to another terminal, with their holds and controls.
+    #[command(after_help = "\
+Example:
+  portcullis vessel move \"Nordic Star 042W\" --to T2 --reason \"berth closed\"")]
+    Move {
+        /// Terminal where it calls instead.
+        #[arg(long, value_name = "TERMINAL")]
+        to: String,
+        /// The call and the reason.
+        #[command(flatten)]
+        change: CallChangeArgs,
+    },
+    /// Withdraw the containers that a call still expects, because the vessel omits the port.
+    #[command(after_help = "\
+Example:
+  portcullis vessel cancel \"Nordic Star 042W\" --reason \"port omitted\"")]
+    Cancel(CallChangeArgs),
 }
 
 pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: VesselCommand) -> Result<Exit, Failure> {
@@ -49,6 +69,8 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: VesselC
             print_calls(output, &listed)
         }
         VesselCommand::Show { vessel, terminal } => show(cluster, output, vessel, terminal.unwrap_or_default()).await,
+        VesselCommand::Move { to, change } => change::run(cluster, output, change, Some(to)).await,
+        VesselCommand::Cancel(change) => change::run(cluster, output, change, None).await,
     }
 }
 
@@ -121,7 +143,7 @@ fn ambiguous(text: &str, calls: &[v1::VesselCallSummary]) -> Failure {
 }
 
 fn calls(calls: &[v1::VesselCallSummary], layout: Layout) -> String {
-    const COLUMNS: [Column<'_>; 12] = [
+    const COLUMNS: [Column<'_>; 14] = [
         Column::key("CALL").prose(),
         Column::main("TERMINAL"),
         Column::main("ARRIVES"),
@@ -133,6 +155,8 @@ fn calls(calls: &[v1::VesselCallSummary], layout: Layout) -> String {
         Column::key("SELECTED").number(),
         Column::key("HELD").number(),
         Column::key("RELEASED").number(),
+        Column::extra("SHORTLANDED").number(),
+        Column::extra("OVERLANDED").number(),
         Column::extra("ID"),
     ];
     if calls.is_empty() {
@@ -149,7 +173,7 @@ fn calls(calls: &[v1::VesselCallSummary], layout: Layout) -> String {
     layout.table(&COLUMNS, rows.collect())
 }
 
-fn counts(call: &v1::VesselCallSummary) -> [(&'static str, String); 7] {
+fn counts(call: &v1::VesselCallSummary) -> [(&'static str, String); 9] {
     [
         ("open inspections", call.containers),
         ("expected", call.expected),
@@ -158,6 +182,8 @@ fn counts(call: &v1::VesselCallSummary) -> [(&'static str, String); 7] {
         ("selected", call.selected),
         ("held", call.held),
         ("released", call.released),
+        ("shortlanded", call.shortlanded),
+        ("overlanded", call.overlanded),
     ]
     .map(|(name, count)| (name, count.to_string()))
 }
@@ -167,7 +193,7 @@ fn call(found: &v1::GetVesselCallResponse, layout: Layout) -> String {
         Column::key("INSPECTION"),
         Column::key("CONTAINER"),
         Column::key("PROGRESS"),
-        Column::main("ARRIVED"),
+        Column::key("ARRIVED"),
         Column::main("MOVE"),
         Column::extra("DIRECTION"),
         Column::extra("STAGE"),
@@ -190,7 +216,7 @@ fn call(found: &v1::GetVesselCallResponse, layout: Layout) -> String {
             format!("insp-{}", case.number),
             case.equipment_id.clone(),
             words::progress(one.progress),
-            if one.expected { "no" } else { "yes" }.to_owned(),
+            arrival(one).to_owned(),
             if one.outbound { "outbound" } else { "inbound" }.to_owned(),
             words::direction(routing.map_or(0, |routing| routing.direction)),
             words::standing(case),
@@ -198,6 +224,15 @@ fn call(found: &v1::GetVesselCallResponse, layout: Layout) -> String {
     });
     let containers = layout.section("Containers", |layout| layout.table(&COLUMNS, rows.collect()));
     format!("{}\n{containers}", layout.facts(&facts))
+}
+
+fn arrival(container: &v1::CallContainer) -> &'static str {
+    match (container.shortlanded, container.overlanded, container.expected) {
+        (true, ..) => "shortlanded",
+        (_, true, _) => "overlanded",
+        (.., true) => "no",
+        _ => "yes",
+    }
 }
 
 #[cfg(test)]
@@ -219,6 +254,8 @@ mod tests {
             selected: 3,
             held: 4,
             released: 5,
+            shortlanded: 6,
+            overlanded: 7,
             id: id.to_owned(),
         }
     }
@@ -226,8 +263,8 @@ mod tests {
     #[test]
     fn each_count_stands_under_its_heading() {
         let expected = "\
-CALL              TERMINAL  ARRIVES  DEPARTS  OPEN  EXPECTED  NO MANIFEST  SCREENING  SELECTED  HELD  RELEASED  ID
-Nordic Star 042W  T1        -        -          15         9            1          2         3     4         5  a";
+CALL              TERMINAL  ARRIVES  DEPARTS  OPEN  EXPECTED  NO MANIFEST  SCREENING  SELECTED  HELD  RELEASED  SHORTLANDED  OVERLANDED  ID
+Nordic Star 042W  T1        -        -          15         9            1          2         3     4         5            6           7  a";
         assert_eq!(calls(&[summary("042W", "a")], Layout::unbounded()), expected);
     }
 

@@ -126,7 +126,7 @@ impl CollectorArgs {
 }
 
 /// A bare number is refused: `--within 4` would mean seconds.
-fn transit_time(text: &str) -> Result<u64, String> {
+pub(super) fn transit_time(text: &str) -> Result<u64, String> {
     let ms =
         crate::duration::parse_ahead(text).filter(|ms| *ms <= TRANSIT_MAX_MS && text.ends_with(char::is_alphabetic));
     ms.ok_or_else(|| "expected a time with its unit, such as 90m, 4h or 2d, above 0 and at most 3d".to_owned())
@@ -227,9 +227,10 @@ async fn arrive(
 }
 
 /// Names the option in place of the request's field.
-fn with_option(failure: Failure) -> Failure {
+pub(super) fn with_option(failure: Failure) -> Failure {
     let option = match failure.field.as_deref() {
-        Some("destination") => "--to",
+        Some("origin") => "--from",
+        Some("destination" | "to") => "--to",
         Some("within_ms") => "--within",
         Some("terminal") => "--terminal",
         Some("reason") => "--reason",

@@ -124,6 +124,20 @@ pub(super) fn parse_stage(text: &str) -> Result<i32, Failure> {
     }
 }
 
+/// A number of containers.
+pub(super) fn containers(count: u32) -> String {
+    format!("{count} container{}", if count == 1 { "" } else { "s" })
+}
+
+/// A find or a watch list.
+pub(super) fn cause(cause: Option<&v1::StopCause>) -> String {
+    match cause.and_then(|one| one.cause.as_ref()) {
+        Some(v1::stop_cause::Cause::Find(number)) => format!("find in insp-{number}"),
+        Some(v1::stop_cause::Cause::List(name)) => format!("watch list {name}"),
+        None => "unknown cause".to_owned(),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -37,6 +37,7 @@ mod manifest_models;
 mod membership;
 mod monitoring;
 mod operating;
+mod ordinary_work;
 mod otlp;
 mod personal_copies;
 mod policies;

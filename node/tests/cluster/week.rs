@@ -1,7 +1,7 @@
 //! A port's week, as `docs/visits.md` tells it: two terminals with mTLS, each with its EDI gateway and its webhook.
 
-mod harness;
-mod messages;
+pub(crate) mod harness;
+pub(crate) mod messages;
 
 use serde_json::Value;
 

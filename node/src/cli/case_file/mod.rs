@@ -1,6 +1,7 @@
 //! `portcullis inspection show`: everything about one inspection, and the sum behind its conclusion.
 
 mod gate;
+mod reports;
 pub(super) mod scans;
 mod selection;
 mod visit;
@@ -29,6 +30,9 @@ pub(super) fn text(answer: &v1::GetInspectionResponse, parties: &[v1::NamedParty
         layout.section("Why", |layout| why::text(&inspection, layout)),
         layout.section("Selection", |layout| selection::text(&inspection, layout)),
         layout.section("Visit", |layout| visit::text(&inspection, layout)),
+        layout.section("Documents and reports", |layout| {
+            reports::text(&inspection.reports, layout)
+        }),
         layout.section("Scans", |layout| scans::text(&inspection, &[], layout)),
         layout.section("Second look", |layout| second_look(&inspection, layout)),
         layout.section("Goods", |layout| goods(&inspection, layout)),
@@ -232,6 +236,7 @@ pub(super) fn detail(event: &v1::Event) -> String {
         return String::new();
     };
     let mut words: Vec<String> = event.lane.map(|lane| format!("lane-{lane}")).into_iter().collect();
+    words.extend(reports::subject(event));
     for (name, value) in &fields {
         let value = match value {
             serde_json::Value::String(text) if text.is_empty() && event.kind == "selected" => continue,

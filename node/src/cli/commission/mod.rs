@@ -194,7 +194,7 @@ async fn active_policy(cluster: &Cluster) -> Result<Policy, Failure> {
         ..Default::default()
     };
     let active = cluster.ask(&request).await?.policy.unwrap_or_default();
-    if active.selection.as_ref().is_some_and(|section| section.redacted) {
+    if active.differences_redacted() || active.selection.as_ref().is_some_and(|section| section.redacted) {
         let what = "the selection section of the active policy needs a customs role, such as analyst";
         return Err(Failure::new(Exit::Denied, what));
     }

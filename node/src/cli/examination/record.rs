@@ -148,7 +148,12 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: &ExamineAr
         related = Box::pin(Related::of(cluster, inspection)).await;
         more["same_bill"] = related.json();
     }
-    report_with(output, applied, &context, more, &told, |layout| related.text(layout))
+    report_with(output, applied, &context, more, &told, |layout| {
+        match corrected && find_count == 0 {
+true => layout.paragraph(&format!("If a find had stopped other containers: portcullis selection withdraw --find insp-{inspection} --reason TEXT")),
+false => related.text(layout),
+}
+    })
 }
 
 fn check_room(photos: usize) -> Result<(), Failure> {

@@ -30,7 +30,7 @@ pub(super) enum PolicyName {
 pub(super) struct KnownPolicy {
     pub(super) policy: Policy,
     pub(super) record: Option<v1::PolicyRecord>,
-    /// The caller may not read its selection section, so `policy` lacks it.
+    /// The caller may not read its selection section or its differences, so `policy` lacks them.
     pub(super) redacted: bool,
 }
 
@@ -94,6 +94,7 @@ async fn of_cluster(cluster: &Cluster, digest: &DigestPrefix) -> Result<KnownPol
     let answer = cluster.ask(&request).await?;
     let mut policy = answer.policy.unwrap_or_default();
     let redacted = policy.selection.take_if(|section| section.redacted).is_some();
+    let redacted = policy.differences_redacted.take() == Some(true) || redacted;
     let policy = decode_policy(policy).map_err(|invalid| {
         let what = format!("this version of portcullis cannot read the policy: {}", invalid.reason);
         Failure::new(Exit::Error, what).field(invalid.field)

@@ -129,6 +129,7 @@ pub(in crate::cli) fn text_of(policy: &Policy, digest: &str, known: &[(&str, Str
     [
         format!("{}\n", layout.facts(&facts)),
         layout.section("Selection", |layout| selection(policy, layout)),
+        layout.section("When reports differ", |layout| differences(policy, layout)),
         layout.section("Thresholds in dB of posterior odds", |layout| {
             thresholds(policy, layout)
         }),
@@ -145,6 +146,15 @@ pub(in crate::cli) fn text_of(policy: &Policy, digest: &str, known: &[(&str, Str
         layout.section("Drift monitoring", |layout| watched(policy, layout)),
     ]
     .concat()
+}
+
+/// The rows that the policy sets itself.
+fn differences(policy: &Policy, layout: Layout) -> String {
+    let rows = policy.differences.iter().map(|(kind, response)| {
+        let default = kind.default_response().as_str();
+        (kind.as_str(), format!("{} (default: {default})", response.as_str()))
+    });
+    layout.facts(&Vec::from_iter(rows))
 }
 
 /// Empty for a policy that scans every container.

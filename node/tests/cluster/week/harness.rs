@@ -18,34 +18,34 @@ use crate::webhooks::scripted::Pending;
 
 const ADMIN: &str = "person-ana";
 /// Also an analyst and a privacy officer.
-pub(super) const OFFICER: &str = "person-ben";
-pub(super) const FOOD_SAFETY: [&str; 2] = ["person-fay", "person-finn"];
-pub(super) const POLICE: [&str; 2] = ["person-pia", "person-paul"];
+pub(crate) const OFFICER: &str = "person-ben";
+pub(crate) const FOOD_SAFETY: [&str; 2] = ["person-fay", "person-finn"];
+pub(crate) const POLICE: [&str; 2] = ["person-pia", "person-paul"];
 
 /// The codes of CUSRES.
-pub(super) const RELEASED: &str = "4";
-pub(super) const WAITS: &str = "5";
-pub(super) const DETAINED: &str = "7";
+pub(crate) const RELEASED: &str = "4";
+pub(crate) const WAITS: &str = "5";
+pub(crate) const DETAINED: &str = "7";
 
-pub(super) struct Terminal {
-    pub(super) name: &'static str,
-    pub(super) identity: &'static str,
+pub(crate) struct Terminal {
+    pub(crate) name: &'static str,
+    pub(crate) identity: &'static str,
     index: usize,
 }
 
-pub(super) const T1: Terminal = Terminal {
+pub(crate) const T1: Terminal = Terminal {
     name: "T1",
     identity: "system-tos-1",
     index: 0,
 };
-pub(super) const T2: Terminal = Terminal {
+pub(crate) const T2: Terminal = Terminal {
     name: "T2",
     identity: "system-tos-2",
     index: 1,
 };
 
-pub(super) struct Week {
-    pub(super) port: Port,
+pub(crate) struct Week {
+    pub(crate) port: Port,
     /// The events that each terminal's webhook has delivered.
     delivered: [Arc<Mutex<Vec<Value>>>; 2],
     interchanges: AtomicU32,
@@ -54,7 +54,7 @@ pub(super) struct Week {
 
 impl Week {
     /// The policy has a scan budget of 0, so it releases whatever the gate lets through.
-    pub(super) async fn start() -> Self {
+    pub(crate) async fn start() -> Self {
         let mut port = Port::prepare().await;
         let (mut receivers, mut urls) = (JoinSet::new(), Vec::new());
         let delivered = [Arc::default(), Arc::default()];
@@ -118,17 +118,17 @@ impl Week {
         fs::write(self.port.path(&format!("{name}/partners.toml")), partners).unwrap();
     }
 
-    pub(super) async fn run(&self, who: &str, command: &str) -> Finished {
+    pub(crate) async fn run(&self, who: &str, command: &str) -> Finished {
         self.port.by(who, &Vec::from_iter(command.split(' '))).await
     }
 
-    pub(super) async fn good(&self, who: &str, command: &str) -> Value {
+    pub(crate) async fn good(&self, who: &str, command: &str) -> Value {
         let finished = self.run(who, command).await;
         assert_eq!(finished.code, Some(0), "{who}: {command}: {finished:?}");
         finished.json()
     }
 
-    pub(super) async fn fails(&self, who: &str, command: &str, reason: &str) {
+    pub(crate) async fn fails(&self, who: &str, command: &str, reason: &str) {
         let finished = self.run(who, command).await;
         assert!(
             finished.code != Some(0) && finished.stderr.contains(reason),
@@ -137,7 +137,7 @@ impl Week {
     }
 
     /// Waits until the output of a command contains a text.
-    pub(super) async fn shows(&self, who: &str, command: &str, text: &str) -> String {
+    pub(crate) async fn shows(&self, who: &str, command: &str, text: &str) -> String {
         eventually(&format!("`{command}` shows {text}"), async || {
             let seen = self.run(who, command).await;
             match seen.stdout.contains(text) {
@@ -148,17 +148,17 @@ impl Week {
         .await
     }
 
-    pub(super) async fn alarm(&self, name: &str) {
+    pub(crate) async fn alarm(&self, name: &str) {
         self.shows(OFFICER, "alarm ls", name).await;
     }
 
     /// A container's latest inspection, as an officer sees it.
-    pub(super) async fn case(&self, container: &str) -> Value {
+    pub(crate) async fn case(&self, container: &str) -> Value {
         self.good(OFFICER, &format!("inspection show {container}")).await["inspection"].take()
     }
 
     /// Waits until the release gate has this entry and the documents are screened, and returns the inspection.
-    pub(super) async fn blocked_by(&self, container: &str, kind: &str) -> Value {
+    pub(crate) async fn blocked_by(&self, container: &str, kind: &str) -> Value {
         eventually(&format!("the gate of {container} has {kind}"), async || {
             let case = self.case(container).await;
             let gate = case["release_gate"].as_array().cloned().unwrap_or_default();
@@ -179,7 +179,7 @@ impl Week {
     }
 
     /// Has a terminal's gateway take a message. Returns the APERAK.
-    pub(super) async fn deliver(&self, terminal: &Terminal, message: &str) -> String {
+    pub(crate) async fn deliver(&self, terminal: &Terminal, message: &str) -> String {
         let (name, number) = (terminal.name, self.interchanges.fetch_add(1, Ordering::Relaxed));
         let file = self.port.path(&format!("{name}/inbox/{number}.edi"));
         let interchange = format!("UNB+UNOC:3+{name}+CUSTOMS+260301:0800+{number}'{message}UNZ+1+{number}'");
@@ -194,7 +194,7 @@ impl Week {
     }
 
     /// The same for a message that has to be accepted.
-    pub(super) async fn send(&self, terminal: &Terminal, message: &str) {
+    pub(crate) async fn send(&self, terminal: &Terminal, message: &str) {
         let answer = self.deliver(terminal, message).await;
         assert!(
             answer.contains("+AP'"),
@@ -235,7 +235,7 @@ impl Week {
     }
 
     /// Waits until the last CUSRES about each container has this code, and the webhook agrees.
-    pub(super) async fn told(&self, terminal: &Terminal, containers: &[&str], code: &str) {
+    pub(crate) async fn told(&self, terminal: &Terminal, containers: &[&str], code: &str) {
         eventually(&format!("{} gets CUSRES {code}", terminal.name), async || {
             self.run_gateway(terminal).await;
             let mut each = containers.iter().map(|one| (one, self.codes(terminal, one)));
@@ -251,7 +251,7 @@ impl Week {
     }
 
     /// Waits until a receiver that acts on `mayLeave` alone has this state.
-    pub(super) async fn webhook_says(&self, terminal: &Terminal, container: &str, may_leave: bool) {
+    pub(crate) async fn webhook_says(&self, terminal: &Terminal, container: &str, may_leave: bool) {
         let what = format!(
             "the webhook of {} has mayLeave {may_leave} for {container}",
             terminal.name
@@ -269,7 +269,7 @@ impl Week {
         .await;
     }
 
-    pub(super) async fn never_released(&self, terminal: &Terminal, container: &str) {
+    pub(crate) async fn never_released(&self, terminal: &Terminal, container: &str) {
         self.run_gateway(terminal).await;
         let (codes, events) = (self.codes(terminal, container), self.events(terminal, container));
         let releases = |one: &Value| one["data"]["mayLeave"] == true || one["superseded"] == true;
@@ -281,7 +281,7 @@ impl Week {
     }
 
     /// Every CUSRES that a terminal got, and every event about a container.
-    pub(super) fn all_told(&self, terminal: &Terminal) -> String {
+    pub(crate) fn all_told(&self, terminal: &Terminal) -> String {
         let delivered = self.delivered[terminal.index].lock().unwrap();
         let events = delivered.iter().filter(|one| one["subject"].is_string());
         self.outbox(terminal, "CUSRES").concat() + &String::from_iter(events.map(Value::to_string))

@@ -4,7 +4,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 const TWO_DAYS_MS: u64 = 48 * 3_600_000;
 
-pub(super) fn now_ms() -> u64 {
+pub(crate) fn now_ms() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis() as u64
 }
 
@@ -18,19 +18,19 @@ fn equipment(container: &str) -> String {
 }
 
 /// A CODECO: 34 is a gate-in, 36 a gate-out.
-pub(super) fn gate_move(code: u8, number: &str, container: &str) -> String {
+pub(crate) fn gate_move(code: u8, number: &str, container: &str) -> String {
     message("CODECO", &format!("BGM+{code}+{number}+9'{}", equipment(container)))
 }
 
 /// A call that is due in two days.
-pub(super) struct Vessel {
+pub(crate) struct Vessel {
     name: &'static str,
     call_sign: &'static str,
     voyage: &'static str,
 }
 
 impl Vessel {
-    pub(super) const fn new(name: &'static str, call_sign: &'static str, voyage: &'static str) -> Self {
+    pub(crate) const fn new(name: &'static str, call_sign: &'static str, voyage: &'static str) -> Self {
         Self {
             name,
             call_sign,
@@ -50,7 +50,7 @@ impl Vessel {
     }
 
     /// One of the containers has explosives, and a further one stays on board.
-    pub(super) fn stowage_plan(&self, containers: &[&str], explosive: &str, for_hamburg: &str) -> String {
+    pub(crate) fn stowage_plan(&self, containers: &[&str], explosive: &str, for_hamburg: &str) -> String {
         let ports = containers.iter().map(|one| (*one, "NLRTM"));
         let stowed = (10..).zip(ports.chain([(for_hamburg, "DEHAM")]));
         let stowed = stowed.map(|(bay, (container, port))| {
@@ -69,19 +69,19 @@ impl Vessel {
     }
 
     /// `function` is 9 for an original, 5 for a replacement and 1 for a cancellation.
-    pub(super) fn manifest(&self, number: &str, function: u8, cargo: &[Cargo]) -> String {
+    pub(crate) fn manifest(&self, number: &str, function: u8, cargo: &[Cargo]) -> String {
         cuscar(&format!("BGM+85+{number}+{function}'{}", self.arriving(60)), cargo)
     }
 
-    pub(super) fn export_manifest(&self, number: &str, cargo: &[Cargo]) -> String {
+    pub(crate) fn export_manifest(&self, number: &str, cargo: &[Cargo]) -> String {
         cuscar(&format!("BGM+85+{number}+9'{}LOC+5+NLRTM'", self.transport()), cargo)
     }
 
-    pub(super) fn discharge(&self, number: &str, containers: &[&str]) -> String {
+    pub(crate) fn discharge(&self, number: &str, containers: &[&str]) -> String {
         self.report(&format!("98+{number}"), 11, containers)
     }
 
-    pub(super) fn loading(&self, number: &str, containers: &[&str]) -> String {
+    pub(crate) fn loading(&self, number: &str, containers: &[&str]) -> String {
         self.report(&format!("270+{number}"), 9, containers)
     }
 
@@ -100,7 +100,7 @@ fn cuscar(header: &str, cargo: &[Cargo]) -> String {
 }
 
 /// The goods of one bill of lading.
-pub(super) struct Cargo {
+pub(crate) struct Cargo {
     bill: &'static str,
     containers: Vec<&'static str>,
     goods: &'static str,
@@ -110,7 +110,7 @@ pub(super) struct Cargo {
 }
 
 impl Cargo {
-    pub(super) fn new(bill: &'static str, containers: &[&'static str], goods: &'static str) -> Self {
+    pub(crate) fn new(bill: &'static str, containers: &[&'static str], goods: &'static str) -> Self {
         Self {
             bill,
             containers: containers.to_vec(),
@@ -121,15 +121,15 @@ impl Cargo {
         }
     }
 
-    pub(super) fn shipped_by(self, consignor: &'static str) -> Self {
+    pub(crate) fn shipped_by(self, consignor: &'static str) -> Self {
         Self { consignor, ..self }
     }
 
-    pub(super) fn consigned_to(self, consignee: &'static str) -> Self {
+    pub(crate) fn consigned_to(self, consignee: &'static str) -> Self {
         Self { consignee, ..self }
     }
 
-    pub(super) fn between(self, loading: &'static str, discharge: &'static str) -> Self {
+    pub(crate) fn between(self, loading: &'static str, discharge: &'static str) -> Self {
         let ports = [loading, discharge];
         Self { ports, ..self }
     }

@@ -1,0 +1,94 @@
+//! The documents and reports of a case: each seal, bill and mass with its source.
+
+use portcullis_proto::v1;
+use portcullis_proto::v1::event::Details;
+
+use super::kilograms;
+use crate::cli::words;
+use crate::layout::{Column, Layout, or_dash};
+
+pub(super) fn text(reports: &[v1::ContainerReport], layout: Layout) -> String {
+    const COLUMNS: [Column<'_>; 8] = [
+        Column::main("WHEN"),
+        Column::key("WHAT").prose(),
+        Column::key("SOURCE").prose(),
+        Column::key("SEALS").prose(),
+        Column::key("BILLS").prose(),
+        Column::key("MASS").number(),
+        Column::main("LOAD"),
+        Column::extra("VESSEL").prose(),
+    ];
+    let rows = reports.iter().map(|one| {
+        let routing = one.routing.clone().unwrap_or_default();
+        let load = match (one.empty, routing.full) {
+            (true, _) => "empty",
+            (_, true) => "full",
+            _ => "-",
+        };
+        vec![
+            or_dash(one.moved_at_ms.or(one.recorded_at_ms).map(|at| layout.time(at))),
+            what(one),
+            source(one),
+            listed(one.seals.clone()),
+            listed(routing.bills.into_iter().map(|bill| bill.number)),
+            or_dash(one.gross_mass_g.map(kilograms)),
+            load.to_owned(),
+            listed(routing.inbound.iter().chain(&routing.outbound).map(words::call)),
+        ]
+    });
+    super::some_table(&COLUMNS, rows.collect(), layout)
+}
+
+/// The report or cause that an event is about.
+pub(super) fn subject(event: &v1::Event) -> Option<String> {
+    Some(match event.details.as_ref()? {
+        Details::Reported(one) => {
+            let report = one.report.as_ref()?;
+            format!("{} ({})", what(report), source(report))
+        }
+        Details::WithdrawalRequested(one) => words::cause(one.cause.as_ref()),
+        Details::CauseWithdrawn(one) => words::cause(one.cause.as_ref()),
+        Details::CauseRemoved(one) => words::cause(one.cause.as_ref()),
+        _ => return None,
+    })
+}
+
+fn what(report: &v1::ContainerReport) -> String {
+    listed([report.kind.replace('_', "-"), report.remark.clone()])
+}
+
+fn source(report: &v1::ContainerReport) -> String {
+    let document = report.document.clone().unwrap_or_default();
+    listed([
+        document.format,
+        document.reference.unwrap_or_default(),
+        report.terminal.clone(),
+        report.source.clone(),
+    ])
+}
+
+fn listed(parts: impl IntoIterator<Item = String>) -> String {
+    let parts = Vec::from_iter(parts.into_iter().filter(|part| !part.is_empty()));
+    or_dash((!parts.is_empty()).then(|| parts.join(", ")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn seals_and_mass_stand_beside_their_source() {
+        let report = v1::ContainerReport {
+            kind: "gate_out".to_owned(),
+            terminal: "T1".to_owned(),
+            seals: vec!["S1".to_owned(), "S2".to_owned()],
+            gross_mass_g: Some(1_500),
+            empty: true,
+            ..Default::default()
+        };
+        let shown = text(&[report], Layout::unbounded());
+        let row = Vec::from_iter(shown.lines().last().unwrap().split_whitespace()).join(" ");
+        assert_eq!(row, "- gate-out T1 S1, S2 - 1.5 kg empty -");
+        assert_eq!(text(&[], Layout::unbounded()), "");
+    }
+}

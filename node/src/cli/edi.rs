@@ -1,0 +1,61 @@
+//! `portcullis edi`.
+
+use std::path::PathBuf;
+
+use clap::Subcommand;
+use portcullis_gateway::edi as gateway;
+use portcullis_proto::v1;
+use serde_json::json;
+
+use super::GlobalOptions;
+use super::request::{RequestOptions, context, encode, report};
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+
+/// `portcullis edi`.
+#[derive(Debug, Clone, Subcommand)]
+pub enum EdiCommand {
+    /// Submit the EDIFACT files in each partner's inbox, and write acknowledgements, holds and releases to its outbox.
+    Run {
+        /// Partner file (TOML): directories, addresses and code tables.
+        #[arg(long, value_name = "FILE")]
+        partners: PathBuf,
+        /// Make one pass and exit, as from cron.
+        #[arg(long)]
+        once: bool,
+    },
+    /// Stop expecting a gateway to deliver a terminal's holds. Running the gateway again undoes this.
+    #[command(after_help = "\
+Example:
+  portcullis edi retire T1")]
+    Retire {
+        /// Terminal that no longer gets its statuses by EDIFACT.
+        terminal: String,
+        /// Request options.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+}
+
+pub(super) async fn run(global: &GlobalOptions, output: &mut Output, command: &EdiCommand) -> Result<Exit, Failure> {
+    match command.clone() {
+        EdiCommand::Run { partners, once } => {
+            Box::pin(gateway::run(
+                global,
+                output,
+                &gateway::EdiCommand::Run { partners, once },
+            ))
+            .await
+        }
+        EdiCommand::Retire { terminal, options } => {
+            let context = context(&options, None)?;
+            let request = v1::RetireGatewayRequest {
+                context: encode(&context),
+                terminal: terminal.clone(),
+            };
+            let applied = global.cluster()?.ask(&request).await?.applied;
+            let done = format!("Holds that do not reach {terminal} by EDIFACT no longer raise an alarm");
+            report(output, applied, &context, json!({ "terminal": terminal }), &done)
+        }
+    }
+}

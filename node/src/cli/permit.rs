@@ -1,0 +1,140 @@
+//! `portcullis permit`.
+
+use clap::Subcommand;
+use portcullis_proto::v1;
+use serde_json::json;
+
+use super::json::to_json;
+use super::request::{RequestOptions, context, encode, report};
+use super::visit::{transit_time, with_option};
+use crate::client::Cluster;
+use crate::duration::format_duration;
+use crate::failure::{Exit, Failure};
+use crate::layout::{Column, Layout};
+use crate::output::Output;
+
+/// `portcullis permit`.
+#[derive(Debug, Clone, Subcommand)]
+pub enum PermitCommand {
+    /// Let transhipments and exports that no officer has to see move from one terminal to another. This is not a release.
+    #[command(after_help = "\
+Example:
+  portcullis permit add --from T1 --to T2 --within 4h --reason \"feeder connection\"")]
+    Add {
+        /// Terminal of origin.
+        #[arg(long, value_name = "TERMINAL")]
+        from: String,
+        /// Terminal that has to report each arrival.
+        #[arg(long, value_name = "TERMINAL")]
+        to: String,
+        /// Transit time from the gate-out, such as 90m or 4h, at most 3d. A later arrival raises an alarm.
+        #[arg(long, value_name = "TIME", value_parser = transit_time)]
+        within: u64,
+        /// Reason, kept in the log.
+        #[arg(long, value_name = "TEXT")]
+        reason: String,
+        /// Request options.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+    /// List the standing permits.
+    #[command(after_help = "\
+Example:
+  portcullis permit ls")]
+    Ls,
+    /// Cancel a standing permit. Containers on their way keep their own permits.
+    #[command(after_help = "\
+Example:
+  portcullis permit cancel --from T1 --to T2 --reason \"service ended\"")]
+    Cancel {
+        /// Terminal of origin.
+        #[arg(long, value_name = "TERMINAL")]
+        from: String,
+        /// Terminal that has to report each arrival.
+        #[arg(long, value_name = "TERMINAL")]
+        to: String,
+        /// Reason, kept in the log.
+        #[arg(long, value_name = "TEXT")]
+        reason: String,
+        /// Request options.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+}
+
+pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: PermitCommand) -> Result<Exit, Failure> {
+    match command {
+        PermitCommand::Add {
+            from,
+            to,
+            within,
+            reason,
+            options,
+        } => {
+            let (context, time) = (context(&options, None)?, format_duration(within));
+            let more = json!({ "origin": from, "destination": to, "within_ms": within });
+            let done = format!("Routine transhipments and exports may move from {from} to {to} within {time}");
+            let request = v1::AddStandingPermitRequest {
+                context: encode(&context),
+                origin: from,
+                destination: to,
+                within_ms: within,
+                reason,
+            };
+            let applied = cluster.ask(&request).await.map_err(with_option)?.applied;
+            report(output, applied, &context, more, &done)
+        }
+        PermitCommand::Cancel {
+            from,
+            to,
+            reason,
+            options,
+        } => {
+            let context = context(&options, None)?;
+            let more = json!({ "origin": from, "destination": to });
+            let done = format!("The standing permit from {from} to {to} is cancelled");
+            let request = v1::CancelStandingPermitRequest {
+                context: encode(&context),
+                origin: from,
+                destination: to,
+                reason,
+            };
+            let applied = cluster.ask(&request).await.map_err(with_option)?.applied;
+            report(output, applied, &context, more, &done)
+        }
+        PermitCommand::Ls => {
+            let consistency = v1::Consistency::Quorum.into();
+            let listed = cluster.ask(&v1::ListStandingPermitsRequest { consistency }).await?;
+            output.document(
+                || to_json("ListStandingPermitsResponse", &listed),
+                |layout| table(&listed.permits, layout),
+            )?;
+            Ok(Exit::Ok)
+        }
+    }
+}
+
+fn table(permits: &[v1::StandingPermit], layout: Layout) -> String {
+    const COLUMNS: [Column<'_>; 6] = [
+        Column::key("FROM"),
+        Column::key("TO"),
+        Column::key("WITHIN"),
+        Column::extra("ISSUED"),
+        Column::main("OFFICER"),
+        Column::main("REASON").prose(),
+    ];
+    if permits.is_empty() {
+        return "There are no standing permits.".to_owned();
+    }
+    let rows = permits.iter().map(|one| {
+        vec![
+            one.origin.clone(),
+            one.destination.clone(),
+            format_duration(one.within_ms),
+            layout.time(one.issued_at_ms),
+            one.by.clone(),
+            one.reason.clone(),
+        ]
+    });
+    layout.table(&COLUMNS, rows.collect())
+}

@@ -1,0 +1,94 @@
+//! `portcullis selection withdraw`.
+
+use clap::Args;
+use portcullis_proto::v1;
+use portcullis_proto::v1::stop_cause::Cause;
+use serde_json::json;
+
+use super::SelectionTarget;
+use crate::cli::json::to_json;
+use crate::cli::request::{RequestOptions, context, encode, report};
+use crate::cli::words;
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::layout::{Column, Layout};
+use crate::output::Output;
+
+/// The find or watch list that is withdrawn.
+#[derive(Debug, Clone, Args)]
+pub struct WithdrawCauseArgs {
+    /// Container or inspection, such as insp-7, whose find was wrong. Correct its examination or reverse its seizure first.
+    #[arg(
+        long,
+        value_name = "TARGET",
+        required_unless_present = "list",
+        conflicts_with = "list"
+    )]
+    find: Option<String>,
+    /// Watch list that was wrong. It is removed, and its open hits are dismissed.
+    #[arg(long, value_name = "NAME")]
+    list: Option<String>,
+    /// Reason, kept in the log.
+    #[arg(long, value_name = "TEXT")]
+    reason: String,
+    /// Request options.
+    #[command(flatten)]
+    options: RequestOptions,
+}
+
+pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: WithdrawCauseArgs) -> Result<Exit, Failure> {
+    let context = context(&args.options, None)?;
+    let (option, cause) = match args.find {
+        Some(target) => {
+            let target = SelectionTarget {
+                target,
+                container: false,
+            };
+            ("--find", Some(Cause::Find(target.number(cluster).await?)))
+        }
+        None => ("--list", args.list.map(Cause::List)),
+    };
+    let cause = v1::StopCause { cause };
+    let (name, shown) = (words::cause(Some(&cause)), to_json("StopCause", &cause));
+    let request = v1::WithdrawCauseRequest {
+        context: encode(&context),
+        cause: Some(cause),
+        reason: args.reason,
+    };
+    let answer = cluster
+        .ask(&request)
+        .await
+        .map_err(|failure| match failure.field.as_deref() {
+            Some("reason") => failure.field("--reason"),
+            Some("cause" | "cause.find" | "cause.list" | "inspection" | "name") => failure.field(option),
+            _ => failure,
+        })?;
+    let stopped = words::containers(answer.containers);
+    let done = match answer.awaits_officer {
+        true => format!("The {name} stops {stopped}, and stays until a second officer runs the same command"),
+        false => format!("The {name} is withdrawn from {stopped}; any other reason to stop them remains"),
+    };
+    let more = json!({ "cause": shown, "awaits_officer": answer.awaits_officer, "containers": answer.containers });
+    report(output, answer.applied, &context, more, &done)
+}
+
+/// The requests that wait for a second officer.
+pub(super) fn pending(requests: &[v1::PendingWithdrawal], layout: Layout) -> String {
+    const COLUMNS: [Column<'_>; 5] = [
+        Column::key("WITHDRAW"),
+        Column::key("CONTAINERS").number(),
+        Column::main("OFFICER"),
+        Column::extra("EXPIRES"),
+        Column::main("REASON").prose(),
+    ];
+    let rows = requests.iter().map(|one| {
+        vec![
+            words::cause(one.cause.as_ref()),
+            one.containers.to_string(),
+            one.requested_by.clone(),
+            layout.time(one.expires_at_ms),
+            one.reason.clone(),
+        ]
+    });
+    layout.table(&COLUMNS, rows.collect())
+}
