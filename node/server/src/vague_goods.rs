@@ -3,8 +3,6 @@
 use portcullis_detectors::manifest::VagueGoods;
 use portcullis_domain::command::{DocumentCommand, ExternalBody};
 use portcullis_domain::document::DocumentKind;
-use portcullis_domain::finding::FindingCode;
-use portcullis_domain::manifest::FINDINGS_MAX;
 
 pub(crate) fn note(vague: &VagueGoods, body: &mut ExternalBody) {
     let (manifest, findings) = match body {
@@ -23,13 +21,6 @@ pub(crate) fn note(vague: &VagueGoods, body: &mut ExternalBody) {
         return;
     }
     for finding in vague.findings(manifest) {
-        // A sender must not hide it behind findings of its own. These two change what happens, and so stay.
-        let stays = [FindingCode::TextUnread, FindingCode::Simulated];
-        let spare = findings.iter().rposition(|one| !stays.contains(&one.code));
-        match spare.filter(|_| findings.len() == FINDINGS_MAX) {
-            Some(at) => findings[at] = finding,
-            None if findings.len() < FINDINGS_MAX => findings.push(finding),
-            None => {}
-        }
+        finding.add_to(findings);
     }
 }

@@ -8,6 +8,7 @@ mod deliveries;
 mod ended;
 mod exits;
 mod permits;
+mod screening;
 mod withdrawals;
 
 use std::sync::Arc;

@@ -1,0 +1,180 @@
+//! The screening rules that nodes apply for the ledger, which can read neither personal data nor watch lists.
+
+use std::ops::Range;
+
+use super::Ledger;
+use crate::base::finding::{Finding, FindingCode};
+use crate::base::id::Timestamp;
+use crate::freight::manifest::{FINDINGS_MAX, Manifest, PARTIES_MAX, Party, PartyRole};
+use crate::freight::routing::{BillNo, references_in};
+use crate::log::command::{DocumentCommand, ExternalBody};
+use crate::screening::inspection::Inspection;
+use crate::screening::report::Report;
+use crate::screening::visit::StopTarget;
+
+/// The longest code of a carrier or terminal, such as a SCAC or a UN/LOCODE.
+const CODE_MAX: usize = 5;
+/// A new leader does not know how far the last one got. It repeats this much of the log around each import and before its term.
+const MARGIN_MS: u64 = 3600 * 1000;
+/// Older imports are not repeated.
+const IMPORT_AGE_MAX_MS: u64 = 7 * 24 * 3600 * 1000;
+
+impl Ledger {
+    /// The periods, in order, whose departures a new leader screens again. The last one has no end.
+    pub fn rescreening_periods(&self, now: Timestamp) -> Vec<Range<Timestamp>> {
+        periods(self.watch_lists().map(|one| one.at).collect(), now)
+    }
+
+    /// The held bills that parties are searched for, each with the time of its hold. None before cluster version 5.
+    pub fn held_bills(&self) -> impl Iterator<Item = (&BillNo, Timestamp)> {
+        self.stops().filter_map(|record| match &record.stop.key.target {
+            StopTarget::Bill(number) if self.reconciles() => Some((number, record.stop.at)),
+            _ => None,
+        })
+    }
+
+    /// The held bills in a party's value that its inspection lacks. They are spelled as in their holds, so they may enter the log.
+    pub fn held_bills_in(&self, case: &Inspection, value: &str) -> Vec<BillNo> {
+        let numbers = references_in(value)
+            .into_iter()
+            .filter_map(|key| BillNo::new(&key).ok());
+        let holds = numbers.flat_map(|number| self.holds_on_bill(&number));
+        let lacking = holds.filter(|key| case.visit.stops.iter().all(|stop| stop.key != **key));
+        Vec::from_iter(lacking.filter_map(|key| match &key.target {
+            StopTarget::Bill(number) if !case.routing().has_bill(number) => Some(number.clone()),
+            _ => None,
+        }))
+    }
+
+    /// The parties of the ended visit that a request is about. Unless it reuses their commitments, a copy seems to name others.
+    pub fn parties_of_ended_visit(&self, body: &ExternalBody) -> Vec<Party> {
+        let visit = match body {
+            _ if !self.reconciles() => None,
+            ExternalBody::Announce(announcement)
+            | ExternalBody::Document(DocumentCommand::Declare { announcement, .. })
+                if self.is_filed_late(announcement) =>
+            {
+                self.ended_visit_of(&announcement.equipment, &Report::of(announcement))
+            }
+            ExternalBody::Document(DocumentCommand::Report(command))
+                if self.open_inspection(&command.equipment).is_none() =>
+            {
+                self.ended_visits(&command.equipment).last()
+            }
+            _ => None,
+        };
+        let Some(visit) = visit else { return Vec::new() };
+        let reported = visit.reports.iter().map(|one| &one.report.content);
+        Vec::from_iter(
+            visit
+                .declarations
+                .iter()
+                .chain(reported)
+                .flat_map(|one| one.parties.iter().cloned()),
+        )
+    }
+}
+
+fn periods(mut imports: Vec<Timestamp>, now: Timestamp) -> Vec<Range<Timestamp>> {
+    let before = |at: Timestamp| Timestamp(at.0.saturating_sub(MARGIN_MS));
+    imports.retain(|at| *at < now && now.millis_since(*at) <= IMPORT_AGE_MAX_MS);
+    imports.sort_unstable();
+    let around = imports.into_iter().map(|at| before(at)..at.plus_millis(MARGIN_MS));
+    around
+        .chain(std::iter::once(before(now)..Timestamp(u64::MAX)))
+        .collect()
+}
+
+impl PartyRole {
+    /// The role in which routine text is kept for later lists and holds, if it is a name or has a reference. It is never a trader's.
+    pub fn of_routine_text(role: Option<Self>, value: &str) -> Option<Self> {
+        let is_code = value.len() <= CODE_MAX && !value.contains(' ');
+        let is_kept = (role.is_some() && !is_code) || !references_in(value).is_empty();
+        is_kept.then(|| role.filter(|role| *role == Self::Carrier).unwrap_or(Self::Other))
+    }
+}
+
+impl Manifest {
+    /// Adds routine text as parties. Returns the finding that stops the release if some is `listed` or does not fit.
+    pub fn add_routine_text(&mut self, listed: Vec<Party>, others: Vec<Party>) -> Option<Finding> {
+        let room = PARTIES_MAX.saturating_sub(self.parties.len());
+        let stops = !listed.is_empty() || others.len() > room;
+        self.parties.extend(listed.into_iter().chain(others).take(room));
+        // The sender can read it, so it does not mention the lists.
+        let detail = "check the carriers, terminals, contacts, instructions and labels in the original";
+        stops.then(|| Finding::new(FindingCode::TextUnread, "routine text", detail))
+    }
+}
+
+impl Finding {
+    /// Adds it to a sender's findings, if need be in place of one that changes nothing, so that they cannot crowd it out.
+    pub fn add_to(self, findings: &mut Vec<Self>) {
+        let stays = [FindingCode::TextUnread, FindingCode::Simulated];
+        let spare = findings.iter().rposition(|one| !stays.contains(&one.code));
+        match spare.filter(|_| findings.len() == FINDINGS_MAX) {
+            Some(at) => findings[at] = self,
+            None if findings.len() < FINDINGS_MAX => findings.push(self),
+            None => {}
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::base::id::Digest;
+    use crate::freight::manifest::Personal;
+
+    #[test]
+    fn a_new_leader_repeats_the_hours_around_recent_imports_and_before_its_term() {
+        let hour = |count: u64| Timestamp(count * MARGIN_MS);
+        assert_eq!(
+            periods(vec![hour(990), hour(100), hour(900)], hour(1000)),
+            [
+                hour(899)..hour(901),
+                hour(989)..hour(991),
+                hour(999)..Timestamp(u64::MAX)
+            ]
+        );
+    }
+
+    #[test]
+    fn names_and_references_are_kept_and_codes_and_instructions_are_not() {
+        use PartyRole::{Agent, Carrier, Other};
+        for (role, value, kept) in [
+            (Some(Carrier), "EXAMPLE LINE", Some(Carrier)),
+            (Some(Agent), "EXAMPLE AGENCIES", Some(Other)),
+            (Some(Carrier), "EXLU", None),
+            (None, "stow with EXL2600124", Some(Other)),
+            (None, "keep away from heat", None),
+        ] {
+            assert_eq!(PartyRole::of_routine_text(role, value), kept, "{value}");
+        }
+    }
+
+    #[test]
+    fn routine_text_stops_a_release_only_if_it_is_listed_or_does_not_fit() {
+        let (role, identity) = (PartyRole::Other, Personal::Sealed(Digest([1; 32])));
+        let party = Party { role, identity };
+        for (listed, others, stops) in [(0, PARTIES_MAX, false), (0, PARTIES_MAX + 1, true), (1, 0, true)] {
+            let mut manifest = Manifest::default();
+            let finding = manifest.add_routine_text(vec![party.clone(); listed], vec![party.clone(); others]);
+            assert_eq!(
+                (finding.is_some(), manifest.parties.len()),
+                (stops, PARTIES_MAX.min(listed + others))
+            );
+        }
+    }
+
+    #[test]
+    fn a_finding_never_displaces_unread_text() {
+        let of = |code| Finding::new(code, "goods", "");
+        let mut findings = vec![of(FindingCode::TextUnread); FINDINGS_MAX];
+        findings[3] = of(FindingCode::ElementUnused);
+        of(FindingCode::GoodsVague).add_to(&mut findings);
+        assert_eq!(
+            (findings.len(), findings[3].code),
+            (FINDINGS_MAX, FindingCode::GoodsVague)
+        );
+    }
+}
