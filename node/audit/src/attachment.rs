@@ -125,6 +125,7 @@ impl Attachment {
         let manifest = match event {
             Event::Announced { announcement, .. } => Some(&announcement.manifest),
             Event::Amended { declaration, .. } => declaration.as_ref(),
+            Event::Reported { report, .. } => Some(&report.content),
             _ => None,
         };
         if let Some(document) = manifest.and_then(|manifest| manifest.document.as_ref()) {
@@ -141,6 +142,7 @@ impl Attachment {
             | Event::HoldPlaced { .. }
             | Event::StopPlaced { .. }
             | Event::Collected { .. }
+            | Event::Reported { .. }
             | Event::ExaminationRecorded { .. }
             | Event::PhotoAdded { .. }
             | Event::ScanRecorded { .. }

@@ -173,6 +173,7 @@ impl<'a> Checker<'a> {
                 note("A seized container left, and nobody had authorized its removal")
             }
             Event::VisitClosed { cleared: false, .. } => note("A visit was closed without a release"),
+            Event::CauseWithdrawn { .. } => note("A find or a watch list was withdrawn, with all that it had stopped"),
             Event::Restored { .. } => {
                 note("The cluster was restored from a backup; entries after that backup are lost")
             }

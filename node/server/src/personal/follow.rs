@@ -3,16 +3,17 @@
 use std::time::Duration;
 
 use anyhow::Context as _;
+use portcullis_domain::document::DocumentKind;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::Event;
 use portcullis_domain::finding::is_exercise;
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_domain::inspection::Ruling;
-use portcullis_domain::manifest::{Party, PartyRole, Personal};
+use portcullis_domain::manifest::{Manifest, Party, PartyRole, Personal};
 use portcullis_domain::sharing::ChangeKind;
 use portcullis_domain::targeting::Action;
 use portcullis_domain::version::Rule;
-use portcullis_domain::visit::{StopKey, StopTarget};
+use portcullis_domain::visit::{Cause, StopKey, StopTarget};
 use portcullis_domain::webhook::WebhookChange;
 use portcullis_personal::{Change, Cursor, Store};
 use tokio::time::timeout;
@@ -111,9 +112,10 @@ pub(crate) fn changes_of(event: &Event) -> Vec<Change> {
     let declaration = match event {
         Event::Announced { announcement, .. } => Some(&announcement.manifest),
         Event::Amended { declaration, .. } => declaration.as_ref(),
+        Event::Reported { report, .. } => Some(&report.content),
         _ => None,
     };
-    let pairs = declaration.filter(|_| records.len() > 1).map(|one| pairs(&one.parties));
+    let pairs = declaration.filter(|_| records.len() > 1).map(|one| pairs(one));
     let mut changes = match event {
         Event::Announced {
             inspection,
@@ -183,7 +185,16 @@ pub(crate) fn changes_of(event: &Event) -> Vec<Change> {
             inspection: Some(no),
             equipment,
             ..
+        }
+        | Event::Reported {
+            inspection: Some(no),
+            equipment,
+            ..
         } if !records.is_empty() => vec![visit(no, equipment, false)],
+        Event::Reported { .. } => {
+            let unlinked = |(_, id): &(_, Digest)| standing(*id, format!("report/{id}"), None);
+            records.iter().map(unlinked).collect()
+        }
         Event::Collected { .. } => {
             let unlinked = |(_, id): &(_, Digest)| standing(*id, format!("collector/{id}"), None);
             records.iter().map(unlinked).collect()
@@ -220,7 +231,11 @@ pub(crate) fn changes_of(event: &Event) -> Vec<Change> {
         Event::RuleAdded { rule, spec } => vec![standing(spec.note, format!("rule/{}", rule.0), spec.until)],
         Event::RuleRetired { rule, .. } => vec![Change::Ended(format!("rule/{}", rule.0))],
         Event::ListImported { list } => vec![standing(list.record, format!("list/{}", list.name), None)],
-        Event::ListRemoved { name, .. } => vec![Change::Ended(format!("list/{name}"))],
+        Event::ListRemoved { name, .. }
+        | Event::CauseWithdrawn {
+            cause: Cause::List(name),
+            ..
+        } => vec![Change::Ended(format!("list/{name}"))],
         Event::SharingChanged { change } => match &change.kind {
             ChangeKind::Grant(terms) => vec![standing(terms.secret, format!("share/{}", change.name), None)],
             ChangeKind::Revoke => vec![Change::Ended(format!("share/{}", change.name))],
@@ -251,9 +266,11 @@ fn owner_of(key: &StopKey) -> String {
 
 /// A declaration gives a party's number and name as exactly two adjacent entries of one role. Two notify or other parties are
 /// different people as often as not, and an erasure must not reach the wrong one.
-fn pairs(parties: &[Party]) -> Vec<Change> {
-    let runs = parties.chunk_by(|one, next| one.role == next.role);
+fn pairs(document: &Manifest) -> Vec<Change> {
+    let runs = document.parties.chunk_by(|one, next| one.role == next.role);
     let pair = |run: &[Party]| match run {
+        // The operators of the vessel and of the container.
+        [one, _] if one.role == PartyRole::Carrier && DocumentKind::of(document) == DocumentKind::Plan => None,
         [one, other] if !matches!(one.role, PartyRole::Notify | PartyRole::Other) => {
             match (one.identity.sealed(), other.identity.sealed()) {
                 (Personal::Sealed(one), Personal::Sealed(other)) => Some(Change::Paired(one, other)),
@@ -269,6 +286,7 @@ fn pairs(parties: &[Party]) -> Vec<Change> {
 mod tests {
     use std::sync::Arc;
 
+    use portcullis_domain::report::{Report, ReportKind};
     use portcullis_domain::visit::{Agency, Collector};
 
     use super::*;
@@ -317,5 +335,37 @@ mod tests {
             });
             assert_eq!(lifted == [Change::Ended(owner.clone())], ends);
         }
+    }
+
+    #[test]
+    fn the_parties_of_a_report_are_kept_with_its_visit_or_else_by_themselves() {
+        let (id, no) = (Digest([1; 32]), InspectionNo(4));
+        let reported = |inspection| {
+            let (role, identity, mut content) = (PartyRole::Consignee, Personal::Sealed(id), Manifest::default());
+            content.parties.push(Party { role, identity });
+            changes_of(&Event::Reported {
+                inspection,
+                equipment: "MSKU1234565".parse().unwrap(),
+                report: Arc::new(Report {
+                    kind: ReportKind::GateOut,
+                    terminal: "T1".parse().unwrap(),
+                    content: content.into(),
+                    remark: String::new(),
+                }),
+                selects_again: false,
+            })
+        };
+        assert!(matches!(&reported(Some(no))[..], [Change::Visit { .. }, link] if *link == Change::Linked(no, id)));
+        assert!(matches!(reported(None)[..], [Change::Standing { id: record, .. }] if record == id));
+    }
+
+    #[test]
+    fn a_withdrawn_list_ends_like_a_removed_one() {
+        let withdrawn = Event::CauseWithdrawn {
+            cause: Cause::List("local".parse().unwrap()),
+            first: "person/ben".parse().unwrap(),
+            reason: String::new(),
+        };
+        assert_eq!(changes_of(&withdrawn), [Change::Ended("list/local".to_owned())]);
     }
 }

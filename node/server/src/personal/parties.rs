@@ -1,11 +1,12 @@
 //! The parties of an inspection, and what is known about them.
 
+use std::collections::BTreeSet;
 use std::sync::PoisonError;
 use std::time::Duration;
 
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::manifest::{PartyDetails, PartyRole, Personal};
+use portcullis_domain::manifest::{Party, PartyDetails, PartyRole, Personal};
 use portcullis_domain::selection::History;
 use portcullis_personal::{Record, Store};
 use tokio::time::Instant;
@@ -29,7 +30,7 @@ pub(crate) struct NamedParty {
 }
 
 impl PersonalData {
-    /// The parties of an inspection, in the order of its declarations.
+    /// The distinct parties of an inspection: those of its declarations, then those of its reports.
     pub(crate) async fn parties(&self, case: &Inspection) -> Result<Vec<NamedParty>, Status> {
         self.find_parties(case, false).await.map(|(parties, _)| parties)
     }
@@ -43,12 +44,21 @@ impl PersonalData {
     async fn find_parties(&self, case: &Inspection, with_collectors: bool) -> Result<(Vec<NamedParty>, bool), Status> {
         // Names from before cluster version 3 are in the ledger while their inspection is open.
         let old = self.0.consensus.peek(|ledger| ledger.personal(case.no).to_vec());
-        let (mut parties, mut responded) = (Vec::new(), true);
         let collectors = case.visit.collectors.iter().filter(|_| with_collectors);
-        let declared = case.each_declaration().iter().flat_map(|one| &one.parties);
-        for party in declared.chain(collectors.flat_map(|one| &one.parties)) {
+        let mut all = Vec::from_iter(case.documents().flat_map(|one| &one.parties).cloned());
+        all.extend(collectors.flat_map(|one| &one.parties).cloned());
+        self.look_up(&all, &old).await
+    }
+
+    /// The same for any parties. `old` has the names that are not in the store.
+    pub(super) async fn look_up(&self, all: &[Party], old: &[Party]) -> Result<(Vec<NamedParty>, bool), Status> {
+        let (mut parties, mut responded, mut seen) = (Vec::new(), true, BTreeSet::new());
+        for party in all {
             let sealed = party.identity.sealed();
             let Personal::Sealed(id) = sealed else { continue };
+            if !seen.insert((party.role, id)) {
+                continue;
+            }
             let name = old.iter().find_map(|old| match &old.identity {
                 Personal::Open { value, .. } if old.identity.sealed() == sealed => Some(value.clone().into_bytes()),
                 _ => None,

@@ -1,11 +1,13 @@
 //! Takes the names of parties out of commands before they are proposed, from cluster version 3 on.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use portcullis_consensus::Consistency;
-use portcullis_domain::command::{DocumentCommand, ExternalBody, ExternalCommand, Revision, VisitCommand};
+use portcullis_domain::command::{
+    DocumentCommand, ExternalBody, ExternalCommand, ReportCommand, Revision, VisitCommand,
+};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_domain::inspection::Inspection;
@@ -103,12 +105,36 @@ enum Sensitive<'a> {
         manifest: &'a mut PackedManifest,
         /// It is an amendment, and so no repetition of an earlier declaration.
         amends: bool,
+        /// The parties of the ended visit that it is about.
+        ended: Vec<Party>,
     },
     Collector(&'a mut Collector),
     Reason(Target<'a>, &'a mut String),
 }
 
-fn sensitive(body: &mut ExternalBody) -> Option<Sensitive<'_>> {
+fn sensitive(body: &mut ExternalBody, ended: Vec<Party>) -> [Option<Sensitive<'_>>; 2] {
+    let ExternalBody::Document(DocumentCommand::Report(command)) = body else {
+        return [only_part(body, ended), None];
+    };
+    let ReportCommand {
+        equipment,
+        report,
+        collector,
+        ..
+    } = &mut **command;
+    let (manifest, amends) = (&mut report.content, false);
+    [
+        (!manifest.parties.is_empty()).then_some(Sensitive::Parties {
+            equipment,
+            manifest,
+            amends,
+            ended,
+        }),
+        (!collector.parties.is_empty()).then_some(Sensitive::Collector(collector)),
+    ]
+}
+
+fn only_part(body: &mut ExternalBody, ended: Vec<Party>) -> Option<Sensitive<'_>> {
     let amends = match &*body {
         ExternalBody::Document(DocumentCommand::Declare { revision, .. }) => *revision != Revision::Original,
         other => matches!(other, ExternalBody::Amend { .. }),
@@ -144,6 +170,7 @@ fn sensitive(body: &mut ExternalBody) -> Option<Sensitive<'_>> {
         equipment,
         manifest,
         amends,
+        ended,
     })
 }
 
@@ -165,7 +192,16 @@ impl PersonalData {
             }
         }
         let found = commands.iter_mut().enumerate();
-        let found = found.filter_map(|(at, command)| Some((at, sensitive(&mut command.body)?)));
+        let found = found.flat_map(|(at, command)| {
+            let ended = self
+                .0
+                .consensus
+                .peek(|ledger| ledger.parties_of_ended_visit(&command.body));
+            sensitive(&mut command.body, ended)
+                .into_iter()
+                .flatten()
+                .map(move |part| (at, part))
+        });
         let (affected, parts): (Vec<usize>, Vec<Sensitive<'_>>) = found.unzip();
         let mut sealed = Sealed {
             personal: self,
@@ -218,9 +254,23 @@ impl PersonalData {
         for part in parts {
             match part {
                 Sensitive::Parties {
+                    manifest,
+                    amends,
+                    ended,
+                    ..
+                } if !ended.is_empty() => {
+                    let (parties, _) = self.look_up(&ended, &[]).await.map_err(not_applied)?;
+                    let mut known = Known {
+                        parties,
+                        ..Known::default()
+                    };
+                    known.seal(manifest, amends, &mut Vec::new(), &mut records);
+                }
+                Sensitive::Parties {
                     equipment,
                     manifest,
                     amends,
+                    ..
                 } => {
                     let first = !known.contains_key(equipment);
                     if first {
@@ -249,6 +299,9 @@ impl PersonalData {
                 }
             }
         }
+        // The containers of a document share the records of its routine text.
+        let mut seen = BTreeSet::new();
+        records.retain(|record| seen.insert(record.id()));
         if !records.is_empty() {
             sealed.pinned.extend(records.iter().map(|record| record.id()));
             self.store(records).await?;
@@ -350,5 +403,42 @@ impl PersonalData {
         let Some(no) = no else { return Ok(None) };
         let closed = closed::read(consensus, InspectionNo(no)).await.map_err(not_stored)?;
         Ok(closed.map(|(case, _)| Arc::new(case)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use portcullis_domain::manifest::PartyRole;
+    use portcullis_domain::report::{Report, ReportKind};
+
+    use super::*;
+
+    #[test]
+    fn both_the_parties_and_the_collector_of_a_report_are_sealed() {
+        let party = |role| Party {
+            role,
+            identity: Personal::Open {
+                salt: [1; 16],
+                value: "Tolvane".to_owned(),
+            },
+        };
+        let (mut content, mut collector) = (PackedManifest::default(), Collector::default());
+        content.parties.push(party(PartyRole::Consignee));
+        collector.parties.push(party(PartyRole::Driver));
+        let mut body = ExternalBody::Document(DocumentCommand::Report(Box::new(ReportCommand {
+            equipment: "ABCU1".parse().unwrap(),
+            report: Report {
+                kind: ReportKind::GateOut,
+                terminal: "T1".parse().unwrap(),
+                content,
+                remark: String::new(),
+            },
+            collector,
+            findings: Vec::new(),
+        })));
+        assert!(matches!(
+            sensitive(&mut body, Vec::new()),
+            [Some(Sensitive::Parties { .. }), Some(Sensitive::Collector(_))]
+        ));
     }
 }
