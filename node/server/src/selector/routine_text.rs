@@ -1,4 +1,4 @@
-//! Screens the routine text of a document, such as the carrier of a plan, which is stored only if it has a hit.
+//! Screens the routine text of a document, such as a handling instruction, that is stored only if it has a hit.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -1,10 +1,11 @@
-//! Sends a container to an officer if routine text that its manifest leaves out, such as a plan's carrier, names a listed party.
+//! Routine text that a manifest leaves out, such as a plan's carrier. Names and references become parties, so that later lists
+//! and holds see them. The rest is screened once, here.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use portcullis_domain::command::DocumentCommand;
-use portcullis_domain::finding::{Finding, FindingCode};
-use portcullis_domain::manifest::{Manifest, PARTIES_MAX, Party, PartyDetails, PartyRole, Personal};
+use portcullis_domain::manifest::{Party, PartyDetails, PartyRole, Personal};
+use portcullis_domain::version::Rule;
 use portcullis_edifact::Aside;
 use tonic::Status;
 
@@ -13,9 +14,14 @@ use crate::selector::{Lists, routine_text_hits};
 use crate::services::Core;
 
 pub(super) async fn screen(core: &Core, lists: &Lists, document: &mut Document) -> Result<(), Status> {
-    let declares = |item: &Item| matches!(item.command, Some(DocumentCommand::Declare { .. }));
+    let has_content = |item: &Item| {
+        matches!(
+            item.command,
+            Some(DocumentCommand::Declare { .. } | DocumentCommand::Report(_))
+        )
+    };
     let mut asides = BTreeSet::new();
-    for message in document.messages.iter().filter(|one| one.items.iter().any(declares)) {
+    for message in document.messages.iter().filter(|one| one.items.iter().any(has_content)) {
         asides.extend(
             message
                 .items
@@ -27,45 +33,104 @@ pub(super) async fn screen(core: &Core, lists: &Lists, document: &mut Document) 
     if asides.is_empty() {
         return Ok(());
     }
-    let versions = core
-        .consensus
-        .peek(|ledger| Vec::from_iter(ledger.watch_lists().map(|one| one.list.clone())));
-    let listed = routine_text_hits(lists, &core.personal, &versions, &asides).await?;
+    let mut kept = Kept::default();
+    if core.consensus.peek(|ledger| ledger.holds(Rule::ReportsAreReconciled)) {
+        asides.retain(|aside| !kept.offer(aside));
+    }
+    if !asides.is_empty() {
+        let versions = core
+            .consensus
+            .peek(|ledger| Vec::from_iter(ledger.watch_lists().map(|one| one.list.clone())));
+        kept.listed = routine_text_hits(lists, &core.personal, &versions, &asides).await?;
+    }
     for message in &mut document.messages {
-        message.asides.retain(|aside| listed.contains(aside));
         for item in &mut message.items {
-            item.asides.retain(|aside| listed.contains(aside));
-            keep(item, &message.asides);
+            kept.add_to(item, &message.asides);
         }
     }
-    document.names.extend(
-        listed
-            .iter()
-            .map(|aside| PartyDetails::of(&aside.value).name.to_owned()),
-    );
+    let all = kept.listed.iter().chain(kept.parties.keys());
+    document
+        .names
+        .extend(all.map(|aside| PartyDetails::of(&aside.value).name.to_owned()));
     Ok(())
 }
 
-/// As parties they get hits that officers can judge and dismiss. The finding remains if the plan is replaced or not stored.
-fn keep(item: &mut Item, of_message: &[Aside]) {
-    let asides = BTreeSet::from_iter(item.asides.iter().chain(of_message));
-    let Some(DocumentCommand::Declare { announcement, .. }) = item.command.as_mut().filter(|_| !asides.is_empty())
-    else {
-        return;
-    };
-    let mut manifest = Manifest::clone(&announcement.manifest);
-    manifest.parties.extend(asides.into_iter().map(|aside| Party {
-        role: aside.role.unwrap_or(PartyRole::Other),
-        identity: Personal::Open {
-            salt: rand::random(),
-            value: aside.value.clone(),
-        },
-    }));
-    manifest.parties.truncate(PARTIES_MAX);
-    announcement.manifest = manifest.into();
-    // The sender can read it, so it does not mention the lists.
-    let detail = "check the carriers, terminals, contacts, instructions and labels in the original";
-    announcement
-        .findings
-        .insert(0, Finding::new(FindingCode::TextUnread, "routine text", detail));
+/// The routine text of one document that becomes parties.
+#[derive(Default)]
+struct Kept {
+    /// Each has one salt, so that all containers share one record, as they share the original.
+    parties: BTreeMap<Aside, Party>,
+    /// Other text with a hit, which officers can then judge and dismiss.
+    listed: BTreeSet<Aside>,
+}
+
+impl Kept {
+    /// Returns whether the text is kept whatever the lists say.
+    fn offer(&mut self, aside: &Aside) -> bool {
+        let role = PartyRole::of_routine_text(aside.role, &aside.value);
+        self.parties
+            .extend(role.map(|role| (aside.clone(), party(role, aside))));
+        role.is_some()
+    }
+
+    fn add_to(&self, item: &mut Item, of_message: &[Aside]) {
+        let (manifest, findings) = match &mut item.command {
+            Some(DocumentCommand::Declare { announcement, .. }) => {
+                (&mut announcement.manifest, &mut announcement.findings)
+            }
+            Some(DocumentCommand::Report(command)) => (&mut command.report.content, &mut command.findings),
+            _ => return,
+        };
+        let asides = BTreeSet::from_iter(item.asides.iter().chain(of_message));
+        let listed = asides.iter().filter(|aside| self.listed.contains(aside));
+        let listed = Vec::from_iter(listed.map(|aside| party(aside.role.unwrap_or(PartyRole::Other), aside)));
+        let others = Vec::from_iter(asides.into_iter().filter_map(|aside| self.parties.get(aside)).cloned());
+        if !(listed.is_empty() && others.is_empty())
+            && let Some(finding) = manifest.add_routine_text(listed, others)
+        {
+            findings.insert(0, finding);
+        }
+    }
+}
+
+fn party(role: PartyRole, aside: &Aside) -> Party {
+    let (salt, value) = (rand::random(), aside.value.clone());
+    let identity = Personal::Open { salt, value };
+    Party { role, identity }
+}
+
+#[cfg(test)]
+mod tests {
+    use portcullis_domain::command::ReportCommand;
+    use portcullis_domain::report::{Report, ReportKind};
+
+    use super::*;
+
+    #[test]
+    fn the_containers_of_a_report_share_its_carrier_and_get_no_finding() {
+        let (role, value) = (Some(PartyRole::Carrier), "EXAMPLE LINE".to_owned());
+        let (header, mut kept) = ([Aside { role, value }], Kept::default());
+        assert!(kept.offer(&header[0]));
+        let [one, other] = ["ABCU1", "ABCU2"].map(|number| {
+            let command = DocumentCommand::Report(Box::new(ReportCommand {
+                equipment: number.parse().unwrap(),
+                report: Report {
+                    kind: ReportKind::Loading,
+                    terminal: "T1".parse().unwrap(),
+                    content: Default::default(),
+                    remark: String::new(),
+                },
+                collector: Default::default(),
+                findings: Vec::new(),
+            }));
+            let mut item = Item::new(&number.parse().unwrap(), 0, &[], Some(command));
+            kept.add_to(&mut item, &header);
+            let Some(DocumentCommand::Report(command)) = item.command else {
+                panic!("the command is gone")
+            };
+            assert_eq!((command.report.content.parties.len(), command.findings.len()), (1, 0));
+            command.report.content
+        });
+        assert_eq!(one, other);
+    }
 }
