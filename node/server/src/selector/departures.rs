@@ -1,5 +1,6 @@
 //! Screens containers once more after they have left, because one can leave between an import and its screening against the
-//! new version. A hit that nobody has seen raises an alarm. This runs apart from selection and may wait for an index.
+//! new version, and screens the reports that come later. A hit or a held bill that nobody has seen raises an alarm.
+//! This runs apart from selection and may wait for an index.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -11,7 +12,9 @@ use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::ClusterCommand;
 use portcullis_domain::event::Event;
 use portcullis_domain::id::{InspectionNo, ListName, Timestamp};
+use portcullis_domain::inspection::Inspection;
 use portcullis_domain::manifest::PartyRole;
+use portcullis_domain::report::Report;
 use portcullis_domain::targeting::WatchList;
 use portcullis_domain::version::Rule;
 use tokio::time::{Instant, sleep};
@@ -19,24 +22,21 @@ use tokio::time::{Instant, sleep};
 use super::hits::Declared;
 use super::inputs::{has_new_hit, impersonal, in_time};
 use super::lists::Indexed;
-use super::{ListState, Selector};
+use super::{ListState, Selector, held_bills};
 use crate::closed;
 use crate::personal::Lookup;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 const BATCH: usize = 512;
-/// A new leader does not know how far the last one got. It repeats this much of the log around each import and before its term.
-const MARGIN_MS: u64 = 3600 * 1000;
-/// Older imports are not repeated.
-const IMPORT_AGE_MAX_MS: u64 = 7 * 24 * 3600 * 1000;
 /// After failures for this long, a container that cannot be screened raises the alarm too.
 const GRACE: Duration = Duration::from_secs(30);
 
 /// What an entry of the log calls for.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Subject {
+enum Subject<'a> {
     Cargo,
     Collector,
+    Report(&'a Report),
 }
 
 struct Sweep<'a> {
@@ -55,14 +55,14 @@ pub(super) async fn watch(selector: &Selector) {
         imported: BTreeSet::new(),
         failing_since: None,
     };
-    // Without a list, nothing before this entry is due.
+    // Without a list or a held bill, nothing before this entry is due.
     let (view, now) = (selector.consensus.view(), selector.port_time.now());
-    let imports = Vec::from_iter(view.ledger.watch_lists().map(|one| one.at));
-    if imports.is_empty() {
+    let periods = view.ledger.rescreening_periods(now);
+    if sweep.is_idle() {
         sweep.next = view.log_size;
     }
     drop(view);
-    for period in periods(imports, now) {
+    for period in periods {
         while let Err(error) = sweep.cover(&period).await {
             tracing::warn!(
                 entry = sweep.next,
@@ -74,17 +74,6 @@ pub(super) async fn watch(selector: &Selector) {
     }
 }
 
-/// The periods that a new leader covers, in order. The last one has no end.
-fn periods(mut imports: Vec<Timestamp>, now: Timestamp) -> Vec<Range<Timestamp>> {
-    let before = |at: Timestamp| Timestamp(at.0.saturating_sub(MARGIN_MS));
-    imports.retain(|at| *at < now && now.millis_since(*at) <= IMPORT_AGE_MAX_MS);
-    imports.sort_unstable();
-    let around = imports.into_iter().map(|at| before(at)..at.plus_millis(MARGIN_MS));
-    around
-        .chain(std::iter::once(before(now)..Timestamp(u64::MAX)))
-        .collect()
-}
-
 impl Sweep<'_> {
     fn lists(&self) -> Vec<WatchList> {
         self.selector.consensus.peek(|ledger| {
@@ -93,15 +82,19 @@ impl Sweep<'_> {
         })
     }
 
+    fn is_idle(&self) -> bool {
+        self.lists().is_empty() && !self.selector.consensus.peek(held_bills::any)
+    }
+
     /// Follows the log to the end of a period.
     async fn cover(&mut self, period: &Range<Timestamp>) -> anyhow::Result<()> {
         let consensus = &self.selector.consensus;
-        if !self.lists().is_empty() {
+        if !self.is_idle() {
             self.next = self.next.max(consensus.first_entry_since(period.start).await?);
         }
         loop {
             let size = *consensus.changes().borrow();
-            if self.lists().is_empty() {
+            if self.is_idle() {
                 self.next = size;
             }
             if self.next >= size {
@@ -118,6 +111,15 @@ impl Sweep<'_> {
                         inspection, equipment, ..
                     } => {
                         self.check(*inspection, Subject::Cargo, leaf.at, AlarmKey::Late(equipment.clone()))
+                            .await?;
+                    }
+                    Event::Reported {
+                        inspection: Some(no),
+                        equipment,
+                        report,
+                        ..
+                    } if consensus.peek(|ledger| ledger.inspection(*no).is_none()) => {
+                        self.check(*no, Subject::Report(report), leaf.at, AlarmKey::Late(equipment.clone()))
                             .await?;
                     }
                     Event::Collected {
@@ -167,15 +169,15 @@ impl Sweep<'_> {
     async fn check(
         &mut self,
         no: InspectionNo,
-        subject: Subject,
+        subject: Subject<'_>,
         at: Timestamp,
         alarm: AlarmKey,
     ) -> anyhow::Result<()> {
         let lists = self.indexes(at).await;
-        if lists.is_empty() {
+        if lists.is_empty() && (subject == Subject::Collector || !self.selector.consensus.peek(held_bills::any)) {
             return Ok(());
         }
-        let detail = match self.screen(no, subject, &lists).await {
+        let detail = match self.screen(no, subject, at, &lists).await {
             Ok(detail) => {
                 self.failing_since = None;
                 detail
@@ -185,47 +187,84 @@ impl Sweep<'_> {
                 "the names of {no} could not be read for the screening after its departure; use `watchlist check`"
             )),
         };
-        let Some(detail) = detail else { return Ok(()) };
+        let Some(mut detail) = detail else { return Ok(()) };
+        if let Subject::Report(_) = subject {
+            detail = format!("the report in entry {}: {detail}", self.next);
+        }
         let stands = || self.selector.consensus.peek(|ledger| ledger.alarms().stands(&alarm));
-        if !stands() && !self.was_acknowledged(&alarm).await? {
+        // The ledger raises the alarm about a collector too. A `late` alarm that stands may have any other cause.
+        let of_collector = subject == Subject::Collector;
+        let settles = |event: &Event| match event {
+            Event::AlarmRaised {
+                alarm: key,
+                detail: text,
+            } => (key, text) == (&alarm, &detail),
+            Event::AlarmAcknowledged { alarm: key, .. } => of_collector && *key == alarm,
+            _ => false,
+        };
+        let is_known = (of_collector && stands()) || self.is_followed_by(settles).await?;
+        if !is_known {
             let command = ClusterCommand::RaiseAlarm {
                 alarm: alarm.clone(),
                 detail,
             };
-            self.selector.propose(vec![command]).await;
+            let applied = self.selector.propose(vec![command]).await;
             ensure!(
-                stands(),
+                applied == [true] && stands(),
                 "the alarm {alarm} was not raised; if the list of alarms is full, acknowledge some"
             );
         }
         Ok(())
     }
 
+    /// The inspection with only the documents that the current entry calls for; none if there is nothing to screen.
+    async fn read(&self, no: InspectionNo, subject: Subject<'_>) -> anyhow::Result<Option<Inspection>> {
+        let consensus = &self.selector.consensus;
+        let found = closed::read(consensus, no).await?;
+        let (mut case, course) = found
+            .filter(|(_, course)| course.last().is_some_and(|(entry, _)| *entry >= self.next))
+            .context("the inspection is not indexed yet")?;
+        let mut is_due = !case.is_simulated();
+        if let Subject::Report(report) = subject {
+            // An earlier report is screened with the departure.
+            let mut has_ended = false;
+            for (entry, bytes) in course.iter().filter(|(entry, _)| *entry < self.next) {
+                has_ended |= consensus.leaf_cache().decode(*entry, bytes)?.event.closes().is_some();
+            }
+            is_due &= has_ended;
+            (case.manifest, case.declarations, case.reports) = (report.content.clone(), Vec::new(), Vec::new());
+        }
+        Ok(is_due.then_some(case))
+    }
+
     /// The text of the alarm, if there is a new hit. It enters the log, so it has no names.
     async fn screen(
         &self,
         no: InspectionNo,
-        subject: Subject,
+        subject: Subject<'_>,
+        at: Timestamp,
         lists: &[(ListName, Arc<Indexed>)],
     ) -> anyhow::Result<Option<String>> {
         let Selector {
             consensus, personal, ..
         } = self.selector;
-        let (case, _) = closed::read(consensus, no)
-            .await?
-            .context("the inspection is not indexed yet")?;
-        if case.is_simulated() {
+        let Some(case) = self.read(no, subject).await? else {
             return Ok(None);
-        }
+        };
+        let (equipment, mut bills) = (&case.equipment, Vec::new());
         let (mut values, parties) = match subject {
-            Subject::Cargo => (impersonal(&case), in_time(personal.parties(&case)).await),
+            Subject::Cargo | Subject::Report(_) => (impersonal(&case), in_time(personal.parties(&case)).await),
             Subject::Collector => (Vec::new(), in_time(personal.parties_and_collectors(&case)).await),
         };
         for party in parties.context("the personal data store does not respond")? {
             let collects = matches!(party.role, PartyRole::Haulier | PartyRole::Driver | PartyRole::Vehicle);
             match party.name {
                 _ if subject == Subject::Collector && !collects => {}
-                Lookup::Found(name) => values.push(Declared::party(party.role, &String::from_utf8_lossy(&name))),
+                Lookup::Found(name) => {
+                    let value = String::from_utf8_lossy(&name);
+                    bills.extend(consensus.peek(|ledger| ledger.held_bills_in(&case, &value)));
+                    values.push(Declared::party(party.role, &value));
+                }
                 Lookup::Erased => {}
                 Lookup::Missing => anyhow::bail!("a party of {no} is on no node that responds"),
             }
@@ -233,24 +272,29 @@ impl Sweep<'_> {
         for (name, list) in lists {
             for value in &values {
                 if has_new_hit(personal, (name, list), value, no).await {
-                    let (equipment, field) = (&case.equipment, value.field.as_str());
+                    let field = value.field.as_str();
                     return Ok(Some(format!(
                         "the visit of {equipment} ended before its hit on watch list {name} was found; see {no}, field {field}, and use `watchlist check`"
                     )));
                 }
             }
         }
-        Ok(None)
+        bills.retain(|bill| {
+            consensus.peek(|ledger| ledger.held_bills().any(|(held, since)| held == bill && since <= at))
+        });
+        Ok(bills.first().map(|bill| {
+            format!("the visit of {equipment} ended before the held bill {bill} was found among its parties; see {no}")
+        }))
     }
 
-    /// Whether somebody has dealt with this alarm since the departure, as under an earlier leader.
-    async fn was_acknowledged(&self, wanted: &AlarmKey) -> anyhow::Result<bool> {
+    /// Whether the log has such an event after the current entry, as from an earlier leader.
+    async fn is_followed_by(&self, wanted: impl Fn(&Event) -> bool) -> anyhow::Result<bool> {
         let consensus = &self.selector.consensus;
         let (mut next, size) = (self.next, *consensus.changes().borrow());
         while next < size {
             for (entry, bytes) in consensus.entries(next, BATCH).await? {
                 let leaf = consensus.leaf_cache().decode(entry, &bytes)?;
-                if matches!(&leaf.event, Event::AlarmAcknowledged { alarm, .. } if alarm == wanted) {
+                if wanted(&leaf.event) {
                     return Ok(true);
                 }
                 next = entry + 1;
@@ -258,23 +302,5 @@ impl Sweep<'_> {
             tokio::task::yield_now().await;
         }
         Ok(false)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_new_leader_repeats_the_hours_around_recent_imports_and_before_its_term() {
-        let hour = |count: u64| Timestamp(count * MARGIN_MS);
-        assert_eq!(
-            periods(vec![hour(990), hour(100), hour(900)], hour(1000)),
-            [
-                hour(899)..hour(901),
-                hour(989)..hour(991),
-                hour(999)..Timestamp(u64::MAX)
-            ]
-        );
     }
 }

@@ -7,7 +7,8 @@ use std::time::Duration;
 use futures::future::join_all;
 use portcullis_domain::id::{InspectionNo, ListName};
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::manifest::PartyRole;
+use portcullis_domain::manifest::{Manifest, PartyRole, Personal};
+use portcullis_domain::routing::Routing;
 use portcullis_domain::selection::{HITS_MAX, Inputs, ListHit};
 use portcullis_domain::targeting::ListVersion;
 use portcullis_domain::version::Version;
@@ -45,6 +46,13 @@ pub(super) async fn gather(
     let parties = parties.unwrap_or_default();
     if with_history {
         gathered.lacks_history = unread;
+        let declared = case.each_declaration().iter().flat_map(|one| &one.parties);
+        let declared = Vec::from_iter(declared.map(|party| party.identity.sealed()));
+        let parties = Vec::from_iter(
+            parties
+                .iter()
+                .filter(|party| declared.contains(&Personal::Sealed(party.id))),
+        );
         let importer = parties.iter().find(|party| party.role == PartyRole::Importer);
         let is_receiver = |role: PartyRole| role.in_words_of(Version::V3) == PartyRole::Importer;
         let consignee = parties.iter().find(|party| is_receiver(party.role));
@@ -86,26 +94,51 @@ pub(super) async fn gather(
     gathered
 }
 
-/// The declared values that are not parties: identifiers and goods descriptions.
+/// The distinct values of its documents that are not parties: identifiers, vessels and goods descriptions.
 pub(super) fn impersonal(case: &Inspection) -> Vec<Declared> {
-    let mut values = vec![(Field::Container, case.equipment.to_string())];
-    for manifest in case.each_declaration() {
-        values.extend(manifest.seals.iter().map(|seal| (Field::Seal, seal.to_string())));
-        let reference = manifest.document.iter().flat_map(|document| &document.reference);
-        values.extend(reference.map(|reference| (Field::Reference, reference.to_string())));
+    let routing = case.routing();
+    let values = values_of(case.documents().map(|one| &**one), &routing);
+    let mut all = vec![Declared::new(Field::Container, case.equipment.as_str())];
+    for (field, texts) in values {
+        all.extend(
+            texts
+                .into_iter()
+                .filter(|text| !text.is_empty())
+                .map(|text| Declared::new(field, text)),
+        );
     }
-    let goods = case.each_declaration().iter().flat_map(|manifest| &manifest.goods);
-    let descriptions = BTreeSet::from_iter(goods.map(|item| item.description.as_str()));
-    values.extend(descriptions.into_iter().map(|text| (Field::Goods, text.to_owned())));
-    values.extend(vessels(case).into_iter().map(|vessel| (Field::Vessel, vessel)));
-    Vec::from_iter(values.iter().map(|(field, value)| Declared::new(*field, value)))
+    all
 }
 
-/// The IMO numbers or call signs of the vessels that bring it and take it away.
-pub(super) fn vessels(case: &Inspection) -> Vec<String> {
-    let routing = case.routing();
-    let calls = routing.inbound.iter().chain(&routing.outbound);
-    Vec::from_iter(calls.map(|call| call.vessel_id.to_string()).filter(|id| !id.is_empty()))
+/// Mentions come last, so that a hit names the field of a value if it has one.
+fn values_of<'a>(
+    documents: impl Iterator<Item = &'a Manifest>,
+    routing: &'a Routing,
+) -> [(Field, BTreeSet<&'a str>); 5] {
+    let mut values = [
+        Field::Seal,
+        Field::Reference,
+        Field::Goods,
+        Field::Vessel,
+        Field::Mention,
+    ]
+    .map(|field| (field, BTreeSet::new()));
+    let [seals, references, goods, vessels, mentions] = values.each_mut().map(|(_, texts)| texts);
+    let mut routings = vec![routing];
+    for manifest in documents {
+        seals.extend(manifest.seals.iter().map(|seal| seal.as_str()));
+        references.extend(manifest.document.as_ref().and_then(|one| one.reference.as_deref()));
+        goods.extend(manifest.goods.iter().map(|item| item.description.as_str()));
+        routings.push(&manifest.routing);
+    }
+    for routing in routings {
+        let calls = routing.inbound.iter().chain(&routing.outbound);
+        vessels.extend(calls.flat_map(|call| [call.vessel_id.as_str(), call.vessel_name.as_str()]));
+        vessels.extend(routing.details.vessels.iter().map(|vessel| vessel.as_str()));
+        mentions.extend(routing.details.references.iter().map(|key| key.as_str()));
+        mentions.extend(routing.bills.iter().map(|bill| bill.number.as_str()));
+    }
+    values
 }
 
 /// Whether a value has a hit that is neither dismissed nor logged for this inspection. In doubt it has.
@@ -173,4 +206,26 @@ pub(super) async fn in_time<T>(call: impl Future<Output = Result<T, Status>>) ->
     result
         .inspect_err(|status| tracing::debug!(%status, "the selector cannot use the personal data store"))
         .ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_value_of_every_document_is_screened_once() {
+        let (mut plan, routing) = (Manifest::default(), Routing::default());
+        plan.seals.push("SL1".into());
+        plan.routing.inbound.get_or_insert_default().vessel_id = "9000003".into();
+        let mut report = plan.clone();
+        report.seals.push("SL2".into());
+        report.routing.details.vessels.push("OXAB2".into());
+        report.routing.details.references.push("EXL2600124".into());
+        let values =
+            values_of([&plan, &report].into_iter(), &routing).map(|(_, texts)| Vec::from_iter(texts).join(" "));
+        assert_eq!(
+            values.each_ref().map(|texts| texts.trim()),
+            ["SL1 SL2", "", "", "9000003 OXAB2", "EXL2600124"]
+        );
+    }
 }

@@ -4,6 +4,7 @@
 mod alarms;
 mod departures;
 mod draw_key;
+mod held_bills;
 mod hits;
 mod inputs;
 mod lists;
@@ -86,7 +87,11 @@ impl Selector {
             Box::pin(alarms::watch_progress(self)),
             Box::pin(self.partners.lead(self)),
         );
-        let work = futures::future::join(work, Box::pin(departures::watch(self)));
+        let work = futures::future::join3(
+            work,
+            Box::pin(departures::watch(self)),
+            Box::pin(held_bills::watch(self)),
+        );
         ended.run_until_cancelled(work).await;
     }
 

@@ -14,15 +14,16 @@ use portcullis_domain::id::{CommandNo, Digest, InspectionNo, RuleNo};
 use portcullis_domain::inspection::{Inspection, Stage};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::packed::PackedManifest;
+use portcullis_domain::routing::Routing;
 use portcullis_domain::targeting::ListVersion;
 use portcullis_domain::version::Rule;
 use tokio::sync::watch;
 use tokio::time::{Instant, MissedTickBehavior};
 
 use super::draw_key::HeldKey;
-use super::inputs::{Gathered, gather, vessels};
+use super::inputs::{Gathered, gather};
 use super::queue::{Class, Queue};
-use super::{ListState, Selector};
+use super::{ListState, Selector, held_bills};
 use crate::tasks;
 
 /// The interval of retries, and of looking at the ledger while nothing is selective.
@@ -68,8 +69,8 @@ struct Worker<'a> {
     /// Counts changes of the criteria, the states of the lists and the key. Inputs of an earlier generation are discarded.
     generation: u64,
     queue: Queue,
-    /// The declarations and vessels of each inspection that were screened against `lists`.
-    screened: BTreeMap<InspectionNo, (Vec<PackedManifest>, Vec<String>)>,
+    /// The documents and the routing of each inspection that were screened against `lists`.
+    screened: BTreeMap<InspectionNo, (Vec<PackedManifest>, Routing)>,
     /// Since when the inputs of an inspection have been unreadable.
     failing: BTreeMap<InspectionNo, Instant>,
     gathering: FuturesUnordered<BoxFuture<'a, Job>>,
@@ -183,6 +184,7 @@ impl Worker<'_> {
         let loading = self.lists.iter().any(|(_, state)| matches!(state, ListState::Loading));
         let held = self.key.borrow().as_ref().map(|(public, _)| *public);
         let has_key = held.is_some() && held == ledger.draw_key().map(|key| key.public);
+        let has_held_bills = held_bills::any(ledger);
         while let Some(no) = self.queue.take(started) {
             let Some(case) = ledger.inspection(no) else {
                 self.failing.remove(&no);
@@ -203,7 +205,7 @@ impl Worker<'_> {
             let screened = self
                 .screened
                 .get(&no)
-                .is_some_and(|known| known.0 == case.each_declaration() && known.1 == vessels(case));
+                .is_some_and(|known| case.documents().eq(&known.0) && known.1 == case.routing());
             let lists = if screened {
                 Arc::default()
             } else {
@@ -211,16 +213,21 @@ impl Worker<'_> {
             };
             let awaiting = ledger.awaits_selection(case);
             let with_history = draws && awaiting;
+            let with_bills = has_held_bills && awaiting;
             // No job may skip the partners: inputs that name none as unchecked say that all have responded.
             let partners = ledger.has_partners().then_some(&self.selector.partners);
-            if lists.is_empty() && !with_history && partners.is_none() {
+            if lists.is_empty() && !with_history && !with_bills && partners.is_none() {
                 self.ready.push(job);
                 continue;
             }
-            let personal = &self.selector.personal;
+            let (selector, personal) = (self.selector, &self.selector.personal);
             self.gathering.push(Box::pin(async move {
                 if !lists.is_empty() || with_history {
                     job.gathered = gather(personal, &job.case, &lists, with_history).await;
+                }
+                // A bill that it notes outdates this job, so the selection comes after the hold.
+                if with_bills && !Box::pin(held_bills::note(selector, &job.case)).await {
+                    job.gathered.inputs.unscreened = true;
                 }
                 if let Some(partners) = partners {
                     Box::pin(partners.check(personal, &job.case, awaiting, &mut job.gathered.inputs)).await;
@@ -323,7 +330,7 @@ impl Worker<'_> {
     /// The log has everything that this job found.
     fn finish(&mut self, job: &Job) {
         if job.generation == self.generation && !self.lists.is_empty() && !job.gathered.inputs.unscreened {
-            let screened = (job.case.each_declaration().to_vec(), vessels(&job.case));
+            let screened = (job.case.documents().cloned().collect(), job.case.routing());
             self.screened.insert(job.case.no, screened);
         }
         self.queue.done(job.case.no);

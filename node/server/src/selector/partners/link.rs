@@ -104,13 +104,13 @@ impl Link {
     pub(super) fn is_settled(&self, case: &Inspection) -> bool {
         let state = self.state.borrow();
         let known = state.settled.get(&case.no);
-        known.is_some_and(|known| known == case.each_declaration())
+        known.is_some_and(|known| case.documents().eq(known))
     }
 
     pub(super) fn settle(&self, case: &Inspection, edition: Digest) {
         self.quietly(|state| {
             if state.edition == Some(edition) {
-                state.settled.insert(case.no, case.each_declaration().to_vec());
+                state.settled.insert(case.no, case.documents().cloned().collect());
             }
         });
     }

@@ -1,0 +1,106 @@
+//! Finds held bills in parties and remarks, which the ledger cannot read. This needs no watch list and no selective policy.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::join_all;
+use portcullis_domain::command::ClusterCommand;
+use portcullis_domain::id::InspectionNo;
+use portcullis_domain::inspection::Inspection;
+use portcullis_domain::ledger::Ledger;
+use portcullis_domain::packed::PackedManifest;
+use tokio::time::{Instant, sleep};
+
+use super::Selector;
+use super::inputs::in_time;
+use crate::personal::Lookup;
+
+const INTERVAL: Duration = Duration::from_millis(100);
+const RETRY: Duration = Duration::from_secs(5);
+/// The most inspections that are read at once.
+const BATCH: usize = 128;
+
+/// Whether parties have to be searched at all.
+pub(super) fn any(ledger: &Ledger) -> bool {
+    ledger.held_bills().next().is_some()
+}
+
+/// Searches an inspection when its documents change, and all of them after a new hold.
+pub(super) async fn watch(selector: &Selector) {
+    let (mut cursor, mut holds) = (None, BTreeSet::new());
+    let mut searched: BTreeMap<InspectionNo, Vec<PackedManifest>> = BTreeMap::new();
+    let (mut failed, mut retry_at) = (BTreeSet::new(), Instant::now());
+    loop {
+        sleep(INTERVAL).await;
+        if !selector.consensus.peek(any) {
+            searched.clear();
+            continue;
+        }
+        let ledger = Arc::clone(&selector.consensus.view().ledger);
+        let current = BTreeSet::from_iter(ledger.held_bills().map(|(bill, at)| (bill.clone(), at)));
+        let mut due = match cursor.replace(ledger.number()) {
+            Some(cursor) if current.is_subset(&holds) => {
+                BTreeSet::from_iter(ledger.changed_since(cursor).map(|case| case.no))
+            }
+            _ => {
+                searched.clear();
+                BTreeSet::from_iter(ledger.inspections_from(InspectionNo(0)).map(|case| case.no))
+            }
+        };
+        holds = current;
+        if !failed.is_empty() && retry_at <= Instant::now() {
+            tracing::warn!(
+                inspections = failed.len(),
+                "parties could not be searched for held bills; retrying"
+            );
+            due.append(&mut failed);
+            retry_at = Instant::now() + RETRY;
+        }
+        let mut cases = Vec::from_iter(due.into_iter().filter_map(|no| ledger.inspection(no)));
+        cases.retain(|case| searched.get(&case.no).is_none_or(|known| case.documents().ne(known)));
+        for batch in cases.chunks(BATCH) {
+            let searches = Vec::from_iter(batch.iter().map(|case| note(selector, case)));
+            let results = join_all(searches).await;
+            for (case, complete) in batch.iter().zip(results) {
+                if complete {
+                    searched.insert(case.no, case.documents().cloned().collect());
+                } else {
+                    failed.insert(case.no);
+                }
+            }
+            tokio::task::yield_now().await;
+        }
+        if searched.len() > 2 * ledger.inspection_count() {
+            searched.retain(|no, _| ledger.inspection(*no).is_some());
+        }
+    }
+}
+
+/// Tells the ledger of the held bills in an inspection's parties. Returns whether nothing failed.
+pub(super) async fn note(selector: &Selector, case: &Inspection) -> bool {
+    if case.documents().all(|one| one.parties.is_empty()) {
+        return true;
+    }
+    let Some(parties) = in_time(selector.personal.parties(case)).await else {
+        return false;
+    };
+    let (mut bills, mut complete) = (BTreeSet::new(), true);
+    for party in parties {
+        match party.name {
+            Lookup::Found(value) => {
+                let value = String::from_utf8_lossy(&value);
+                bills.extend(selector.consensus.peek(|ledger| ledger.held_bills_in(case, &value)));
+            }
+            Lookup::Erased => {}
+            Lookup::Missing => complete = false,
+        }
+    }
+    let inspection = case.no;
+    let commands = Vec::from_iter(
+        bills
+            .into_iter()
+            .map(|bill| ClusterCommand::NoteBill { inspection, bill }),
+    );
+    (commands.is_empty() || !selector.propose(commands).await.contains(&false)) && complete
+}
