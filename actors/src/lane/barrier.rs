@@ -82,7 +82,7 @@ impl LaneActor {
             open: portcullis_domain::mutant!(
                 OpensForReview,
                 tier <= Some(Tier::Review),
-                tier == Some(Tier::Release) && case.stage == Stage::Released,
+                tier == Some(Tier::Release) && ledger.may_leave(case),
             ),
             inspection: case.no,
             equipment: case.equipment.clone(),

@@ -8,7 +8,6 @@ use portcullis_domain::backoff::Backoff;
 use portcullis_domain::codec;
 use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::{EntryNo, InspectionNo, WebhookName};
-use portcullis_domain::inspection::Stage;
 use portcullis_domain::webhook::Webhook;
 use portcullis_wire::audience::{Audience, Disclosure, WITHHELD};
 use portcullis_wire::watch::WatchFilter;
@@ -157,7 +156,7 @@ impl Worker {
         let still_released = !ledger.is_superseded_release(&leaf.event)
             && leaf.event.subjects().inspections.into_iter().any(|no| {
                 let case = ledger.inspection(no);
-                case.is_some_and(|case| case.stage == Stage::Released && reader.covers(&case.terminal))
+                case.is_some_and(|case| ledger.may_leave(case) && reader.covers(&case.terminal))
             });
         let void_permit = match &leaf.event {
             Event::MovePermitted { inspection, .. } => {
