@@ -83,6 +83,8 @@ pub fn is_administrative(event: &Event) -> bool {
         | Event::WebhooksAdvanced { .. }
         | Event::ShareQueried { .. }
         | Event::Collected { .. }
+        | Event::Reported { .. }
+        | Event::DeliveryConfirmed { .. }
         | Event::DrillMarked { .. }
         | Event::ShadowCompared { .. } => false,
         Event::Placed { key, .. } => matches!(key, ActorKey::Lane(_)),

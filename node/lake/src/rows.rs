@@ -286,6 +286,7 @@ impl Decision {
                 (decision.ruling, decision.four_eyes) = (Some(*ruling), first.is_some())
             }
             Event::Approved { action, .. } => (decision.kind, decision.four_eyes) = (action.kind(), true),
+            Event::CauseRemoved { .. } => (decision.automatic, decision.four_eyes) = (false, true),
             Event::RelatedFindNoted { .. } => decision.automatic = true,
             Event::VisitClosed { closure, .. } => decision.automatic = !matches!(closure, Closure::Officer(_)),
             Event::ScanRecorded { result, .. } => {

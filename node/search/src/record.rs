@@ -19,6 +19,7 @@ pub(crate) fn encode(case: &Inspection) -> Vec<u8> {
     case.rollout.observed.put(&mut bytes);
     case.visit.put(&mut bytes);
     case.scans.put(&mut bytes);
+    case.reports.put(&mut bytes);
     let digest = Digest::of(&bytes);
     bytes.extend(&digest.0[..CHECKSUM]);
     bytes
@@ -41,5 +42,6 @@ fn take(from: &mut Reader<'_>) -> Result<Inspection, CodecError> {
     case.rollout.observed = Canonical::take(from)?;
     case.visit = Canonical::take(from)?;
     case.scans = Canonical::take(from)?;
+    case.reports = Canonical::take(from)?;
     Ok(case)
 }

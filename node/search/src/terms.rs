@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use portcullis_domain::id::TerminalId;
 use portcullis_domain::inspection::Inspection;
-use portcullis_domain::routing::{VesselCall, search_key};
+use portcullis_domain::routing::{BillNo, Routing, VesselCall, search_key};
 use portcullis_domain::search::{Disposition, Query};
 
 /// A shorter word matches whole words only: as a prefix it would merge a large part of the index.
@@ -32,14 +32,11 @@ impl Terms {
         codes.extend(case.targeting.found().map(|_| EXAMINED.to_owned()));
         codes.push(terminal_term(&case.terminal));
         let routing = case.routing();
-        codes.extend(routing.bills.iter().map(|bill| key(BILL, bill.number.as_str())));
         codes.extend(routing.direction.map(|one| term(DIRECTION, one.as_str())));
-        for call in routing.inbound.iter().chain(&routing.outbound) {
-            codes.extend(name_grams(&call.vessel_name));
-            codes.extend((!call.vessel_id.is_empty()).then(|| vessel_id_term(&call.vessel_id)));
-            codes.extend((!call.voyage.is_empty()).then(|| key(VOYAGE, &call.voyage_key())));
-        }
-        for declared in case.each_declaration() {
+        codes.extend(routing_terms(
+            case.documents().map(|one| &one.routing).chain([&routing]),
+        ));
+        for declared in case.documents() {
             codes.extend(declared.seals.iter().map(|seal| key(SEAL, seal)));
             let reference = declared.document.as_ref().and_then(|one| one.reference.as_ref());
             codes.extend(reference.map(|one| key(REFERENCE, one)));
@@ -68,6 +65,8 @@ const DISPOSITION: &str = "0d";
 const EXAMINED: &str = "0e";
 const TERMINAL: &str = "0m";
 const BILL: &str = "0b";
+/// A bill without its carrier's code.
+const BILL_STEM: &str = "0a";
 const DIRECTION: &str = "0r";
 const VESSEL_NAME: &str = "0n";
 const VESSEL_ID: &str = "0i";
@@ -77,6 +76,42 @@ const NEW_SEAL: &str = "0w";
 const REFERENCE: &str = "0z";
 const FOUND: &str = "0g";
 const FIND: &str = "0f";
+
+/// The distinct bills, vessels and voyages. The trigrams of a name stay together.
+fn routing_terms<'a>(routings: impl Iterator<Item = &'a Routing>) -> BTreeSet<String> {
+    let (mut terms, mut names, mut ids) = (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
+    for routing in routings {
+        for bill in &routing.bills {
+            terms.extend(
+                bill.number
+                    .spellings()
+                    .zip([BILL, BILL_STEM])
+                    .map(|(one, tag)| key(tag, one.as_str())),
+            );
+        }
+        for call in routing.inbound.iter().chain(&routing.outbound) {
+            names.insert(&call.vessel_name);
+            ids.insert(&call.vessel_id);
+            terms.extend((!call.voyage.is_empty()).then(|| key(VOYAGE, &call.voyage_key())));
+        }
+        let vessels = &routing.details.vessels;
+        names.extend(vessels.iter().filter(|one| one.chars().any(char::is_alphabetic)));
+        ids.extend(vessels);
+    }
+    terms.extend(names.into_iter().map(|name| name_grams(name).join(" ")));
+    terms.extend(
+        ids.into_iter()
+            .map(|id| vessel_id_term(id))
+            .filter(|term| term != VESSEL_ID),
+    );
+    terms
+}
+
+/// Either side may lack the carrier's code, but two carriers' bills with one number differ.
+fn bill_terms(bill: &BillNo) -> impl Iterator<Item = String> {
+    let whole = bill.spellings().map(|one| key(BILL, one.as_str()));
+    whole.chain([key(BILL_STEM, bill.as_str())])
+}
 
 /// The words of a find. They are not in the goods column, which callers without a customs role can search.
 fn find_terms(text: &str) -> Vec<String> {
@@ -157,7 +192,7 @@ pub(crate) fn expression(query: &Query) -> Option<String> {
             "",
         ),
         any(query.found.then(|| FOUND.to_owned()), ""),
-        any(query.bill.iter().map(|bill| key(BILL, bill.as_str())), ""),
+        any(query.bill.iter().flat_map(bill_terms), ""),
         (!query.vessel.is_empty()).then(|| vessel_condition(&query.vessel)),
         any(call.map(|call| key(VOYAGE, &call.voyage_key())), ""),
         any(query.directions.iter().map(|one| term(DIRECTION, one.as_str())), ""),

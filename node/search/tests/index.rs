@@ -11,6 +11,7 @@ use portcullis_domain::id::{ClusterId, CommandNo, EntryNo, InspectionNo, Princip
 use portcullis_domain::inspection::{Inspection, Ruling};
 use portcullis_domain::manifest::{Announcement, GoodsItem, Manifest};
 use portcullis_domain::rebuilding::rebuild;
+use portcullis_domain::report::{Report, ReportKind};
 use portcullis_domain::routing::{Bill, Direction, Routing, VesselCall};
 use portcullis_domain::search::{Disposition, Query};
 use portcullis_domain::visit::Closure;
@@ -498,5 +499,53 @@ fn reports_read_the_same_rows_and_events_whatever_the_batches() {
             assert!(matches!(report(true), Err(Error::Cancelled)));
             assert_eq!(report(false).unwrap().unwrap(), expected);
         }
+    }
+}
+
+#[test]
+fn a_report_after_the_departure_is_searched_with_its_visit() {
+    let (mut log, mut content) = (Log::default(), Manifest::default());
+    let (inspection, equipment) = (log.announce(0, "ABCU1", Manifest::default()), "ABCU1".parse().unwrap());
+    log.push(1, Event::Departed { inspection, equipment });
+    content.seals.push("SL-2".into());
+    content.routing.details.vessels = vec!["9000003".into(), "Nordic Star".into()];
+    content.routing.bills = Vec::from(["7654321", "EXLU2600124"].map(|number| Bill {
+        number: number.parse().unwrap(),
+        house: false,
+    }));
+    let report = Report {
+        kind: ReportKind::Loading,
+        terminal: "T1".parse().unwrap(),
+        content: content.into(),
+        remark: String::new(),
+    };
+    log.push(
+        2,
+        Event::Reported {
+            inspection: Some(inspection),
+            equipment: "ABCU1".parse().unwrap(),
+            report: report.into(),
+            selects_again: false,
+        },
+    );
+    let directory = tempfile::tempdir().unwrap();
+    let index = log.indexed(directory.path(), 1);
+    assert_eq!(found(&index, &Query::default()).unwrap(), log.inspections());
+    for (field, text, count) in [
+        ("seal", "sl2", 1),
+        ("vessel", "IMO 9000003", 1),
+        ("vessel", "dic st", 1),
+        ("bill", "EXLU2600124", 1),
+        ("bill", "2600124", 1),
+        ("bill", "EXLU7654321", 1),
+        ("bill", "MAEU2600124", 0),
+    ] {
+        let mut query = Query::default();
+        match field {
+            "bill" => query.bill = text.parse().ok(),
+            "vessel" => query.vessel = text.to_owned(),
+            _ => query.seal = text.to_owned(),
+        }
+        assert_eq!(found(&index, &query).unwrap().len(), count, "{field} {text}");
     }
 }

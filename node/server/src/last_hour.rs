@@ -116,6 +116,11 @@ impl Counted {
                 self.queued.insert(*inspection, leaf.at);
             }
             Event::Selected { inspection, stage, .. }
+            | Event::CauseRemoved {
+                inspection,
+                stage: Some(stage),
+                ..
+            }
             | Event::Approved {
                 inspection: Some(inspection),
                 stage: Some(stage),
@@ -129,6 +134,13 @@ impl Counted {
                     self.queued.remove(inspection);
                 }
             },
+            Event::Reported {
+                inspection: Some(inspection),
+                selects_again: true,
+                ..
+            } => {
+                self.queued.remove(inspection);
+            }
             Event::Assigned { inspection, lane, .. } => {
                 self.called_up.insert(*inspection, *lane);
                 if let Some(since) = self.queued.remove(inspection)

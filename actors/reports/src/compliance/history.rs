@@ -262,6 +262,16 @@ impl History {
             Event::RuleAdded { rule, spec } => (format!("{rule}: {}", spec.name), ""),
             Event::RuleRetired { rule, reason } => (rule.to_string(), reason),
             Event::ListRemoved { name, reason } => (name.to_string(), reason),
+            Event::CauseWithdrawn { cause, reason, .. } => (cause.to_string(), reason),
+            Event::StandingPermitSet {
+                from,
+                to,
+                within_ms,
+                reason,
+            } => {
+                let state = if within_ms.is_some() { "issued" } else { "cancelled" };
+                (format!("{from} to {to}: {state}"), reason)
+            }
             Event::RoleGranted { grant, reason } | Event::RoleRevoked { grant, reason } => (grant.to_string(), reason),
             Event::RetentionSet { reason, .. } => ("retention of raw readings".to_owned(), reason),
             Event::PrivacyRetentionSet { reason, .. } => ("retention of personal data".to_owned(), reason),

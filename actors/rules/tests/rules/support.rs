@@ -38,6 +38,7 @@ pub(crate) fn inspection(manifest: Manifest) -> Inspection {
         targeting: Targeting::default(),
         visit: Default::default(),
         scans: Vec::new(),
+        reports: Vec::new(),
     }
 }
 

@@ -81,7 +81,7 @@ pub(super) async fn open(settings: Settings, connector: Connector) -> Result<Con
         let writer = decision_log.write_bundles(settings.blocking, stop.clone());
         spawn(&tasks, &replica, "writing the decision log", writer);
     }
-    let raft = match Raft::new(settings.node, config, network, log.clone(), machine).await {
+    let raft = match Box::pin(Raft::new(settings.node, config, network, log.clone(), machine)).await {
         Ok(raft) => raft,
         Err(fatal) => {
             stop.cancel();

@@ -85,6 +85,8 @@ impl PostingLists {
                 let open = match self.open.entry(no) {
                     std::collections::hash_map::Entry::Occupied(known) => known.into_mut(),
                     std::collections::hash_map::Entry::Vacant(place) => {
+                        // Its visit may have ended, and then nothing else would evict it.
+                        closed.extend(matches!(leaf.event, Event::Reported { .. }).then_some(no));
                         place.insert(OpenPostingList::load(store, no, opens)?)
                     }
                 };

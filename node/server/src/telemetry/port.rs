@@ -225,7 +225,19 @@ impl Counted {
                 }
                 self.change(*inspection, |times| times.moves_to(*stage, leaf.at));
             }
-            Event::Approved {
+            Event::Reported {
+                inspection: Some(inspection),
+                selects_again: true,
+                ..
+            } => {
+                self.change(*inspection, |times| times.moves_to(Stage::Announced, leaf.at));
+            }
+            Event::CauseRemoved {
+                inspection,
+                stage: Some(stage),
+                ..
+            }
+            | Event::Approved {
                 inspection: Some(inspection),
                 stage: Some(stage),
                 ..
