@@ -7,8 +7,8 @@ use portcullis_domain::codec::from_bytes;
 use portcullis_domain::drift::ChartKey;
 use portcullis_domain::event::{Actor, Event, Leaf};
 use portcullis_domain::fusion::FusionRule;
-use portcullis_domain::id::{Digest, InspectionNo};
-use portcullis_domain::inspection::Inspection;
+use portcullis_domain::id::{CommandNo, Digest, InspectionNo};
+use portcullis_domain::inspection::{Inspection, Stage};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::policy::{Policy, Tier};
 use std::sync::Arc;
@@ -105,6 +105,8 @@ pub struct Replayed {
     pub false_alarms: Vec<(u64, &'static str)>,
     /// Selections that differ from what their logged inputs give: entry and inspection.
     pub underived: Vec<(u64, InspectionNo)>,
+    /// Inspections that were released after a command and yet could not leave, each with the first such entry.
+    pub unrevoked: BTreeMap<InspectionNo, u64>,
     /// The stage of each inspection after each command that changed it.
     pub stages: BTreeMap<(u64, u64), &'static str>,
 }
@@ -116,6 +118,7 @@ impl Replayed {
         replayed.roots.push(replayed.ledger.log().root());
         let mut due = VecDeque::new();
         let mut not_departed = BTreeMap::new();
+        let (mut checked, mut sender) = (CommandNo(0), &Actor::Cluster);
         for (entry, leaf) in &record.leaves {
             match (&leaf.event, due.pop_front()) {
                 (Event::DriftAlarmed { alarm }, Some(expected)) if *alarm == expected => {}
@@ -182,8 +185,24 @@ impl Replayed {
                 let stage = open.map_or(closed, |case| case.stage.as_str());
                 replayed.stages.insert((no.0, number), stage);
             }
+            if leaf.actor != Actor::Cluster {
+                sender = &leaf.actor;
+            }
+            // The entries of one command have one time, and its consequences are the cluster's.
+            let continues = |next: &Leaf| next.at == leaf.at && [sender, &Actor::Cluster].contains(&&next.actor);
+            if !record.leaf(entry + 1).is_some_and(continues) {
+                replayed.check_releases(std::mem::replace(&mut checked, leaf.number), *entry);
+            }
         }
         replayed
+    }
+
+    fn check_releases(&mut self, since: CommandNo, entry: u64) {
+        for case in self.ledger.changed_since(since) {
+            if case.stage == Stage::Released && !self.ledger.may_leave(case) {
+                self.unrevoked.entry(case.no).or_insert(entry);
+            }
+        }
     }
 }
 

@@ -132,9 +132,13 @@ fn acknowledged(
     };
     let id = (context.source.clone(), context.request_id.clone());
     let Some(entry) = applied.entry else {
-        // A repeated exit changes nothing, and its collector is logged all the same.
-        let is_collector = |entry: &u64| record.leaf(*entry).is_some_and(|leaf| leaf.event.kind() == "collected");
-        if let Some(entries) = record.by_request.get(&id).filter(|all| !all.iter().all(is_collector)) {
+        // A request that changes nothing still has its collector or its report logged.
+        let is_kept = |entry: &u64| {
+            record
+                .leaf(*entry)
+                .is_some_and(|leaf| matches!(leaf.event, Event::Collected { .. } | Event::Reported { .. }))
+        };
+        if let Some(entries) = record.by_request.get(&id).filter(|all| !all.iter().all(is_kept)) {
             found.add(format!(
                 "{what} was answered to change nothing, and {entries:?} have it"
             ));

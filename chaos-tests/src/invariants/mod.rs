@@ -89,7 +89,7 @@ pub fn check(evidence: &Evidence) -> Vec<Violation> {
         liveness::check(evidence),
         reading_retention::check(evidence, &record),
         selection::check(&record),
-        release_gate::check(&record),
+        release_gate::check(&record, &replayed),
         nothing_discarded::check(evidence, &record),
     ];
     found.into_iter().flat_map(|found| found.violations).collect()

@@ -1,5 +1,5 @@
 //! P19: a container is released only if its release gate has no open entry. The domain's audit judges this from the leaves, except
-//! for the gate-in of exports.
+//! for the gate-in of exports. The replayed ledger shows a release that a later command should have revoked.
 
 use std::collections::BTreeSet;
 
@@ -9,10 +9,15 @@ use portcullis_domain::inspection::Stage;
 use portcullis_domain::routing::{ArrivalMode, Direction};
 use portcullis_domain::selection::Ground;
 
-use super::{Record, Violations};
+use super::{Record, Replayed, Violations};
 
-pub(super) fn check(record: &Record) -> Violations {
+pub(super) fn check(record: &Record, replayed: &Replayed) -> Violations {
     let mut found = Violations::by_audit("P19", record, Promise::ReleaseGate);
+    for (no, entry) in &replayed.unrevoked {
+        found.add(format!(
+            "{no} is still released after entry {entry}, although its gate has an open entry"
+        ));
+    }
     // The workload has one terminal. Once it has reported a gate-in, later exports wait for theirs.
     let (mut untouched, mut waiting, mut reports_gate_ins) = (BTreeSet::new(), BTreeSet::new(), false);
     for (entry, leaf) in &record.leaves {
@@ -28,7 +33,7 @@ pub(super) fn check(record: &Record) -> Violations {
                     waiting.extend((reports_gate_ins && manifest.routing.arrived.is_none()).then_some(no));
                 }
             }
-            Event::Profiled { .. } => {}
+            Event::Profiled { .. } | Event::Reported { .. } => {}
             Event::Selected { selection, stage, .. } => {
                 // A hold from before the announcement has a container selected at once.
                 let on_hold = *stage == Stage::Held || selection.grounds.contains(&Ground::Hold);
@@ -58,4 +63,21 @@ pub(super) fn check(record: &Record) -> Violations {
         }
     }
     found
+}
+
+#[cfg(test)]
+mod tests {
+    use portcullis_domain::id::InspectionNo;
+
+    use super::super::sample;
+    use super::*;
+
+    #[test]
+    fn a_missed_revocation_is_reported() {
+        let record = Record::of(&sample::run());
+        let mut replayed = Replayed::of(&record);
+        assert!(replayed.unrevoked.is_empty());
+        replayed.unrevoked.insert(InspectionNo(4), 9);
+        assert!(sample::messages(check(&record, &replayed))[0].contains("still released after entry 9"));
+    }
 }

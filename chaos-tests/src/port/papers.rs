@@ -66,6 +66,21 @@ pub(super) fn complete(announcement: &mut Announcement, visit: &Visit) {
     }
 }
 
+/// Gives a container that returns another voyage and reference: with the old ones, it would be filed with its ended visit.
+pub(super) fn renumber(manifest: &mut Manifest, earlier_visits: usize) {
+    for call in manifest
+        .routing
+        .inbound
+        .iter_mut()
+        .chain(&mut manifest.routing.outbound)
+    {
+        call.voyage = (earlier_visits + 1).to_string().into();
+    }
+    if let Some(reference) = manifest.document.as_mut().and_then(|one| one.reference.as_mut()) {
+        *reference = format!("{reference}-{earlier_visits}").into();
+    }
+}
+
 /// The stowage plan that precedes a manifest, if one does. A contradicting one has explosives.
 pub(super) fn plan(announcement: &Announcement, visit: &Visit) -> Option<Announcement> {
     let goods = match flaw(visit)? {

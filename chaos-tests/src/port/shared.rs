@@ -49,6 +49,8 @@ pub(super) struct World {
     pub(super) announced: BTreeMap<u64, EquipmentId>,
     /// Inspections that watchers saw concluded, withdrawn or closed.
     pub(super) concluded: BTreeSet<u64>,
+    /// The visits of each container that watchers saw end.
+    pub(super) ended: BTreeMap<String, BTreeSet<u64>>,
     /// Whether an inspection is decided without a lane, and as of which entry. An amendment or a rule can undo that.
     on_documents: BTreeMap<u64, (u64, bool)>,
     /// Before which lane each container stands that has arrived somewhere and was not sent on.

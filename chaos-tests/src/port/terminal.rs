@@ -55,13 +55,8 @@ pub(super) async fn run(mut client: Client, number: u32, of: u32) {
                 return;
             }
             let source = format!("tos-{number}");
-            let request = Arc::new(announcement(
-                &shared,
-                visit,
-                begin,
-                &source,
-                &format!("{round}.{}", visit.index),
-            ));
+            let declared = declared(&shared, visit, begin);
+            let request = Arc::new(request(&declared, &source, &format!("{round}.{}", visit.index)));
             // A late repetition must not overtake the stowage plan, which would then open an inspection that gets no manifest.
             if !shared.options.selective || papers::flaw(visit).is_none() {
                 past.push_back(request.clone());
@@ -70,7 +65,7 @@ pub(super) async fn run(mut client: Client, number: u32, of: u32) {
                 past.pop_front();
             }
             let one = Client::new(&shared, format!("{source}/{round}.{}", visit.index));
-            under_way.spawn(announce(one, visit.clone(), begin, request, asking));
+            under_way.spawn(announce(one, visit.clone(), declared, request, asking));
             sent += 1;
             if sent % LATE_EVERY == 0
                 && client.misbehaves(|share| share.repeat * 4)
@@ -88,10 +83,10 @@ pub(super) async fn run(mut client: Client, number: u32, of: u32) {
 }
 
 /// One announcement, and what a hasty, confused or doubled system makes of it.
-async fn announce(mut client: Client, visit: Visit, begin: Timestamp, request: Arc<Request>, _asking: Asking) {
+async fn announce(mut client: Client, visit: Visit, declared: Announcement, request: Arc<Request>, _asking: Asking) {
     let shared = client.shared.clone();
     let hasty = client.misbehaves(|share| share.repeat);
-    let plan = papers::plan(&declared(&shared, &visit, begin), &visit).filter(|_| shared.options.selective);
+    let plan = papers::plan(&declared, &visit).filter(|_| shared.options.selective);
     if let Some(plan) = plan {
         let plan = self::request(&plan, "tos-stowage", &client.name);
         client.insist(&Arc::new(plan)).await;
@@ -121,9 +116,7 @@ async fn announce(mut client: Client, visit: Visit, begin: Timestamp, request: A
     }
     if client.misbehaves(|share| share.both) {
         let tag = format!("{}.{}", client.name, visit.index);
-        client
-            .ask(announcement(&shared, &visit, begin, "tos-shipping-line", &tag))
-            .await;
+        client.ask(self::request(&declared, "tos-shipping-line", &tag)).await;
     }
 }
 
@@ -136,6 +129,9 @@ fn declared(shared: &Shared, visit: &Visit, begin: Timestamp) -> Announcement {
     let mut announcement = visit.announcement_from(begin);
     if shared.options.selective {
         papers::complete(&mut announcement, visit);
+    }
+    if let Some(ended) = shared.world().ended.get(announcement.equipment.as_str()) {
+        papers::renumber(&mut announcement.manifest, ended.len());
     }
     announcement
 }

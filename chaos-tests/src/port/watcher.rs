@@ -79,6 +79,13 @@ fn take(client: &Client, standing: &mut Standing, node: u64, event: &pb::Event) 
     }
     standing.next = standing.next.max(event.entry + 1);
     let mut world = client.shared.world();
+    if matches!(event.kind.as_str(), "departed" | "visit_closed") {
+        world
+            .ended
+            .entry(event.equipment_id.clone())
+            .or_default()
+            .extend(&event.inspections);
+    }
     let stage = match &event.details {
         Some(Details::Concluded(_) | Details::Withdrawn(_) | Details::VisitClosed(_)) => {
             return world.concluded.extend(&event.inspections);

@@ -1,6 +1,7 @@
 //! The expected log entries for acknowledged writes about arrivals, exits, permits, closures and agency holds.
 
 use portcullis_domain::event::{Actor, Event};
+use portcullis_domain::report::ReportKind;
 use portcullis_domain::visit::{Closure, StopKey, StopTarget};
 use portcullis_proto::v1 as pb;
 use prost::Message as _;
@@ -22,11 +23,25 @@ pub(super) fn is_one_application(record: &Record, entries: &[u64]) -> bool {
             Event::Disputed { .. },
             Event::AnnouncedAgain { .. } | Event::Amended { .. },
         ] => true,
+        [
+            Event::Announced { .. },
+            Event::HoldPlaced { .. } | Event::StopPlaced { .. },
+        ] => true,
+        [
+            Event::AnnouncedAgain { .. } | Event::Amended { .. } | Event::Disputed { .. } | Event::Moved { .. },
+            Event::Reported { .. },
+        ] => true,
+        [Event::Reported { report, .. }, Event::Reported { .. }] => report.kind == ReportKind::Displaced,
+        [Event::Reported { .. }, second] => matches!(second, Event::AlarmRaised { .. }),
         [first, Event::Moved { .. }] => !matches!(first, Event::Moved { .. }),
         _ => false,
     };
     let mut between = entries.windows(2).flat_map(|pair| pair[0] + 1..pair[1]);
-    entries.len() <= 4
+    let reports = events
+        .iter()
+        .filter(|event| matches!(event, Event::Reported { .. }))
+        .count();
+    entries.len() <= 4 + reports.min(2)
         && events.windows(2).all(accompanies)
         && between.all(|entry| record.leaf(entry).is_some_and(|leaf| leaf.actor == Actor::Cluster))
 }
@@ -38,6 +53,21 @@ pub(super) fn matches_request(event: &Event, request: &Request, answer: &[u8]) -
     match (request, event) {
         (Request::Announce(_), Event::Moved { inspection, .. }) => {
             pb::AnnounceResponse::decode(answer).is_ok_and(|told| told.known && told.inspection == inspection.0)
+        }
+        (
+            Request::Announce(asked),
+            Event::Reported {
+                inspection: Some(no),
+                equipment,
+                ..
+            },
+        ) => {
+            let told = pb::AnnounceResponse::decode(answer).unwrap_or_default();
+            let is_named = asked
+                .announcement
+                .as_ref()
+                .is_some_and(|one| one.equipment_id == equipment.as_str());
+            is_named && told.known && told.inspection == no.0 && told.stage() == pb::Stage::Departed
         }
         (Request::RecordArrival(asked), Event::Moved { equipment, arrived, .. }) => {
             asked.equipment_id == equipment.as_str() && arrived.is_some()
