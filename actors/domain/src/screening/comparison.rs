@@ -353,9 +353,10 @@ fn is_laden(document: &Manifest) -> bool {
     !document.empty && (document.routing.full || !document.goods.is_empty() || is_heavy(document))
 }
 
-/// Whether its mass is more than any tare.
+/// Whether its mass is more than any tare. The EDIFACT reader has subtracted that.
 fn is_heavy(document: &Manifest) -> bool {
-    document.declared_mass_g() > Some(TARE_G)
+    let is_net = document.document.iter().any(|one| one.format.starts_with("edifact/"));
+    document.declared_mass_g() > Some(if is_net && document.empty { SCALES_G } else { TARE_G })
 }
 
 /// Whether a document calls a container empty, and its mass agrees.

@@ -251,6 +251,7 @@ fn inspection(manifest: Manifest, evidence: Vec<Evidence>, policy: &Policy, verd
         rollout: Default::default(),
         visit: Default::default(),
         scans: Vec::new(),
+        reports: Vec::new(),
         targeting: Default::default(),
     }
 }

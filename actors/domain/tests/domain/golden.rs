@@ -1036,6 +1036,7 @@ fn cluster_command(index: usize) -> Option<(&'static str, ClusterCommand)> {
             unreachable!("pinned in webhooks.rs")
         }
         ClusterCommand::ReanalyseScan { .. } | ClusterCommand::LapseVisit { .. } => unreachable!("pinned in scans.rs"),
+        ClusterCommand::NoteBill { .. } => unreachable!("pinned in visits/ordinary_work.rs"),
         ClusterCommand::CompareShadow { .. }
         | ClusterCommand::RecordFairness { .. }
         | ClusterCommand::AssessCanary { .. } => {

@@ -298,8 +298,10 @@ proptest! {
                 closed += u64::from(!withdrawn);
                 continue;
             }
-            for no in leaf.event.subjects().inspections {
-                about.entry(no).or_default().push((entry.no, leaf.clone()));
+            for entry in turn.application.clone().into_entries() {
+                for no in entry.leaf().event.subjects().inspections {
+                    about.entry(no).or_default().push((entry.no, entry.leaf()));
+                }
             }
         }
         prop_assert_eq!(history.end().closed_count(), closed);
@@ -327,16 +329,21 @@ proptest! {
     fn numbers_count_every_command_and_time_never_goes_back(history in histories(160)) {
         let mut last: Option<Leaf> = None;
         for turn in &history.turns {
-            prop_assert_eq!(turn.after.number().0, turn.before.number().0 + 1);
+            // A kept report follows its command under a number of its own.
+            let mut entries = Vec::from_iter(turn.application.clone().into_entries());
+            let report = entries.pop_if(|last| last.leaf().event.kind() == "reported");
+            let reports = u64::from(report.is_some());
+            prop_assert!(report.is_none_or(|one| one.leaf().number == turn.after.number()));
+            prop_assert_eq!(turn.after.number().0, turn.before.number().0 + 1 + reports);
             prop_assert_eq!(turn.after.now(), turn.before.now().max(turn.command.at));
-            let Some(entry) = &turn.application.entry else {
-                prop_assert_eq!(turn.after.log(), turn.before.log());
+            let Some((entry, alarms)) = entries.split_first() else {
+                prop_assert_eq!(turn.after.log() == turn.before.log(), reports == 0);
                 continue;
             };
             prop_assert_eq!(entry.no.0, turn.before.log().size());
             prop_assert_eq!(turn.after.log().size(), entry.no.0 + 1 + turn.application.alarms.len() as u64);
             let leaf = entry.leaf();
-            prop_assert_eq!(leaf.number, turn.after.number());
+            prop_assert_eq!(leaf.number.0 + reports, turn.after.number().0);
             prop_assert_eq!(leaf.at, turn.after.now());
             if let Some(last) = &last {
                 prop_assert!(last.number < leaf.number && last.at <= leaf.at);
@@ -346,7 +353,7 @@ proptest! {
             };
             prop_assert_eq!(applied.entry, Some(entry.no));
             // What a conclusion raises follows it under its number, and nothing else has a number twice.
-            for (next, alarm) in (entry.no.0 + 1..).zip(&turn.application.alarms) {
+            for (next, alarm) in (entry.no.0 + 1..).zip(alarms) {
                 let leaf_of_alarm = alarm.leaf();
                 prop_assert_eq!(alarm.no.0, next);
                 prop_assert_eq!((leaf_of_alarm.number, leaf_of_alarm.at), (leaf.number, leaf.at));
@@ -378,7 +385,7 @@ proptest! {
                     findings: &case.findings,
                 });
                 prop_assert_eq!(&derived, &verdict.without_outstanding());
-                let open = case.findings.iter().any(|one| matches!(one.code.as_str(), "LEFT_UNRELEASED" | "TEXT_UNREAD"));
+                let open = case.findings.iter().any(|one| matches!(one.code.as_str(), "LEFT_UNRELEASED" | "TEXT_UNREAD" | "PLAN_DIFFERS"));
                 prop_assert_eq!(derived != *verdict, open && derived.tier == Tier::Release, "the release gate");
                 if verdict.tier == Tier::Release {
                     for chart in auditor.charts().adrift() {

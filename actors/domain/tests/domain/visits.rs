@@ -1,6 +1,9 @@
 //! Visits: where one ends and the next begins, arrivals, permits, agencies' holds, bills, collectors and closures.
 
 mod late;
+mod month;
+mod ordinary_work;
+mod reports;
 
 use std::collections::BTreeSet;
 

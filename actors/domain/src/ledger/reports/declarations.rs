@@ -202,7 +202,7 @@ impl Ledger {
             (open.routing().direction, new.routing.direction) == (Some(Direction::Import), Some(Direction::Export));
         let detail = if *terminal != open.terminal && open.was_seen() && !is_late {
             format!("it arrived at {terminal} without a permit")
-        } else if turned && mode == ArrivalMode::GateIn && !new.empty {
+        } else if turned && mode == ArrivalMode::GateIn && !new.empty && !open.left_unreleased() {
             "it is announced as an import, and came in by land as an export".to_owned()
         } else {
             return None;

@@ -20,7 +20,7 @@ use crate::log::command::{ExternalBody, Revision, TargetingCommand, VisitCommand
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Outcome};
 use crate::log::transitions::Spot;
-use crate::screening::comparison::{Known, is_plan};
+use crate::screening::comparison::{Known, is_plan, is_really_empty};
 use crate::screening::gate::needs_review;
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::report::{RecordedReport, Report, ReportKind};
@@ -68,7 +68,12 @@ impl Ledger {
                 )
             })
         };
-        self.ended_visits(equipment).find(|visit| {
+        // An empty container comes back between two laden visits.
+        let is_return = report.kind == ReportKind::GateIn && is_really_empty(new);
+        let mut visits = self
+            .ended_visits(equipment)
+            .filter(|visit| !is_return || visit.declarations.iter().all(|one| one.empty));
+        visits.find(|visit| {
             visit.includes(report.moved_at()).unwrap_or_else(|| {
                 // A container that left by land may come back for the same call.
                 let has_sailed = visit.exit().is_some_and(|exit| exit.report.kind == ReportKind::Loading);

@@ -13,7 +13,7 @@ use crate::freight::manifest::{FINDINGS_MAX, TEXT_MAX};
 use crate::freight::routing::{Direction, search_key};
 use crate::ledger::announcements::reference;
 use crate::ledger::documents::earlier_version;
-use crate::ledger::exits::SEEN_AGAIN_MS;
+use crate::ledger::exits::{SEEN_AGAIN_MS, is_free};
 use crate::ledger::validation::{check_reason, invalid};
 use crate::ledger::visits::Ended;
 use crate::ledger::{ANSWERS_KEPT_MS, Decision, Ledger};
@@ -61,12 +61,22 @@ impl Ledger {
                         format!("a document was refused: {}", report.remark),
                     ));
                 }
+                if report.kind == ReportKind::Elsewhere && case.was_seen() && !is_free(self, &case) {
+                    let (alarm, port) = (AlarmKey::Exit(equipment.clone()), &report.remark);
+                    let detail = format!(
+                        "{equipment} ({}) must not leave, and a move of it is reported from {port}",
+                        case.no
+                    );
+                    if self.is_new_cause(&alarm, &detail) {
+                        self.log_before(request, Event::AlarmRaised { alarm, detail });
+                    }
+                }
                 answer = Answer::Inspection {
                     inspection: case.no,
                     known: true,
                 };
                 if case.reports.last().is_none_or(|last| *last.report != report) {
-                    self.record(request, &case, report, self.findings_for(found, false));
+                    self.log_report(request, &case, report, self.findings_for(found, false));
                 }
             }
         }
@@ -102,7 +112,7 @@ impl Ledger {
     }
 
     /// Logs a report with its findings. Those are the cluster's, so the sender does not become a source of the visit.
-    fn record(&mut self, request: &mut Request<'_>, case: &Inspection, report: Report, findings: Vec<Finding>) {
+    fn log_report(&mut self, request: &mut Request<'_>, case: &Inspection, report: Report, findings: Vec<Finding>) {
         for event in self.keep(case, report, &findings) {
             self.log_before(request, event);
         }
@@ -176,7 +186,7 @@ impl Ledger {
         // A gate's own system, or the next arrival, has ended the visit before this report came.
         match (report.moved_at(), open) {
             (Some(at), Some(next)) => self.precedes(&next, report) || visit.at.millis_since(at) > ZONE_MS,
-            (Some(at), None) => at <= visit.at.plus_millis(if is_unclaimed { SEEN_AGAIN_MS } else { 0 }),
+            (Some(at), None) => at.min(self.now) <= visit.at.plus_millis(if is_unclaimed { SEEN_AGAIN_MS } else { 0 }),
             (None, _) => is_unclaimed && self.now.millis_since(visit.at) <= ANSWERS_KEPT_MS,
         }
     }
@@ -187,6 +197,11 @@ impl Ledger {
         let arrived_at = arrivals.filter_map(|one| one.routing.details.moved_at).min();
         if let Some((moved_at, arrived_at)) = report.moved_at().zip(arrived_at) {
             return arrived_at.millis_since(moved_at) > SAME_MOVE_MS;
+        } else if self
+            .ended_visits(&case.equipment)
+            .any(|earlier| earlier.includes(report.moved_at()) == Some(true))
+        {
+            return true;
         }
         let is_old = report
             .moved_at()
@@ -286,7 +301,7 @@ impl Ledger {
         let mut findings = self.findings_for(found, true);
         findings.extend(self.unread_in(case, Some(&report.content), of_document));
         let rules = self.matching_rules(case);
-        self.record(request, case, report, findings);
+        self.log_report(request, case, report, findings);
         // No selection follows an exit, so the rules are applied here.
         let now = self
             .cases

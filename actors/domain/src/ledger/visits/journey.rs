@@ -147,7 +147,11 @@ impl Ledger {
             (Some(ArrivalMode::Discharge), None) => arrival.is_some() && long_ago,
             (_, None) => {
                 let turned = (known.direction, new.direction) == (Some(Direction::Import), Some(Direction::Export));
-                turned && (long_ago || discharged) && declares_goods(manifest) && !manifest.same_cargo(&open.manifest)
+                // The same goods under another bill are the second leg of a transhipment.
+                let mut loads = open.each_declaration().iter().chain([&open.manifest]);
+                let is_same = manifest.same_cargo(&open.manifest)
+                    || loads.any(|old| declares_goods(old) && self.only_corrects(manifest, old));
+                turned && (long_ago || discharged) && declares_goods(manifest) && !is_same
             }
         }
     }

@@ -37,6 +37,7 @@ impl Story {
                     Answer::Done => String::new(),
                     Answer::Amended { inspection, .. } => format!("; answer {inspection}, amended"),
                     Answer::AwaitsOfficer => "; answer another officer".to_owned(),
+                    Answer::Containers { changed, .. } => format!("{changed} containers"),
                     Answer::OnHold { inspection } => format!("; answer {inspection}, on hold"),
                     Answer::Moving { inspection } => format!("; answer {inspection}, moving"),
                     Answer::Inspection { inspection, known } => {

@@ -1,0 +1,226 @@
+//! A seeded month of a port, with late, repeated, lost and respelled reports. The generator knows what is in each container.
+
+use portcullis_domain::id::{Digest, Timestamp};
+use portcullis_domain::report::ReportKind::{self, GateOut, Loading};
+
+use super::reports::{RIFLES, a_move, at, house, outbound, port, reporting, sealed, weighed, with_goods};
+use super::*;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Trip {
+    Import,
+    Groupage,
+    Transhipment,
+    Export,
+    Empty,
+}
+
+/// How the last load of a container differs from the one that it is released for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Fraud {
+    /// Goods are added in the yard.
+    Stuffed,
+    /// It comes back, and is loaded without documents.
+    Undeclared,
+    /// Another container leaves under its number.
+    Cloned,
+    /// The true goods are declared after it has left.
+    Misdeclared,
+}
+
+/// The reports about one container, each with the hour of its delivery.
+struct Story {
+    container: String,
+    start: Timestamp,
+    random: Digest,
+    reports: Vec<(u64, ExternalBody)>,
+}
+
+impl Story {
+    fn below(&mut self, bound: u64) -> u64 {
+        self.random = Digest::of(&self.random.0);
+        u64::from(u16::from_be_bytes([self.random.0[0], self.random.0[1]])) % bound
+    }
+
+    /// Some reports come again, up to two weeks later.
+    fn deliver(&mut self, hour: u64, body: ExternalBody) {
+        let again = (self.below(3) == 0).then(|| (hour + 1 + self.below(14 * 24), body.clone()));
+        self.reports.extend([(hour, body)].into_iter().chain(again));
+    }
+
+    fn document(&mut self, hour: u64, manifest: Manifest) {
+        let announcement = Announcement {
+            equipment: id(&self.container),
+            ..announcement(manifest)
+        };
+        self.deliver(
+            hour,
+            ExternalBody::Document(DocumentCommand::Declare {
+                announcement,
+                revision: Revision::Replacement,
+            }),
+        );
+    }
+
+    /// What a terminal makes of a move: its own scale, and its own spelling of seal and vessel.
+    fn observed(&mut self, hour: u64, tonnes: u64, report: Manifest) -> Manifest {
+        let mut report = at(
+            self.start.plus_millis(hour * HOUR_MS),
+            weighed(tonnes, sealed("s-1", report)),
+        );
+        report.gross_mass_g = report.gross_mass_g.map(|mass| mass / 100 * (95 + self.below(11)));
+        for call in report.routing.inbound.iter_mut().chain(&mut report.routing.outbound) {
+            if self.below(2) == 0 {
+                (call.vessel_name, call.voyage) = ("MV NORDIC STAR".into(), format!("00{}", call.voyage).into());
+            }
+        }
+        report
+    }
+
+    fn leaves(&mut self, hour: u64, tonnes: u64, (kind, report): (ReportKind, Manifest)) {
+        let (report, delay) = (self.observed(hour, tonnes, report), self.below(30));
+        self.deliver(hour + delay, reporting(&self.container, "north", kind, report));
+    }
+
+    /// Five days from `hour` on.
+    fn trip(&mut self, hour: u64, trip: Trip, fraud: Option<Fraud>) {
+        let [inward, onward] = [hour + 1, hour + 2].map(|number| number.to_string());
+        let tonnes = if trip == Trip::Empty { 0 } else { 8 + 2 * self.below(5) };
+        let cargo = |voyage: &str| sealed("S1", with_goods(COFFEE, tonnes, manifest(voyage)));
+        let mut declared = cargo(&inward);
+        if trip == Trip::Export {
+            declared = outbound(&onward, cargo(&onward));
+            self.leaves(hour, 0, (GateOut, a_move()));
+            self.document(
+                hour + 2,
+                outbound(&onward, goods("wco-dm/3.6", &onward, COFFEE, tonnes, "NL")),
+            );
+            let (gate_in, sent) = (
+                self.observed(hour + 20, tonnes, outbound(&onward, gate_in())),
+                self.below(150),
+            );
+            self.document(hour + 24, gate_in);
+            // Before or after the sailing.
+            self.document(hour + 3 + sent, declared.clone());
+        } else {
+            let [planned, manifested, late] = [30, 30, 100].map(|within| hour + self.below(within));
+            if trip == Trip::Empty || self.below(5) > 0 {
+                self.document(planned, weighed(tonnes, inbound(&inward, plan(&inward, 0))));
+            }
+            if trip != Trip::Empty {
+                self.document(manifested, declared.clone());
+                if self.below(4) == 0 {
+                    self.document(late + 30, with_goods("090112", tonnes + 1, declared.clone()));
+                }
+            }
+            if self.below(5) > 0 {
+                let discharge = self.observed(hour + 40, tonnes, discharge(&inward));
+                self.document(late + 40, discharge);
+            }
+        }
+        if trip == Trip::Groupage {
+            self.document(hour + 31, house(&inward, &format!("H{inward}"), COFFEE, tonnes / 2));
+            self.document(hour + 50, house(&inward, &format!("H{onward}"), "1806", tonnes / 2));
+        } else if trip == Trip::Transhipment {
+            let sent = hour + 45 + self.below(100);
+            self.document(sent, outbound(&onward, cargo(&onward)));
+        }
+        let exit = match trip {
+            Trip::Export | Trip::Transhipment => (Loading, outbound(&onward, a_move())),
+            _ => (GateOut, a_move()),
+        };
+        self.leaves(
+            hour + 90,
+            tonnes + if fraud == Some(Fraud::Stuffed) { 11 } else { 0 },
+            exit.clone(),
+        );
+        match fraud {
+            Some(Fraud::Undeclared) => {
+                let gate_in = self.observed(hour + 150, tonnes.max(8), gate_in());
+                self.document(hour + 150, gate_in);
+                self.leaves(hour + 200, tonnes.max(8), (Loading, outbound("9999", a_move())));
+            }
+            Some(Fraud::Cloned) => self.leaves(hour + 100, tonnes.max(8), exit),
+            Some(Fraud::Misdeclared) => self.document(hour + 160, with_goods(RIFLES, tonnes.max(8), declared)),
+            None if exit.0 == GateOut => {
+                let gate_in = self.observed(hour + 130, 0, gate_in());
+                self.document(hour + 130, gate_in);
+            }
+            _ => {}
+        }
+    }
+}
+
+fn month(seed: u32) {
+    let mut port = port();
+    let (mut reports, mut truths) = (Vec::new(), Vec::new());
+    for number in 0..60 {
+        let container = format!("TSTU{seed:03}{number:03}");
+        let mut story = Story {
+            random: Digest::of(container.as_bytes()),
+            container,
+            start: port.ledger.now(),
+            reports: Vec::new(),
+        };
+        let frauds = [Fraud::Stuffed, Fraud::Undeclared, Fraud::Cloned, Fraud::Misdeclared];
+        let (fraud, mut trips) = (frauds.get(number % 12).copied(), Vec::new());
+        for (earliest, fraud) in [(0, None), (12 * 24, fraud)] {
+            let all = [
+                Trip::Import,
+                Trip::Groupage,
+                Trip::Transhipment,
+                Trip::Export,
+                Trip::Empty,
+            ];
+            let (trip, hour) = (
+                all[usize::try_from(story.below(5)).unwrap()],
+                earliest + story.below(100),
+            );
+            story.trip(hour, trip, fraud);
+            trips.push(trip);
+        }
+        reports.extend(story.reports.into_iter().map(|(hour, body)| (hour, number, body)));
+        truths.push((story.container, trips, fraud));
+    }
+    reports.sort_by_key(|(hour, ..)| *hour);
+    let mut now = 0;
+    for (hour, number, body) in reports {
+        port.wait((hour - std::mem::replace(&mut now, hour)) * HOUR_MS);
+        let (container, trips, fraud) = &truths[number];
+        port.external("tos", body).unwrap();
+        if port.ledger.open_inspection(&id(container)).is_some() {
+            let is_stopped = matches!(port.settle(container), Stage::UnderReview | Stage::Held | Stage::Queued);
+            assert!(
+                !is_stopped || fraud.is_some(),
+                "{container} {trips:?}, hour {hour}: {:?}",
+                port.case(container).findings
+            );
+        }
+    }
+    for (container, trips, fraud) in truths {
+        let own = [AlarmKey::Exit(id(&container)), AlarmKey::Late(id(&container))];
+        let alarm = own.iter().find_map(|key| port.ledger.alarms().get(key));
+        assert_eq!(
+            alarm.is_some(),
+            fraud.is_some(),
+            "{container} {trips:?} {fraud:?}: {alarm:?}"
+        );
+        let open = port.ledger.open_inspection(&id(&container));
+        assert!(
+            open.is_none() || fraud.is_some(),
+            "{container} {trips:?} has left, and keeps {open:?}"
+        );
+    }
+    port.check();
+}
+
+#[test]
+fn no_other_load_leaves_unseen_and_no_ordinary_one_is_stopped() {
+    (0..3).for_each(month);
+}
+
+#[test]
+#[ignore = "slow: screening"]
+fn the_same_holds_in_many_months() {
+    (3..40).for_each(month);
+}

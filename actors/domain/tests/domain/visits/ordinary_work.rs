@@ -1,0 +1,310 @@
+//! What changes many containers in one step: calls, standing permits and withdrawn causes; and the delivery of holds.
+
+use portcullis_domain::command::CallChange;
+use portcullis_domain::report::ReportKind;
+use portcullis_domain::targeting::ListVersion;
+use portcullis_domain::visit::Cause;
+
+use super::reports::{a_move, alarm_kinds, moves, outbound, port, reporting, with_import};
+use super::*;
+use crate::selection::port::examination;
+
+fn change_call(port: &mut Port, from: &str, to: Option<&str>) -> Done {
+    let change = CallChange {
+        call: call("1").unwrap(),
+        terminal: from.parse().unwrap(),
+        to: to.map(|to| to.parse().unwrap()),
+        reason: "berth".to_owned(),
+    };
+    visit(port, "ana", VisitCommand::ChangeCall(change))
+}
+
+fn withdraw(port: &mut Port, cause: &Cause) -> Done {
+    let command = VisitCommand::WithdrawCause {
+        cause: cause.clone(),
+        reason: "mistake".to_owned(),
+    };
+    assert_eq!(visit(port, "ana", command.clone())?, Answer::AwaitsOfficer);
+    assert_eq!(visit(port, "ana", command.clone()), Err(RefusalReason::OwnRuling));
+    visit(port, "ben", command)
+}
+
+fn permit_to_south(port: &mut Port) {
+    let (from, to) = ("north".parse().unwrap(), "south".parse().unwrap());
+    visit(
+        port,
+        "ana",
+        VisitCommand::SetStandingPermit {
+            from,
+            to,
+            within_ms: Some(HOUR_MS),
+            reason: "shuttle".to_owned(),
+        },
+    )
+    .unwrap();
+}
+
+fn confirm(port: &mut Port) {
+    let (terminal, log_size) = ("north".parse().unwrap(), Some(port.leaves.len() as u64));
+    visit(port, "tos", VisitCommand::ConfirmDelivery { terminal, log_size }).unwrap();
+}
+
+fn find_in(port: &mut Port, container: &str) -> Cause {
+    port.refer(container, Channel::Examination).unwrap();
+    if port.stage(container) == Stage::Queued {
+        port.pass(container, SCANNING).unwrap();
+    }
+    port.examine(container, true).unwrap();
+    Cause::Find(port.case(container).no)
+}
+
+fn correct(port: &mut Port, container: &str) {
+    let (inspection, correction) = (port.case(container).no, Some("wrong container".to_owned()));
+    port.targeting(
+        "ana",
+        TargetingCommand::RecordExamination {
+            inspection,
+            examination: examination(false),
+            correction,
+            closed: None,
+        },
+    )
+    .unwrap();
+}
+
+#[test]
+fn a_call_is_moved_and_cancelled_with_its_holds() {
+    let mut port = with_import();
+    for container in [SECOND, THIRD] {
+        send(&mut port, container, manifest("1"));
+    }
+    port.hold(THIRD).unwrap();
+    port.external("tos", reporting(SECOND, "south", ReportKind::Refused, discharge("1")))
+        .unwrap();
+    assert_eq!(
+        change_call(&mut port, "north", Some("south")),
+        Ok(Answer::Containers {
+            changed: 2,
+            unchanged: 1
+        })
+    );
+    let told = Vec::from_iter(port.leaves.iter().rev().take(2).map(|leaf| leaf.event.clearance()));
+    assert_eq!(told, [Some(false), Some(true)]);
+    assert_eq!(
+        change_call(&mut port, "south", None),
+        Ok(Answer::Containers {
+            changed: 1,
+            unchanged: 1
+        }),
+        "one was discharged"
+    );
+    send(&mut port, THIRD, manifest("2"));
+    assert!(gate(&port, THIRD).contains(&Blocker::Hold));
+    assert_eq!(
+        change_call(&mut port, "east", None),
+        Err(RefusalReason::InvalidArgument)
+    );
+    port.check();
+}
+
+#[test]
+fn cargo_of_an_omitted_call_comes_on_a_feeder_whichever_document_is_cancelled_first() {
+    for order in [["P", "M"], ["M", "P"]] {
+        let mut port = port();
+        send(&mut port, BOX, inbound("1", plan("P", 12)));
+        send(&mut port, BOX, inbound("1", cuscar("M", COFFEE, 12)));
+        for number in order {
+            port.settle(BOX);
+            crate::documents::cancel(&mut port, number).unwrap();
+        }
+        assert_eq!(send_at(&mut port, BOX, "south", manifest("2")), Stage::Released);
+        assert_eq!(port.case(BOX).terminal.as_str(), "south");
+        port.check();
+    }
+}
+
+#[test]
+fn a_discharge_shows_shortlanded_and_overlanded_containers() {
+    let flags = |port: &Port| {
+        Vec::from_iter(
+            calls(&port.ledger, |_| true)[0]
+                .containers
+                .iter()
+                .map(|one| (one.shortlanded, one.overlanded)),
+        )
+    };
+    let mut port = port();
+    send(&mut port, SECOND, manifest("1"));
+    assert_eq!(flags(&port), [(false, false)]);
+    send(&mut port, BOX, manifest("1"));
+    send(&mut port, BOX, discharge("1"));
+    port.depart(BOX).unwrap();
+    assert_eq!(flags(&port), [(true, false)]);
+    send(&mut port, THIRD, discharge("1"));
+    assert_eq!(flags(&port), [(true, false), (false, true)]);
+}
+
+#[test]
+fn a_standing_permit_moves_a_transhipment_with_its_release_in_either_order_of_reports() {
+    for gate_out_first in [true, false] {
+        let mut port = with_import();
+        let no = port.case(BOX).no;
+        permit_to_south(&mut port);
+        send(&mut port, BOX, outbound("2", a_move()));
+        for gate_out in [gate_out_first, !gate_out_first] {
+            match gate_out {
+                true => assert_eq!(
+                    moves(&mut port, ReportKind::GateOut, a_move()),
+                    Answer::Moving { inspection: no }
+                ),
+                false => drop(send_at(&mut port, BOX, "south", gate_in())),
+            }
+        }
+        let case = port.case(BOX);
+        assert_eq!(
+            (case.no, case.stage, case.terminal.as_str()),
+            (no, Stage::Released, "south")
+        );
+        assert!(alarms(&port).is_empty() && case.visit.permit.is_none());
+        port.check();
+    }
+}
+
+#[test]
+fn a_standing_permit_covers_neither_an_import_nor_a_held_container() {
+    for held in [true, false] {
+        let mut port = with_import();
+        permit_to_south(&mut port);
+        if held {
+            send(&mut port, BOX, outbound("2", a_move()));
+            port.hold(BOX).unwrap();
+        }
+        assert!(matches!(moves(&mut port, ReportKind::GateOut, a_move()), Answer::Exit { free, .. } if free != held));
+    }
+}
+
+#[test]
+fn a_withdrawn_find_releases_its_bill_unless_another_find_stands() {
+    for other_find in [false, true] {
+        let mut port = with_import();
+        for container in [SECOND, THIRD] {
+            send(&mut port, container, manifest("1"));
+        }
+        let wrong = find_in(&mut port, SECOND);
+        if other_find {
+            find_in(&mut port, THIRD);
+        }
+        assert_eq!(withdraw(&mut port, &wrong), Err(RefusalReason::WrongStage));
+        correct(&mut port, SECOND);
+        withdraw(&mut port, &wrong).unwrap();
+        assert_eq!(
+            gate(&port, BOX),
+            Vec::from_iter(other_find.then_some(Blocker::RelatedFind))
+        );
+        port.check();
+    }
+}
+
+#[test]
+fn a_find_that_a_wrong_one_displaced_counts_again() {
+    let mut port = with_import();
+    send(&mut port, SECOND, manifest("1"));
+    find_in(&mut port, BOX);
+    let wrong = find_in(&mut port, SECOND);
+    correct(&mut port, SECOND);
+    withdraw(&mut port, &wrong).unwrap();
+    send(&mut port, THIRD, manifest("1"));
+    assert_eq!(gate(&port, THIRD), [Blocker::RelatedFind]);
+    port.check();
+}
+
+#[test]
+fn a_withdrawn_list_releases_what_nothing_else_stops() {
+    let mut port = port();
+    let list = ListVersion {
+        name: "un".parse().unwrap(),
+        version: NOTE,
+        record: NOTE,
+        entries: 1,
+        max_age_days: 7,
+    };
+    port.targeting("ana", TargetingCommand::ImportList(list.clone()))
+        .unwrap();
+    for container in [BOX, SECOND, THIRD] {
+        send(&mut port, container, manifest("1"));
+        let mut inputs = hit();
+        inputs.hits[0].exact = container == SECOND;
+        port.select(container, inputs);
+    }
+    send(&mut port, THIRD, plan("P", 25));
+    assert_eq!(
+        withdraw(&mut port, &Cause::List(list.name.clone())),
+        Ok(Answer::Containers {
+            changed: 3,
+            unchanged: 0
+        })
+    );
+    assert_eq!(
+        [BOX, SECOND, THIRD].map(|one| gate(&port, one)),
+        [vec![], vec![], vec![Blocker::Contradiction]]
+    );
+    assert_eq!(port.ledger.watch_lists().count(), 0);
+    assert_eq!(
+        port.targeting("ana", TargetingCommand::ImportList(list)),
+        Err(RefusalReason::WrongStage)
+    );
+    port.depart(SECOND).unwrap();
+    port.check();
+}
+
+#[test]
+fn a_hold_that_has_not_reached_its_terminal_raises_an_alarm() {
+    let check = |port: &mut Port| {
+        port.wait(HOUR_MS);
+        let deadlines = Deadlines {
+            manifest_ms: DAY_MS,
+            storage_ms: DAY_MS,
+        };
+        for command in alarm_changes(&port.ledger, deadlines, port.ledger.now()) {
+            port.cluster(command).unwrap();
+        }
+        port.ledger.alarms().stands(&"undelivered:north".parse().unwrap())
+    };
+    let mut port = with_import();
+    confirm(&mut port);
+    assert!(!check(&mut port));
+    port.hold(BOX).unwrap();
+    assert!(check(&mut port) && alarm_kinds(&port) == ["undelivered"]);
+    confirm(&mut port);
+    assert!(!check(&mut port));
+    port.check();
+}
+
+#[test]
+fn the_entries_of_reconciliation_keep_their_bytes() {
+    let mut port = with_import();
+    confirm(&mut port);
+    permit_to_south(&mut port);
+    port.select(BOX, hit());
+    withdraw(&mut port, &Cause::List("un".parse().unwrap())).unwrap();
+    let (inspection, bill) = (port.case(BOX).no, "B-9".parse().unwrap());
+    place(&mut port, "eva", &stop(Agency::Police, "B-9")).unwrap();
+    port.cluster(ClusterCommand::NoteBill { inspection, bill }).unwrap();
+    assert_eq!(gate(&port, BOX), [Blocker::Stop]);
+    change_call(&mut port, "north", None).unwrap();
+    moves(&mut port, ReportKind::GateOut, a_move());
+    let own = port
+        .leaves
+        .iter()
+        .filter(|leaf| (157..=162).contains(&to_bytes(&leaf.event)[0]));
+    let leaves = Vec::from_iter(own.map(|leaf| (leaf.event.kind().to_owned(), leaf.clone())));
+    compare("report-leaves.hex", &leaves);
+    let commands = port.commands.iter().filter(|one| one.body.needs() == Version::V5);
+    compare(
+        "report-commands.hex",
+        &Vec::from_iter((1..).map(|at: u32| at.to_string()).zip(commands.cloned())),
+    );
+    for (name, leaf) in &leaves {
+        damage::<Leaf>(name, &leaf.bytes());
+    }
+}

@@ -1,0 +1,550 @@
+//! From cluster version 5 on, every report is kept with its visit and compared with what that knew.
+
+use portcullis_domain::command::ReportCommand;
+use portcullis_domain::id::{Digest, Timestamp};
+use portcullis_domain::policy::{Difference, Policy, Response};
+use portcullis_domain::report::{Report, ReportKind};
+use portcullis_domain::selection::Inputs;
+
+use super::*;
+use crate::documents::declare;
+
+pub(super) const RIFLES: &str = "930330";
+
+pub(super) fn port() -> Port {
+    Port::at(Version::V5, Some(SelectionPolicy::with_budget(0)))
+}
+
+/// A port with one import, released and discharged.
+pub(super) fn with_import() -> Port {
+    let mut port = port();
+    send(&mut port, BOX, sealed("S1", manifest("1")));
+    assert_eq!(send(&mut port, BOX, discharge("1")), Stage::Released);
+    port
+}
+
+pub(super) fn sealed(seal: &str, manifest: Manifest) -> Manifest {
+    Manifest {
+        seals: vec![seal.into()],
+        ..manifest
+    }
+}
+
+/// Zero tonnes is empty.
+pub(super) fn weighed(tonnes: u64, mut manifest: Manifest) -> Manifest {
+    (manifest.gross_mass_g, manifest.empty) = ((tonnes > 0).then_some(tonnes * 1_000_000), tonnes == 0);
+    manifest.routing.full = tonnes > 0;
+    manifest
+}
+
+pub(super) fn at(time: Timestamp, mut manifest: Manifest) -> Manifest {
+    manifest.routing.details.moved_at = Some(time);
+    manifest
+}
+
+pub(super) fn outbound(voyage: &str, mut manifest: Manifest) -> Manifest {
+    (manifest.routing.inbound, manifest.routing.outbound) = (None, call(voyage));
+    manifest.routing.direction = Some(Direction::Export);
+    manifest
+}
+
+pub(super) fn with_goods(code: &str, tonnes: u64, manifest: Manifest) -> Manifest {
+    Manifest {
+        goods: cuscar("", code, tonnes).goods,
+        ..manifest
+    }
+}
+
+fn bill(number: &str, house: bool) -> Bill {
+    Bill {
+        number: number.parse().unwrap(),
+        house,
+    }
+}
+
+/// A forwarder's manifest under the bill of a voyage.
+pub(super) fn house(voyage: &str, number: &str, code: &str, tonnes: u64) -> Manifest {
+    let mut house = with_goods(code, tonnes, manifest(voyage));
+    house.document.as_mut().unwrap().reference =
+        Some(MessageReference::write(&[number], "FORWARDER", Some(voyage)).into());
+    house.routing.bills.push(bill(number, true));
+    house
+}
+
+pub(super) fn a_move() -> Manifest {
+    report("edifact/codeco/d95b", Routing::default())
+}
+
+pub(super) fn reporting(container: &str, terminal: &str, kind: ReportKind, content: Manifest) -> ExternalBody {
+    let report = Report {
+        kind,
+        terminal: terminal.parse().unwrap(),
+        content: content.into(),
+        remark: terminal.to_owned(),
+    };
+    let command = ReportCommand {
+        equipment: id(container),
+        report,
+        collector: Collector::default(),
+        findings: Vec::new(),
+    };
+    ExternalBody::Document(DocumentCommand::Report(command.into()))
+}
+
+/// Reports a move that happens now.
+pub(super) fn moves(port: &mut Port, kind: ReportKind, content: Manifest) -> Answer {
+    let content = at(port.ledger.now(), content);
+    port.external("tos", reporting(BOX, "north", kind, content)).unwrap()
+}
+
+fn revise(port: &mut Port, manifest: Manifest, revision: Revision) -> Stage {
+    declare(port, manifest, revision).unwrap();
+    port.settle(BOX)
+}
+
+pub(super) fn alarm_kinds(port: &Port) -> Vec<&'static str> {
+    port.ledger.alarms().iter().map(|(key, _)| key.kind()).collect()
+}
+
+fn hold_bill(port: &mut Port, number: &str) {
+    let key = StopKey {
+        target: StopTarget::Bill(number.parse().unwrap()),
+        agency: Agency::Police,
+    };
+    place(port, "eva", &key).unwrap();
+}
+
+fn respond(port: &mut Port, difference: Difference, response: Response) {
+    let policy = Policy::clone(port.ledger.policy().unwrap().1);
+    port.adopt(Policy {
+        differences: vec![(difference, response)],
+        ..policy
+    });
+}
+
+#[test]
+fn a_late_manifest_releases_no_later_load() {
+    let mut port = with_import();
+    let first = port.case(BOX).no;
+    moves(&mut port, ReportKind::GateOut, a_move());
+    port.wait(2 * DAY_MS);
+    declare(
+        &mut port,
+        with_goods("090112", 13, manifest("1")),
+        Revision::Replacement,
+    )
+    .unwrap();
+    assert!(port.ledger.open_inspection(&id(BOX)).is_none() && alarms(&port).is_empty());
+    assert_eq!(port.rebuilt(first).reports.len(), 3);
+
+    send(&mut port, BOX, weighed(14, outbound("2", gate_in())));
+    declare(&mut port, manifest("1"), Revision::Replacement).unwrap();
+    assert_eq!(gate(&port, BOX), [Blocker::Manifest]);
+    declare(&mut port, with_goods(RIFLES, 12, manifest("1")), Revision::Replacement).unwrap();
+    assert_eq!(alarm_kinds(&port), ["late"]);
+    port.check();
+}
+
+#[test]
+fn a_manifest_that_is_too_late_to_find_its_visit_releases_no_export() {
+    let mut port = with_import();
+    moves(&mut port, ReportKind::GateOut, a_move());
+    port.wait(40 * DAY_MS);
+    send(&mut port, BOX, manifest("1"));
+    assert_eq!(send(&mut port, BOX, weighed(12, gate_in())), Stage::UnderReview);
+}
+
+#[test]
+fn a_late_document_with_a_held_bill_or_for_a_rule_raises_an_alarm() {
+    for held in [true, false] {
+        let mut port = with_import();
+        moves(&mut port, ReportKind::GateOut, a_move());
+        match held {
+            true => hold_bill(&mut port, "H1"),
+            false => drop(add_rule(&mut port, equals(Field::LoadingPort, "ECGYE")).unwrap()),
+        }
+        let mut late = house("1", "H1", COFFEE, 3);
+        late.routing.loading_port = "ECGYE".into();
+        declare(&mut port, late, Revision::Original).unwrap();
+        assert_eq!(alarm_kinds(&port), ["late"]);
+    }
+}
+
+#[test]
+fn only_the_same_move_is_a_repetition() {
+    for (hours, seal, expected) in [(0, "S1", &[][..]), (0, "S2", &["exit"]), (10, "S1", &["exit"])] {
+        let mut port = with_import();
+        let left_at = port.ledger.now();
+        moves(&mut port, ReportKind::GateOut, sealed("S1", a_move()));
+        port.wait(3 * DAY_MS);
+        let again = at(left_at.plus_millis(hours * HOUR_MS), sealed(seal, a_move()));
+        port.external("tos", reporting(BOX, "north", ReportKind::GateOut, again))
+            .unwrap();
+        assert_eq!(alarm_kinds(&port), expected, "{hours} {seal}");
+        port.check();
+    }
+}
+
+#[test]
+fn a_hold_after_a_mistaken_gate_out_reaches_the_terminal() {
+    let mut port = with_import();
+    moves(&mut port, ReportKind::GateOut, a_move());
+    assert!(matches!(port.hold(BOX), Ok(Answer::OnHold { .. })));
+    assert_eq!(port.leaves.last().unwrap().event.clearance(), Some(false));
+    port.wait(10 * HOUR_MS);
+    moves(&mut port, ReportKind::GateOut, a_move());
+    assert_eq!(alarm_kinds(&port), ["exit"]);
+    port.check();
+}
+
+#[test]
+fn an_exit_is_compared_with_what_was_released() {
+    let mut transhipment = manifest("1");
+    transhipment.routing.direction = Some(Direction::Transhipment);
+    for (released, leaves_with, alarmed) in [
+        (manifest("1"), 13, false),
+        (manifest("1"), 20, true),
+        (manifest("1"), 0, true),
+        (weighed(0, discharge("1")), 0, false),
+        (weighed(0, discharge("1")), 2, true),
+        (transhipment, 12, true),
+    ] {
+        let mut port = port();
+        assert_eq!(send(&mut port, BOX, released), Stage::Released);
+        let answer = moves(&mut port, ReportKind::GateOut, weighed(leaves_with, a_move()));
+        assert!(
+            matches!(answer, Answer::Exit { free, .. } if free != alarmed),
+            "{leaves_with}"
+        );
+        assert_eq!(alarms(&port).len(), usize::from(alarmed));
+        port.check();
+    }
+}
+
+#[test]
+fn a_heavy_empty_is_stopped_and_a_light_one_is_only_recorded() {
+    let mut port = port();
+    port.external("tos", declaration(BOX, "north", weighed(0, gate_in())))
+        .unwrap();
+    assert_eq!(
+        moves(&mut port, ReportKind::GateOut, weighed(0, a_move())),
+        Answer::Done
+    );
+    let about_it = port
+        .leaves
+        .iter()
+        .filter(|leaf| leaf.event.subjects().equipment == Some(id(BOX)));
+    assert_eq!((about_it.count(), port.ledger.inspection_count()), (2, 0));
+    assert_eq!(
+        send(
+            &mut port,
+            BOX,
+            Manifest {
+                empty: true,
+                ..plan("P", 20)
+            }
+        ),
+        Stage::UnderReview
+    );
+}
+
+#[test]
+fn what_an_officer_has_accepted_stops_nothing_again() {
+    for (leaves_with, alarmed) in [(21, 0), (27, 1)] {
+        let mut port = with_import();
+        assert_eq!(send(&mut port, BOX, plan("P", 20)), Stage::UnderReview);
+        port.rule(BOX, Ruling::Release).unwrap();
+        assert!(port.ledger.may_leave(&port.case(BOX)));
+        moves(&mut port, ReportKind::GateOut, weighed(leaves_with, a_move()));
+        assert_eq!(alarms(&port).len(), alarmed);
+        port.check();
+    }
+}
+
+#[test]
+fn the_policy_says_what_follows_from_another_seal() {
+    for (response, at_once, settled) in [
+        (Response::Note, Stage::Released, Stage::Released),
+        (Response::SelectAgain, Stage::Announced, Stage::Released),
+        (Response::Stop, Stage::UnderReview, Stage::UnderReview),
+    ] {
+        let mut port = with_import();
+        respond(&mut port, Difference::Seal, response);
+        assert_eq!(send(&mut port, BOX, sealed("s-1", plan("P", 12))), Stage::Released);
+        declare(&mut port, sealed("S2", discharge("1")), Revision::Original).unwrap();
+        assert_eq!((port.stage(BOX), port.settle(BOX)), (at_once, settled));
+        add_rule(&mut port, Expr::Finding(FindingCode::SealChanged)).unwrap();
+        assert_eq!(port.settle(BOX), Stage::Queued);
+        port.check();
+    }
+}
+
+#[test]
+fn corrections_are_noted_and_other_goods_are_stopped() {
+    let described = |text: &str| {
+        let mut manifest = with_goods("", 12, manifest("1"));
+        manifest.goods[0].description = text.into();
+        manifest
+    };
+    for (first, second, expected) in [
+        (manifest("1"), with_goods("090112", 14, manifest("1")), Stage::Released),
+        (manifest("1"), with_goods("090210", 12, manifest("1")), Stage::Queued),
+        (manifest("1"), with_goods(COFFEE, 20, manifest("1")), Stage::Queued),
+        (
+            described("ceramik tiles, glazed"),
+            described("20 CERAMIC TILES GLA"),
+            Stage::Released,
+        ),
+        (described("ceramic tiles"), described("ceramic rifles"), Stage::Queued),
+    ] {
+        let mut port = port();
+        send(&mut port, BOX, first);
+        assert_eq!(revise(&mut port, second, Revision::Replacement), expected);
+        assert_eq!(
+            gate(&port, BOX).contains(&Blocker::Contradiction),
+            expected == Stage::Queued
+        );
+        assert_eq!(
+            has_finding(&port, FindingCode::GoodsCorrected),
+            expected == Stage::Released
+        );
+    }
+}
+
+#[test]
+fn other_goods_before_a_cancellation_or_in_a_sensitive_chapter_are_stopped() {
+    let mut port = port();
+    send(&mut port, BOX, cuscar("M1", COFFEE, 12));
+    send(&mut port, BOX, cuscar("M2", RIFLES, 12));
+    crate::documents::cancel(&mut port, "M1").unwrap();
+    assert_eq!(port.settle(BOX), Stage::Queued);
+    for (container, carried, declared, expected) in [
+        (SECOND, "9307", RIFLES, Stage::Queued),
+        (THIRD, "0902", COFFEE, Stage::Released),
+    ] {
+        send(&mut port, container, cuscar("M", carried, 12));
+        assert_eq!(
+            send(&mut port, container, goods("wco-dm/3.6", "D", declared, 12, "BR")),
+            expected
+        );
+    }
+}
+
+#[test]
+fn a_change_or_deletion_touches_only_the_bills_that_it_names() {
+    let lots = |lots: &[(&str, &str, u64)]| {
+        let mut manifest = manifest("1");
+        manifest.goods = lots
+            .iter()
+            .flat_map(|(_, code, tonnes)| cuscar("", code, *tonnes).goods)
+            .collect();
+        manifest.routing.bills = lots.iter().map(|(number, ..)| bill(number, false)).collect();
+        manifest.routing.details.goods_bills = lots.iter().map(|(number, ..)| number.parse().ok()).collect();
+        manifest.parties = lots
+            .iter()
+            .map(|(number, ..)| party(PartyRole::Consignee, number))
+            .collect();
+        manifest
+    };
+    let load = |port: &Port| {
+        let all = port.case(BOX).manifest.clone();
+        (
+            all.goods.len(),
+            all.declared_mass_g().unwrap() / 1_000_000,
+            all.parties.len(),
+        )
+    };
+    let mut port = port();
+    send(&mut port, BOX, lots(&[("B1", COFFEE, 4), ("B2", "1806", 8)]));
+    assert_eq!(
+        revise(&mut port, lots(&[("B1", COFFEE, 5)]), Revision::Change),
+        Stage::Released
+    );
+    assert_eq!(load(&port), (2, 13, 2));
+    let reference = manifest("1").document.unwrap().reference.unwrap();
+    let delete = DocumentCommand::CancelBills {
+        equipment: id(BOX),
+        reference,
+        bills: vec!["B1".parse().unwrap()],
+    };
+    port.external("tos", ExternalBody::Document(delete)).unwrap();
+    assert_eq!((load(&port), port.settle(BOX)), ((1, 8, 2), Stage::Released));
+    hold_bill(&mut port, "B2");
+    assert_eq!(gate(&port, BOX), [Blocker::Stop]);
+    port.check();
+}
+
+#[test]
+fn house_bills_and_the_second_leg_are_not_added_to_the_load() {
+    let mut port = with_import();
+    send(&mut port, BOX, plan("P", 12));
+    for further in [
+        house("1", "H1", COFFEE, 7),
+        house("1", "H2", "1806", 5),
+        outbound("2", manifest("2")),
+    ] {
+        assert_eq!(send(&mut port, BOX, further), Stage::Released);
+        assert_eq!(port.case(BOX).manifest.declared_mass_g(), Some(12_000_000));
+    }
+    assert_eq!(send(&mut port, BOX, house("1", "H3", "1806", 10)), Stage::UnderReview);
+    port.check();
+}
+
+#[test]
+fn a_held_bill_stops_its_container_in_any_field_spelling_and_order() {
+    let places: [fn(&mut Manifest, &str); 4] = [
+        |one, number| one.routing.bills.push(bill(number, true)),
+        |one, number| one.routing.details.references.push(number.into()),
+        |one, number| one.routing.details.vessels.push(number.into()),
+        |one, number| one.seals.push(number.into()),
+    ];
+    for (held, written, stops) in [
+        ("EXLU6265500", "6265500", true),
+        ("6265500", "EXLU6265500", true),
+        ("EXLU6265500", "MAEU6265500", false),
+    ] {
+        for (plant, held_first) in places.into_iter().flat_map(|one| [(one, true), (one, false)]) {
+            let (mut port, mut order) = (with_import(), plan("P", 12));
+            plant(&mut order, written);
+            for holds in [held_first, !held_first] {
+                match holds {
+                    true => hold_bill(&mut port, held),
+                    false => drop(send(&mut port, BOX, order.clone())),
+                }
+            }
+            assert_eq!(gate(&port, BOX) == [Blocker::Stop], stops, "{held} {order:?}");
+            port.check();
+        }
+    }
+}
+
+#[test]
+fn the_parties_of_every_order_are_kept_and_unread_text_stops_each_time() {
+    let mut port = with_import();
+    for (number, name) in ["Example Tiles", "Zarvenko"].into_iter().enumerate() {
+        let order = Manifest {
+            parties: vec![party(PartyRole::Consignee, name)],
+            ..plan("O", 12)
+        };
+        assert_eq!(send(&mut port, BOX, order), Stage::Released);
+        assert_eq!(
+            port.case(BOX).documents().flat_map(|one| &one.parties).count(),
+            number + 1
+        );
+        let findings = vec![Finding::new(FindingCode::TextUnread, "FTX", "not read")];
+        let unread = Announcement {
+            findings,
+            ..announcement(plan(&number.to_string(), 12))
+        };
+        port.external("tos", ExternalBody::Announce(unread)).unwrap();
+        assert_eq!(gate(&port, BOX), [Blocker::UnreadText]);
+        port.rule(BOX, Ruling::Release).unwrap();
+    }
+    assert!(!format!("{:?}", port.leaves).contains("Zarvenko"));
+}
+
+#[test]
+fn rules_see_the_destination_of_an_order_and_of_a_loading() {
+    for is_loaded in [false, true] {
+        let mut port = port();
+        add_rule(&mut port, equals(Field::DischargePort, "KPNAM")).unwrap();
+        let (mut export, mut order) = (outbound("2", manifest("2")), outbound("2", a_move()));
+        (export.routing.discharge_port, order.routing.discharge_port) = ("AEJEA".into(), "KPNAM".into());
+        send(&mut port, BOX, export);
+        assert_eq!(gate(&port, BOX), [Blocker::Arrival]);
+        assert_eq!(send(&mut port, BOX, gate_in()), Stage::Released);
+        if is_loaded {
+            moves(&mut port, ReportKind::Loading, order);
+            assert_eq!(alarm_kinds(&port), ["late"]);
+        } else {
+            assert_eq!(send(&mut port, BOX, order), Stage::Queued);
+        }
+        port.check();
+    }
+}
+
+#[test]
+fn a_port_without_gate_reports_can_select_its_exports() {
+    let mut port = port();
+    respond(&mut port, Difference::MissingGateIn, Response::Note);
+    assert_eq!(send(&mut port, BOX, outbound("2", manifest("2"))), Stage::Released);
+}
+
+#[test]
+fn no_container_of_a_refused_document_leaves_unnoticed() {
+    for (content, resent, expected) in [
+        (house("1", "H1", RIFLES, 12), false, &["exit", "refused"][..]),
+        (Manifest::default(), false, &["late", "refused"]),
+        (Manifest::default(), true, &["refused"]),
+    ] {
+        let mut port = with_import();
+        let refuse = DocumentCommand::Refuse {
+            terminal: "south".parse().unwrap(),
+            document: Digest([5; 32]),
+            what: "TOO_MANY".to_owned(),
+        };
+        port.external("tos", ExternalBody::Document(refuse)).unwrap();
+        port.external("tos", reporting(BOX, "south", ReportKind::Refused, content))
+            .unwrap();
+        assert!(has_finding(&port, FindingCode::DocumentRefused));
+        if resent {
+            send(&mut port, BOX, manifest("1"));
+        }
+        moves(&mut port, ReportKind::GateOut, a_move());
+        assert_eq!(alarm_kinds(&port), expected);
+        port.check();
+    }
+}
+
+#[test]
+fn a_permit_covers_no_loading_and_ends_with_a_hit() {
+    for kind in [ReportKind::Loading, ReportKind::GateOut] {
+        let mut port = with_import();
+        port.hold(BOX).unwrap();
+        permit(&mut port, false).unwrap();
+        if kind == ReportKind::GateOut {
+            port.select(BOX, hit());
+        }
+        moves(&mut port, kind, a_move());
+        assert_eq!(alarm_kinds(&port), ["exit"]);
+        port.check();
+    }
+}
+
+#[test]
+fn unscreened_names_take_two_officers() {
+    let mut port = with_import();
+    port.select(
+        BOX,
+        Inputs {
+            unscreened: true,
+            ..Inputs::default()
+        },
+    );
+    assert_eq!(gate(&port, BOX), [Blocker::Unscreened, Blocker::DocumentCheck]);
+    assert_ne!(port.rule(BOX, Ruling::Release), Ok(Answer::Done));
+    assert_eq!(port.stage(BOX), Stage::UnderReview);
+}
+
+#[test]
+fn the_gate_catches_a_missed_revocation() {
+    let mut port = with_import();
+    send(&mut port, BOX, plan("P", 20));
+    port.rule(BOX, Ruling::Release).unwrap();
+    // A further contradiction that leaves the stage as it is, which the ledger itself never writes.
+    let findings = vec![Finding::new(FindingCode::GoodsDiffer, "manifest", "rifles")];
+    let event = Event::AnnouncedAgain {
+        inspection: port.case(BOX).no,
+        equipment: id(BOX),
+        findings,
+    };
+    port.ledger.replay(Leaf {
+        event,
+        ..port.leaves.last().unwrap().clone()
+    });
+    assert_eq!(
+        (port.stage(BOX), gate(&port, BOX)),
+        (Stage::Released, vec![Blocker::Contradiction])
+    );
+    assert_eq!(port.depart(BOX), Err(RefusalReason::NotReleased));
+}
