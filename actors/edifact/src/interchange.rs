@@ -7,6 +7,7 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::Finding;
 use portcullis_domain::id::{Digest, InvalidId};
 use portcullis_domain::manifest::{Manifest, Party, PartyRole};
+use portcullis_domain::routing::BillNo;
 use portcullis_domain::visit::Collector;
 
 /// A UN/LOCODE, such as `NLRTM`.
@@ -75,6 +76,8 @@ pub enum MessageType {
     Codeco,
     /// Discharge or loading report.
     Coarri,
+    /// Any other type. Such a message is [refused](Message::refusal).
+    Other,
 }
 
 /// What a message does to the document with its number (code list 1225).
@@ -127,6 +130,8 @@ pub struct Message {
     pub findings: Vec<Finding>,
     /// Those that concern all its containers.
     pub asides: Vec<Aside>,
+    /// Why it cannot be understood, and what to do. It is then an original without items, and its containers are skipped as invalid.
+    pub refusal: Option<String>,
 }
 
 /// What a message says about one container.
@@ -140,6 +145,10 @@ pub struct Item {
     pub action: Action,
     /// When the vessel that brings it arrives at this port (DTM+178, or else 132). None for a container that is loaded here.
     pub arrival: Option<DateTime>,
+    /// The time of the gate move, discharge or loading that is reported.
+    pub moved: Option<DateTime>,
+    /// Of a deletion: the own bills of the consignments to take out, house bills where there are any. Empty: the whole container.
+    pub bills: Vec<BillNo>,
     /// Deviations that concern this container. Those of its number (`EquipmentId::findings`) are not among them.
     pub findings: Vec<Finding>,
     /// Those that concern this container.
@@ -181,7 +190,7 @@ pub struct GateMove {
     pub at: Option<DateTime>,
     /// The container was empty.
     pub empty: bool,
-    /// Of a gate-in: what the report says about the container.
+    /// What the report says about the container. The parties of a gate-out are in `collector`.
     pub plan: Option<Box<Manifest>>,
     /// Of a gate-out: who collected it, and the other parties that the report names.
     pub collector: Collector,
@@ -220,6 +229,12 @@ pub enum SkipReason {
     Restow,
     /// COARRI: it was expected, but was not moved.
     Shortlanded,
+    /// Its message or interchange is marked as a test.
+    Test,
+    /// Its move is reported from this other port.
+    Elsewhere(String),
+    /// CODECO: only its status has changed.
+    NoMove,
 }
 
 impl Locode {
@@ -258,6 +273,7 @@ impl MessageType {
             Self::Baplie => "BAPLIE",
             Self::Codeco => "CODECO",
             Self::Coarri => "COARRI",
+            Self::Other => "OTHER",
         }
     }
 }
@@ -266,8 +282,8 @@ impl Action {
     pub(crate) fn manifest(&self) -> Option<&Manifest> {
         match self {
             Self::Declare(manifest) | Self::Plan(manifest) | Self::Discharged(manifest) => Some(manifest),
-            Self::GateIn(moved) => moved.plan.as_deref(),
-            Self::GateOut(_) | Self::Loaded(_) | Self::Cancel => None,
+            Self::GateIn(moved) | Self::GateOut(moved) | Self::Loaded(moved) => moved.plan.as_deref(),
+            Self::Cancel => None,
         }
     }
 
@@ -302,6 +318,14 @@ impl fmt::Display for SkipReason {
             Self::Invalid(why) => f.write_str(why),
             Self::Restow => f.write_str("it is reported as restowed or remaining on board"),
             Self::Shortlanded => f.write_str("it is reported as shortlanded"),
+            Self::Test => {
+                f.write_str("the message is a test; to apply it, send it without function 53 and the test indicator")
+            }
+            Self::Elsewhere(port) => write!(
+                f,
+                "the report is from {port}; if that is this port, add it to cluster.locodes"
+            ),
+            Self::NoMove => f.write_str("the report is a change of status, not a gate move"),
         }
     }
 }

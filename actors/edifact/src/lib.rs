@@ -15,7 +15,7 @@ pub use interchange::{
     ReadOptions, SkipReason, Skipped,
 };
 pub use limits::{BYTES_MAX, CONTAINERS_MAX};
-pub use read::{Receipt, envelope, is_interchange, read, receipt};
+pub use read::{Receipt, envelope, is_interchange, is_test, read, receipt};
 pub use write::{
     Acknowledgement, CodeTable, ContainerError, CusresProfile, Outgoing, Status, StatusCode, StatusReport, Syntax,
     SyntaxFault, Verdict, aperak, contrl, cusres,

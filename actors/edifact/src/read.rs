@@ -85,6 +85,47 @@ pub fn envelope(bytes: &[u8]) -> Option<Envelope> {
     (first.tag() == "UNB").then(|| envelope_of(&first))
 }
 
+/// Whether a file holds nothing but tests, even one that [`read`] refuses. One real message makes it a real file.
+pub fn is_test(bytes: &[u8]) -> bool {
+    if !is_interchange(bytes) {
+        return false;
+    }
+    let notes = &mut Notes::default();
+    let text = text::decode(bytes, notes).unwrap_or_else(|_| String::from_utf8_lossy(bytes));
+    let text = text::normalise(&text, notes).unwrap_or_default();
+    // `undecided`: a message outside a test interchange awaits its BGM.
+    let (mut found, mut in_test, mut undecided) = (false, false, false);
+    // Each segment is parsed alone, so that a damaged one hides no later message.
+    let mut released = false;
+    let pieces = text.split_inclusive(|c| {
+        let ends = c == '\'' && !released;
+        released = c == '?' && !released;
+        ends
+    });
+    let mut in_test_message = false;
+    for piece in pieces {
+        let says = |test: fn(&Segment<'_>) -> bool| {
+            segments(piece)
+                .next()
+                .and_then(Result::ok)
+                .is_some_and(|one| test(&one))
+        };
+        match piece.get(..3).unwrap_or_default() {
+            "UNB" | "UNH" if undecided => return false,
+            "UNB" => (in_test, in_test_message) = (says(|unb| envelope_of(unb).test), false),
+            "UNZ" => in_test = false,
+            "UNH" => (undecided, in_test_message) = (!in_test, false),
+            "BGM" if undecided && says(header::marks_test) => (undecided, in_test_message) = (false, true),
+            "UNT" => in_test_message = false,
+            "UNG" | "UNE" => {}
+            _ if in_test || in_test_message => {}
+            _ => return false,
+        }
+        found |= in_test || in_test_message;
+    }
+    found && !undecided
+}
+
 /// What a complete file says if it holds nothing but acknowledgements.
 pub fn receipt(bytes: &[u8]) -> Option<Receipt> {
     let notes = &mut Notes::default();

@@ -177,6 +177,8 @@ impl Equipment {
             equipment,
             action,
             arrival,
+            moved: self.moved,
+            bills: Vec::new(),
             asides: self.notes.take_asides(),
             findings: self.notes.finish(),
         }

@@ -66,6 +66,7 @@ impl<'a> Header<'a> {
             skipped: Vec::new(),
             findings: Vec::new(),
             asides: Vec::new(),
+            refusal: None,
         };
         Ok(Self {
             message,
@@ -158,7 +159,7 @@ impl<'a> Header<'a> {
         match self.message.message_type {
             MessageType::Cuscar | MessageType::Baplie => true,
             MessageType::Coprar => matches!(&self.document_name, Some((_, code)) if code == "43" || code == "118"),
-            MessageType::Codeco | MessageType::Coarri => false,
+            MessageType::Codeco | MessageType::Coarri | MessageType::Other => false,
         }
     }
 
@@ -248,4 +249,9 @@ impl<'a> Header<'a> {
         self.message.findings = self.notes.finish();
         self.message
     }
+}
+
+/// Whether BGM has the message function of a test.
+pub(super) fn marks_test(bgm: &Segment<'_>) -> bool {
+    bgm.get(2, 0).trim_start_matches('0') == "53"
 }

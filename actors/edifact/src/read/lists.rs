@@ -359,7 +359,7 @@ fn report(header: &Header<'_>) -> Result<Option<Report>, ReadError> {
     let ambiguous = |why: String| Err(ReadError::Ambiguous { segment, why });
     match (header.message.message_type, code, header.service.as_str()) {
         _ if header.retracts() => Ok(None),
-        (MessageType::Cuscar | MessageType::Coprar | MessageType::Baplie, ..) => Ok(None),
+        (MessageType::Cuscar | MessageType::Coprar | MessageType::Baplie | MessageType::Other, ..) => Ok(None),
         (MessageType::Codeco, "34", _) => Ok(Some(Report::GateIn)),
         (MessageType::Codeco, "36", _) => Ok(Some(Report::GateOut)),
         (MessageType::Codeco, ..) => ambiguous("a CODECO needs BGM with 34 (gate-in) or 36 (gate-out)".to_owned()),

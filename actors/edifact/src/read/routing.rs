@@ -207,5 +207,6 @@ pub(super) fn routing(
         bills,
         arrived,
         full: equipment.full,
+        ..Routing::default()
     }
 }
