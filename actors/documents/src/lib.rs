@@ -4,6 +4,7 @@
 //!
 //! - [`declaration`]: WCO Data Model declarations to manifests
 //! - [`container_list`]: CSV and xlsx lists of containers to manifests
+//! - [`container_numbers`]: the containers that a refused file names
 //! - [`xml`]: a hardened, lenient XML parser
 //! - [`table`]: CSV and xlsx tables
 //! - [`decimal`]: numbers with a decimal point or comma and thousands separators
@@ -16,10 +17,13 @@ pub mod dangerous_goods;
 pub mod decimal;
 pub mod declaration;
 pub mod file_type;
+mod salvage;
 pub mod table;
 pub mod tare;
 pub mod unread;
 pub mod xml;
+
+pub use salvage::container_numbers;
 
 #[cfg(test)]
 #[path = "../../detectors/src/test_data.rs"]

@@ -23,6 +23,7 @@ use unicode_normalization::UnicodeNormalization as _;
 
 use self::header::{Header, folded};
 pub(crate) use self::sheet::{Sheet, no_header, sheets};
+pub(crate) use self::workbook::inflate_parts;
 
 /// Separators that are looked for, with their names.
 const SEPARATORS: [(u8, &str); 4] = [(b',', "commas"), (b';', "semicolons"), (b'\t', "tabs"), (b'|', "bars")];

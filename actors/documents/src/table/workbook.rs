@@ -138,22 +138,41 @@ pub(super) fn damaged(error: impl std::fmt::Display) -> TableError {
     TableError::Workbook(error.to_string().chars().take(200).collect())
 }
 
-/// Refuses an archive that unpacks to more than `limit` bytes. The sizes that it states may be false, so whatever follows a local
-/// file header is inflated and counted.
-fn check_unpacked_size(bytes: &[u8], limit: u64) -> Result<(), TableError> {
+/// What follows each local file header of an archive.
+fn packed_parts(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
     const SIGNATURE: &[u8] = b"PK\x03\x04";
     /// The fixed part of a local file header, which ends with the lengths of the name and of the extra field.
     const HEADER: usize = 30;
+    let headers = bytes
+        .windows(HEADER)
+        .enumerate()
+        .filter(|(_, header)| header.starts_with(SIGNATURE));
+    headers.map(move |(at, header)| {
+        let length = |at: usize| usize::from(u16::from_le_bytes([header[at], header[at + 1]]));
+        bytes.get(at + HEADER + length(26) + length(28)..).unwrap_or_default()
+    })
+}
+
+/// Visits the compressed parts of an archive, also of a damaged one, until a limit is reached.
+pub(crate) fn inflate_parts(bytes: &[u8], mut visit: impl FnMut(&[u8])) {
+    let mut left = UNPACKED_MAX;
+    for data in packed_parts(bytes).take(MEMBERS_MAX as usize) {
+        let (mut decoder, mut part) = (DeflateDecoder::new(data), Vec::new());
+        // What precedes the damage is kept.
+        let _ = decoder.by_ref().take(left).read_to_end(&mut part);
+        left = left.saturating_sub(decoder.total_out().max(decoder.total_in()));
+        visit(&part);
+    }
+}
+
+/// Refuses an archive that unpacks to more than `limit` bytes. The sizes that it states may be false, so whatever follows a local
+/// file header is inflated and counted.
+fn check_unpacked_size(bytes: &[u8], limit: u64) -> Result<(), TableError> {
     let mut members = Budget::new(MEMBERS_MAX, "parts");
     let mut unpacked = Budget::new(limit, "bytes when unpacked");
     unpacked.spend(bytes.len() as u64)?;
-    for (at, header) in bytes.windows(HEADER).enumerate() {
-        if !header.starts_with(SIGNATURE) {
-            continue;
-        }
+    for data in packed_parts(bytes) {
         members.spend(1)?;
-        let length = |at: usize| usize::from(u16::from_le_bytes([header[at], header[at + 1]]));
-        let data = bytes.get(at + HEADER + length(26) + length(28)..).unwrap_or_default();
         let mut decoder = DeflateDecoder::new(data);
         // A member that is stored as it is does not inflate, and was counted with the archive.
         let _ = io::copy(&mut decoder.by_ref().take(limit + 1), &mut io::sink());

@@ -1,0 +1,143 @@
+//! Finds the container numbers in a file that no reader accepts.
+
+use std::collections::BTreeSet;
+
+use encoding_rs::UTF_8;
+use portcullis_domain::equipment::EquipmentId;
+
+use crate::table;
+
+/// The most numbers that are taken from one file.
+const NUMBERS_MAX: usize = 100_000;
+/// The most separators in a row within a number.
+const GAP_MAX: usize = 4;
+
+/// The distinct numbers in the shape of ISO 6346 in a file of any type, sorted; at most 100,000.
+///
+/// A number that touches other letters or digits, or has unusual separators, counts only if its check digit is right.
+pub fn container_numbers(bytes: &[u8]) -> Vec<EquipmentId> {
+    let mut found = BTreeSet::new();
+    let mut search = |bytes: &[u8]| {
+        let text = ascii(bytes);
+        scan(text.as_bytes(), &mut found);
+        if text.contains("</") {
+            scan(without_markup(&text).as_bytes(), &mut found);
+        }
+    };
+    search(bytes);
+    if bytes.starts_with(b"PK") {
+        table::inflate_parts(bytes, search);
+    } else if std::str::from_utf8(bytes).is_err() {
+        search(&Vec::from_iter(bytes.iter().copied().map(from_ebcdic)));
+    }
+    Vec::from_iter(found)
+}
+
+/// Without zeros, UTF-16 and UTF-32 read as ASCII also inside a binary file.
+fn ascii(bytes: &[u8]) -> String {
+    let narrow = |c: char| match c {
+        '\0' => None,
+        '\u{ff01}'..='\u{ff5e}' => char::from_u32(u32::from(c) - 0xfee0),
+        _ => Some(if c.is_ascii() { c } else { ' ' }),
+    };
+    UTF_8.decode(bytes).0.chars().filter_map(narrow).collect()
+}
+
+fn from_ebcdic(byte: u8) -> u8 {
+    match byte {
+        0xc1..=0xc9 => byte - 0xc1 + b'A',
+        0xd1..=0xd9 => byte - 0xd1 + b'J',
+        0xe2..=0xe9 => byte - 0xe2 + b'S',
+        0xf0..=0xf9 => byte - 0xf0 + b'0',
+        0x40 | 0x60 => b' ',
+        _ => b'+',
+    }
+}
+
+/// Tags become line breaks, since formatting may divide a number anywhere. Character references are resolved.
+fn without_markup(text: &str) -> String {
+    let pieces = text
+        .split('<')
+        .map(|piece| piece.split_once('>').map_or(piece, |(_, text)| text).trim());
+    let mut plain = String::new();
+    for piece in pieces.filter(|piece| !piece.is_empty()) {
+        let mut parts = piece.split('&');
+        plain.extend(parts.next());
+        for part in parts {
+            let (name, rest) = part.split_once(';').unwrap_or(("", part));
+            let code = match name.strip_prefix("#x") {
+                Some(digits) => u8::from_str_radix(digits, 16).ok(),
+                None => name.trim_start_matches('#').parse().ok(),
+            };
+            plain.push(code.filter(u8::is_ascii).map_or(' ', char::from));
+            plain.push_str(rest);
+        }
+        plain.push('\n');
+    }
+    plain
+}
+
+fn scan(text: &[u8], found: &mut BTreeSet<EquipmentId>) {
+    let starts = (0..text.len()).filter(|at| text[*at].is_ascii_alphabetic());
+    for id in starts.filter_map(|at| number_at(text, at)) {
+        if found.len() == NUMBERS_MAX {
+            return;
+        }
+        found.insert(id);
+    }
+}
+
+fn number_at(text: &[u8], start: usize) -> Option<EquipmentId> {
+    let (mut number, mut at) = ([0; 11], start);
+    let mut is_plain = !text[..start].last().is_some_and(u8::is_ascii_alphabetic);
+    for (place, slot) in number.iter_mut().enumerate() {
+        let gap = text[at..]
+            .iter()
+            .take(GAP_MAX + 1)
+            .position(u8::is_ascii_alphanumeric)?;
+        let usual: &[u8] = if place < 3 { b"\r\n" } else { b"\r\n -/." };
+        is_plain &= text[at..at + gap].iter().all(|byte| usual.contains(byte));
+        *slot = text[at + gap].to_ascii_uppercase();
+        if slot.is_ascii_alphabetic() != (place < 4) {
+            return None;
+        }
+        at += gap + 1;
+    }
+    is_plain &= !text.get(at).is_some_and(u8::is_ascii_digit);
+    let id = EquipmentId::new(std::str::from_utf8(&number).ok()?).ok()?;
+    let is_container = b"UJZ".contains(&number[3]);
+    ((is_plain && is_container) || ((is_plain || is_container) && id.findings().is_empty())).then_some(id)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::table::test_workbook::workbook;
+
+    #[test]
+    fn a_number_is_found_in_any_file() {
+        let wide = Vec::from_iter("MSKU1234565".encode_utf16().flat_map(u16::to_le_bytes));
+        let book = workbook(&["<row><c><is><r><t>MS</t></r><r><t>KU1234565</t></r></is></c></row>"]);
+        for bytes in [
+            &b"St\xfcck;msku 123456-5;MSKU1234565;EXLU6265500153"[..],
+            b"EQD+CN+MS\r\nKU12345\r\n65+45G1'",
+            b"<ID>MSKU&#160;123456&#x35;</ID>",
+            b"CNMSKU123456545G1",
+            b"MSKU,1234565",
+            b"\xd4\xe2\xd2\xe4\xf1\xf2\xf3\xf4\xf5\xf6\xf5",
+            "箱ＭＳＫＵ123456\u{2013}5".as_bytes(),
+            &[b"\xd0\xcf\x11\xe0\x0b\0\x01", &wide[..]].concat(),
+            &book,
+            &book[..book.len() - 30],
+        ] {
+            let wanted = EquipmentId::new("MSKU1234565").unwrap();
+            assert_eq!(container_numbers(bytes), [wanted], "{}", bytes.escape_ascii());
+        }
+    }
+
+    #[test]
+    fn wrong_check_digits_count_up_to_the_limit() {
+        let text = String::from_iter((0..NUMBERS_MAX + 5).map(|at| format!("TSTU{at:07}\n")));
+        assert_eq!(container_numbers(text.as_bytes()).len(), NUMBERS_MAX);
+    }
+}
