@@ -76,6 +76,7 @@ fn by_signature(head: &[u8], is_text: bool) -> Option<&'static str> {
         [b'P', b'3' | b'6', space, ..] if space.is_ascii_whitespace() => return Some("a PPM image"),
         [0x89, b'H', b'D', b'F', ..] => return Some("an HDF5 file"),
         [b'P', b'A', b'R', b'1', ..] if !is_text => return Some("a Parquet table"),
+        [9, 0 | 2 | 4 | 8, 4 | 6 | 8 | 16, 0, _, _, 16, 0, ..] => return Some("an old Excel worksheet (.xls)"),
         [0xFF, 0xFF, _, 0, _, 0, ..] => return Some("a CHN spectrum"),
         _ => {}
     }
@@ -120,6 +121,12 @@ fn of_text(text: &str, cut: bool) -> Option<&'static str> {
         Some("an SPE spectrum")
     } else if starts(&["UNA:", "UNB+", "UNH+"]) {
         Some("an EDIFACT interchange")
+    } else if starts(&["MIME-Version:"]) {
+        Some("a web archive (MHTML) or an email")
+    } else if starts(&["ID;P"]) && text.contains("\nC;") {
+        Some("a SYLK spreadsheet")
+    } else if text.lines().take(2).eq(["TABLE", "0,1"]) {
+        Some("a DIF spreadsheet")
     } else if starts(&["ISA*"]) {
         Some("an X12 interchange")
     } else if is_json(text) {
@@ -143,6 +150,9 @@ fn of_markup(text: &str) -> &'static str {
         "Response" if text.contains("urn:wco:datamodel") => Some("a WCO response"),
         "UFF" => Some(UFF_SCAN),
         "html" | "HTML" => Some("an HTML page"),
+        "Workbook" => Some("an Excel 2003 XML spreadsheet (save it as .xlsx)"),
+        "document" if text.contains("opendocument.spreadsheet") => Some("an OpenDocument spreadsheet"),
+        "td" | "TD" | "th" | "TH" => Some("an HTML table (save it as .xlsx)"),
         "svg" => Some("an SVG image"),
         _ => None,
     });
@@ -201,6 +211,21 @@ mod tests {
         assert_eq!(name_of(b"%PDF-1.7\n"), Some("a PDF document"));
         assert_eq!(name_of(b"Container,Goods\nFLDU0000504,coffee\n"), Some("a CSV table"));
         assert_eq!(name_of(b"some words"), None);
+    }
+
+    #[test]
+    fn what_programs_save_as_xls_is_named() {
+        for (text, name) in [
+            ("<?xml version='1.0'?><ss:Workbook><Table>", "Excel 2003 XML"),
+            ("<meta charset=utf-8><table><tr><td>Container", "HTML table"),
+            ("<!DOCTYPE html><html><table>", "HTML page"),
+            ("MIME-Version: 1.0\nX-Document-Type: Workbook", "MHTML"),
+            ("ID;PWXL\nC;Y1;X1;K1", "SYLK"),
+            ("TABLE\r\n0,1\r\n", "DIF"),
+            ("\t\x08\x08\0\0\0\x10\0", "old Excel"),
+        ] {
+            assert!(name_of(text.as_bytes()).unwrap().contains(name), "{name}");
+        }
     }
 
     #[test]
