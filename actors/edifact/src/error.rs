@@ -60,4 +60,7 @@ pub enum ReadError {
         /// The limit.
         limit: usize,
     },
+    /// A gateway has [marked](crate::mark_rejected) it as rejected, for this reason.
+    #[error("the EDIFACT gateway rejected the file: {0}")]
+    Rejected(String),
 }

@@ -5,12 +5,15 @@
 
 mod cuscar;
 mod equipment;
+mod fields;
 mod goods;
 mod header;
 mod lists;
 mod notes;
 mod parties;
 mod ports;
+mod references;
+mod reports;
 mod routing;
 mod segment;
 mod text;
@@ -22,17 +25,18 @@ use std::collections::BTreeSet;
 use portcullis_documents::{file_type, unread};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::Digest;
-use portcullis_domain::manifest::PartyDetails;
+use portcullis_domain::manifest::{PartyDetails, PartyRole};
 
 use self::cuscar::Cuscar;
+use self::fields::PersonalSegments;
 use self::header::Header;
 use self::lists::List;
 use self::notes::Notes;
 use self::ports::Ports;
 use self::segment::{Segment, cut, segments};
 use crate::error::ReadError;
-use crate::interchange::{Address, Envelope, Interchange, MessageType, ReadOptions};
-use crate::limits::{BYTES_MAX, Budget};
+use crate::interchange::{Address, Aside, Envelope, Interchange, MessageType, ReadOptions, SkipReason, Skipped};
+use crate::limits::{BYTES_MAX, Budget, ENTRY_BYTES};
 
 /// How much of a file is enough to find its header, in bytes.
 const HEAD_BYTES: usize = 4_096;
@@ -47,6 +51,8 @@ pub struct Receipt {
 enum Body {
     Cuscar(Cuscar),
     List(Box<List>),
+    /// A message of another type, of which only the containers are noted.
+    Other,
 }
 
 /// The interchange between UNB and UNZ that is being read.
@@ -64,6 +70,11 @@ struct Reader<'a> {
     open: Option<Open>,
     names: BTreeSet<String>,
     message: Option<(Header<'a>, Body)>,
+    personal: PersonalSegments,
+    /// Of the open interchange and the open group: the notes of its header, and the index of its first message.
+    enclosing: [(Notes, usize); 2],
+    /// Why the first message was refused, as long as no other is usable.
+    unusable: Option<ReadError>,
     read: Interchange,
 }
 
@@ -154,8 +165,8 @@ pub fn receipt(bytes: &[u8]) -> Option<Receipt> {
 /// Names and identifiers of parties may belong to persons, so each is salted; `salt` must give random bytes.
 ///
 /// # Errors
-/// [`ReadError`] names the segment, the reason and what to do. A fault of one container is no error; see
-/// [`Message::skipped`](crate::Message::skipped).
+/// [`ReadError`] names the segment, the reason and what to do. A fault of one container is no error, nor is one of a message
+/// beside a usable one; see [`Message::skipped`](crate::Message::skipped) and [`Message::refusal`](crate::Message::refusal).
 pub fn read(bytes: &[u8], options: &ReadOptions, mut salt: impl FnMut() -> [u8; 16]) -> Result<Interchange, ReadError> {
     read_salted(bytes, options, &mut salt)
 }
@@ -165,6 +176,9 @@ fn read_salted(
     options: &ReadOptions,
     salt: &mut dyn FnMut() -> [u8; 16],
 ) -> Result<Interchange, ReadError> {
+    if let Some(reason) = crate::rejected::reason(bytes) {
+        return Err(ReadError::Rejected(reason));
+    }
     if bytes.len() > BYTES_MAX {
         return Err(ReadError::Limit {
             what: "bytes",
@@ -194,6 +208,9 @@ fn read_salted(
         open: None,
         names: BTreeSet::new(),
         message: None,
+        personal: PersonalSegments::default(),
+        enclosing: Default::default(),
+        unusable: None,
         read: Interchange {
             digest: Digest::of(bytes),
             envelope: None,
@@ -204,7 +221,10 @@ fn read_salted(
     };
     let mut last = 0;
     for segment in segments(&text) {
-        let segment = segment?;
+        let mut segment = segment?;
+        if let Some((header, _)) = &reader.message {
+            segment.personal = reader.personal.includes(&segment, header.message.message_type);
+        }
         last = segment.position;
         reader.take(&segment)?;
     }
@@ -256,6 +276,30 @@ fn check_trailer(trailer: &Segment<'_>, tag: &'static str, count: usize, referen
     }
 }
 
+/// Takes a segment of a message whose type is not read.
+fn take_other(segment: &Segment<'_>, header: &mut Header<'_>, budget: &mut Budget) -> Result<(), ReadError> {
+    let written = match (segment.tag(), segment.qualifier()) {
+        ("EQD", _) => segment.get(1, 0),
+        ("SGP", number) => number,
+        ("RFF", "AAQ" | "EQ") => segment.get(0, 1),
+        ("BGM", _) => {
+            header.take(segment);
+            ""
+        }
+        _ => "",
+    };
+    if !written.is_empty() {
+        budget.containers.add(1)?;
+        // The header gives the reason at the end.
+        header.message.skipped.push(Skipped {
+            segment: segment.position,
+            written: cut(written, 35).to_owned(),
+            reason: SkipReason::Invalid(String::new()),
+        });
+    }
+    Ok(())
+}
+
 impl Reader<'_> {
     fn take(&mut self, segment: &Segment<'_>) -> Result<(), ReadError> {
         self.budget.segments.add(1)?;
@@ -279,6 +323,7 @@ impl Reader<'_> {
             ("UNB" | "UNG" | "UNH" | "UNE" | "UNZ", Some(_)) => return Err(truncated("UNT")),
             (_, Some((header, Body::List(list)))) => list.take(segment, header, &mut self.budget, self.salt)?,
             (_, Some((header, Body::Cuscar(cuscar)))) => cuscar.take(segment, header, &mut self.budget, self.salt)?,
+            (_, Some((header, Body::Other))) => take_other(segment, header, &mut self.budget)?,
             ("UNB", None) if self.open.is_some() => return Err(truncated("UNZ")),
             ("UNB", None) => self.begin_interchange(segment),
             ("UNG", None) => self.open.iter_mut().for_each(|open| open.groups += 1),
@@ -295,6 +340,41 @@ impl Reader<'_> {
                     segment: segment.position,
                     why: format!("{tag} stands outside a message (UNH to UNT)"),
                 });
+            }
+        }
+        self.screen_envelope(segment)
+    }
+
+    /// The references in the header of an interchange or group concern all its messages. These are complete by its trailer, so
+    /// what only that has becomes an aside.
+    fn screen_envelope(&mut self, segment: &Segment<'_>) -> Result<(), ReadError> {
+        let (level, opens) = match segment.tag() {
+            "UNB" => (0, true),
+            "UNG" => (1, true),
+            "UNZ" => (0, false),
+            "UNE" => (1, false),
+            _ => return Ok(()),
+        };
+        let (known, first) =
+            std::mem::replace(&mut self.enclosing[level], (Notes::default(), self.read.messages.len()));
+        if opens {
+            self.enclosing[level].0.collect(segment);
+            return Ok(());
+        }
+        for (element, component, name, how) in segment.components() {
+            if fields::may_identify(segment, (element, component), name, how) && !known.references.covers(name) {
+                let (value, whole) = unread::party_value(PartyDetails {
+                    name,
+                    ..PartyDetails::default()
+                });
+                self.notes.extend((!whole).then(|| unread::cut_off(segment.tag())));
+                for message in &mut self.read.messages[first..] {
+                    self.budget.manifest_bytes.add(ENTRY_BYTES + value.len())?;
+                    message.asides.push(Aside {
+                        role: Some(PartyRole::Other),
+                        value: value.clone(),
+                    });
+                }
             }
         }
         Ok(())
@@ -364,9 +444,14 @@ impl Reader<'_> {
                 None
             }
         };
-        let header = Header::new(unh, envelope, Ports(&self.options.ports))?;
+        let mut header = Header::new(unh, envelope, Ports(&self.options.ports));
+        header.notes.collect(unh);
+        for (notes, _) in &self.enclosing {
+            header.notes.share_references(&notes.references, &mut self.budget)?;
+        }
         let body = match header.message.message_type {
             MessageType::Cuscar => Body::Cuscar(Cuscar::default()),
+            MessageType::Other => Body::Other,
             _ => Body::List(Box::default()),
         };
         self.message = Some((header, body));
@@ -379,7 +464,12 @@ impl Reader<'_> {
         };
         let count = unt.position - header.message.segment + 1;
         check_trailer(unt, "UNT", count, &header.message.reference, &mut header.notes);
+        header.notes.collect(unt);
         match body {
+            Body::Other => {
+                let mut seen = BTreeSet::new();
+                header.message.skipped.retain(|one| seen.insert(one.written.clone()));
+            }
             Body::Cuscar(cuscar) => cuscar.finish(&mut header, self.read.digest, &mut self.budget)?,
             Body::List(list) => list.finish(&mut header, self.read.digest, &mut self.budget)?,
         }
@@ -389,7 +479,19 @@ impl Reader<'_> {
                 self.names.insert(name.to_owned());
             }
         }
-        self.read.messages.push(header.finish());
+        if self.read.messages.is_empty() || header.refusal.is_none() {
+            self.unusable.clone_from(&header.refusal);
+        }
+        let message = header.finish();
+        let asides = message
+            .items
+            .iter()
+            .flat_map(|item| &item.asides)
+            .chain(&message.asides);
+        let of_parties = asides.filter(|aside| aside.role.is_some());
+        self.names
+            .extend(of_parties.map(|aside| PartyDetails::of(&aside.value).name.to_owned()));
+        self.read.messages.push(message);
         Ok(())
     }
 
@@ -402,7 +504,7 @@ impl Reader<'_> {
             (None, None) => {
                 self.read.findings = self.notes.finish();
                 self.read.names = self.names.into_iter().collect();
-                return Ok(self.read);
+                return self.unusable.map_or(Ok(self.read), Err);
             }
         };
         Err(ReadError::Truncated { segment: last, missing })

@@ -1,29 +1,26 @@
 //! CUSCAR: equipment, then consignments with their parties and goods, which SGP places in the equipment.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use portcullis_documents::unread;
 use portcullis_domain::equipment::{EquipmentId, Iso6346};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Digest;
 use portcullis_domain::manifest::{GoodsItem, Party, PartyRole};
-use portcullis_domain::routing::Direction;
+use portcullis_domain::routing::{Bill, BillNo, Direction};
 use portcullis_domain::text::Text;
 
 use super::equipment::Equipment;
 use super::goods::{Goods, Placement};
 use super::header::Header;
-use super::notes::{Notes, Shared};
+use super::notes::Notes;
 use super::parties::{self, Parties, Salt, role_of};
 use super::ports::Itinerary;
-use super::routing::{Bills, Route, country_of, routing, take_bill};
+use super::routing::{BILL_MIN, Bills, Route, country_of, routing, take_bill};
 use super::segment::{Segment, cut};
 use crate::error::ReadError;
-use crate::interchange::{Action, MessageType, SkipReason};
+use crate::interchange::{Action, Function, Item, MessageType, SkipReason};
 use crate::limits::{Budget, ENTRY_BYTES};
-
-/// The number in CNI stands in for a missing bill of lading from this length on. Shorter ones count the consignments.
-const CNI_BILL_MIN: usize = 6;
 
 /// The group that the next segment belongs to.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
@@ -55,7 +52,11 @@ struct Consignment {
     is_continued: bool,
     bills: Bills,
     /// The document number of CNI.
-    number: String,
+    document: Option<Bill>,
+    /// It follows another bill under the same CNI.
+    continues: bool,
+    /// The position of the first bill of each kind. The references before it hold for each further bill of that kind.
+    first_bills: BTreeMap<Text, usize>,
     /// Remarks and contacts.
     remarks: Vec<Party>,
     notes: Notes,
@@ -90,6 +91,10 @@ impl Consignment {
         }
     }
 
+    fn is_trailing(&self) -> bool {
+        self.continues && self.goods.is_empty() && !self.is_placed()
+    }
+
     fn is_placed(&self) -> bool {
         !self.equipment.is_empty() || self.goods.iter().any(|goods| !goods.placements.is_empty())
     }
@@ -99,6 +104,8 @@ impl Consignment {
 #[derive(Debug, Default)]
 struct Load {
     goods: Vec<GoodsItem>,
+    /// For each of them, the bill of its consignment.
+    bills: Vec<Option<BillNo>>,
     consignments: BTreeSet<usize>,
     /// The positions of its goods items: consignment and item.
     items: Vec<(usize, usize)>,
@@ -120,16 +127,6 @@ pub(super) struct Cuscar {
 fn unplaced() -> Finding {
     let detail = "a goods item names no container (SGP), may be in this one, and was not screened; read the original";
     Finding::new(FindingCode::TextUnread, "GID", detail)
-}
-
-/// Gives a container the notes of a group that it is in.
-fn share(shared: &Shared, notes: &mut Notes, budget: &mut Budget) -> Result<(), ReadError> {
-    for aside in &shared.asides {
-        budget.manifest_bytes.add(ENTRY_BYTES + aside.value.len())?;
-        notes.add_aside(aside.clone());
-    }
-    notes.extend(shared.findings.iter().cloned());
-    budget.manifest_bytes.add(shared.findings.len() * ENTRY_BYTES)
 }
 
 impl Cuscar {
@@ -202,7 +199,9 @@ impl Cuscar {
             ("CNI", _) => {
                 self.cni_count += 1;
                 self.begin(None, header, budget)?;
-                segment.code(1, 0).clone_into(&mut self.consignment().number);
+                let number = segment.code(1, 0);
+                let counts = number.len() < BILL_MIN || number.parse() == Ok(self.cni_count);
+                self.consignment().document = unread::bill(number, false).filter(|_| !counts);
             }
             // Under one CNI, each further bill of lading begins with its reference.
             ("RFF", kind @ ("BM" | "BH" | "MB")) if self.group == Group::Goods => {
@@ -225,13 +224,26 @@ impl Cuscar {
                         .manifest_bytes
                         .add(ENTRY_BYTES + parties::value_of(party).len())?;
                 }
+                let earlier = self.consignment();
+                // A CNI that repeats its first bill is not the master of the next.
+                let document = earlier
+                    .document
+                    .clone()
+                    .filter(|bill| kind != "MB" && !earlier.bills.contains(&bill.number));
+                let mut first_bills = earlier.first_bills.clone();
+                let first = *first_bills.entry(kind.into()).or_insert(segment.position);
+                first_bills.retain(|_, position| *position <= first);
+                let references = earlier.notes.references.before(first);
                 self.begin(master, header, budget)?;
-                self.consignment().common = common;
-                self.consignment().bills = bills;
+                let next = self.consignment();
+                (next.common, next.bills, next.document) = (common, bills, document);
+                (next.continues, next.first_bills) = (true, first_bills);
+                next.notes.share_references(&references, budget)?;
             }
             ("RFF", kind @ ("BM" | "BH" | "MB")) if self.group == Group::Consignment => {
                 let consignment = self.consignment();
                 take_bill(segment, &mut consignment.bills);
+                consignment.first_bills.entry(kind.into()).or_insert(segment.position);
                 if consignment.common.is_none() && !consignment.parties.is_empty() {
                     consignment.common = Some((kind.to_owned(), consignment.parties.clone()));
                 }
@@ -353,6 +365,47 @@ impl Cuscar {
         Ok(())
     }
 
+    /// A bill that follows goods and has neither goods nor a container is a further bill of those goods.
+    fn join_trailing_bills(&mut self, budget: &mut Budget) -> Result<(), ReadError> {
+        for at in 1..self.consignments.len() {
+            if let [earlier, bill] = &mut self.consignments[at - 1..=at]
+                && bill.is_trailing()
+            {
+                earlier.bills.append(std::mem::take(&mut bill.bills));
+                earlier
+                    .notes
+                    .share_references(&std::mem::take(&mut bill.notes.references), budget)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Refuses an amendment that cannot be given to a container, and keeps a change without goods from erasing any.
+    fn check_amendment(&self, loads: &[Load], header: &mut Header<'_>) {
+        if !matches!(
+            header.message.function,
+            Function::Change | Function::Add | Function::Delete
+        ) {
+            return;
+        }
+        let is_lost = |(at, one): (usize, &Consignment)| {
+            let may_be_master = one.goods.is_empty() && at + 1 < self.consignments.len() && !header.retracts();
+            !(one.is_placed() || one.is_trailing() || may_be_master)
+        };
+        if (loads.is_empty() && self.consignments.is_empty()) || self.consignments.iter().enumerate().any(is_lost) {
+            let why = "a change, addition or deletion must name the containers of each consignment in EQD or SGP";
+            header.refuse(header.ambiguous(why.to_owned()));
+        }
+        let lacks_goods = |(equipment, load): (&Equipment, &Load)| {
+            load.goods.is_empty() && !equipment.empty && equipment.id().is_ok()
+        };
+        let would_erase =
+            loads.iter().all(|load| load.goods.is_empty()) || self.equipment.iter().zip(loads).any(lacks_goods);
+        if header.message.function == Function::Change && would_erase {
+            header.message.function = Function::Add;
+        }
+    }
+
     /// Distributes the goods. Goods that name no container are given to one only where no other reading is possible.
     fn loads(&mut self, notes: &mut Notes, budget: &mut Budget) -> Result<Vec<Load>, ReadError> {
         if !self.consignments.iter().any(Consignment::is_placed) {
@@ -373,10 +426,14 @@ impl Cuscar {
                 // It may be the master bill of those that follow.
                 self.parties.append(&mut consignment.parties);
                 self.parties.append(&mut consignment.remarks);
-                share(&consignment.notes.take_shared(), notes, budget)?;
+                notes.share(&consignment.notes.take_shared(), budget)?;
             }
-            if consignment.bills.len() == 0 && consignment.number.len() >= CNI_BILL_MIN {
-                consignment.bills.plain.extend(unread::bill(&consignment.number, false));
+            if let Some(bill) = consignment
+                .document
+                .take()
+                .filter(|bill| !consignment.bills.contains(&bill.number))
+            {
+                consignment.bills.add_document(bill);
             }
             let mut default = Vec::new();
             for index in &consignment.equipment {
@@ -403,9 +460,10 @@ impl Cuscar {
                     consignment.notes.extend(is_placed.then(unplaced));
                 }
                 for placement in placements {
-                    share(&shared, &mut self.equipment[placement.equipment].notes, budget)?;
+                    self.equipment[placement.equipment].notes.share(&shared, budget)?;
                     let item = goods.share(*placement, placements.len());
-                    let copies = 1 + goods.more_dangerous.len();
+                    let further = goods.further(&item);
+                    let copies = 1 + further.len();
                     budget
                         .manifest_bytes
                         .add(copies * (ENTRY_BYTES + item.description.len()))?;
@@ -421,17 +479,9 @@ impl Cuscar {
                     let load = &mut loads[placement.equipment];
                     load.consignments.insert(number);
                     load.items.push((number, position));
-                    // An item has one UN number. Its mass is counted with the first.
-                    let further = goods.more_dangerous.iter().map(|number| GoodsItem {
-                        dangerous_goods: Some(*number),
-                        gross_mass_g: item.gross_mass_g.map(|_| 0),
-                        net_mass_g: None,
-                        packages: None,
-                        amount: None,
-                        ..item.clone()
-                    });
-                    load.goods.push(item.clone());
+                    load.goods.push(item);
                     load.goods.extend(further);
+                    load.bills.resize(load.goods.len(), consignment.bills.own().next());
                 }
             }
         }
@@ -443,9 +493,10 @@ impl Cuscar {
                 let master = consignment
                     .master
                     .filter(|master| !consignment.names_traders() && !load.consignments.contains(master));
-                for number in master.iter().chain([number]) {
-                    share(&of_consignments[*number], &mut equipment.notes, budget)?;
+                if let Some(master) = master {
+                    equipment.notes.share_texts(&of_consignments[master], budget)?;
                 }
+                equipment.notes.share(&of_consignments[*number], budget)?;
             }
             // Beside containers that all have their goods, a consignment without one is break bulk.
             equipment
@@ -502,7 +553,9 @@ impl Cuscar {
     ) -> Result<(), ReadError> {
         header.check_count("containers", self.stated[0], self.equipment.len());
         header.check_count("consignments", self.stated[1], self.cni_count);
+        self.join_trailing_bills(budget)?;
         let loads = self.loads(&mut header.notes, budget)?;
+        self.check_amendment(&loads, header);
         let document = header.document(digest);
         for (mut equipment, mut load) in std::mem::take(&mut self.equipment).into_iter().zip(loads) {
             let itineraries = self.itineraries(&equipment, &load, header);
@@ -517,6 +570,16 @@ impl Cuscar {
             let groups = Vec::from_iter(consignments.map(|one| (&one.route, &one.bills)));
             let bills = header.bills.len() + groups.iter().map(|(_, bills)| bills.len()).sum::<usize>();
             budget.manifest_bytes.add(bills * ENTRY_BYTES)?;
+            equipment.notes.share_references(&header.notes.references, budget)?;
+            let mut deleted = BTreeSet::new();
+            if header.message.function == Function::Delete {
+                deleted.extend(groups.iter().flat_map(|(_, bills)| bills.own()));
+                for outer in [&equipment.bills, &header.bills] {
+                    if deleted.is_empty() {
+                        deleted.extend(outer.own());
+                    }
+                }
+            }
             let routing = routing(&mut equipment, &groups, header, None);
             let leaves = routing.direction == Some(Direction::Export) || equipment.itinerary.is_export();
             let arrival = header.arrival().filter(|_| !leaves);
@@ -533,12 +596,19 @@ impl Cuscar {
                     return Ok((id, Action::Cancel));
                 }
                 let mut manifest = equipment.manifest(&document, load.goods, routing)?;
+                if manifest.routing.bills.len() > 1 {
+                    load.bills.resize(manifest.goods.len(), None);
+                    manifest.routing.details.goods_bills = load.bills;
+                }
                 manifest.parties = parties;
                 manifest.dispatch_country = dispatch_country.unwrap_or_default();
                 Ok((id, Action::Declare(manifest)))
             });
             match read {
-                Ok((id, action)) => header.message.items.push(equipment.into_item(id, action, arrival)),
+                Ok((id, action)) => header.message.items.push(Item {
+                    bills: Vec::from_iter(deleted),
+                    ..equipment.into_item(id, action, arrival)
+                }),
                 Err(reason) => header.message.skipped.push(equipment.skipped(reason)),
             }
         }
@@ -547,7 +617,7 @@ impl Cuscar {
 }
 
 /// Whether FTX holds a container number and nothing else.
-fn names_container(ftx: &Segment<'_>) -> bool {
+pub(super) fn names_container(ftx: &Segment<'_>) -> bool {
     let is_number = |id: EquipmentId| id.as_str().len() == 11 && Iso6346::of(id.as_str()) != Iso6346::Other;
     ftx.qualifier() == "TRA" && ftx.lines(3).count() == 1 && EquipmentId::new(ftx.peek(3, 0)).is_ok_and(is_number)
 }

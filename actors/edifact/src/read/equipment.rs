@@ -1,5 +1,7 @@
 //! One piece of equipment: EQD and the segments that belong to it.
 
+use std::collections::BTreeSet;
+
 use portcullis_documents::{tare, unread};
 use portcullis_domain::equipment::{EquipmentId, Iso6346};
 use portcullis_domain::finding::FindingCode;
@@ -12,9 +14,12 @@ use super::goods::describe;
 use super::notes::Notes;
 use super::parties::describes_goods;
 use super::ports::{Itinerary, Ports};
+use super::reports::Sites;
 use super::routing::{Bills, Route, take_bill};
 use super::segment::{Segment, cut};
+use crate::error::ReadError;
 use crate::interchange::{Action, DateTime, Item, MessageType, SkipReason, Skipped};
+use crate::limits::Budget;
 
 /// Words by which a remark on an empty container says no more than that.
 const EMPTY_WORDS: [&str; 10] = [
@@ -29,6 +34,9 @@ const EMPTY_WORDS: [&str; 10] = [
     "CLEAN",
     "GENERAL",
 ];
+
+/// An empty container may weigh so much more than the tare that is assumed for it, as a tank or a flat rack does.
+const TARE_MARGIN_G: u64 = 3_000_000;
 
 #[derive(Debug, Default)]
 pub(super) struct Equipment {
@@ -54,10 +62,17 @@ pub(super) struct Equipment {
     seals: Vec<Text>,
     pub(super) route: Route,
     pub(super) itinerary: Itinerary,
+    pub(super) sites: Sites,
+    /// The number of other containers in its bundle, which its mass includes.
+    attached: u64,
+    /// The message lists it more than once.
+    repeated: bool,
     dangerous: Vec<GoodsItem>,
     /// Masses and texts now belong to the last DGS.
     in_dangerous: bool,
     pub(super) moved: Option<DateTime>,
+    /// A time that stands in for a missing `moved`.
+    pub(super) executed: Option<DateTime>,
     pub(super) notes: Notes,
 }
 
@@ -90,31 +105,29 @@ impl Equipment {
                 self.in_dangerous = false;
             }
             ("MEA", _) => self.take_mass(segment, message_type),
-            ("SEL", seal) if !seal.is_empty() => {
-                let seal = Text::from(segment.text(0, 0, 35));
-                if self.seals.len() == SEALS_MAX {
-                    self.notes.add(
-                        FindingCode::ElementUnused,
-                        "SEL",
-                        format!("only {SEALS_MAX} seals are kept"),
-                    );
-                } else if !self.seals.contains(&seal) {
-                    self.seals.push(seal);
-                }
-            }
+            ("SEL", seal) if !seal.is_empty() => self.add_seal(segment.text(0, 0, 35).into()),
             ("LOC", _) => self.route.take(segment, ports),
             ("DTM", "7") => segment.keep(&mut self.moved, segment.date_time(&mut self.notes)),
             ("DTM", "203") if message_type == MessageType::Coarri => {
                 self.moved = segment.date_time(&mut self.notes).or(self.moved);
             }
+            ("DTM", "203" | "ACT") if self.moved.is_none() => self.executed = segment.date_time(&mut self.notes),
             ("TDT", "20") => segment.leave_unused(),
             // One more than a manifest takes is enough to refuse it.
             ("DGS", _) if self.dangerous.len() <= GOODS_ITEMS_MAX => {
                 self.in_dangerous = true;
-                self.dangerous.push(GoodsItem {
-                    dangerous_goods: segment.un_number(&mut self.notes),
+                let numbers = segment.un_numbers(&mut self.notes);
+                self.dangerous.extend(numbers.is_empty().then(GoodsItem::default));
+                self.dangerous.extend(numbers.into_iter().map(|number| GoodsItem {
+                    dangerous_goods: Some(number),
                     ..GoodsItem::default()
-                });
+                }));
+            }
+            // BAPLIE 3 has the proper shipping name and the technical name as attributes.
+            ("ATT", _) if matches!(segment.peek(1, 0), "PSN" | "TNM") => {
+                if let Some(item) = self.dangerous.last_mut() {
+                    describe(&mut item.description, segment.text(2, 3, usize::MAX), &mut self.notes);
+                }
             }
             ("FTX", subject) if describes_goods(segment) => {
                 let dangerous = self.dangerous.last_mut().filter(|_| matches!(subject, "AAD" | "AAC"));
@@ -122,11 +135,51 @@ impl Equipment {
                 describe(description, &segment.free_text(), &mut self.notes);
             }
             ("EQA", "CN") if segment.get(1, 0) != self.written => {
+                self.attached += 1;
                 let detail = format!("attached container {} was not announced", cut(segment.get(1, 0), 17));
                 self.notes.add(FindingCode::ElementUnused, "EQA", detail);
             }
             _ => {}
         }
+    }
+
+    fn add_seal(&mut self, seal: Text) {
+        if self.seals.len() == SEALS_MAX {
+            self.notes.add(
+                FindingCode::ElementUnused,
+                "SEL",
+                format!("only {SEALS_MAX} seals are kept"),
+            );
+        } else if !self.seals.contains(&seal) {
+            self.seals.push(seal);
+        }
+    }
+
+    /// Adds what a second listing of the container says. Full prevails over empty, and the greater mass over the lesser.
+    pub(super) fn absorb(&mut self, mut again: Self, budget: &mut Budget) -> Result<(), ReadError> {
+        self.repeated = true;
+        self.full |= again.full;
+        self.empty &= !self.full;
+        if again.describes_cargo() && !self.description.contains(again.description.as_str()) {
+            describe(&mut self.description, &again.description, &mut self.notes);
+        }
+        again.seals.into_iter().for_each(|seal| self.add_seal(seal));
+        self.bills.append(again.bills);
+        self.parties.append(&mut again.parties);
+        self.dangerous.append(&mut again.dangerous);
+        self.verified_g = self.verified_g.max(again.verified_g);
+        self.with_tare_g = self.with_tare_g.max(again.with_tare_g);
+        self.tare_g = self.tare_g.or(again.tare_g);
+        self.size_type = self.size_type.take().or(again.size_type);
+        self.moved = self.moved.or(again.moved);
+        if !self.route.absorb(again.route) {
+            let detail = format!(
+                "segment {} lists it again with other ports, which were not screened; read the original",
+                again.segment
+            );
+            self.notes.add(FindingCode::TextUnread, "LOC", detail);
+        }
+        self.notes.share(&again.notes.take_shared(), budget)
     }
 
     /// By code lists 6311 and 6313. The directory's gross weight, `G`, excludes the container, and manifests use it so; in the
@@ -141,7 +194,7 @@ impl Equipment {
             }
             (_, "T") => &mut self.tare_g,
             (_, "AET" | "EGW") => &mut self.with_tare_g,
-            ("WT", "") | (_, "G" | "WT" | "AAB" | "AAD") => match message_type {
+            _ if mea.is_gross_mass() => match message_type {
                 MessageType::Cuscar => &mut self.cargo_g,
                 _ => &mut self.with_tare_g,
             },
@@ -177,7 +230,7 @@ impl Equipment {
             equipment,
             action,
             arrival,
-            moved: self.moved,
+            moved: None,
             bills: Vec::new(),
             asides: self.notes.take_asides(),
             findings: self.notes.finish(),
@@ -209,6 +262,11 @@ impl Equipment {
         // The mass is counted with the goods of the consignments.
         let gross_mass_g = (!goods.is_empty()).then_some(0);
         let declared = goods.len();
+        if self.repeated {
+            let mut seen = BTreeSet::new();
+            self.dangerous
+                .retain(|item| seen.insert((item.dangerous_goods, item.description.clone())));
+        }
         for own in std::mem::take(&mut self.dangerous).into_iter().chain(described) {
             let repeats = |item: &GoodsItem| {
                 own.dangerous_goods
@@ -246,6 +304,16 @@ impl Equipment {
         if manifest.declared_mass_g().is_none() && !manifest.empty {
             manifest.gross_mass_g = self.cargo_g.or_else(|| self.without_tare(&manifest));
         }
+        if manifest.empty {
+            let tare = tare::estimate(&manifest).mass_g.saturating_mul(1 + self.attached);
+            // A manifest often states the tare as the gross weight of an empty container.
+            let total = self.verified_g.max(self.with_tare_g).max(self.cargo_g);
+            manifest.gross_mass_g = total
+                .map(|total| total.saturating_sub(tare))
+                .filter(|load| *load > TARE_MARGIN_G);
+        }
+        let lost = std::mem::take(&mut self.notes.references).store(&self.written, &mut manifest);
+        self.notes.extend(lost);
         let checked = manifest.check();
         checked.map_err(|error| SkipReason::Invalid(format!("{}; combine them", error.why)))?;
         Ok(manifest)

@@ -1,14 +1,19 @@
 //! A goods item of a manifest: GID and the segments that belong to it.
 
+use std::collections::BTreeSet;
+
 use portcullis_documents::unread;
 use portcullis_domain::finding::FindingCode;
-use portcullis_domain::manifest::{Amount, GoodsItem, Party, TEXT_MAX};
+use portcullis_domain::manifest::{Amount, GOODS_ITEMS_MAX, GoodsItem, Party, TEXT_MAX};
 use portcullis_domain::text::Text;
 
 use super::notes::Notes;
 use super::parties::describes_goods;
 use super::routing::country_of;
 use super::segment::{Segment, cut, millionths};
+
+/// The length of a subheading of the Harmonised System.
+const SUBHEADING_DIGITS: usize = 6;
 
 /// The share of a goods item that is in one container.
 #[derive(Debug, Default, Clone, Copy)]
@@ -24,7 +29,11 @@ pub(super) struct Placement {
 pub(super) struct Goods {
     pub(super) item: GoodsItem,
     /// UN numbers after the first.
-    pub(super) more_dangerous: Vec<u16>,
+    more_dangerous: BTreeSet<u16>,
+    /// Commodity codes after the first.
+    more_codes: BTreeSet<Text>,
+    /// Countries of origin after the first.
+    more_origins: BTreeSet<Text>,
     pub(super) placements: Vec<Placement>,
     in_dangerous: bool,
     /// The origin is its own, not that of the consignment.
@@ -87,23 +96,49 @@ impl Goods {
             }
             ("DGS", _) => {
                 self.in_dangerous = true;
-                match (self.item.dangerous_goods, segment.un_number(notes)) {
-                    (None, number) => self.item.dangerous_goods = number,
-                    (Some(first), number) => self.more_dangerous.extend(number.filter(|number| *number != first)),
+                for number in segment.un_numbers(notes) {
+                    if *self.item.dangerous_goods.get_or_insert(number) != number {
+                        self.more_dangerous.insert(number);
+                    }
                 }
             }
-            ("CST", _) => self.classify(segment.get(1, 0), notes),
-            ("PIA", _) if segment.get(1, 1) == "HS" => self.classify(segment.get(1, 0), notes),
+            ("CST", _) => {
+                self.classify(segment.get(1, 0), notes);
+                // Shorter codes in the further elements are procedures and additional codes.
+                for element in (2..=5).filter(|element| segment.peek(*element, 0).len() >= SUBHEADING_DIGITS) {
+                    self.classify(segment.get(element, 0), notes);
+                }
+            }
+            ("PIA", _) => {
+                for element in (1..=5).filter(|element| segment.get(*element, 1) == "HS") {
+                    self.classify(segment.get(element, 0), notes);
+                }
+            }
             ("RFF", "HS") => self.classify(segment.get(0, 1), notes),
             ("LOC", "27") => {
-                segment.keep(&mut self.own_origin, country_of(&segment.place()));
+                if let Some(country) = country_of(&segment.place())
+                    && *self.own_origin.get_or_insert_with(|| country.clone()) != country
+                {
+                    self.more_origins.insert(country);
+                }
                 self.item.origin = self.own_origin.clone().unwrap_or_default();
             }
             _ => {}
         }
     }
 
+    /// Takes one code or several. Spaces separate whole subheadings, and otherwise group the digits of one code.
     fn classify(&mut self, written: &str, notes: &mut Notes) {
+        for part in written.split([',', ';', '/', '*']).map(str::trim) {
+            if part.split_whitespace().map(str::len).min() >= Some(SUBHEADING_DIGITS) {
+                part.split_whitespace().for_each(|code| self.add_code(code, notes));
+            } else {
+                self.add_code(part, notes);
+            }
+        }
+    }
+
+    fn add_code(&mut self, written: &str, notes: &mut Notes) {
         let code = written.replace(['.', ' '], "");
         if !(2..=22).contains(&code.len()) || !code.bytes().all(|digit| digit.is_ascii_digit()) {
             notes.add(
@@ -114,11 +149,7 @@ impl Goods {
         } else if self.item.commodity_code.is_empty() {
             self.item.commodity_code = code.into();
         } else if self.item.commodity_code != code {
-            notes.add(
-                FindingCode::ElementUnused,
-                "CST",
-                "a goods item has several commodity codes; the first was used",
-            );
+            self.more_codes.insert(code.into());
         }
     }
 
@@ -128,12 +159,37 @@ impl Goods {
             Some(placement) => (&mut placement.gross_mass_g, &mut placement.net_mass_g),
             None => (&mut self.item.gross_mass_g, &mut self.item.net_mass_g),
         };
-        let mass = match (mea.qualifier(), mea.get(1, 0)) {
-            ("WT", "") | (_, "G" | "WT" | "AAB" | "AAD") => gross,
-            (_, "N" | "AAA" | "AAC" | "AAL") => net,
+        let mass = match mea.get(1, 0) {
+            _ if mea.is_gross_mass() => gross,
+            "N" | "AAA" | "AAC" | "AAL" => net,
             _ => return mea.skip_measure(),
         };
         mea.keep(mass, mea.grams(notes));
+    }
+
+    /// An item has one UN number, commodity code and origin, so each further one is an item. Quantities count with the first.
+    pub(super) fn further(&self, first: &GoodsItem) -> Vec<GoodsItem> {
+        let copy = || GoodsItem {
+            gross_mass_g: first.gross_mass_g.map(|_| 0),
+            net_mass_g: None,
+            packages: None,
+            amount: None,
+            ..first.clone()
+        };
+        let dangerous = self.more_dangerous.iter().map(|number| GoodsItem {
+            dangerous_goods: Some(*number),
+            ..copy()
+        });
+        let codes = self.more_codes.iter().map(|code| GoodsItem {
+            commodity_code: code.clone(),
+            ..copy()
+        });
+        let origins = self.more_origins.iter().map(|origin| GoodsItem {
+            origin: origin.clone(),
+            ..copy()
+        });
+        // With the first, that is enough to refuse the container.
+        dangerous.chain(codes).chain(origins).take(GOODS_ITEMS_MAX).collect()
     }
 
     /// The item as it is in one of `among` containers. What several share belongs to none, and no weighing is compared with it.

@@ -7,10 +7,11 @@ use portcullis_domain::routing::{NAME_MAX, VesselCall};
 
 use super::notes::Notes;
 use super::ports::{Arrival, Itinerary, Ports};
+use super::reports::Sites;
 use super::routing::{Bills, Route, take_bill};
 use super::segment::{Segment, cut};
 use crate::error::ReadError;
-use crate::interchange::{DateTime, Envelope, Function, Message, MessageType};
+use crate::interchange::{DateTime, Envelope, Function, Message, MessageType, SkipReason, Skipped};
 
 /// A message that is being read.
 pub(super) struct Header<'a> {
@@ -25,15 +26,21 @@ pub(super) struct Header<'a> {
     /// The vessel and voyage of the main transport.
     vessel: Option<VesselCall>,
     arrival: Arrival,
-    /// The places in the header of a COARRI, with their qualifiers.
-    pub(super) places: Vec<(String, String)>,
+    /// Those of a stage that stands in for a missing main transport.
+    other_stage: Option<VesselCall>,
+    pub(super) sites: Sites,
+    /// The time of all its moves.
+    pub(super) moved: Option<DateTime>,
+    test: bool,
+    /// The first reason why it cannot be understood.
+    pub(super) refusal: Option<ReadError>,
     /// The code of FTX+OSI, by which early COARRI guides tell discharge (`D`) from loading (`L`).
     pub(super) service: String,
     pub(super) notes: Notes,
 }
 
 impl<'a> Header<'a> {
-    pub(super) fn new(unh: &Segment<'_>, envelope: Option<&Envelope>, ports: Ports<'a>) -> Result<Self, ReadError> {
+    pub(super) fn new(unh: &Segment<'_>, envelope: Option<&Envelope>, ports: Ports<'a>) -> Self {
         let name = cut(unh.get(1, 0), 6).to_ascii_uppercase();
         let types = [
             MessageType::Cuscar,
@@ -42,12 +49,16 @@ impl<'a> Header<'a> {
             MessageType::Codeco,
             MessageType::Coarri,
         ];
-        let Some(message_type) = types.into_iter().find(|known| known.as_str() == name) else {
-            return Err(ReadError::Unsupported {
-                segment: unh.position,
-                message_type: if name.is_empty() { "(none)".to_owned() } else { name },
-            });
-        };
+        let known = types.into_iter().find(|known| known.as_str() == name);
+        let message_type = known.unwrap_or(MessageType::Other);
+        let refusal = known.is_none().then(|| ReadError::Unsupported {
+            segment: unh.position,
+            message_type: if name.is_empty() {
+                "(none)".to_owned()
+            } else {
+                name.clone()
+            },
+        });
         let directory = format!("{}{}", cut(unh.get(1, 1), 3), cut(unh.get(1, 2), 3));
         let directory = directory.replace(|c: char| !c.is_ascii_alphanumeric(), "");
         let message = Message {
@@ -68,7 +79,7 @@ impl<'a> Header<'a> {
             asides: Vec::new(),
             refusal: None,
         };
-        Ok(Self {
+        Self {
             message,
             document_name: None,
             route: Route::default(),
@@ -77,10 +88,27 @@ impl<'a> Header<'a> {
             bills: Bills::default(),
             vessel: None,
             arrival: Arrival::default(),
-            places: Vec::new(),
+            other_stage: None,
+            sites: Sites::default(),
+            moved: None,
+            test: envelope.is_some_and(|one| one.test),
+            refusal,
             service: String::new(),
             notes: Notes::default(),
-        })
+        }
+    }
+
+    /// The error for a message whose BGM does not say what to do with it.
+    pub(super) fn ambiguous(&self, why: String) -> ReadError {
+        let segment = self
+            .document_name
+            .as_ref()
+            .map_or(self.message.segment, |(position, _)| *position);
+        ReadError::Ambiguous { segment, why }
+    }
+
+    pub(super) fn refuse(&mut self, error: ReadError) {
+        self.refusal.get_or_insert(error);
     }
 
     /// Takes a segment that precedes the first container or consignment.
@@ -95,6 +123,7 @@ impl<'a> Header<'a> {
                 if !segment.get(1, 0).is_empty() {
                     segment.text(1, 0, 70).clone_into(&mut self.message.document_number);
                 }
+                self.test |= marks_test(segment);
                 self.message.function = match self.function(segment.get(2, 0)) {
                     // A partial stowage plan says nothing about the containers that it leaves out.
                     Function::Replace if name == "659" => Function::Change,
@@ -108,6 +137,15 @@ impl<'a> Header<'a> {
                     Some(segment.text(0, 1, 70).to_owned()),
                 );
             }
+            ("DTM", "7" | "203") if matches!(message_type, MessageType::Codeco | MessageType::Coarri) => {
+                segment.keep(&mut self.moved, segment.date_time(&mut self.notes))
+            }
+            // At the border, at departure, at destination, and the legs of the main carriage (code list 8051).
+            ("TDT", "11" | "12" | "13" | "21" | "22" | "23" | "24")
+                if !segment.personal && !segment.peek(1, 0).is_empty() =>
+            {
+                self.other_stage.get_or_insert_with(|| call_of(segment, 7));
+            }
             ("TDT", "20") => {
                 // BAPLIE 1.5 has the vessel in the fourth element.
                 let is_early = self.message.format.ends_with("/1911");
@@ -115,23 +153,7 @@ impl<'a> Header<'a> {
                 if !vessel.is_empty() && !voyage.is_empty() {
                     self.message.voyage = Some(format!("{vessel}/{voyage}"));
                 }
-                let text = |element, component| segment.text(element, component, 70);
-                let fit = |text: &str| {
-                    if text.len() > NAME_MAX {
-                        cut(text, NAME_MAX / 4).into()
-                    } else {
-                        text.into()
-                    }
-                };
-                let name = Some(text(7, 3))
-                    .filter(|name| !name.is_empty())
-                    .unwrap_or_else(|| text(3, 3));
-                let call = VesselCall {
-                    vessel_id: fit(text(if is_early { 3 } else { 7 }, 0)),
-                    vessel_name: fit(name),
-                    voyage: fit(text(1, 0)),
-                    ..VesselCall::default()
-                };
+                let call = call_of(segment, if is_early { 3 } else { 7 });
                 segment.keep(
                     &mut self.vessel,
                     Some(call).filter(|call| *call != VesselCall::default()),
@@ -142,12 +164,10 @@ impl<'a> Header<'a> {
                     call.voyage = segment.text(0, 1, NAME_MAX / 4).into();
                 }
             }
-            ("LOC", qualifier) => {
+            ("LOC", _) => {
                 self.route.take(segment, self.ports);
                 self.itinerary.take(segment, self.ports);
-                if message_type == MessageType::Coarri {
-                    self.places.push((cut(qualifier, 3).to_owned(), segment.place()));
-                }
+                self.sites.take(segment, self.ports);
             }
             ("FTX", "OSI") => cut(segment.get(2, 0), 3).clone_into(&mut self.service),
             _ => {}
@@ -184,7 +204,7 @@ impl<'a> Header<'a> {
         Some(VesselCall {
             arrives_at: arrival.map(utc),
             departs_at: departure.map(utc),
-            ..self.vessel.clone()?
+            ..self.vessel.as_ref().or(self.other_stage.as_ref())?.clone()
         })
     }
 
@@ -193,18 +213,21 @@ impl<'a> Header<'a> {
         match code.trim_start_matches('0') {
             // Original, duplicate, final transmission, copy, retransmission.
             "" | "9" | "7" | "22" | "31" | "35" => Function::Original,
+            // Confirmations, additional transmission, provisional, definitive, test; and a national code for an advance manifest.
+            "6" | "42" | "43" | "46" | "47" | "53" | "VSA" => Function::Original,
             "5" | "18" => Function::Replace,
             // Also the change or replacement of one section.
             "4" | "20" | "21" | "33" | "36" => Function::Change,
             "2" => Function::Add,
-            "3" => Function::Delete,
+            "3" | "40" => Function::Delete,
             "1" | "17" => Function::Cancel,
             _ => {
-                let detail = format!(
-                    "message function {:?} is unknown; the message was read as an original",
+                let why = format!(
+                    "message function {:?} is none of 9 (original), 5 (replacement), 4 (change), 2 (addition), 3 (deletion) \
+                     and 1 (cancellation)",
                     cut(code, 3)
                 );
-                self.notes.add(FindingCode::ValueUnreadable, "BGM", detail);
+                self.refuse(self.ambiguous(why));
                 Function::Original
             }
         }
@@ -232,7 +255,38 @@ impl<'a> Header<'a> {
         }
     }
 
+    /// The message without any effect.
+    fn void(mut self, reason: &SkipReason) -> Message {
+        let message = &mut self.message;
+        message.skipped.iter_mut().for_each(|one| one.reason = reason.clone());
+        message.skipped.extend(message.items.drain(..).map(|item| Skipped {
+            segment: item.segment,
+            written: item.equipment.to_string(),
+            reason: reason.clone(),
+        }));
+        message.skipped.sort_by_key(|one| one.segment);
+        (message.function, message.previous_number) = (Function::Original, None);
+        message.findings = self.notes.finish();
+        self.message
+    }
+
     pub(super) fn finish(mut self) -> Message {
+        let refusal = self.refusal.as_ref().map(ToString::to_string);
+        if self.test {
+            self.notes.add(
+                FindingCode::ElementUnused,
+                "BGM",
+                "the message is a test, and was not applied",
+            );
+            if let Some(why) = refusal {
+                self.notes.add(FindingCode::ValueUnreadable, "BGM", why);
+            }
+            return self.void(&SkipReason::Test);
+        }
+        if let Some(why) = refusal {
+            self.message.refusal = Some(why.clone());
+            return self.void(&SkipReason::Invalid(why));
+        }
         if self.document_name.is_none() {
             self.notes.add(
                 FindingCode::ElementMissing,
@@ -254,4 +308,18 @@ impl<'a> Header<'a> {
 /// Whether BGM has the message function of a test.
 pub(super) fn marks_test(bgm: &Segment<'_>) -> bool {
     bgm.get(2, 0).trim_start_matches('0') == "53"
+}
+
+/// The vessel and voyage of TDT, which has the vessel's id in this element.
+fn call_of(tdt: &Segment<'_>, id_element: usize) -> VesselCall {
+    let text = |element, component| match tdt.text(element, component, 70) {
+        long if long.len() > NAME_MAX => cut(long, NAME_MAX / 4).into(),
+        text => text.into(),
+    };
+    VesselCall {
+        vessel_id: text(id_element, 0),
+        vessel_name: text(if tdt.peek(7, 3).is_empty() { 3 } else { 7 }, 3),
+        voyage: text(1, 0),
+        ..VesselCall::default()
+    }
 }

@@ -2,20 +2,22 @@
 
 use std::collections::HashMap;
 
-use portcullis_domain::equipment::EquipmentId;
-use portcullis_domain::finding::{Finding, FindingCode};
+use portcullis_domain::equipment::{EquipmentId, Iso6346};
+use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::Digest;
 use portcullis_domain::manifest::{Document, Party, PartyRole};
-use portcullis_domain::routing::ArrivalMode;
 use portcullis_domain::text::Text;
 use portcullis_domain::visit::{Collector, IdentityCheck};
 
 use super::equipment::Equipment;
+use super::fields::is_smdg_code;
 use super::goods::describe;
 use super::header::Header;
 use super::notes::Notes;
-use super::parties::{self, Parties, Salt, describes_goods, role_of, value_of};
+use super::parties::{self, Parties, Salt, describes_goods, role_of};
 use super::ports::Ports;
+use super::references::References;
+use super::reports::Report;
 use super::routing::{Route, routing};
 use super::segment::Segment;
 use crate::error::ReadError;
@@ -23,8 +25,8 @@ use crate::interchange::{Action, GateMove, Item, MessageType, SkipReason};
 use crate::limits::{Budget, ENTRY_BYTES};
 
 /// Roles (code list 3035) that plans and reports name on every voyage: carrier and its agent, container operator, slot charterer,
-/// terminal, sender and recipient. A plan is not stored beside a manifest, so they would be unread text on every container.
-const ROUTINE: [&str; 9] = ["CA", "CG", "CF", "GF", "SLS", "TR", "TB", "MS", "MR"];
+/// terminal, sender and recipient.
+const ROUTINE: [&str; 10] = ["CA", "CG", "CF", "GF", "SLS", "TR", "WZ", "TB", "MS", "MR"];
 
 #[derive(Default)]
 pub(super) struct List {
@@ -46,6 +48,7 @@ pub(super) struct List {
 struct Goods {
     description: Text,
     containers: Vec<EquipmentId>,
+    references: References,
 }
 
 /// Takes the parties of a segment, and at a gate-out the collector. Returns whether nothing else is in the segment.
@@ -59,6 +62,8 @@ fn take_party(
         ("NAD", "GA", Some(_)) => parties.nad(segment, PartyRole::Haulier),
         ("NAD", "DR", Some(_)) => parties.nad(segment, PartyRole::Driver),
         ("NAD", role, _) if matches!(role, "GA" | "DR") || ROUTINE.contains(&role) => parties.set_aside(segment),
+        // SMDG lists lines and terminals only.
+        ("NAD", role, _) if role_of(role) == PartyRole::Other && is_smdg_code(segment, 1) => parties.set_aside(segment),
         ("NAD", role, _) => parties.nad(segment, role_of(role)),
         ("CTA", ..) if in_header => parties.set_aside(segment),
         // Mode 1 is by sea.
@@ -100,6 +105,7 @@ impl List {
             ("LOC", "147") if message_type == MessageType::Baplie => {
                 self.cell = Route::default();
                 self.begin(Route::default(), &mut header.notes);
+                self.current.iter_mut().for_each(|cell| cell.notes.collect(segment));
                 return Ok(());
             }
             ("EQD", _) => {
@@ -113,8 +119,8 @@ impl List {
             ("CNT", "16") => self.stated = segment.get(0, 1).parse().ok(),
             _ => {}
         }
-        let gate_out =
-            message_type == MessageType::Codeco && header.document_name.as_ref().is_some_and(|(_, name)| name == "36");
+        let report = Report::named(header);
+        let gate_out = report == Some(Report::GateOut);
         if let Some(equipment) = &mut self.current {
             let parties = Parties {
                 list: &mut equipment.parties,
@@ -131,6 +137,9 @@ impl List {
             }
             if segment.tag() == "LOC" {
                 equipment.itinerary.take(segment, header.ports);
+                if report.is_some() {
+                    equipment.sites.take(segment, header.ports);
+                }
             }
             equipment.notes.account(segment);
         } else {
@@ -143,7 +152,16 @@ impl List {
                 self.take_goods(segment, &mut header.notes);
                 header.take(segment);
             }
-            header.notes.account(segment);
+            let of_goods = matches!(segment.tag(), "GID" | "FTX" | "SGP" | "PIA" | "MEA" | "DGS");
+            match self.goods.last_mut().filter(|_| of_goods) {
+                // Its references concern only the containers of the goods item.
+                Some(goods) => {
+                    std::mem::swap(&mut goods.references, &mut header.notes.references);
+                    header.notes.account(segment);
+                    std::mem::swap(&mut goods.references, &mut header.notes.references);
+                }
+                None => header.notes.account(segment),
+            }
         }
         Ok(())
     }
@@ -156,10 +174,14 @@ impl List {
         if describes_goods(segment) {
             describe(&mut goods.description, &segment.free_text(), notes);
         } else if segment.tag() == "SGP" {
-            goods.containers.extend(EquipmentId::new(segment.get(0, 0)));
-        } else if segment.tag() == "DGS" {
-            let detail = "dangerous goods stand before the first container and were not read; read the original";
-            notes.add(FindingCode::TextUnread, "DGS", detail);
+            let id = EquipmentId::new(segment.get(0, 0));
+            if id
+                .as_ref()
+                .is_ok_and(|id| matches!(Iso6346::of(id.as_str()), Iso6346::Number { .. }))
+            {
+                segment.text(0, 0, 35);
+            }
+            goods.containers.extend(id);
         }
     }
 
@@ -191,7 +213,11 @@ impl List {
             .enumerate()
             .filter_map(|(at, one)| Some((one.id().ok()?, at)));
         let places: HashMap<EquipmentId, usize> = places.rev().collect();
-        for goods in self.goods.iter().filter(|goods| !goods.description.is_empty()) {
+        for goods in self
+            .goods
+            .iter()
+            .filter(|goods| !goods.description.is_empty() || goods.references.bytes() > 0)
+        {
             let mut named = Vec::from_iter(goods.containers.iter().filter_map(|id| places.get(id).copied()));
             if named.is_empty() {
                 named.extend(0..self.done.len());
@@ -202,6 +228,7 @@ impl List {
             for at in named {
                 let equipment = &mut self.done[at];
                 describe(&mut equipment.description, &goods.description, &mut equipment.notes);
+                equipment.notes.share_references(&goods.references, budget)?;
             }
         }
         Ok(())
@@ -216,45 +243,75 @@ impl List {
         header: &Header<'_>,
         document: &Document,
     ) -> Result<Action, SkipReason> {
-        let mut moved = GateMove {
+        if header.retracts() {
+            return Ok(Action::Cancel);
+        }
+        let routing = routing(equipment, &[], header, report);
+        let mut plan = equipment.manifest(document, Vec::new(), routing)?;
+        let mut collector = Collector::default();
+        if report == Some(Report::GateOut) {
+            let checks = [equipment.identity_check, self.identity_check];
+            let worst = [IdentityCheck::Failed, IdentityCheck::Passed]
+                .into_iter()
+                .find(|one| checks.contains(one));
+            (collector.parties, collector.identity_check) = (parties, worst.unwrap_or_default());
+        } else {
+            plan.parties = parties;
+        }
+        let moved = |plan| GateMove {
             at: equipment.moved,
             empty: equipment.empty,
-            plan: None,
-            collector: Collector::default(),
+            plan: Some(Box::new(plan)),
+            collector,
         };
-        let arrived = match report {
-            _ if header.retracts() => return Ok(Action::Cancel),
-            Some(Report::GateOut | Report::Loading) => {
-                let is_loading = report == Some(Report::Loading);
-                if equipment.describes_cargo() || (is_loading && !parties.is_empty()) {
-                    let detail = "a report of an exit names goods or parties, which were not screened";
-                    equipment.notes.add(FindingCode::TextUnread, "EQD", detail);
-                }
-                if is_loading {
-                    return Ok(Action::Loaded(moved));
-                }
-                let checks = [equipment.identity_check, self.identity_check];
-                let worst = [IdentityCheck::Failed, IdentityCheck::Passed]
-                    .into_iter()
-                    .find(|one| checks.contains(one));
-                (moved.collector.parties, moved.collector.identity_check) = (parties, worst.unwrap_or_default());
-                return Ok(Action::GateOut(moved));
-            }
-            Some(Report::GateIn) => Some(ArrivalMode::GateIn),
-            Some(Report::Discharge) => Some(ArrivalMode::Discharge),
-            None => None,
-        };
-        let routing = routing(equipment, &[], header, arrived);
-        let mut plan = equipment.manifest(document, Vec::new(), routing)?;
-        plan.parties = parties;
-        Ok(match arrived {
-            Some(ArrivalMode::GateIn) => Action::GateIn(GateMove {
-                plan: Some(Box::new(plan)),
-                ..moved
-            }),
-            Some(ArrivalMode::Discharge) => Action::Discharged(plan),
-            None => Action::Plan(plan),
+        Ok(match report {
+            Some(Report::GateIn) => Action::GateIn(moved(plan)),
+            Some(Report::GateOut) => Action::GateOut(moved(plan)),
+            Some(Report::Loading) => Action::Loaded(moved(plan)),
+            Some(Report::Discharge) => Action::Discharged(plan),
+            Some(Report::StatusChange) | None => Action::Plan(plan),
         })
+    }
+
+    /// The containers that are for this port, each once unless it passes the gate again. The others are skipped.
+    fn containers(
+        &mut self,
+        report: Option<Report>,
+        header: &mut Header<'_>,
+        budget: &mut Budget,
+    ) -> Result<Vec<(EquipmentId, Equipment)>, ReadError> {
+        let mut containers: Vec<(EquipmentId, Equipment)> = Vec::with_capacity(self.done.len());
+        let mut first_at = HashMap::new();
+        for mut equipment in std::mem::take(&mut self.done) {
+            let for_here = match (report, header.message.message_type) {
+                (Some(report), _) => report.moved_here(&equipment, header),
+                (None, MessageType::Baplie) => discharged_at(header.ports, &mut equipment),
+                _ => Ok(()),
+            };
+            let id = match for_here.and_then(|()| equipment.id()) {
+                Ok(id) => id,
+                Err(reason) => {
+                    header.message.skipped.push(equipment.skipped(reason));
+                    continue;
+                }
+            };
+            let at = *first_at.entry(id.clone()).or_insert(containers.len());
+            match containers
+                .get_mut(at)
+                .filter(|_| !matches!(report, Some(Report::GateIn | Report::GateOut)))
+            {
+                Some((_, first)) => {
+                    let detail = format!(
+                        "{id} is listed again in segment {}, which was combined with segment {}",
+                        equipment.segment, first.segment
+                    );
+                    header.notes.add(FindingCode::CountedOnce, "EQD", detail);
+                    first.absorb(equipment, budget)?;
+                }
+                None => containers.push((id, equipment)),
+            }
+        }
+        Ok(containers)
     }
 
     pub(super) fn finish(
@@ -266,139 +323,33 @@ impl List {
         self.begin(Route::default(), &mut header.notes);
         self.place_goods(budget)?;
         header.check_count("containers", self.stated, self.done.len());
-        let message_type = header.message.message_type;
-        let report = report(header)?;
-        let foreign = foreign_port(header, report);
+        let report = Report::of(header).unwrap_or_else(|error| {
+            header.refuse(error);
+            None
+        });
         let document = header.document(digest);
-        let mut first_at = HashMap::new();
-        for mut equipment in std::mem::take(&mut self.done) {
-            let for_here = match (message_type, &foreign) {
-                (_, Some(port)) => Err(SkipReason::Invalid(format!(
-                    "the report is from {port}; if that is this port, add it to cluster.locodes"
-                ))),
-                (MessageType::Baplie, _) => discharged_at(header.ports, &mut equipment),
-                (MessageType::Coarri, _)
-                    if report == Some(Report::Loading) && header.ports.is_here(equipment.route.discharge()) =>
-                {
-                    let why = "it is loaded for discharge at this port, so the report is from another port";
-                    Err(SkipReason::Invalid(why.to_owned()))
-                }
-                (MessageType::Coarri, _) => crossed_quay(&equipment),
-                _ => Ok(()),
-            };
+        for (id, mut equipment) in self.containers(report, header, budget)? {
             budget.manifest_bytes.add(header.bills.len() * ENTRY_BYTES)?;
+            equipment.notes.share_references(&header.notes.references, budget)?;
             let parties = parties::combined(
                 equipment.parties.iter().chain(&self.parties),
                 &mut equipment.notes,
                 budget,
             )?;
-            let read = for_here.and_then(|()| equipment.id());
-            match read.and_then(|id| Ok((id, self.action(&mut equipment, parties, report, header, &document)?))) {
+            equipment.moved = report.and(equipment.moved.or(equipment.executed).or(header.moved));
+            match self.action(&mut equipment, parties, report, header, &document) {
                 Err(reason) => header.message.skipped.push(equipment.skipped(reason)),
-                Ok((id, action)) => {
+                Ok(action) => {
                     let leaves = matches!(&action, Action::Plan(plan) if plan.routing.outbound.is_some());
-                    let item = equipment.into_item(id, action, header.arrival().filter(|_| !leaves));
-                    let items = &mut header.message.items;
-                    let first = *first_at.entry(item.equipment.clone()).or_insert(items.len());
-                    if first == items.len() || matches!(report, Some(Report::GateIn | Report::GateOut)) {
-                        items.push(item);
-                    } else {
-                        repeat(&mut items[first], &item, &mut header.notes);
-                    }
+                    let item = Item {
+                        moved: equipment.moved,
+                        ..equipment.into_item(id, action, header.arrival().filter(|_| !leaves))
+                    };
+                    header.message.items.push(item);
                 }
             }
         }
         Ok(())
-    }
-}
-
-/// Notes a container that is listed again. Goods and parties that only the repetition has are unread text.
-fn repeat(first: &mut Item, again: &Item, notes: &mut Notes) {
-    let detail = format!(
-        "{} is listed again in segment {}; segment {} was used",
-        again.equipment, again.segment, first.segment
-    );
-    first.asides.extend_from_slice(&again.asides);
-    let is_unread = |item: &Item| item.findings.iter().any(|one| one.code == FindingCode::TextUnread);
-    let adds = first
-        .action
-        .manifest()
-        .zip(again.action.manifest())
-        .is_some_and(|(first, again)| {
-            let same_parties = first
-                .parties
-                .iter()
-                .map(value_of)
-                .eq(again.parties.iter().map(value_of));
-            !(again.goods.is_empty() || again.goods == first.goods) || !(again.parties.is_empty() || same_parties)
-        });
-    if (adds || is_unread(again)) && !is_unread(first) {
-        let detail = format!("{detail}, and the other goods or parties were not screened");
-        first
-            .findings
-            .push(Finding::new(FindingCode::TextUnread, "EQD", detail));
-    }
-    notes.add(FindingCode::CountedOnce, "EQD", detail);
-}
-
-/// The kind of move that a CODECO or COARRI reports.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Report {
-    GateIn,
-    GateOut,
-    Discharge,
-    Loading,
-}
-
-/// By the document name code (list 1001). None for a message that is no report, or retracts one.
-fn report(header: &Header<'_>) -> Result<Option<Report>, ReadError> {
-    let (segment, code) = match &header.document_name {
-        Some((position, code)) => (*position, code.as_str()),
-        None => (header.message.segment, ""),
-    };
-    let ambiguous = |why: String| Err(ReadError::Ambiguous { segment, why });
-    match (header.message.message_type, code, header.service.as_str()) {
-        _ if header.retracts() => Ok(None),
-        (MessageType::Cuscar | MessageType::Coprar | MessageType::Baplie | MessageType::Other, ..) => Ok(None),
-        (MessageType::Codeco, "34", _) => Ok(Some(Report::GateIn)),
-        (MessageType::Codeco, "36", _) => Ok(Some(Report::GateOut)),
-        (MessageType::Codeco, ..) => ambiguous("a CODECO needs BGM with 34 (gate-in) or 36 (gate-out)".to_owned()),
-        (MessageType::Coarri, "44" | "98" | "119", "L") | (MessageType::Coarri, "46" | "122" | "270", "D") => {
-            ambiguous(format!(
-                "BGM {code} and FTX+OSI disagree on whether the COARRI reports discharge or loading"
-            ))
-        }
-        (MessageType::Coarri, "44" | "98" | "119", _) => Ok(Some(Report::Discharge)),
-        (MessageType::Coarri, "46" | "122" | "270", _) => Ok(Some(Report::Loading)),
-        (MessageType::Coarri, ..) => ambiguous(format!(
-            "a COARRI needs BGM with 44, 98 or 119 (discharge) or 46, 122 or 270 (loading), not {code:?}"
-        )),
-    }
-}
-
-/// The port that a COARRI is from, if it is another one. Its loading report would end the visits of containers that are bound here.
-fn foreign_port(header: &Header<'_>, report: Option<Report>) -> Option<String> {
-    let operation = match report? {
-        Report::Discharge => "11",
-        Report::Loading => "9",
-        Report::GateIn | Report::GateOut => return None,
-    };
-    // 165 is the location of the activity.
-    let places = header
-        .places
-        .iter()
-        .filter(|(kind, _)| kind == operation || kind == "165");
-    let places: Vec<&String> = places.map(|(_, place)| place).collect();
-    let elsewhere = places.iter().all(|place| header.ports.is_elsewhere(place));
-    places.first().filter(|_| elsewhere).map(|place| (*place).clone())
-}
-
-/// By the equipment status (list 8249): remain on board, shifter, reloader; shortlanded.
-fn crossed_quay(equipment: &Equipment) -> Result<(), SkipReason> {
-    match equipment.status.as_str() {
-        "4" | "5" | "14" => Err(SkipReason::Restow),
-        "7" => Err(SkipReason::Shortlanded),
-        _ => Ok(()),
     }
 }
 

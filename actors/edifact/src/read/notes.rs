@@ -8,9 +8,12 @@ use portcullis_documents::unread::{self, Account, Relevance};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::{PARTIES_MAX, PartyDetails, PartyRole};
 
+use super::references::References;
 use super::segment::{Segment, Use};
-use super::unused;
+use super::{fields, unused};
+use crate::error::ReadError;
 use crate::interchange::Aside;
+use crate::limits::{Budget, ENTRY_BYTES};
 
 /// The most kinds of findings. The first about unread text is kept beyond that.
 const KINDS_MAX: usize = 64;
@@ -21,12 +24,16 @@ pub(super) struct Notes {
     /// By position and field.
     unread: Account<(usize, String)>,
     asides: BTreeSet<Aside>,
+    pub(super) references: References,
+    /// The references in the parties and asides that the current segment gave.
+    kept: References,
 }
 
 /// The finished notes of a group of segments, for each container in it.
 pub(super) struct Shared {
     pub(super) asides: Vec<Aside>,
     pub(super) findings: Vec<Finding>,
+    pub(super) references: References,
 }
 
 impl Notes {
@@ -58,7 +65,68 @@ impl Notes {
     pub(super) fn set_aside(&mut self, role: Option<PartyRole>, party: PartyDetails<'_>, field: &str) {
         let (value, whole) = unread::party_value(party);
         self.extend((!whole).then(|| unread::cut_off(field)));
+        self.mark_kept(&value);
         self.add_aside(Aside { role, value });
+    }
+
+    /// Notes that a value of the current segment is screened as a party or aside.
+    pub(super) fn mark_kept(&mut self, value: &str) {
+        self.kept.add(value, 0);
+    }
+
+    /// Keeps whatever may identify something: as a reference, or as an aside if it may be personal.
+    pub(super) fn collect(&mut self, segment: &Segment<'_>) {
+        let tag = segment.tag();
+        fields::vessels(segment).for_each(|vessel| self.references.add_vessel(vessel));
+        for (element, component, name, how) in segment.components() {
+            let place = (element, component);
+            let party = PartyDetails {
+                name,
+                ..PartyDetails::default()
+            };
+            if fields::may_identify(segment, place, name, how) {
+                // The name of a carrier is a party's.
+                if !segment.personal && (tag, place) != ("TDT", (4, 3)) {
+                    self.references.add(name, segment.position);
+                } else if !self.kept.covers(name) {
+                    self.set_aside(Some(PartyRole::Other), party, tag);
+                }
+            } else if how != Use::Text && tag != "LOC" {
+                // Words that get no finding: a vehicle's name, a placeholder for a date, and what passes for the name of a code list.
+                let is_unreported = matches!((tag, place), ("TDT", (7, 0 | 3)) | ("DTM", _))
+                    || (fields::is_code_word(segment, place, name) && !fields::is_smdg_code(segment, element));
+                if is_unreported && unread::is_prose(name) {
+                    self.set_aside(None, party, tag);
+                }
+            }
+        }
+        // A number may continue on the next line.
+        if tag == "FTX" && !segment.personal && segment.lines(3).nth(1).is_some() {
+            self.references.add(&segment.joined_text(), segment.position);
+        }
+        self.kept = References::default();
+    }
+
+    /// Takes over the findings and asides of a group.
+    pub(super) fn share_texts(&mut self, shared: &Shared, budget: &mut Budget) -> Result<(), ReadError> {
+        for aside in &shared.asides {
+            budget.manifest_bytes.add(ENTRY_BYTES + aside.value.len())?;
+            self.add_aside(aside.clone());
+        }
+        self.extend(shared.findings.iter().cloned());
+        budget.manifest_bytes.add(shared.findings.len() * ENTRY_BYTES)
+    }
+
+    /// Takes over the references of a group.
+    pub(super) fn share_references(&mut self, references: &References, budget: &mut Budget) -> Result<(), ReadError> {
+        self.references.extend(references);
+        budget.manifest_bytes.add(references.bytes())
+    }
+
+    /// Takes over all notes of a group.
+    pub(super) fn share(&mut self, shared: &Shared, budget: &mut Budget) -> Result<(), ReadError> {
+        self.share_references(&shared.references, budget)?;
+        self.share_texts(shared, budget)
     }
 
     pub(super) fn add_aside(&mut self, aside: Aside) {
@@ -78,12 +146,14 @@ impl Notes {
     pub(super) fn take_shared(&mut self) -> Shared {
         Shared {
             asides: self.take_asides(),
+            references: std::mem::take(&mut self.references),
             findings: std::mem::take(self).finish(),
         }
     }
 
     /// Registers what the readers have left of a segment. Every segment of a message ends here.
     pub(super) fn account(&mut self, segment: &Segment<'_>) {
+        self.collect(segment);
         let relevance = unused::relevance(segment);
         // Its finding stops nothing, so words in it have to be screened.
         if relevance == Relevance::Value && segment.tag() != "LOC" {

@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 
 use portcullis_documents::unread;
 use portcullis_domain::manifest::{Party, PartyDetails, PartyRole, Personal};
+use portcullis_domain::routing::references_in;
 
+use super::fields::{is_code_word, is_smdg_code};
 use super::notes::Notes;
 use super::segment::{Segment, joined};
 use crate::error::ReadError;
@@ -106,6 +108,7 @@ impl Parties<'_> {
         }
         let (value, whole) = unread::party_value(party);
         self.notes.extend((!whole).then(|| unread::cut_off(field)));
+        self.notes.mark_kept(&value);
         let identity = Personal::Open {
             salt: (self.salt)(),
             value,
@@ -168,6 +171,7 @@ impl Parties<'_> {
         };
         let is_name = |&(element, component, text, _): &(usize, usize, &str, _)| {
             elements.contains(&element)
+                && !(is_code_word(segment, (element, component), text) && is_smdg_code(segment, element))
                 && (unread::is_phrase(text) || (element, component) != (elements.start, 0) && unread::is_prose(text))
         };
         let names = Vec::from_iter(segment.components().filter(is_name));
@@ -192,7 +196,8 @@ impl Parties<'_> {
             let known = self.list.len();
             self.nad(segment, role);
             let taken = self.list.split_off(known);
-            for value in taken.iter().map(value_of).filter(|value| *value != segment.peek(1, 0)) {
+            let is_code = |value: &str| value == segment.peek(1, 0) && references_in(value).is_empty();
+            for value in taken.iter().map(value_of).filter(|value| !is_code(value)) {
                 self.notes.add_aside(Aside {
                     role: Some(role),
                     value: value.to_owned(),

@@ -2,14 +2,18 @@
 
 use portcullis_documents::unread;
 use portcullis_domain::finding::FindingCode;
-use portcullis_domain::routing::{ArrivalMode, BILLS_MAX, Bill, Direction, Routing};
+use portcullis_domain::routing::{ArrivalMode, BILLS_MAX, Bill, BillNo, Direction, Routing};
 use portcullis_domain::text::Text;
 
 use super::equipment::Equipment;
 use super::header::Header;
 use super::ports::Ports;
+use super::reports::Report;
 use super::segment::{Segment, cut};
 use crate::interchange::{Locode, MessageType};
+
+/// A number that may be something else counts as a bill of lading from this length on.
+pub(super) const BILL_MIN: usize = 6;
 
 /// Where goods come from and go to, as a message, container or consignment states it.
 #[derive(Debug, Default, Clone)]
@@ -68,6 +72,23 @@ impl Route {
         route
     }
 
+    /// Adds what only the other one states. Returns whether their ports agree.
+    pub(super) fn absorb(&mut self, other: Self) -> bool {
+        self.dispatch = self.dispatch.take().max(other.dispatch);
+        let mut agree = true;
+        for (known, new) in [
+            (&mut self.loading, other.loading),
+            (&mut self.discharge, other.discharge),
+        ] {
+            if known.own {
+                agree &= !new.own || known.place == new.place;
+            } else if new.own {
+                *known = new;
+            }
+        }
+        agree
+    }
+
     pub(super) fn discharge(&self) -> &str {
         &self.discharge.place
     }
@@ -91,9 +112,17 @@ pub(super) fn take_bill(rff: &Segment<'_>, bills: &mut Bills) {
         ("RFF", "BH") => &mut bills.house,
         _ => return,
     };
-    if let Some(bill) = unread::bill(rff.peek(0, 1), false) {
+    let written = rff.peek(0, 1);
+    // Whole numbers between separators are several bills. A slash may also be part of one.
+    let parts = written
+        .split([',', ';', '*'])
+        .map(|part| unread::bill(part, false).filter(|bill| bill.number.as_str().len() >= BILL_MIN));
+    let found = parts
+        .collect::<Option<Vec<Bill>>>()
+        .unwrap_or_else(|| Vec::from_iter(unread::bill(written, false)));
+    if !found.is_empty() {
         rff.text(0, 1, usize::MAX);
-        list.push(bill);
+        list.extend(found);
     }
 }
 
@@ -101,13 +130,49 @@ pub(super) fn take_bill(rff: &Segment<'_>, bills: &mut Bills) {
 #[derive(Debug, Default, Clone)]
 pub(super) struct Bills {
     master: Vec<Bill>,
-    pub(super) plain: Vec<Bill>,
+    plain: Vec<Bill>,
     house: Vec<Bill>,
 }
 
 impl Bills {
     pub(super) fn len(&self) -> usize {
         self.master.len() + self.plain.len() + self.house.len()
+    }
+
+    pub(super) fn append(&mut self, other: Self) {
+        self.master.extend(other.master);
+        self.plain.extend(other.plain);
+        self.house.extend(other.house);
+    }
+
+    pub(super) fn contains(&self, number: &BillNo) -> bool {
+        self.all().any(|bill| bill.number == *number)
+    }
+
+    /// Adds the number of CNI. It is a master bill, unless RFF names a master bill and nothing else.
+    pub(super) fn add_document(&mut self, bill: Bill) {
+        // One bill is written with and without the carrier's code.
+        let respells = |other: &Bill| {
+            let (one, other) = (bill.number.as_str(), other.number.as_str());
+            one.ends_with(other) || other.ends_with(one)
+        };
+        let is_plain = match self.master.is_empty() {
+            true => !self.house.is_empty() || self.plain.iter().any(respells),
+            false => self.len() == self.master.len() && !self.master.iter().any(respells),
+        };
+        if is_plain {
+            self.plain.push(bill);
+        } else {
+            self.master.push(bill);
+        }
+    }
+
+    /// The bills of the consignment itself: its house bills if it has any.
+    pub(super) fn own(&self) -> impl Iterator<Item = BillNo> {
+        let lowest = [&self.house, &self.plain, &self.master]
+            .into_iter()
+            .find(|list| !list.is_empty());
+        lowest.into_iter().flatten().map(|bill| bill.number.clone())
     }
 
     /// Those that also hold for the next bill under the same CNI, which is a house bill or not.
@@ -141,7 +206,7 @@ pub(super) fn routing(
     equipment: &mut Equipment,
     groups: &[(&Route, &Bills)],
     header: &Header<'_>,
-    arrived: Option<ArrivalMode>,
+    report: Option<Report>,
 ) -> Routing {
     let ports = header.ports;
     let port = |of: fn(&Route) -> &Port| {
@@ -164,9 +229,10 @@ pub(super) fn routing(
         "6" => Some(Direction::Transhipment),
         _ => None,
     };
-    let leaves = match (arrived, header.message.message_type) {
-        (Some(ArrivalMode::GateIn), _) => Some(status != Some(Direction::Import)),
-        (Some(ArrivalMode::Discharge), _) => Some(false),
+    let leaves = match (report, header.message.message_type) {
+        (Some(Report::GateIn), _) => Some(status != Some(Direction::Import)),
+        (Some(Report::Discharge), _) => Some(false),
+        (Some(Report::Loading), _) => Some(true),
         _ if discharged_here => Some(false),
         (_, MessageType::Baplie) => None,
         _ if loaded_here || equipment.itinerary.is_export() => Some(true),
@@ -205,7 +271,11 @@ pub(super) fn routing(
         loading_port,
         discharge_port,
         bills,
-        arrived,
+        arrived: match report {
+            Some(Report::GateIn) => Some(ArrivalMode::GateIn),
+            Some(Report::Discharge) => Some(ArrivalMode::Discharge),
+            _ => None,
+        },
         full: equipment.full,
         ..Routing::default()
     }

@@ -19,6 +19,8 @@ const TEXT_LINE: usize = 70;
 pub(super) struct Segment<'a> {
     /// From 1, without UNA.
     pub(super) position: usize,
+    /// It may be about a person, so nothing of it may enter the log.
+    pub(super) personal: bool,
     parsed: edifact_rs::Segment<'a>,
     marks: [Cell<[Use; MARKS]>; MARKS],
     /// It states a value that was not used.
@@ -42,7 +44,7 @@ pub(super) fn segments(text: &str) -> impl Iterator<Item = Result<Segment<'_>, R
     Parser::new(tokenizer).zip(1..).map(|(parsed, position): (_, usize)| {
         let invalid = |why: String| ReadError::Syntax { segment: position, why };
         match parsed {
-            Ok(parsed) => Ok(Segment { position, parsed, marks: Default::default(), surplus: Cell::new(false) }),
+            Ok(parsed) => Ok(Segment { position, personal: false, parsed, marks: Default::default(), surplus: Cell::new(false) }),
             Err(EdifactError::SegmentTooLong { .. }) => {
                 Err(invalid(format!("it is longer than {SEGMENT_BYTES_MAX} bytes")))
             }
@@ -153,6 +155,11 @@ impl Segment<'_> {
     /// The lines of FTX as one text, which counts as read. A full line continues without a space.
     pub(super) fn free_text(&self) -> String {
         self.use_lines(3);
+        self.joined_text()
+    }
+
+    /// The same text, which does not count as read.
+    pub(super) fn joined_text(&self) -> String {
         joined(self.lines(3), &[TEXT_LINE])
     }
 
@@ -182,14 +189,7 @@ impl Segment<'_> {
         if value.is_empty() {
             return None;
         }
-        let micrograms: Option<u128> = match unit.to_ascii_uppercase().as_str() {
-            "KGM" | "KG" | "KGS" => Some(1_000_000_000),
-            "LBR" | "LB" | "LBS" => Some(453_592_370),
-            "TNE" => Some(1_000_000_000_000),
-            "GRM" => Some(1_000_000),
-            _ => None,
-        };
-        let grams = micrograms.zip(millionths(value)).and_then(|(unit, amount)| {
+        let grams = micrograms(unit).zip(millionths(value)).and_then(|(unit, amount)| {
             u64::try_from((unit * u128::from(amount) + 500_000_000_000) / 1_000_000_000_000).ok()
         });
         match grams {
@@ -203,28 +203,65 @@ impl Segment<'_> {
         grams.filter(|grams| *grams > 0)
     }
 
-    /// Passes over a MEA that the reader has no use for. Only a mass is worth a finding.
+    /// Whether MEA states a gross mass (code lists 6311 and 6313), or a weight without saying which.
+    pub(super) fn is_gross_mass(&self) -> bool {
+        match (self.qualifier(), self.get(1, 0)) {
+            ("WT" | "AAI", "") | (_, "G" | "WT" | "AAB" | "AAD") => true,
+            // Here `L` may mean litres.
+            ("AAE" | "AAH", "") => micrograms(self.peek(2, 0)).is_some() && self.peek(2, 0) != "L",
+            _ => false,
+        }
+    }
+
+    /// Passes over a MEA that the reader has no use for. Whatever may be a mass is worth a finding.
     pub(super) fn skip_measure(&self) {
-        const MASSES: [&str; 8] = ["KGM", "KG", "KGS", "LBR", "LB", "LBS", "TNE", "GRM"];
-        if !MASSES.contains(&self.get(2, 0).to_ascii_uppercase().as_str()) {
+        const NO_MASSES: [&str; 19] = [
+            "MTQ", "CBM", "FTQ", "LTR", "MTK", "MTR", "CMT", "MMT", "FOT", "INH", "CEL", "FAH", "P1", "PCT", "MQH",
+            "PCE", "NMB", "NAR", "C62",
+        ];
+        if NO_MASSES.contains(&self.get(2, 0).to_ascii_uppercase().as_str()) {
             (1..4).for_each(|component| self.mark(2, component, Use::Code));
         }
     }
 
-    /// The UN number of DGS.
-    pub(super) fn un_number(&self, notes: &mut Notes) -> Option<u16> {
-        let written = self.get(2, 0);
-        let number = written.trim_start_matches("UN").trim().parse().ok();
-        let number = number.filter(|number| (1..=9_999).contains(number));
-        if number.is_none() {
+    /// The UN numbers of DGS. Some senders write several in one element.
+    pub(super) fn un_numbers(&self, notes: &mut Notes) -> Vec<u16> {
+        let runs = Vec::from_iter(
+            self.get(2, 0)
+                .split(|c: char| !c.is_ascii_digit())
+                .filter(|run| !run.is_empty()),
+        );
+        // Beside another number, a short one is a class.
+        let numbers = runs
+            .iter()
+            .filter(|run| runs.len() == 1 || run.len() == 4)
+            .filter_map(|run| run.parse().ok());
+        let numbers = Vec::from_iter(numbers.filter(|number| (1..=9_999).contains(number)));
+        if numbers.is_empty() {
             notes.add(
                 FindingCode::ValueUnreadable,
                 "DGS",
                 "dangerous goods are declared without a valid UN number",
             );
         }
-        number
+        numbers
     }
+}
+
+/// A unit of mass. The single letters are those of North American customs.
+fn micrograms(unit: &str) -> Option<u128> {
+    match unit.to_ascii_uppercase().as_str() {
+        "KGM" | "KG" | "KGS" | "K" => Some(1_000_000_000),
+        "LBR" | "LB" | "LBS" | "L" => Some(453_592_370),
+        "TNE" => Some(1_000_000_000_000),
+        "GRM" => Some(1_000_000),
+        _ => None,
+    }
+}
+
+/// Whether it is a valid date, followed by a time zone at most.
+pub(super) fn is_date(value: &str, format: &str) -> bool {
+    value.trim_start_matches(|c: char| c.is_ascii_digit()).len() <= 5 && date_time(value, format).is_some()
 }
 
 /// Lines as one text with single spaces. A line of a `full` length continues without one.

@@ -1,7 +1,10 @@
 mod accounting;
 mod fuzz;
 mod messages;
+mod outcomes;
+mod planted;
 mod published;
+mod references;
 mod routing;
 mod vessels;
 
@@ -182,7 +185,7 @@ fn wrong_counts_and_references_are_findings() {
 }
 
 #[test]
-fn joined_interchanges_keep_their_senders_and_another_message_type_refuses_the_file() {
+fn joined_interchanges_keep_their_senders_and_another_message_type_is_refused() {
     let joined = format!(
         "{SAMPLE}{}",
         enveloped("COPRAR:D:00B:UN", "BGM+43+A+9'EQD+CN+CBHU6192031'")
@@ -194,9 +197,8 @@ fn joined_interchanges_keep_their_senders_and_another_message_type_refuses_the_f
         .map(|message| message.sender)
         .collect();
     assert_eq!(senders, ["NORTHQUAY", "LINE"]);
-    let error = try_read(format!("{SAMPLE}{}", enveloped("IFTSTA:D:00B:UN", "")))
-        .unwrap_err()
-        .to_string();
+    let mut read = try_read(format!("{SAMPLE}{}", enveloped("IFTSTA:D:00B:UN", ""))).unwrap();
+    let error = read.messages.remove(1).refusal.unwrap();
     assert!(
         error.starts_with("segment 33 begins a message of type IFTSTA"),
         "{error}"

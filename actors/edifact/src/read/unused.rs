@@ -2,6 +2,7 @@
 
 use portcullis_documents::unread::{Relevance, is_phrase, is_prose, words};
 
+use super::fields::is_code_word;
 use super::segment::{Segment, Use};
 
 /// Places, telephone numbers and separators of sections.
@@ -25,6 +26,7 @@ pub(super) fn relevance(segment: &Segment<'_>) -> Relevance {
     }
     for (element, component, text, how) in segment.components().filter(|(.., how)| *how != Use::Text) {
         match of_component(segment.tag(), (element, component), text, how) {
+            Relevance::Text if segment.tag() != "DGS" && is_code_word(segment, (element, component), text) => {}
             Relevance::Text => return Relevance::Text,
             Relevance::Value => most = Relevance::Value,
             Relevance::Irrelevant => {}
@@ -36,7 +38,9 @@ pub(super) fn relevance(segment: &Segment<'_>) -> Relevance {
 fn of_component(tag: &str, place: (usize, usize), text: &str, how: Use) -> Relevance {
     let when = |relevant: bool, relevance| if relevant { relevance } else { Relevance::Irrelevant };
     match (tag, place) {
-        // The vessels of other stages.
+        // Dangerous goods where no reader expects them.
+        ("DGS", (2, 0)) if how == Use::Unread => Relevance::Text,
+        // Vessels and vehicles are collected whatever their stage.
         ("TDT", (7, 0..=4)) => Relevance::Irrelevant,
         // Labels of documents, packages, equipment types, modes of transport, sealing parties, handling and damage.
         ("BGM" | "HAN", (0, _))
@@ -49,6 +53,8 @@ fn of_component(tag: &str, place: (usize, usize), text: &str, how: Use) -> Relev
         ("RFF", (0, 1..=4)) | ("BGM" | "CNI" | "DOC" | "EQA" | "NAD" | "CTA" | "TDT", (1, 0)) | ("TDT", (4 | 5, 0)) => {
             when(is_phrase(text), Relevance::Text)
         }
+        // A single word in place of a date is set aside.
+        ("DTM", _) => when(is_phrase(text), Relevance::Text),
         ("FTX", (3, _)) => when(words(text).next().is_some(), Relevance::Text),
         _ if is_prose(text) => Relevance::Text,
         _ if how == Use::Code || ADMINISTRATIVE.contains(&tag) => Relevance::Irrelevant,

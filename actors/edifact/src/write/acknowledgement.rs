@@ -73,6 +73,7 @@ impl From<&ReadError> for SyntaxFault {
             ReadError::NotEdifact { .. }
             | ReadError::Syntax { .. }
             | ReadError::Ambiguous { .. }
+            | ReadError::Rejected(_)
             | ReadError::Limit { .. } => Self::Unspecified,
         }
     }

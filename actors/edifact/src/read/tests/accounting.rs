@@ -16,7 +16,7 @@ pub(super) fn parties(item: &Item) -> Vec<String> {
         .collect()
 }
 
-fn has_unread(findings: &[Finding]) -> bool {
+pub(super) fn has_unread(findings: &[Finding]) -> bool {
     findings.iter().any(|one| one.code == FindingCode::TextUnread)
 }
 
@@ -142,7 +142,7 @@ fn a_plan_keeps_its_cargo_descriptions_and_traders_but_no_routine_parties() {
     assert_eq!(
         Vec::from_iter(cargo),
         [
-            (Some("USED CARS"), false, 0, true),
+            (Some("USED CARS TEA"), false, 0, false),
             (None, true, 0, false),
             (Some("RIFLES"), false, 0, false)
         ]

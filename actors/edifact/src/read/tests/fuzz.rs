@@ -62,7 +62,7 @@ proptest! {
         let options = ReadOptions { ports: vec!["NLRTM".parse().unwrap()] };
         let messages = read(&bytes, &options, || [0; 16]).map(|read| read.messages).unwrap_or_default();
         for item in messages.iter().flat_map(|message| &message.items) {
-            if let Action::Declare(manifest) | Action::Plan(manifest) | Action::Discharged(manifest) = &item.action {
+            if let Some(manifest) = item.action.manifest() {
                 prop_assert!(manifest.check().is_ok());
             }
         }

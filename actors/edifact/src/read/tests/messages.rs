@@ -189,10 +189,11 @@ fn later_messages_name_their_function_and_their_original() {
         ("4", Change),
         ("2", Add),
         ("3", Delete),
+        ("40", Delete),
         ("1", Cancel),
     ] {
         for identifier in [CUSCAR, "COPRAR:D:95B:UN"] {
-            let message = message(identifier, &format!("BGM+85+NEW+{code}'RFF+ACW:OLD'EQD+CN+A1'"));
+            let message = message(identifier, &format!("BGM+85+NEW+{code}'RFF+ACW:OLD'EQD+CN+A1'GID+1'"));
             assert_eq!(message.function, function);
             assert_eq!(message.subject(), if function == Original { "NEW" } else { "OLD" });
             assert_eq!(
@@ -240,7 +241,7 @@ fn a_gate_report_has_a_direction_or_is_refused() {
     }
     assert!(matches!(action("34", "202600011200:203"), Action::GateIn(moved) if moved.at.is_none()));
     assert!(matches!(
-        try_read(report("999", "")),
+        try_read(report("998", "")),
         Err(ReadError::Ambiguous { segment: 3, .. })
     ));
 }

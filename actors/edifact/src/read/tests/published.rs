@@ -6,13 +6,20 @@ use portcullis_test_support::Missing;
 
 use super::*;
 
-fn load(path: &str) -> Option<Vec<u8>> {
+/// Without its test indicator, if it has one.
+pub(super) fn load(path: &str) -> Option<Vec<u8>> {
     let root = std::env::var_os("PORTCULLIS_TEST_DATA").map(PathBuf::from);
     let bytes = root.and_then(|root| std::fs::read(root.join(path)).ok());
     if bytes.is_none() {
         Missing::OutsideData.skip(path);
     }
-    bytes
+    bytes.map(|bytes| match is_test(&bytes) {
+        true => String::from_utf8(bytes)
+            .unwrap()
+            .replacen("++++++1'", "'", 1)
+            .into_bytes(),
+        false => bytes,
+    })
 }
 
 #[test]

@@ -48,7 +48,7 @@ fn a_vessel_report_of_an_unknown_kind_or_from_another_port_is_refused() {
     }
     let loaded = |ports: &str| at_rotterdam(COARRI, &format!("BGM+270+R+9'{VESSEL}{ports}EQD+CN+A1'"));
     let foreign = loaded("LOC+9+CNSHA'LOC+11+NLRTM'");
-    assert!(matches!(&foreign.skipped[0].reason, SkipReason::Invalid(why) if why.contains("CNSHA")));
+    assert_eq!(foreign.skipped[0].reason, SkipReason::Elsewhere("CNSHA".to_owned()));
     assert!(loaded("LOC+11+NLRTM'").items.is_empty());
     assert_eq!(loaded("LOC+9+NLRTM'LOC+11+CNSHA'").items.len(), 1);
 }

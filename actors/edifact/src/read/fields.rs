@@ -1,0 +1,124 @@
+//! What a field can hold: an identifier, a vessel, personal data, or the name of a code list.
+
+use portcullis_documents::unread::is_phrase;
+
+use super::cuscar::names_container;
+use super::parties::describes_goods;
+use super::segment::{Segment, Use, is_date, millionths};
+use crate::interchange::MessageType;
+
+/// Segments about a party.
+const OF_PARTY: [&str; 8] = ["NAD", "CTA", "COM", "FII", "PNA", "ADR", "NAT", "EMP"];
+/// References (code list 1153) of a party wherever they stand: tax, registration, account and passport numbers, and plates.
+const PARTY_REFERENCES: [&str; 9] = ["VA", "FC", "AHP", "GN", "XA", "ADE", "AIG", "ARJ", "ABZ"];
+/// References of the cargo, its voyage or its document, even after a party.
+const CARGO_REFERENCES: [&str; 10] = ["BM", "BH", "MB", "BN", "AAQ", "EQ", "HS", "VM", "VON", "ACW"];
+/// A control reference of up to so many digits is a counter. Bills of lading have nine or more.
+const COUNTER_DIGITS: usize = 8;
+/// The code of SMDG in list 3055.
+const SMDG: &str = "306";
+
+/// Follows the segments of a message to tell which may be about a person.
+#[derive(Debug, Default)]
+pub(super) struct PersonalSegments {
+    in_party: bool,
+}
+
+impl PersonalSegments {
+    pub(super) fn includes(&mut self, segment: &Segment<'_>, message_type: MessageType) -> bool {
+        let (tag, qualifier) = (segment.tag(), segment.peek(0, 0));
+        self.in_party = match tag {
+            "RFF" if matches!(qualifier, "BM" | "BH" | "MB") => false,
+            "RFF" | "DOC" | "DTM" => self.in_party,
+            _ => OF_PARTY.contains(&tag),
+        };
+        match tag {
+            "RFF" => PARTY_REFERENCES.contains(&qualifier) || (self.in_party && !CARGO_REFERENCES.contains(&qualifier)),
+            "FTX" => !describes_goods(segment),
+            "TDT" => !is_by_water(segment, message_type),
+            "PCI" => true,
+            _ => self.in_party,
+        }
+    }
+}
+
+/// By the mode (UN Recommendation 19), or else the stage. Stage 1 is inland transport.
+fn is_by_water(tdt: &Segment<'_>, message_type: MessageType) -> bool {
+    match (tdt.peek(2, 0).bytes().next(), tdt.peek(0, 0)) {
+        (Some(b'2' | b'3'), _) => false,
+        (Some(b'1' | b'8'), _) | (_, "20") => true,
+        (None, stage) => stage != "1" && message_type != MessageType::Codeco,
+        _ => false,
+    }
+}
+
+/// The numbers, call signs and names of vessels in a segment. They count as read.
+pub(super) fn vessels<'a>(segment: &'a Segment<'_>) -> impl Iterator<Item = &'a str> {
+    // Places, each with the length from which it is no mere code. BAPLIE 1.5 has the vessel in the fourth element.
+    let places: &[(usize, usize, usize)] = match (segment.tag(), segment.peek(0, 0)) {
+        _ if segment.personal => &[],
+        ("TDT", _) if segment.peek(7, 3).is_empty() => &[(7, 0, 1), (7, 2, 4), (7, 4, 4), (3, 0, 4), (3, 3, 1)],
+        ("TDT", _) => &[(7, 0, 1), (7, 3, 1)],
+        ("RFF", "VM" | "IMO") => &[(0, 1, 1)],
+        _ => &[],
+    };
+    places
+        .iter()
+        .filter(|(element, component, length)| segment.peek(*element, *component).len() >= *length)
+        .map(|(element, component, _)| segment.text(*element, *component, usize::MAX))
+}
+
+/// Whether a component may hold an identifier: it has a digit, and is not the valid date, number or code that belongs there.
+pub(super) fn may_identify(segment: &Segment<'_>, place: (usize, usize), text: &str, how: Use) -> bool {
+    if text.len() < 6 || !text.bytes().any(|byte| byte.is_ascii_digit()) {
+        return false;
+    }
+    let digits = |most: usize| text.len() <= most && text.bytes().all(|byte| byte.is_ascii_digit());
+    let is_commodity = || {
+        let code = text.replace(['.', ' '], "");
+        matches!(code.len(), 6 | 8 | 10) && code.bytes().all(|byte| byte.is_ascii_digit())
+    };
+    let is_expected = match (segment.tag(), segment.peek(0, 0), place) {
+        ("DTM", _, (0, 1)) => is_date(text, segment.peek(0, 2)),
+        ("UNB" | "UNG", _, (3, 0)) => is_date(text, ""),
+        ("MEA", _, (2, 1..=3))
+        | ("MOA" | "QTY" | "CNT", _, (0, 1))
+        | ("DIM" | "RNG", _, (1, 1..=3))
+        | ("TMP" | "GID" | "SGP", _, (1, 0)) => millionths(text.trim_start_matches(['-', '+'])).is_some(),
+        ("LOC", "147", (1, 0)) => digits(7),
+        ("CST", _, (1..=5, 0)) | ("RFF", "HS", (0, 1)) => is_commodity(),
+        ("PIA", _, (element, 0)) => segment.peek(element, 1) == "HS" && is_commodity(),
+        // Version codes, such as SMDG22.
+        ("UNH", _, (1, 4)) | ("UNG", _, (6, 2)) => text.len() == 6,
+        ("UNB" | "UNG", _, (4, 0)) | ("UNH", _, (0, 0)) | ("UNT" | "UNE" | "UNZ", _, (0 | 1, 0)) => {
+            digits(COUNTER_DIGITS)
+        }
+        ("CNI" | "GID", _, (0, 0)) => digits(6),
+        // Passwords must not be copied anywhere.
+        ("UNB", _, (5, 0)) | ("UNG", _, (7, 0)) => true,
+        // It was taken as the number of a container.
+        ("EQD", _, (1, 0)) | ("SGP", _, (0, 0)) | ("RFF", "AAQ" | "EQ", (0, 1)) => how == Use::Text,
+        ("FTX", "TRA", (3, 0)) => names_container(segment),
+        _ => false,
+    };
+    !is_expected
+}
+
+/// Whether the code in an element is from one of SMDG's lists.
+pub(super) fn is_smdg_code(segment: &Segment<'_>, element: usize) -> bool {
+    segment.peek(element, 2) == SMDG || matches!(segment.peek(element, 1), "LINES" | "TERMINALS")
+}
+
+/// Whether a component names a code list (data element 1131), which stands between a code and its agency, or is a code of SMDG.
+pub(super) fn is_code_word(segment: &Segment<'_>, (element, component): (usize, usize), text: &str) -> bool {
+    let holds_lines = matches!((segment.tag(), element), ("FTX", 3) | ("NAD", 2..) | ("PCI" | "CTA", 1));
+    let has_agency = || {
+        let agency = segment.peek(element, 2);
+        agency == "ZZZ" || (agency.len() <= 3 && agency.parse::<u16>().is_ok())
+    };
+    component <= 1
+        && (4..=17).contains(&text.len())
+        && !holds_lines
+        && (is_smdg_code(segment, element) || (component == 1 && has_agency()))
+        && !is_phrase(text)
+}

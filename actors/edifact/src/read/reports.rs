@@ -1,0 +1,126 @@
+//! CODECO and COARRI: which move they report, and whether it took place at this port.
+
+use super::equipment::Equipment;
+use super::header::Header;
+use super::ports::Ports;
+use super::segment::Segment;
+use crate::error::ReadError;
+use crate::interchange::{MessageType, SkipReason};
+
+/// What a CODECO or COARRI reports.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Report {
+    GateIn,
+    GateOut,
+    Discharge,
+    Loading,
+    StatusChange,
+}
+
+/// Where the LOC segments of one kind put a move. In doubt that is here, so the later variant prevails.
+#[derive(Debug, Default, Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Site {
+    #[default]
+    Unstated,
+    Elsewhere(String),
+    Here,
+}
+
+/// The places of a message or container that may be that of its move.
+#[derive(Debug, Default)]
+pub(super) struct Sites {
+    activity: Site,
+    loading: Site,
+    discharge: Site,
+}
+
+impl Sites {
+    /// Takes LOC, by code list 3227.
+    pub(super) fn take(&mut self, loc: &Segment<'_>, ports: Ports<'_>) {
+        let known = match loc.qualifier() {
+            "165" | "175" => &mut self.activity,
+            "9" => &mut self.loading,
+            "11" => &mut self.discharge,
+            _ => return,
+        };
+        // The code of a terminal may look like that of a port.
+        let is_terminal = matches!(
+            (loc.peek(1, 1), loc.peek(1, 2)),
+            ("TER" | "TERMINALS" | "72", _) | ("", "ZZZ")
+        );
+        let site = match loc.place() {
+            place if ports.is_here(&place) => Site::Here,
+            place if ports.is_elsewhere(&place) && !is_terminal => Site::Elsewhere(place),
+            _ => Site::Unstated,
+        };
+        *known = std::mem::take(known).max(site);
+    }
+}
+
+impl Report {
+    /// By the document name code (list 1001), and the codes that SMDG's guides use in its place.
+    pub(super) fn named(header: &Header<'_>) -> Option<Self> {
+        match (header.message.message_type, header.document_name.as_ref()?.1.as_str()) {
+            (MessageType::Codeco, "34" | "109") => Some(Self::GateIn),
+            (MessageType::Codeco, "36" | "111") => Some(Self::GateOut),
+            (MessageType::Codeco, "999") => Some(Self::StatusChange),
+            (MessageType::Coarri, "44" | "98" | "119") => Some(Self::Discharge),
+            (MessageType::Coarri, "46" | "122" | "270") => Some(Self::Loading),
+            _ => None,
+        }
+    }
+
+    /// None for a message that is no report, or retracts a move.
+    pub(super) fn of(header: &Header<'_>) -> Result<Option<Self>, ReadError> {
+        let code = header.document_name.as_ref().map_or("", |(_, code)| code);
+        let why = match (
+            header.message.message_type,
+            Self::named(header),
+            header.service.as_str(),
+        ) {
+            (_, report, _) if header.retracts() => return Ok(report.filter(|one| *one == Self::StatusChange)),
+            (MessageType::Codeco, None, _) => format!(
+                "a CODECO needs BGM with 34 or 109 (gate-in), 36 or 111 (gate-out) or 999 (change of status), not {code:?}"
+            ),
+            (MessageType::Coarri, None, _) => {
+                format!("a COARRI needs BGM with 44, 98 or 119 (discharge) or 46, 122 or 270 (loading), not {code:?}")
+            }
+            (_, Some(Self::Discharge), "L") | (_, Some(Self::Loading), "D") => {
+                format!("BGM {code} and FTX+OSI disagree on whether the COARRI reports discharge or loading")
+            }
+            (_, report, _) => return Ok(report),
+        };
+        Err(header.ambiguous(why))
+    }
+
+    /// Whether a container made this move here. The most specific place decides.
+    pub(super) fn moved_here(self, equipment: &Equipment, header: &Header<'_>) -> Result<(), SkipReason> {
+        let is_bound_here = self == Self::Loading && header.ports.is_here(equipment.route.discharge());
+        let of_vessel = match self {
+            Self::StatusChange => return Err(SkipReason::NoMove),
+            Self::GateIn | Self::GateOut => None,
+            Self::Discharge => Some(&header.sites.discharge),
+            Self::Loading => Some(&header.sites.loading),
+        };
+        // The port of loading of a transhipment may be its first one.
+        let own = is_bound_here.then_some(&equipment.sites.loading);
+        let mut sites = [&equipment.sites.activity, &header.sites.activity]
+            .into_iter()
+            .chain(of_vessel)
+            .chain(own);
+        if let Some(Site::Elsewhere(port)) = sites.find(|site| **site != Site::Unstated) {
+            return Err(SkipReason::Elsewhere(port.clone()));
+        }
+        // By the equipment status (list 8249): remain on board, shifter, reloader; shortlanded.
+        match equipment.status.as_str() {
+            _ if is_bound_here => {
+                let why =
+                    "it is loaded for discharge at this port; correct LOC+11, or name the port of loading in LOC+9";
+                Err(SkipReason::Invalid(why.to_owned()))
+            }
+            "4" | "5" | "14" if of_vessel.is_some() => Err(SkipReason::Restow),
+            "7" if of_vessel.is_some() => Err(SkipReason::Shortlanded),
+            _ => Ok(()),
+        }
+    }
+}

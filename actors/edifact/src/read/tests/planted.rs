@@ -1,0 +1,176 @@
+//! An identifier at any place of a published file reaches screening.
+
+use portcullis_domain::routing::references_in;
+
+use super::accounting::has_unread;
+use super::published::load;
+use super::*;
+
+const FILES: [&str; 16] = [
+    "edifact/d00b_iftsta.edi",
+    "edifact/d04b_baplie.edi",
+    "edifact/d95b_coprar.edi",
+    "edifact-more/aperak_rejected.edi",
+    "edifact-more/baplie_smdg15.edi",
+    "edifact-more/baplie_smdg20.edi",
+    "edifact-more/baplie_smdg22.edi",
+    "edifact-more/codeco_d95b.edi",
+    "edifact-more/coprar_smdg16.edi",
+    "edifact-more/cuscar_d95b.edi",
+    "edifact-more/cuscar_d99a.edi",
+    "edifact-reports/baplie_smdg22_dangerous.edi",
+    "edifact-reports/coarri_itg13.edi",
+    "edifact-reports/codeco_smdg16.edi",
+    "edifact-reports/coparn_smdg20.edi",
+    "edifact-reports/vermas_smdg10.edi",
+];
+const BILL: &str = "EXL2600777";
+const IMO: &str = "9000003";
+
+/// A segment, with the message and the listing in it that it concerns; none for all.
+type Scoped = (String, Option<usize>, Option<usize>);
+
+/// The segments of a file with two containers in each message. The published manifests have one each.
+fn shortened(bytes: &[u8]) -> Vec<Scoped> {
+    let text = text::normalise(std::str::from_utf8(bytes).unwrap(), &mut Notes::default()).unwrap();
+    let trigger = if text.contains("+BAPLIE:") { "LOC+147" } else { "EQD" };
+    let (mut messages, mut listings, mut kept) = (0, 0_usize, Vec::new());
+    for segment in text.replace("?:", " ").split_terminator('\'') {
+        messages += usize::from(segment.starts_with("UNH"));
+        listings = if segment.starts_with("UN") {
+            0
+        } else {
+            listings + usize::from(segment.starts_with(trigger))
+        };
+        let message = (!matches!(&segment[..3], "UNB" | "UNZ")).then(|| messages - 1);
+        kept.extend((listings <= 2).then(|| (segment.to_owned(), message, listings.checked_sub(1))));
+    }
+    kept
+}
+
+fn is_screened(value: &str, message: &Message, item: &Item) -> bool {
+    let (manifest, routing) = (manifest(item), &manifest(item).routing);
+    let texts = manifest
+        .seals
+        .iter()
+        .chain(&routing.details.references)
+        .chain(&routing.details.vessels);
+    let mut keys = texts
+        .map(|text| text.as_str())
+        .chain(routing.bills.iter().map(|bill| bill.number.as_str()));
+    let asides = message
+        .asides
+        .iter()
+        .chain(&item.asides)
+        .map(|aside| aside.value.as_str());
+    let personal = item.action.parties().iter().map(parties::value_of).chain(asides);
+    keys.any(|key| key == value)
+        || personal.flat_map(references_in).any(|key| key == value)
+        || item.equipment.as_str() == value
+        || has_unread(&item.findings)
+        || has_unread(&message.findings)
+}
+
+/// The password, and the places where seven digits are a valid quantity, stowage cell or control reference.
+fn is_exempt(value: &str, segment: &str, place: (usize, usize)) -> bool {
+    match (&segment[..3], place) {
+        ("UNB", (6, 0)) => true,
+        ("LOC", (2, 0)) => value == IMO && segment.starts_with("LOC+147"),
+        ("UNB", (5, 0))
+        | ("UNH", (1, 0))
+        | ("UNT" | "UNZ", (1 | 2, 0))
+        | ("MEA", (3, 1..=3))
+        | ("CNT" | "QTY", (1, 1))
+        | ("DIM", (2, 1..=3))
+        | ("TMP" | "GID" | "SGP", (2, 0)) => value == IMO,
+        _ => false,
+    }
+}
+
+/// The segment with the value at each of its components, and at one more of each element and after the last.
+fn plantings(segment: &str, value: &str) -> Vec<String> {
+    let mut elements = Vec::from_iter(segment.split('+').map(|one| Vec::from_iter(one.split(':'))));
+    elements.push(Vec::new());
+    let places = (1..elements.len()).flat_map(|element| (0..=elements[element].len()).map(move |at| (element, at)));
+    let plant = |(element, component): (usize, usize)| {
+        let mut elements = elements.clone();
+        elements[element].push("");
+        elements[element][component] = value;
+        Vec::from_iter(elements.iter().map(|one| one.join(":"))).join("+")
+    };
+    places
+        .filter(|place| !is_exempt(value, segment, *place))
+        .map(plant)
+        .collect()
+}
+
+#[test]
+#[ignore = "slow: integrations"]
+fn an_identifier_planted_anywhere_in_a_published_file_is_screened_or_refused() {
+    let (mut checked, mut missed) = (0, Vec::new());
+    for path in FILES {
+        let Some(bytes) = load(path) else { return };
+        let segments = shortened(&bytes);
+        for (at, (segment, of_message, of_listing)) in segments.iter().enumerate() {
+            for (value, planted) in [BILL, IMO]
+                .into_iter()
+                .flat_map(|value| plantings(segment, value).into_iter().map(move |one| (value, one)))
+            {
+                let mut texts = Vec::from_iter(segments.iter().map(|(text, ..)| text.as_str()));
+                texts[at] = &planted;
+                let Ok(read) = try_read(texts.join("'") + "'") else {
+                    continue;
+                };
+                let messages = read
+                    .messages
+                    .iter()
+                    .enumerate()
+                    .filter(|(at, _)| of_message.is_none_or(|one| one == *at));
+                for (_, message) in messages {
+                    // It has become the number of other equipment.
+                    if message.skipped.iter().any(|one| one.written == value) {
+                        continue;
+                    }
+                    // Without its qualifier, a stowage cell is a place of the container before it.
+                    let is_displaced = segment.starts_with("LOC+147")
+                        && !planted.starts_with("LOC+147")
+                        && message.message_type == MessageType::Baplie;
+                    let own = of_listing.map(|at| at.saturating_sub(usize::from(is_displaced)));
+                    let is_own = |position: usize| own.is_none() || segments[position - 1].2 == own;
+                    // A container that is listed twice is one item.
+                    let is_only =
+                        message.items.len() + message.skipped.len() == 1 || message.message_type == MessageType::Cuscar;
+                    for item in message.items.iter().filter(|item| is_only || is_own(item.segment)) {
+                        checked += 1;
+                        missed.extend((!is_screened(value, message, item)).then(|| format!("{path}: {planted}")));
+                    }
+                }
+            }
+        }
+    }
+    assert_eq!(missed, [""; 0]);
+    assert!(checked > 5_000, "{checked}");
+}
+
+#[test]
+fn published_files_give_few_references_and_nothing_that_stops_a_container() {
+    for path in FILES {
+        let Some(bytes) = load(path) else { return };
+        let messages = match try_read(bytes) {
+            Err(ReadError::Unsupported { .. }) => continue,
+            read => read.unwrap().messages,
+        };
+        for message in messages {
+            assert!(message.refusal.is_none() && !has_unread(&message.findings), "{path}");
+            for item in &message.items {
+                let plan = manifest(item);
+                assert!(!has_unread(&item.findings), "{path}: {item:?}");
+                assert!(!plan.empty || plan.gross_mass_g.is_none(), "{path}: {item:?}");
+                assert!(
+                    plan.routing.details.references.len() <= 16 && item.asides.len() <= 2,
+                    "{path}: {item:?}"
+                );
+            }
+        }
+    }
+}
