@@ -46,6 +46,12 @@ enum Check {
     Reject(SyntaxFault, String),
 }
 
+/// What the cluster made of a file.
+enum Submitted {
+    Read(Box<v1::SubmitDocumentResponse>),
+    Refused(String),
+}
+
 /// What a pass over an inbox left for later.
 #[derive(Debug, Default, Clone, Copy)]
 pub(super) struct Left {
@@ -210,8 +216,8 @@ fn check(partner: &Partner, bytes: &[u8], may_grow: bool) -> Check {
         );
         return Check::Reject(SyntaxFault::OtherRecipient, reason);
     }
-    if interchange.envelope.is_some_and(|envelope| envelope.test) && !partner.test {
-        let reason = "UNB marks the interchange as a test; send it without the test indicator".to_owned();
+    if !partner.test && edifact::is_test(bytes) {
+        let reason = "the file is a test; send it without the test indicator in UNB and function 53 in BGM".to_owned();
         return Check::Reject(SyntaxFault::Test, reason);
     }
     Check::Submit
@@ -253,17 +259,16 @@ async fn take(
             gateway.report(&partner.name, &name, "incomplete", &detail, json!({}))?;
             return Ok(false);
         }
-        Check::Reject(fault, reason) => Answer::rejection(reference, fault, reason),
-        Check::Submit => match submit(gateway, partner, file, bytes).await {
-            Ok(response) => Answer::of(&response),
-            Err(failure) if failure.exit == Exit::Error && failure.field.as_deref() == Some("content") => {
-                Answer::rejection(reference, SyntaxFault::Unspecified, failure.what)
+        Check::Reject(fault, reason) => {
+            // The cluster refuses it too, and so customs learns of it.
+            if !edifact::is_test(bytes) {
+                submit(gateway, partner, file, &edifact::mark_rejected(bytes, &reason)).await?;
             }
-            Err(mut failure) => {
-                failure.what = format!("{} stays in the inbox: {}", file.path.display(), failure.what);
-                failure.next.retain(|next| !next.contains("--request-id"));
-                return Err(failure);
-            }
+            Answer::rejection(reference, fault, reason)
+        }
+        Check::Submit => match submit(gateway, partner, file, bytes).await? {
+            Submitted::Read(response) => Answer::of(&response),
+            Submitted::Refused(reason) => Answer::rejection(reference, SyntaxFault::Unspecified, reason),
         },
     };
     let reasons = answer.reasons();
@@ -279,12 +284,7 @@ async fn take(
     Ok(true)
 }
 
-async fn submit(
-    gateway: &Gateway<'_>,
-    partner: &Partner,
-    file: &Arrival,
-    bytes: &[u8],
-) -> Result<v1::SubmitDocumentResponse, Failure> {
+async fn submit(gateway: &Gateway<'_>, partner: &Partner, file: &Arrival, bytes: &[u8]) -> Result<Submitted, Failure> {
     let request = v1::SubmitDocumentRequest {
         context: Some(v1::RequestContext {
             source: partner.source.clone(),
@@ -296,7 +296,18 @@ async fn submit(
         ..Default::default()
     };
     let timeout = gateway.cluster.timeout() + Duration::from_secs(bytes.len() as u64 / BYTES_PER_SECOND);
-    Cluster::new(gateway.endpoints, timeout)?.ask(&request).await
+    let cluster = Cluster::new(gateway.endpoints, timeout)?;
+    match cluster.ask(&request).await {
+        Ok(response) => Ok(Submitted::Read(Box::new(response))),
+        Err(failure) if failure.exit == Exit::Error && failure.field.as_deref() == Some("content") => {
+            Ok(Submitted::Refused(failure.what))
+        }
+        Err(mut failure) => {
+            failure.what = format!("{} stays in the inbox: {}", file.path.display(), failure.what);
+            failure.next.retain(|next| !next.contains("--request-id"));
+            Err(failure)
+        }
+    }
 }
 
 /// Puts a file with `reasons` aside, and keeps one without if that is configured.
@@ -403,6 +414,14 @@ mod tests {
         assert!(matches!(
             check(&partner, test.as_bytes(), true),
             Check::Reject(SyntaxFault::Test, _)
+        ));
+        assert!(matches!(
+            check(&partner, FILE.replace("A+9", "A+53").as_bytes(), true),
+            Check::Reject(SyntaxFault::Test, _)
+        ));
+        assert!(matches!(
+            check(&partner, format!("{test}{FILE}").as_bytes(), true),
+            Check::Submit
         ));
         (partner.other_senders, partner.test) = (vec!["SOUTH".to_owned()], true);
         assert!(

@@ -62,6 +62,12 @@ pub async fn run(global: &GlobalOptions, output: &mut Output, command: &EdiComma
     let EdiCommand::Run { partners, once } = command;
     let stop = asked_to_stop();
     let settings = Settings::load(partners)?;
+    for partner in settings.partners.iter().filter(|partner| partner.test) {
+        remark(format!(
+            "Test messages of {} are checked and acknowledged, but not applied.",
+            partner.name
+        ));
+    }
     let _lock = lock(&settings.state_dir)?;
     let outboxes = settings
         .partners

@@ -57,6 +57,10 @@ pub(super) struct Follower {
     node: usize,
     /// The terminals for which the gateway may not confirm deliveries. Asking again would raise a security alarm.
     denied: BTreeSet<String>,
+    /// The containers with a radiation alarm.
+    alarmed: BTreeSet<String>,
+    /// Those whose alarm began or ended in the last round. The next one reads them again.
+    alarm_changed: BTreeSet<String>,
 }
 
 impl Follower {
@@ -88,7 +92,7 @@ impl Follower {
         }
         let (mut latest, mut failure) = (Latest::new(), None);
         let wanted = match named.filter(|named| named.len() <= READS_MAX) {
-            Some(named) => named,
+            Some(named) => &named | &self.alarm_changed,
             None => {
                 latest = open_inspections(cluster).await?;
                 let mut closed = BTreeSet::new();
@@ -105,11 +109,17 @@ impl Follower {
             Ok::<_, Failure>((container, found))
         });
         latest.extend(reads.buffer_unordered(CONCURRENT_READS).try_collect::<Vec<_>>().await?);
+        // After the inspections, so that no scan is seen without its alarm.
+        if has_grown || !latest.is_empty() {
+            let alarmed = radiation_alarms(cluster).await?;
+            self.alarm_changed = &alarmed ^ &self.alarmed;
+            self.alarmed = alarmed;
+        }
         // One partner's full disk does not keep holds from the others.
         let mut delivered = BTreeMap::new();
         for outbox in outboxes {
             let mut outbox = outbox.borrow_mut();
-            let sent = send(gateway, &mut outbox, &latest);
+            let sent = send(gateway, &mut outbox, &latest, &self.alarmed);
             // A partner that hears only of its own announcements does not stand for the terminal.
             if outbox.partner.statuses == Scope::Terminal {
                 *delivered.entry(outbox.partner.terminal.clone()).or_insert(true) &= sent.is_ok();
@@ -165,6 +175,17 @@ async fn inspection(cluster: &Cluster, target: Target) -> Result<Option<v1::Insp
         Err(failure) if failure.exit == Exit::NotFound => Ok(None),
         Err(failure) => Err(failure),
     }
+}
+
+/// The containers whose radiation alarm stands, shelved or not.
+async fn radiation_alarms(cluster: &Cluster) -> Result<BTreeSet<String>, Failure> {
+    let request = v1::ListAlarmsRequest {
+        consistency: v1::Consistency::Lease.into(),
+        with_shelved: true,
+    };
+    let alarms = cluster.ask(&request).await?.alarms;
+    let containers = alarms.iter().filter_map(|alarm| alarm.name.strip_prefix("radiation:"));
+    Ok(containers.map(str::to_owned).collect())
 }
 
 async fn open_inspections(cluster: &Cluster) -> Result<Latest, Failure> {
@@ -266,7 +287,11 @@ fn status_of(inspection: &v1::Inspection) -> Status {
 }
 
 /// The reports that a partner lacks, each with its new record; and the records to drop without a message.
-fn differences(outbox: &Outbox, latest: &Latest) -> (Vec<(StatusReport, Option<Sent>)>, Changes) {
+fn differences(
+    outbox: &Outbox,
+    latest: &Latest,
+    alarmed: &BTreeSet<String>,
+) -> (Vec<(StatusReport, Option<Sent>)>, Changes) {
     let partner = &outbox.partner;
     let (mut reports, mut unsent) = (Vec::new(), Changes::new());
     for (container, inspection) in latest {
@@ -292,7 +317,13 @@ fn differences(outbox: &Outbox, latest: &Latest) -> (Vec<(StatusReport, Option<S
             (None, Some(sent)) => (sent.inspection, Status::Withdrawn, false),
             (None, None) => continue,
         };
-        let code = partner.codes.code(status);
+        let mut code = partner.codes.code(status);
+        // Only an officer's release outranks a radiation alarm.
+        let is_ruled =
+            status == Status::Released && inspection.as_ref().is_some_and(|one| !one.adjudications.is_empty());
+        if alarmed.contains(container) && !is_ruled && code == partner.codes.code(Status::Released) {
+            code = partner.codes.code(Status::Review);
+        }
         let now = Sent {
             inspection: number,
             code: code.to_string(),
@@ -318,9 +349,14 @@ fn is_only_scanned(inspection: &v1::Inspection) -> bool {
     has(FindingCode::Unannounced) && (waits || has(FindingCode::EquipmentIdShape))
 }
 
-fn send(gateway: &Gateway<'_>, outbox: &mut Outbox, latest: &Latest) -> Result<(), Failure> {
+fn send(
+    gateway: &Gateway<'_>,
+    outbox: &mut Outbox,
+    latest: &Latest,
+    alarmed: &BTreeSet<String>,
+) -> Result<(), Failure> {
     outbox.recover()?;
-    let (reports, unsent) = differences(outbox, latest);
+    let (reports, unsent) = differences(outbox, latest, alarmed);
     if reports.is_empty() && unsent.is_empty() {
         return Ok(());
     }
@@ -374,7 +410,8 @@ mod tests {
         let mut outbox = started(base.path());
         outbox.partner.statuses = scope;
         let step = |state| {
-            let (reports, mut changes) = differences(&outbox, &Latest::from([(BOX.to_owned(), state)]));
+            let (reports, mut changes) =
+                differences(&outbox, &Latest::from([(BOX.to_owned(), state)]), &BTreeSet::new());
             changes.extend(reports.iter().map(|(_, sent)| (BOX.to_owned(), sent.clone())));
             outbox.send(Vec::new(), changes, None).unwrap();
             reports
@@ -448,6 +485,17 @@ mod tests {
             codes(Scope::Terminal, [Stage::Profiled, Stage::Held].map(scanned).to_vec()),
             ["", "7"]
         );
+    }
+
+    #[test]
+    fn an_observed_container_gets_no_release_while_its_radiation_alarm_stands() {
+        let base = tempfile::tempdir().unwrap();
+        let outbox = started(base.path());
+        let latest = Latest::from([(BOX.to_owned(), Some(at(1, Stage::Observed)))]);
+        for (alarmed, code) in [(BOX, "5"), ("MSKU1234565", "4")] {
+            let (reports, _) = differences(&outbox, &latest, &BTreeSet::from([alarmed.to_owned()]));
+            assert_eq!(reports[0].0.code.to_string(), code);
+        }
     }
 
     #[test]
