@@ -8,8 +8,8 @@ use bytes::Bytes;
 use flate2::read::MultiGzDecoder;
 use futures::TryStreamExt as _;
 use prost_reflect::{DynamicMessage, MessageDescriptor};
-use tonic::Status;
 use tonic::body::Body;
+use tonic::{Code, Status};
 
 use crate::blocking::{self, LARGE_BYTES};
 use crate::error::{Rejection, invalid};
@@ -65,7 +65,12 @@ impl Format {
         let gzip = match header(headers, encoding).as_str() {
             "" | "identity" => false,
             "gzip" => true,
-            _ => return unsupported("the only supported Content-Encoding is gzip"),
+            _ => {
+                // Connect asks for this code. The reason and the HTTP status are those of any unsupported format.
+                let refusal = Rejection::UnsupportedMediaType.because("the only supported Content-Encoding is gzip");
+                let details = Bytes::copy_from_slice(refusal.details());
+                return Err(Status::with_details(Code::Unimplemented, refusal.message(), details));
+            }
         };
         Ok(Self { content_type, gzip })
     }

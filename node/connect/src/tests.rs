@@ -193,7 +193,9 @@ async fn a_bad_request_is_refused_with_its_cause() {
         send(post(ANNOUNCE), body.to_vec()).await.refused(400, cause);
     }
     let with = |name, value| send(post(ENTRY).header(name, value), "{}");
-    with("content-encoding", "br").await.refused(415, "gzip");
+    let brotli = with("content-encoding", "br").await;
+    brotli.refused(415, "gzip");
+    assert_eq!(brotli.json()["code"], "unimplemented");
     with("content-encoding", "gzip").await.refused(400, "not valid gzip");
     with("connect-timeout-ms", "0").await.refused(400, "Timeout");
     with("grpc-timeout", "1n").await.refused(400, "Connect-Timeout-Ms");
