@@ -28,6 +28,8 @@ pub(super) enum Field {
     Vessel,
     /// A goods description.
     Goods,
+    /// A number anywhere in a document.
+    Mention,
 }
 
 impl Field {
@@ -53,6 +55,7 @@ impl Field {
             Self::Reference => "reference",
             Self::Vessel => "vessel",
             Self::Goods => "goods",
+            Self::Mention => "document",
         }
     }
 }
@@ -111,9 +114,13 @@ impl Declared {
             (Field::Goods, _) => false,
             // A call sign, or an IMO number in a list that does not label its numbers.
             (Field::Vessel, kind) => matches!(kind, IdentifierKind::Imo | IdentifierKind::Other),
-            (Field::Party(PartyRole::Carrier), IdentifierKind::Imo) => true,
-            (Field::Party(_), IdentifierKind::Imo | IdentifierKind::Passport) => !is_short(OFFICIAL_DIGITS),
-            (Field::Party(_), _) => general || !is_short(if is_local { LOCAL_DIGITS } else { OFFICIAL_DIGITS }),
+            (Field::Party(PartyRole::Carrier) | Field::Mention, IdentifierKind::Imo) => true,
+            (Field::Party(_) | Field::Mention, IdentifierKind::Imo | IdentifierKind::Passport) => {
+                !is_short(OFFICIAL_DIGITS)
+            }
+            (Field::Party(_) | Field::Mention, _) => {
+                general || !is_short(if is_local { LOCAL_DIGITS } else { OFFICIAL_DIGITS })
+            }
         }
     }
 }
@@ -340,6 +347,9 @@ mod tests {
             (local, consignee, "IMO 9000003", 1),
             (local, Field::Vessel, "9000003", 1),
             (local, Field::Vessel, "5011", 0),
+            (local, Field::Mention, "9000003", 1),
+            (official, Field::Mention, "7700123456", 1),
+            (official, Field::Mention, "12345678", 0),
         ] {
             assert_eq!(keys(csv, field, value).len(), hits, "{value}");
         }

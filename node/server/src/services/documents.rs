@@ -3,9 +3,11 @@
 mod apply;
 mod asides;
 mod foreign;
+mod interchange;
 mod list;
 mod omitted;
 mod read;
+mod refusals;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
@@ -26,6 +28,7 @@ use tokio::time::{Instant, timeout_at};
 use tonic::{Request, Response, Status};
 
 use self::apply::Attempt;
+use self::refusals::Refusals;
 use super::{Asked, Core, Gateway, Viewed};
 use crate::personal::{Lookup, not_applied};
 use crate::selector::Lists;
@@ -192,10 +195,20 @@ async fn read_and_apply(
     let port = read::Port {
         locodes: &core.config.cluster.locodes,
         now: core.port_time.now(),
+        time_zone: jiff::tz::TimeZone::get(&core.config.time_zone).unwrap_or(jiff::tz::TimeZone::UTC),
         cluster_version: core.consensus.peek(Ledger::version),
     };
     let document = block_in_place(|| read::read(submission, &port));
-    let mut document = document.map_err(|invalid| status::invalid(&invalid))?;
+    let mut document = match document {
+        Ok(document) => document,
+        Err(invalid) => {
+            // A wrong option is the caller's to correct, and says nothing about the containers.
+            if invalid.field == "content" {
+                Box::pin(report_unreadable(core, asked, submission, original)).await?;
+            }
+            return Err(status::invalid(&invalid));
+        }
+    };
     Box::pin(asides::screen(core, lists, &mut document)).await?;
     let names = block_in_place(|| Record::document_names(&original, document.names.iter().map(String::as_str)));
     let begun = core.write(begin, asked).await?;
@@ -209,6 +222,7 @@ async fn read_and_apply(
         begun: begun.number,
         original: Arc::clone(&original),
         names: names.map(Arc::new),
+        is_readable: true,
         stored: false,
     };
     attempt.apply(&mut document.messages).await?;
@@ -227,4 +241,15 @@ async fn read_and_apply(
     add_findings(&mut response.findings, &document.findings);
     finish(&mut response);
     Ok(response)
+}
+
+async fn report_unreadable(core: &Core, asked: &Asked, submission: &Submission, original: Arc<Record>) -> Result<(), Status> {
+    let refusals = block_in_place(|| Refusals::of_unreadable(submission));
+    if refusals.items.is_empty() {
+        return Ok(());
+    }
+    let viewed = core.view(pb::Consistency::Lease.into(), asked).await;
+    let view = viewed.map_err(not_applied)?.view;
+    let mut attempt = Attempt { core, asked, submission, ledger: &view.ledger, begun: view.ledger.number(), original, names: None, is_readable: false, stored: false };
+    attempt.report_refusals(refusals, false).await
 }

@@ -11,6 +11,7 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{CommandNo, Digest, InspectionNo, RequestId};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::Outcome;
+use portcullis_domain::version::Rule;
 use portcullis_personal::Record;
 use portcullis_proto::v1 as pb;
 use portcullis_wire::context::Context;
@@ -21,6 +22,7 @@ use tonic::Status;
 
 use super::omitted::cancel_omitted;
 use super::read::{Item, Message};
+use super::refusals::Refusals;
 use crate::actor_ports::unstamped;
 use crate::services::{Asked, Core, failed_write};
 
@@ -37,6 +39,8 @@ pub(super) struct Attempt<'a> {
     pub(super) begun: CommandNo,
     pub(super) original: Arc<Record>,
     pub(super) names: Option<Arc<Record>>,
+    /// Otherwise the original is not stored, because an erasure could not find the names in it.
+    pub(super) is_readable: bool,
     /// The records are on a quorum.
     pub(super) stored: bool,
 }
@@ -75,6 +79,45 @@ impl Attempt<'_> {
                 steps.push((self.id(&format!("{number} {} {nth}", item.result.equipment_id))?, item));
             }
         }
+        self.apply_steps(steps, ended).await?;
+        self.report_refusals(Refusals::among(self.submission, messages), ended)
+            .await?;
+        match ended {
+            true => Ok(()),
+            false => self.write(end, DocumentCommand::End).await,
+        }
+    }
+
+    /// Raises the alarm about a refused document, and keeps what it says with the visits that it names.
+    pub(super) async fn report_refusals(&mut self, mut refusals: Refusals, ended: bool) -> Result<(), Status> {
+        let is_recorded = self.ledger.holds(Rule::ReportsAreReconciled) && !self.submission.simulated;
+        let Some(what) = refusals.summary().filter(|_| is_recorded) else {
+            return Ok(());
+        };
+        let id = self.id(&format!("refused {what}"))?;
+        if self.ledger.document_outcome(&id).is_none() {
+            let (terminal, document) = (self.submission.terminal.clone(), self.original.id());
+            self.write(
+                id,
+                DocumentCommand::Refuse {
+                    terminal,
+                    document,
+                    what,
+                },
+            )
+            .await?;
+        }
+        let mut steps = Vec::new();
+        for (number, item) in refusals.items.iter_mut().enumerate() {
+            steps.push((
+                self.id(&format!("refused {number} {}", item.result.equipment_id))?,
+                item,
+            ));
+        }
+        self.apply_steps(steps, ended).await
+    }
+
+    async fn apply_steps(&mut self, mut steps: Vec<Step<'_>>, ended: bool) -> Result<(), Status> {
         let total = steps.len();
         for (number, batch) in steps.chunks_mut(BATCH).enumerate() {
             let within = 3 * self.asked.within;
@@ -89,10 +132,7 @@ impl Attempt<'_> {
                 "{done} of {total} containers are applied so far ({why})"
             )));
         }
-        match ended {
-            true => Ok(()),
-            false => self.write(end, DocumentCommand::End).await,
-        }
+        Ok(())
     }
 
     /// Refuses a cancellation that finds no container. A marker tells a retry that the first attempt found some.
@@ -115,6 +155,9 @@ impl Attempt<'_> {
         for (id, item) in batch.iter_mut() {
             let declares = matches!(item.command, Some(DocumentCommand::Declare { .. }));
             item.proposed = true;
+            if let Some(DocumentCommand::Declare { announcement, .. }) = &item.command {
+                item.content = Some(announcement.manifest.clone());
+            }
             if let Some(outcome) = self.ledger.document_outcome(id) {
                 record_step(&mut item.result, &outcome, self.begun, declares);
                 self.note_ignored_options(&mut item.result);
@@ -149,7 +192,7 @@ impl Attempt<'_> {
         let applied: Vec<_> = applied
             .filter(|result| result.applied.is_some() && result.refusal.is_none())
             .collect();
-        if applied.is_empty() || (ended && !fresh) {
+        if applied.is_empty() || !self.is_readable || (ended && !fresh) {
             return Ok(());
         }
         let concerned = |result: &pb::ContainerResult| {
@@ -193,7 +236,7 @@ impl Attempt<'_> {
     }
 
     async fn store(&mut self) -> Result<(), Status> {
-        if !self.stored {
+        if !self.stored && self.is_readable {
             let records = [Arc::clone(&self.original)].into_iter().chain(self.names.clone());
             self.core.personal.store(records.collect()).await?;
             self.stored = true;

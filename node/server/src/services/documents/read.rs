@@ -3,24 +3,16 @@
 use portcullis_detectors::container_list::may_be_list;
 use portcullis_detectors::declaration::{self, DeclarationError, DeclaredContainer};
 use portcullis_domain::command::{DocumentCommand, Revision};
-use portcullis_domain::document::MessageReference;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Timestamp;
-use portcullis_domain::manifest::{Announcement, FINDINGS_MAX, Manifest, PartyDetails};
-use portcullis_domain::visit::Collector;
-use portcullis_edifact::{self as edifact, Action, Aside, Function, ReadOptions, SkipReason};
+use portcullis_domain::manifest::{Announcement, FINDINGS_MAX, PartyDetails};
+use portcullis_domain::packed::PackedManifest;
+use portcullis_edifact::{self as edifact, Aside};
 use portcullis_proto::v1 as pb;
-use portcullis_proto::v1::ContainerOutcome::{Refused, Skipped};
 use portcullis_wire::InvalidField;
 use portcullis_wire::document::{CONTAINERS_MAX, Submission, add_findings, decline};
 
-/// A local time without an offset is at most this far behind UTC.
-const BEHIND_UTC_MAX_MS: u64 = 12 * 3600 * 1000;
-/// An arrival that is further ahead is taken for a mistake.
-const ARRIVAL_DAYS_MAX: u64 = 90;
-/// Nodes of earlier versions know neither arrivals nor collectors.
-const VISITS_VERSION: u32 = 4;
 /// So many findings about a file and its message are copied to each of its inspections, those about unread text first.
 const SHARED_FINDINGS_MAX: usize = 5;
 /// Leaves room for the mark of an exercise, for the finding about asides, and for two findings of the ledger, which drops the last to make room.
@@ -30,6 +22,8 @@ const OWN_FINDINGS_MAX: usize = FINDINGS_MAX - 4;
 pub(super) struct Port<'a> {
     pub(super) locodes: &'a [String],
     pub(super) now: Timestamp,
+    /// That of times without an offset.
+    pub(super) time_zone: jiff::tz::TimeZone,
     pub(super) cluster_version: u32,
 }
 
@@ -59,6 +53,8 @@ pub(super) struct Item {
     pub(super) listed: bool,
     /// It had a command, so its result comes from the cluster.
     pub(super) proposed: bool,
+    /// What its command declared or reported, to be kept if that is refused.
+    pub(super) content: Option<PackedManifest>,
     pub(super) asides: Vec<Aside>,
 }
 
@@ -81,6 +77,7 @@ impl Item {
             command,
             listed: true,
             proposed: false,
+            content: None,
             asides: Vec::new(),
         }
     }
@@ -103,6 +100,7 @@ impl Item {
             command: None,
             listed: true,
             proposed: false,
+            content: None,
             asides: Vec::new(),
         }
     }
@@ -121,7 +119,7 @@ pub(super) fn read(submission: &Submission, port: &Port<'_>) -> Result<Document,
         return Err(InvalidField::new("column_mapping", why));
     }
     let mut document = if is_interchange {
-        interchange(submission, port)?
+        super::interchange::read(submission, port)?
     } else if is_list {
         super::list::list(submission)?
     } else {
@@ -169,7 +167,7 @@ pub(super) fn read(submission: &Submission, port: &Port<'_>) -> Result<Document,
 }
 
 /// The findings that are copied to each container.
-fn foremost(shared: &[Finding]) -> impl Iterator<Item = Finding> {
+pub(super) fn foremost(shared: &[Finding]) -> impl Iterator<Item = Finding> {
     let of = |unread: bool| {
         shared
             .iter()
@@ -273,214 +271,6 @@ fn wco(submission: &Submission) -> Result<Document, InvalidField> {
         messages: only_message("DECLARATION", number, function, items.collect()),
         names,
     })
-}
-
-fn interchange(submission: &Submission, port: &Port<'_>) -> Result<Document, InvalidField> {
-    let ports = port.locodes.iter().filter_map(|code| code.parse().ok()).collect();
-    let read = edifact::read(&submission.content, &ReadOptions { ports }, rand::random).map_err(unreadable)?;
-    let messages = read
-        .messages
-        .into_iter()
-        .map(|one| message(submission, port, one, &read.findings));
-    Ok(Document {
-        format: pb::DocumentFormat::Edifact,
-        messages: messages.collect(),
-        findings: read.findings,
-        names: read.names.into_iter().collect(),
-    })
-}
-
-/// The ready time that a vessel's arrival gives; none if that has passed. A time without an offset is read as UTC.
-fn ready_time(
-    arrival: edifact::DateTime,
-    due_at: Option<Timestamp>,
-    now: Timestamp,
-) -> Result<Option<Timestamp>, Finding> {
-    let at = Timestamp(arrival.utc_ms().unwrap_or(arrival.local_ms));
-    let why = if at <= now {
-        return Ok(None);
-    } else if at > now.plus_millis(ARRIVAL_DAYS_MAX * 24 * 3600 * 1000) {
-        format!("more than {ARRIVAL_DAYS_MAX} days ahead")
-    } else if due_at.is_some_and(|due_at| due_at < at) {
-        "after the due time".to_owned()
-    } else {
-        return Ok(Some(at));
-    };
-    let detail = format!("the vessel's arrival is {why} and was ignored; its containers can be called up at once");
-    Err(Finding::new(FindingCode::ElementUnused, "DTM", detail))
-}
-
-fn message(submission: &Submission, port: &Port<'_>, mut message: edifact::Message, of_file: &[Finding]) -> Message {
-    let arrival = message.items.iter().find_map(|item| item.arrival);
-    let arrival = arrival.filter(|_| submission.ready_at.is_none());
-    let arrives_at = arrival
-        .map_or(Ok(None), |arrival| ready_time(arrival, submission.due_at, port.now))
-        .unwrap_or_else(|finding| {
-            message.findings.insert(0, finding);
-            None
-        });
-    let kind = message.message_type.as_str();
-    let issuer = match message.sender.as_str() {
-        "" => format!("source {} {kind}", submission.context.source),
-        sender => format!("{} {kind}", sender.to_uppercase()),
-    };
-    let reference = |numbers: &[&str]| MessageReference::write(numbers, &issuer, message.voyage.as_deref());
-    let (earlier, own) = (
-        reference(&[message.subject()]),
-        reference(&[message.subject(), &message.document_number]),
-    );
-    let (function, revision) = match message.function {
-        Function::Original => (pb::MessageFunction::Original, Revision::Original),
-        Function::Replace => (pb::MessageFunction::Replacement, Revision::Replacement),
-        Function::Change | Function::Delete => (pb::MessageFunction::Change, Revision::Replacement),
-        Function::Add => (pb::MessageFunction::Change, Revision::Addition),
-        Function::Cancel => (pb::MessageFunction::Cancellation, Revision::Replacement),
-    };
-    // An original that cites another document does not become a version of it.
-    let own = if revision == Revision::Original {
-        reference(&[&message.document_number])
-    } else {
-        own
-    };
-    let irrevocable = match message.message_type {
-        edifact::MessageType::Codeco => Some(
-            "a recorded gate move cannot be cancelled; announce a container again that has not left, or withdraw one that has not come",
-        ),
-        edifact::MessageType::Coarri => Some(
-            "a COARRI cannot be cancelled; announce a container again that was not loaded, or withdraw one that was not \
-             discharged",
-        ),
-        _ => None,
-    };
-    let vessel = format!("vessel {}", message.voyage.as_deref().unwrap_or("(not named)"));
-    let shared = Vec::from_iter(foremost(&[&message.findings[..], of_file].concat()));
-    let has_visits = port.cluster_version >= VISITS_VERSION;
-    let item = |item: edifact::Item| {
-        let edifact::Item {
-            segment,
-            equipment,
-            action,
-            arrival,
-            findings,
-            asides,
-        } = item;
-        let with = |command| Item::new(&equipment, segment as u64, &findings, Some(command));
-        let declined = |outcome, reason, why: &str| {
-            Item::declined(equipment.to_string(), segment as u64, outcome, reason, why.to_owned())
-        };
-        let exit = |gate: String, moved: edifact::GateMove| {
-            let (equipment, empty, collector) = (equipment.clone(), moved.empty, moved.collector);
-            let latest = moved
-                .at
-                .map(|at| Timestamp(at.utc_ms().unwrap_or(at.local_ms + BEHIND_UTC_MAX_MS)));
-            let names_collector = collector != Collector::default();
-            if names_collector && has_visits {
-                return with(DocumentCommand::GateOut {
-                    equipment,
-                    gate,
-                    empty,
-                    latest,
-                    collector,
-                });
-            }
-            let mut item = with(DocumentCommand::Exit {
-                equipment,
-                gate,
-                empty,
-                latest,
-            });
-            if names_collector {
-                let detail = format!(
-                    "haulier, plate, driver and identity check were neither stored nor screened; they need cluster version {VISITS_VERSION}"
-                );
-                add_findings(
-                    &mut item.result.findings,
-                    &[Finding::new(FindingCode::ElementUnused, "collector", detail)],
-                );
-            }
-            item
-        };
-        let announce = |manifest| {
-            let container = DeclaredContainer {
-                equipment: equipment.clone(),
-                manifest: with_reference(manifest, &own),
-                findings: findings.clone(),
-            };
-            let mut item = declare(submission, container, segment as u64, &shared, revision);
-            item.asides.clone_from(&asides);
-            if let Some(DocumentCommand::Declare { announcement, .. }) = &mut item.command {
-                announcement.ready_at = announcement.ready_at.or(arrival.and(arrives_at));
-            }
-            item
-        };
-        match action {
-            Action::Discharged(_) if !has_visits => {
-                let why = format!("a discharge report needs cluster version {VISITS_VERSION}; finish the upgrade");
-                declined(Refused, "VERSION_NOT_ACTIVE", &why)
-            }
-            Action::Declare(manifest) | Action::Plan(manifest) | Action::Discharged(manifest) => announce(manifest),
-            Action::GateIn(edifact::GateMove { plan: Some(plan), .. }) if has_visits => announce(*plan),
-            Action::GateIn(_) => declined(
-                Skipped,
-                "GATE_IN",
-                &format!("gate-ins are recorded from cluster version {VISITS_VERSION} on"),
-            ),
-            Action::GateOut(moved) => exit(submission.terminal.to_string(), moved),
-            Action::Loaded(moved) => exit(vessel.clone(), moved),
-            Action::Cancel => match irrevocable {
-                Some(why) => declined(Refused, "WRONG_STAGE", why),
-                None => with(DocumentCommand::Cancel {
-                    equipment: equipment.clone(),
-                    reference: earlier.as_str().into(),
-                }),
-            },
-        }
-    };
-    let skipped = message.skipped.into_iter().map(|one| {
-        let (outcome, reason) = match one.reason {
-            SkipReason::OtherPort(_) => (Skipped, "OTHER_PORT"),
-            SkipReason::NotAContainer(_) => (Skipped, "NOT_A_CONTAINER"),
-            SkipReason::Restow => (Skipped, "RESTOW"),
-            SkipReason::Shortlanded => (Skipped, "SHORTLANDED"),
-            SkipReason::Invalid(_) => (Refused, "INVALID_ARGUMENT"),
-        };
-        let is_checked = one.reason == SkipReason::Restow && has_visits && !submission.simulated;
-        let restowed = EquipmentId::new(&one.written).ok().filter(|_| is_checked);
-        Item {
-            command: restowed.map(DocumentCommand::Restow),
-            ..Item::declined(one.written, one.segment as u64, outcome, reason, one.reason.to_string())
-        }
-    });
-    let mut items: Vec<Item> = message.items.into_iter().map(item).chain(skipped).collect();
-    items.sort_by_key(|item| item.result.position);
-    let mut header = pb::DocumentMessage {
-        r#type: kind.to_owned(),
-        message_reference: message.reference,
-        document_number: message.document_number,
-        function: function.into(),
-        ..pb::DocumentMessage::default()
-    };
-    add_findings(&mut header.findings, &message.findings);
-    if items.is_empty() && matches!(message.function, Function::Cancel | Function::Delete) {
-        header.refusal = irrevocable.map(|why| pb::DocumentRefusal {
-            reason: "WRONG_STAGE".to_owned(),
-            detail: why.to_owned(),
-        });
-    }
-    let whole = matches!(message.function, Function::Replace | Function::Cancel) && irrevocable.is_none();
-    Message {
-        header,
-        supersedes: whole.then_some(earlier),
-        asides: message.asides,
-        items,
-    }
-}
-
-fn with_reference(mut manifest: Manifest, reference: &str) -> Manifest {
-    if let Some(document) = &mut manifest.document {
-        document.reference = Some(reference.into());
-    }
-    manifest
 }
 
 #[cfg(test)]
