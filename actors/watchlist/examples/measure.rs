@@ -3,7 +3,9 @@
 //! - `measure names QUERIES LIST...` checks each line of QUERIES against the lists. It prints the hits on standard output,
 //!   and hit rates and timings on standard error.
 //! - `measure goods QUERIES LIST...` does the same for goods descriptions.
+//! - `measure verify QUERIES LIST...` also compares a sample of the names with an exhaustive search.
 //! - `measure recall LIST` declares the primary name of each entry in several ways, and counts how often that entry is a hit.
+//! - `measure curve QUERIES LIST...` gives the hit rate and the recall by threshold, like `portcullis evaluate names --list`.
 //! - `measure pairs FILE` scores labelled pairs: all of them, and each half of the split by row hash.
 
 #![allow(clippy::print_stdout, reason = "a command-line tool")]
@@ -12,7 +14,7 @@ use std::error::Error;
 use std::time::Instant;
 
 use portcullis_watchlist::{
-    DEFAULT_THRESHOLD, Index, evaluate_pairs, memory_to_index, memory_to_read, read_list, read_lists,
+    DEFAULT_THRESHOLD, Index, evaluate_pairs, memory_to_index, memory_to_read, read_list, read_lists, threshold_curve,
 };
 use sha2::{Digest as _, Sha256};
 
@@ -24,10 +26,14 @@ const COMPARISONS: usize = 1_000_000;
 fn main() -> Result<(), Box<dyn Error>> {
     match Vec::from_iter(std::env::args().skip(1)).as_slice() {
         [mode, file] if mode == "pairs" => pairs(file),
-        [mode, queries, lists @ ..] if mode == "names" && !lists.is_empty() => names(queries, lists, false),
-        [mode, queries, lists @ ..] if mode == "goods" && !lists.is_empty() => names(queries, lists, true),
+        [mode, queries, lists @ ..] if ["names", "goods", "verify"].contains(&mode.as_str()) && !lists.is_empty() => {
+            names(queries, lists, mode)
+        }
+        [mode, queries, lists @ ..] if mode == "curve" && !lists.is_empty() => curve(queries, lists),
         [mode, list] if mode == "recall" => recall(list),
-        _ => Err("usage: measure names|goods QUERIES LIST... | measure recall LIST | measure pairs FILE".into()),
+        _ => Err(
+            "usage: measure names|goods|verify|curve QUERIES LIST... | measure recall LIST | measure pairs FILE".into(),
+        ),
     }
 }
 
@@ -44,6 +50,17 @@ fn pairs(path: &str) -> Result<(), Box<dyn Error>> {
             .filter(|row| parities.contains(&(Sha256::digest(row)[0] & 1)));
         let part = Vec::from_iter(text.lines().take(1).chain(rows)).join("\n");
         println!("{title}: {:.3?}", evaluate_pairs(part.as_bytes(), DEFAULT_THRESHOLD));
+    }
+    Ok(())
+}
+
+fn curve(queries: &str, paths: &[String]) -> Result<(), Box<dyn Error>> {
+    let mut lists = Vec::new();
+    for path in paths {
+        lists.push(read_list(&read(path)?)?);
+    }
+    for point in threshold_curve(&Index::new(lists), &read(queries)?)? {
+        println!("{point:.3?}");
     }
     Ok(())
 }
@@ -95,7 +112,7 @@ fn memory() -> String {
     Vec::from_iter(lines.flat_map(str::split_whitespace)).join(" ")
 }
 
-fn names(queries: &str, paths: &[String], are_goods: bool) -> Result<(), Box<dyn Error>> {
+fn names(queries: &str, paths: &[String], mode: &str) -> Result<(), Box<dyn Error>> {
     let contents = paths.iter().map(|path| read(path)).collect::<Result<Vec<_>, _>>()?;
     let files = Vec::from_iter(
         paths
@@ -133,7 +150,7 @@ fn names(queries: &str, paths: &[String], are_goods: bool) -> Result<(), Box<dyn
     let (mut times, mut best_scores) = (Vec::new(), Vec::new());
     for query in &queries {
         let start = Instant::now();
-        let hits = match are_goods {
+        let hits = match mode == "goods" {
             true => index.check_prose(query, DEFAULT_THRESHOLD)?,
             false => index.check_name(query, DEFAULT_THRESHOLD)?,
         };
@@ -158,6 +175,9 @@ fn names(queries: &str, paths: &[String], are_goods: bool) -> Result<(), Box<dyn
             "threshold {threshold}: {count} queries with a hit ({:.2} %)",
             100.0 * count as f64 / times.len() as f64
         );
+    }
+    if mode != "verify" {
+        return Ok(());
     }
     let sample = Vec::from_iter(
         queries

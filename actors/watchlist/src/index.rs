@@ -1,18 +1,27 @@
 //! An in-memory index over watch lists.
 
+mod details;
 mod names;
 
+use std::cell::LazyCell;
 use std::cmp::Reverse;
 
 use serde::Serialize;
 
+use self::details::Details;
 use self::names::Names;
 use crate::error::QueryError;
-use crate::list::{Entry, IdentifierKind, MAX_NAME_CHARS, Watchlist, normalize_identifier};
+use crate::list::{Entry, Format, IdentifierKind, MAX_NAME_CHARS, Watchlist, normalize_identifier};
 use crate::matching::MATCHER_VERSION;
 use crate::matching::name::Name;
-use crate::matching::query::Query;
+use crate::matching::query::{Query, Support};
 use crate::matching::spelling::hash;
+use crate::read::cell_numbers::numbers;
+
+/// A local list with fewer entries has few chance matches, so they keep their scores.
+const LONG_LIST: usize = 1_000;
+/// A shorter number inside a text may be a postcode, a quantity or a tax office's code.
+const LEAST_IN_TEXT: usize = 10;
 
 /// The part of an entry that matched.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -124,13 +133,42 @@ impl Index {
         Ok(hits.collect())
     }
 
+    /// The entries with an identifier that stands inside a text, such as an address. It needs 10 characters, such as `IMO 9000003`.
+    pub fn check_identifiers_in(&self, text: &str) -> Vec<Hit<'_>> {
+        if self.identifiers.is_empty() || !text.contains(char::is_numeric) {
+            return Vec::new();
+        }
+        let words = text
+            .split(|c: char| !c.is_alphanumeric())
+            .filter(|word| word.contains(char::is_numeric));
+        let mut found = numbers(text);
+        found.extend(words.map(str::to_owned));
+        found.retain(|number| number.chars().filter(|c| c.is_alphanumeric()).count() >= LEAST_IN_TEXT);
+        found.sort_unstable();
+        found.dedup();
+        Vec::from_iter(
+            found
+                .iter()
+                .flat_map(|number| self.check_identifier(number).unwrap_or_default()),
+        )
+    }
+
     /// The entries with a name that scores at least `threshold` against the text or a part of it: one hit per entry, best first,
     /// ties in list order.
     ///
     /// # Errors
     /// The name is empty or too long.
     pub fn check_name(&self, name: &str, threshold: u8) -> Result<Vec<Hit<'_>>, QueryError> {
-        Ok(self.search(&parse_query(name)?, threshold))
+        self.check_party(name, &[], threshold)
+    }
+
+    /// The same, with the party's address, country code and numbers. A match that may be chance keeps its score if the entry has
+    /// one of these countries or numbers. They never lower a score.
+    ///
+    /// # Errors
+    /// The name is empty or too long.
+    pub fn check_party(&self, name: &str, details: &[&str], threshold: u8) -> Result<Vec<Hit<'_>>, QueryError> {
+        Ok(self.search(&parse_query(name)?, &[&[name], details].concat(), threshold))
     }
 
     /// The same for a text that is not expected to name anybody, such as a goods description. A name has to be complete and
@@ -139,15 +177,15 @@ impl Index {
     /// # Errors
     /// The text is empty or too long.
     pub fn check_prose(&self, text: &str, threshold: u8) -> Result<Vec<Hit<'_>>, QueryError> {
-        Ok(self.search(&parse_query(text)?.into_prose(), threshold))
+        Ok(self.search(&parse_query(text)?.into_prose(), &[text], threshold))
     }
 
-    fn search(&self, query: &Query, threshold: u8) -> Vec<Hit<'_>> {
+    fn search(&self, query: &Query, details: &[&str], threshold: u8) -> Vec<Hit<'_>> {
         let passages = query.passages.iter();
         let mut candidates = Vec::from_iter(passages.flat_map(|passage| self.names.candidates(passage, threshold)));
         candidates.sort_unstable();
         candidates.dedup();
-        self.score(query, candidates, threshold)
+        self.score(query, details, candidates, threshold)
     }
 
     /// Returns the same hits as [`Self::check_name`] by comparing with every name. Use it to verify the index.
@@ -155,15 +193,26 @@ impl Index {
     /// # Errors
     /// The name is empty or too long.
     pub fn check_name_exhaustively(&self, name: &str, threshold: u8) -> Result<Vec<Hit<'_>>, QueryError> {
-        Ok(self.score(&parse_query(name)?, (0..self.locations.len()).collect(), threshold))
+        Ok(self.score(
+            &parse_query(name)?,
+            &[name],
+            (0..self.locations.len()).collect(),
+            threshold,
+        ))
     }
 
-    fn score(&self, query: &Query, candidates: Vec<usize>, threshold: u8) -> Vec<Hit<'_>> {
+    fn score(&self, query: &Query, details: &[&str], candidates: Vec<usize>, threshold: u8) -> Vec<Hit<'_>> {
+        let details = LazyCell::new(|| Details::of(details.iter().copied()));
         let matches = candidates.into_iter().filter_map(|candidate| {
             let location = self.locations[candidate];
             let entry = self.entry(location);
             let listed = &entry.names[location.item as usize];
-            let found = query.best_match(&Name::parse(&listed.text), entry.kind, listed.weak, threshold)?;
+            let list = &self.lists[location.list as usize];
+            let support = || match list.format {
+                Format::PlainCsv | Format::PlainXlsx if list.entries.len() < LONG_LIST => Support::ShortList,
+                _ => details.shared_with(entry).map_or(Support::None, Support::Shared),
+            };
+            let found = query.best_match(&Name::parse(&listed.text), entry.kind, listed.weak, threshold, &support)?;
             Some((location, listed, found))
         });
         let mut matches = Vec::from_iter(matches);

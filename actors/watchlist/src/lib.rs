@@ -13,6 +13,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
+mod curve;
 mod error;
 mod evaluate;
 mod index;
@@ -21,6 +22,7 @@ mod matching;
 mod memory;
 mod read;
 
+pub use curve::{CurvePoint, threshold_curve};
 pub use error::{FileError, ListError, QueryError};
 pub use evaluate::{PairsReport, evaluate_pairs};
 pub use index::{Hit, Index, MatchedOn};
@@ -29,6 +31,6 @@ pub use list::{
     MAX_IMPORT_BYTES, MAX_NAME_CHARS, MAX_SHRINK_PERCENT, Shrinkage, Watchlist, normalize_identifier,
     suspicious_shrinkage,
 };
-pub use matching::{DEFAULT_THRESHOLD, MATCHER_VERSION, NameMatch, compare_names};
+pub use matching::{DEFAULT_THRESHOLD, MATCHER_VERSION, MAX_SCORE_IN_TEXT, NameMatch, compare_names};
 pub use memory::{memory_to_index, memory_to_read};
 pub use read::{read_list, read_lists, read_stored_lists};

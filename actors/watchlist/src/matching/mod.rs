@@ -5,22 +5,26 @@
 //! is not merely a shortened form. It also relies on [`bound`], which has to follow any change that lowers a cost.
 
 pub(crate) mod bound;
+mod chance;
 pub(crate) mod name;
 pub(crate) mod query;
+mod scripts;
 pub(crate) mod spelling;
 mod vocabulary;
 
 use serde::Serialize;
 
 use self::name::{MIN_PATTERN_LETTERS, Name, Role, Span, Word};
-use self::query::Query;
+use self::query::{Query, Support};
 use self::spelling::Signature;
 use crate::list::{EntryKind, MAX_NAME_CHARS};
 
 /// Increases whenever a change can alter a score. Record it with every hit.
-pub const MATCHER_VERSION: u32 = 2;
+pub const MATCHER_VERSION: u32 = 3;
 /// The lowest score that counts as a hit by default.
 pub const DEFAULT_THRESHOLD: u8 = 70;
+/// The highest score of a name in a text with nothing to set it off.
+pub const MAX_SCORE_IN_TEXT: u8 = 100 - query::INSIDE;
 
 /// The cost of listed words that the end of a field has cut off.
 const CUT_OFF: u32 = 10;
@@ -42,7 +46,7 @@ pub fn compare_names(query: &str, listed: &str, kind: EntryKind) -> Option<NameM
     if query.chars().count().max(listed.chars().count()) > MAX_NAME_CHARS {
         return None;
     }
-    Query::parse(query).best_match(&Name::parse(listed), kind, false, 1)
+    Query::parse(query).best_match(&Name::parse(listed), kind, false, 1, &|| Support::None)
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

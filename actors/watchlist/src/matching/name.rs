@@ -2,6 +2,7 @@
 
 use std::ops::Bound::{Included, Unbounded};
 
+use super::scripts::with_latin_forms;
 use super::spelling::{Signature, Sounds, hash, is_vowel};
 use super::vocabulary::{CONTACT_MARKERS, VOCABULARY};
 
@@ -65,6 +66,11 @@ impl Word {
         } else {
             1
         }
+    }
+
+    /// Whether few unrelated names have this word.
+    pub(super) fn is_rare(&self) -> bool {
+        self.role == Role::Distinctive && !VOCABULARY.is_common(&self.text)
     }
 
     /// Whether this word may stand for the other one.
@@ -238,7 +244,7 @@ pub(crate) fn range(start: usize, end: usize) -> u32 {
 pub(super) fn words(text: &str) -> (Vec<Word>, bool) {
     let length = text.chars().count();
     let cut = FIELD_WIDTHS.iter().any(|width| (width - 1..=*width).contains(&length));
-    let mut words = classify(&tokens(text), cut);
+    let mut words = classify(&tokens(&with_latin_forms(text)), cut);
     if let Some(last) = words.last_mut() {
         last.shortened |= cut;
     }
@@ -252,6 +258,26 @@ pub(crate) fn is_distinctive(text: &str) -> bool {
 
 pub(crate) fn ends_with_legal_form(text: &str) -> bool {
     words(text).0.last().is_some_and(Word::is_legal_form)
+}
+
+pub(crate) fn has_legal_form(text: &str) -> bool {
+    words(text).0.iter().any(Word::is_legal_form)
+}
+
+/// Whether a text is a legal form and nothing else.
+pub(crate) fn is_only_form(text: &str) -> bool {
+    let (words, _) = words(text);
+    !words.is_empty() && words.iter().all(Word::is_legal_form)
+}
+
+/// Whether a text has no rare word and no legal form.
+pub(crate) fn is_commonplace(text: &str) -> bool {
+    let (words, _) = words(text);
+    !words.iter().any(|word| word.is_rare() || word.is_legal_form())
+}
+
+pub(crate) fn is_business(text: &str) -> bool {
+    Name::parse(text).business_words() != 0
 }
 
 fn spans(words: &[Word]) -> Vec<Span> {

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use super::name::{self, MAX_WORDS, Name, Role, Word, range};
 use super::spelling::abbreviates;
-use super::{Comparison, NameMatch, compare, relate_spans, relate_words, shared_letters};
+use super::{Comparison, NameMatch, chance, compare, relate_spans, relate_words, shared_letters};
 use crate::list::EntryKind;
 
 /// The cost of a match with a part that punctuation or a phrase such as "c/o" sets off.
@@ -26,6 +26,15 @@ pub(crate) struct Query {
     pub(crate) passages: Vec<Passage>,
     /// The text is about something else than a party.
     is_prose: bool,
+}
+
+/// The grounds, besides the names, to take a match seriously that may be chance.
+pub(crate) enum Support {
+    None,
+    /// The list is too short for chance matches.
+    ShortList,
+    /// The party and the entry have this country or number in common.
+    Shared(String),
 }
 
 impl Query {
@@ -55,7 +64,14 @@ impl Query {
     }
 
     /// The best reading of the text as the listed name, if it scores at least `threshold`.
-    pub(crate) fn best_match(&self, listed: &Name, kind: EntryKind, weak: bool, threshold: u8) -> Option<NameMatch> {
+    pub(crate) fn best_match(
+        &self,
+        listed: &Name,
+        kind: EntryKind,
+        weak: bool,
+        threshold: u8,
+        support: &dyn Fn() -> Support,
+    ) -> Option<NameMatch> {
         // Ships are named after anything, including their cargo.
         if self.is_prose && matches!(kind, EntryKind::Vessel | EntryKind::Aircraft) {
             return None;
@@ -80,7 +96,7 @@ impl Query {
                 let Some(found) = compare(&part, listed, kind, weak) else {
                     continue;
                 };
-                let score = found.score.saturating_sub(cost);
+                let mut score = found.score.saturating_sub(cost);
                 let may_be_chance = cost == INSIDE || is_lone_contact(name, set);
                 if score < least || may_be_chance && !stands_out(&part, listed, &found) {
                     continue;
@@ -90,7 +106,23 @@ impl Query {
                     let words = Vec::from_iter(part.words.iter().map(|word| word.written())).join(" ");
                     reason = format!("\"{words}\" is part of a longer text (-{cost}); {reason}");
                 }
-                best = Some(NameMatch { score, reason });
+                let runs_on = set & 1 == 1
+                    && name
+                        .select(set << 1 & !set)
+                        .any(|next| !next.after_break && !next.marker);
+                if let Some(why) = chance::reason(&part, listed, kind, &found, cost == INSIDE || runs_on) {
+                    match support() {
+                        Support::None => {
+                            reason = format!("{reason}; {why} (-{})", chance::cost(score));
+                            score -= chance::cost(score);
+                        }
+                        Support::ShortList => {}
+                        Support::Shared(detail) => reason = format!("{reason}; same {detail}"),
+                    }
+                }
+                if score >= least {
+                    best = Some(NameMatch { score, reason });
+                }
             }
         }
         best

@@ -6,18 +6,20 @@ use std::sync::LazyLock;
 /// Legal forms without spaces or punctuation. Forms in one group are equivalent or commonly translate each other.
 const LEGAL_FORMS: [&str; 7] = [
     // Index 0: compatible with every other group.
-    "co company cie cia compagnie compania kompaniya fze fzco fzc fzllc dmcc pt tbk",
+    "co company cie cia compagnie compania kompaniya fze fzco fzc fzllc dmcc pt tbk gongsi congty sharikat sherkat",
     "ltd limited ltda limitada llc limitedliabilitycompany limitedliability gmbh mbh gesellschaftmitbeschrankterhaftung \
      gesellschaftmitbeschraenkterhaftung ooo tov too obshchestvosogranichennoyotvetstvennostyu \
      tovaristvozobmezhenoyuvidpovidalnistyu sarl societearesponsabilitelimitee srl sl sociedadlimitada sderl sderldecv \
      sociedadderesponsabilidadlimitada societaaresponsabilitalimitata bv beslotenvennootschap spzoo \
      spolkazograniczonaodpowiedzialnoscia sro doo kft oy aps pty pte pvt privatelimited proprietarylimited sdnbhd \
-     sendirianberhad wll ltdsti limitedsirketi eood ood sia uab eurl youxiangongsi",
+     sendirianberhad wll ltdsti limitedsirketi eood ood sia uab eurl youxiangongsi youxianzerengongsi yugenkaisha godokaisha \
+     tnhh trachnhiemhuuhan lda bvba sprl mchj osoo",
     "inc incorporated corp corporation plc publiclimitedcompany ag aktiengesellschaft sa societeanonyme sociedadanonima \
      sadecv sab sabdecv sas sal spa societaperazioni nv naamlozevennootschap se ab aktiebolag as asa oyj kk \
      kabushikikaisha bhd berhad anonimsirketi jsc ojsc cjsc pjsc jointstockcompany openjointstockcompany \
      closedjointstockcompany publicjointstockcompany ao oao zao pao aktsionernoeobshchestvo \
-     otkrytoeaktsionernoeobshchestvo zakrytoeaktsionernoeobshchestvo publichnoeaktsionernoeobshchestvo gufenyouxiangongsi",
+     otkrytoeaktsionernoeobshchestvo zakrytoeaktsionernoeobshchestvo publichnoeaktsionernoeobshchestvo gufenyouxiangongsi \
+     kabushikigaisha jusikhoesa chusikhoesa congtycophan ctcp",
     "lp llp limitedpartnership limitedliabilitypartnership kg kommanditgesellschaft ohg snc",
     "fgup gup fsue federalstateunitaryenterprise stateunitaryenterprise federalnoegosudarstvennoeunitarnoepredpriyatie",
     "ano autonomousnoncommercialorganization avtonomnayanekommercheskayaorganizatsiya ev",
@@ -57,6 +59,50 @@ const GENERIC: &str = "group holding international trading trade industry indust
     worldwide overseas branch europe asia america africa pacific east west north south usa uk china india japan korea \
     germany deutschland france italia russia iran schweiz canada australia singapore taiwan hk dubai";
 
+/// Everyday words and places that many unrelated companies have in their names, in the singular.
+const COMMON: &str = "\
+    access active advance aero aerospace agency agro air alliance alpha analytical apex apollo application applied arctic \
+    art atlantic atlas audio aurora auto automotive aviation best beta bio black blue bridge bright broadcast building \
+    cable carbon care cargo central century challenge champion city classic cloud code coast compass component computing \
+    concept connect contact continental core creative crown crystal delta destiny device dialog diamond direct discovery \
+    display distribution division dragon dream dynamic eagle earth eastern eco edge electro electron element elite \
+    embedded empire euro excel expert explorer express falcon fast fire first flow focus food force fortune forward \
+    foundation freedom freight frontier fusion future galaxy gamma gateway genesis gold golden grand great green harmony \
+    health heavy high home horizon ideal image imaging impact impulse infinity info innovation innovative insight instrumentation integral \
+    integrated integration intelligence intelligent interface internet jupiter key king laser leader legend level liberty \
+    life light lighting line link lion logic lotus lucky machine machinery magic marketing master material matrix \
+    measurement medical mega mercury meridian metal meter micro microelectronic microwave millennium mobile modern monitor \
+    monitoring motion motor mountain navigation neptune net next nexus nordic northern nova ocean office omega open optic \
+    optical optima orbit orient oriental orion paradise peak pearl phoenix photon physics pioneer planet platform plus \
+    point polar precision premier prime pro process processing production professional progress project protection pulse \
+    quality quantum radar radio rail rainbow real red region resource river robot robotic rock royal safe safety satellite \
+    saturn sea secure semiconductor sensor sigma signal silicon silver sirius sky skyline smart soft solar sound source \
+    southern space special spectrum speed spirit standard star steel step stone storage strategic stream summit sun \
+    sunrise super supply support synergy target team technical techno telecommunication television terminal test tiger \
+    time titan tool top total traffic trend triumph trust union unique unity universal valley vector vega venture venus \
+    vertex victory video vision vista visual water wave western white wind wireless works world zenith beijing chengdu \
+    dalian dongguan guangdong guangzhou hangzhou hong hongkong jiangsu kong nanjing ningbo qingdao shandong shanghai \
+    shenzhen suzhou tianjin wuhan xiamen zhejiang";
+
+/// Legal forms that seldom serve as translations of foreign ones, grouped by their law.
+const NATIONAL_FORMS: [&str; 15] = [
+    "gmbh mbh ag kg aktiengesellschaft gesellschaftmitbeschrankterhaftung gesellschaftmitbeschraenkterhaftung",
+    "srl spa societaperazioni societaaresponsabilitalimitata sociedadderesponsabilidadlimitada sderl sderldecv",
+    "sarl sas eurl societearesponsabilitelimitee",
+    "bv nv bvba beslotenvennootschap naamlozevennootschap",
+    "ab oy oyj aktiebolag",
+    "pty proprietarylimited",
+    "pte pvt privatelimited",
+    "spzoo spolkazograniczonaodpowiedzialnoscia",
+    "inc incorporated corp corporation",
+    "bhd berhad sdnbhd sendirianberhad",
+    "sl sociedadlimitada",
+    "aps",
+    "sro",
+    "doo",
+    "kft",
+];
+
 /// The first word of each group replaces the others.
 const SYNONYMS: &str = "international intl int,manufacturing mfg,trading trdg,shipping shpg,group grp gruppe groupe grupo gruppo,\
     holding holdings hldg hldgs,industry industries ind inds,enterprise enterprises ent,service services svc svcs,\
@@ -83,6 +129,7 @@ pub(super) struct Vocabulary {
     pub(super) markers: BTreeSet<&'static str>,
     pub(super) particles: HashSet<&'static str>,
     pub(super) generic: HashSet<&'static str>,
+    common: HashSet<&'static str>,
     pub(super) synonyms: HashMap<&'static str, &'static str>,
     pub(super) numbers: HashMap<&'static str, u32>,
 }
@@ -97,6 +144,7 @@ pub(super) static VOCABULARY: LazyLock<Vocabulary> = LazyLock::new(|| {
         markers: MARKERS.split_whitespace().collect(),
         particles: PARTICLES.split_whitespace().collect(),
         generic: GENERIC.split_whitespace().collect(),
+        common: COMMON.split_whitespace().collect(),
         synonyms: synonyms
             .flat_map(|(word, others)| others.split(' ').map(move |other| (other, word)))
             .collect(),
@@ -108,6 +156,20 @@ pub(super) static VOCABULARY: LazyLock<Vocabulary> = LazyLock::new(|| {
 });
 
 impl Vocabulary {
+    pub(super) fn is_common(&self, word: &str) -> bool {
+        self.common.contains(word)
+            || word
+                .strip_suffix('s')
+                .is_some_and(|singular| self.common.contains(singular))
+    }
+
+    /// The group of a legal form that belongs to one country's law.
+    pub(super) fn national_form(&self, form: &str) -> Option<usize> {
+        NATIONAL_FORMS
+            .iter()
+            .position(|forms| forms.split(' ').any(|other| other == form))
+    }
+
     /// The group of a legal form.
     pub(super) fn legal_form(&self, text: &str) -> Option<u8> {
         self.legal_forms.get(text).copied()

@@ -101,6 +101,8 @@ pub(super) fn read_csv(table: &Table<'_>) -> Result<Parsed, ListError> {
             .into_iter()
             .map(|column| row.get(column))
             .find(|id| !id.is_empty());
+        let is_nameless = parts.iter().chain([&name]).all(|at| row.get(*at).is_empty());
+        let id = id.or(is_nameless.then_some(""));
         let id = id.ok_or_else(|| row.error("Entity_LogicalId is missing; download the file again".to_owned()))?;
         published = published.or_else(|| iso_date(row.get(date), DateOrder::DayFirst));
         let position = *positions.entry(id.to_owned()).or_insert_with(|| {

@@ -1,5 +1,6 @@
 //! Extracts identifiers from the labelled and free-text fields of official lists.
 
+use super::cell_numbers::numbers;
 use crate::list::{Entry, IdentifierKind, is_imo_number, normalize_identifier};
 
 /// Shorter values, such as a branch number, would match unrelated identifiers.
@@ -46,18 +47,24 @@ pub(super) fn is_other_field(label: &str) -> bool {
     has_word(label, NOT_IDENTIFIERS)
 }
 
-/// Adds a published value. A description before it ("Libyan passport No. 123456") or in parentheses after it is dropped.
+/// Adds every number in a published field.
 pub(super) fn add(entry: &mut Entry, label: &str, value: &str) {
     let kind = match value.trim_start().starts_with("IMO") {
         true => IdentifierKind::Imo,
         false => kind_of(label).unwrap_or(IdentifierKind::Other),
     };
-    let value = value.split(" (").next().unwrap_or_default();
-    let is_description =
-        |word: &&str| word.contains(char::is_lowercase) && !word.contains(|c: char| c.is_ascii_digit());
-    let value = String::from_iter(value.split_whitespace().skip_while(is_description));
-    if normalize_identifier(&value).len() >= MIN_LENGTH {
-        entry.add_identifier(kind, &value);
+    // A field that is no list or sentence is also one code, such as "FN 100200 a". A call sign or a BIC may have no digit.
+    let is_description = |word: &str| word.contains(char::is_lowercase) && !word.contains(char::is_numeric);
+    let code = value.split(" (").next().unwrap_or_default().split_whitespace();
+    let code = Vec::from_iter(code.skip_while(|word| is_description(word)));
+    let is_list = code
+        .iter()
+        .any(|word| word.contains([':', ';']) || word.ends_with(',') || *word == "-");
+    let is_code = !is_list && code.iter().filter(|word| is_description(word)).count() <= 2;
+    for number in is_code.then(|| code.concat()).into_iter().chain(numbers(value)) {
+        if normalize_identifier(&number).len() >= MIN_LENGTH {
+            entry.add_identifier(kind, &number);
+        }
     }
 }
 

@@ -1,6 +1,7 @@
 //! Format detection and the checks that all readers share.
 
 mod cell_names;
+pub(crate) mod cell_numbers;
 mod eu;
 mod identifiers;
 mod ofac;
@@ -20,12 +21,12 @@ use portcullis_documents::xml::{Limits, Source};
 use portcullis_domain::text_file::{self, Marked, UnicodeForm};
 use sha2::{Digest as _, Sha256};
 
+use self::cell_names::{Commas, add_further_names};
 use self::table::Table;
 use self::unread::Unread;
 use crate::error::{FileError, ListError};
 use crate::list::{
-    Entry, Format, IdentifierKind, ListedName, MAX_ENTRIES, MAX_FILE_BYTES, MAX_NAME_CHARS, MAY_BE_TRUNCATED,
-    Watchlist, single_line,
+    Entry, Format, ListedName, MAX_ENTRIES, MAX_FILE_BYTES, MAX_NAME_CHARS, MAY_BE_TRUNCATED, Watchlist, single_line,
 };
 
 /// OFAC's `sdn.xml` of May 2024 has 21 MB and 579,000 elements.
@@ -62,17 +63,28 @@ impl Parsed {
         if let Some(column) = &self.unread.names {
             return Some(format!("{column} seems to hold names and would not be screened"));
         }
-        let mut identifiers = self.entries.iter().flat_map(|entry| &entry.identifiers);
-        if self.entries.iter().any(|entry| !entry.names.is_empty()) {
-            None
-        } else if !matches!(self.format, Format::PlainCsv | Format::PlainXlsx) {
-            Some("the file gives no names".to_owned())
-        } else if identifiers.all(|one| one.kind == IdentifierKind::Container) {
-            None
-        } else {
-            let column = self.unread.text.as_ref()?;
-            Some(format!("the file gives no names, and {column} is not read"))
+        if let Some(column) = &self.unread.instead_of_names {
+            return Some(format!("the table gives no primary names, and {column} is not read"));
         }
+        let is_nameless = !self.is_local() && self.entries.iter().all(|entry| entry.names.is_empty());
+        is_nameless.then(|| "the file gives no names".to_owned())
+    }
+
+    fn is_local(&self) -> bool {
+        matches!(self.format, Format::PlainCsv | Format::PlainXlsx)
+    }
+
+    /// Removes the entries that nothing could match, and returns a warning about them. They must not keep new listings out.
+    fn skip_blank_entries(&mut self) -> Option<String> {
+        let is_blank = |entry: &Entry| entry.names.is_empty() && entry.identifiers.is_empty();
+        let (first, before) = (self.entries.iter().position(is_blank)?, self.entries.len());
+        let id = quoted(&self.entries[first].id);
+        self.entries.retain(|entry| !is_blank(entry));
+        Some(format!(
+            "entries skipped for having no name and no identifier: {}; the first is number {}, with the reference {id}; check them with the publisher",
+            before - self.entries.len(),
+            first + 1
+        ))
     }
 }
 
@@ -152,7 +164,7 @@ fn read_files(files: &[(&str, &[u8])], origin: Origin) -> Result<Vec<(String, Wa
             .extend(warnings.iter().map(|warning| format!("{file}: {warning}")));
         list.entries
             .iter_mut()
-            .try_for_each(validate)
+            .try_for_each(|entry| validate(entry).and_then(|()| split_names(entry, Format::OfacCsv)))
             .map_err(|error| in_file(file, error))?;
     }
     Ok(lists)
@@ -162,7 +174,7 @@ fn parse(bytes: &[u8], origin: Origin, warnings: &mut Vec<String>) -> Result<Con
     check_limit(bytes.len(), MAX_FILE_BYTES, "bytes")?;
     let file_type = file_type::name_of(bytes);
     if bytes.starts_with(b"PK\x03\x04") {
-        return plain::read_workbook(&workbook::sheets(bytes)?, warnings).map(Content::list);
+        return plain::read_workbook(&workbook::sheets(bytes, warnings)?, warnings).map(Content::list);
     }
     if is_xml(bytes) {
         return parse_xml(bytes).map(Content::list);
@@ -290,6 +302,10 @@ pub(crate) fn decode<'b>(bytes: &'b [u8], warnings: &mut Vec<String>) -> Result<
 }
 
 fn finish(mut parsed: Parsed, bytes: &[u8], origin: Origin, mut warnings: Vec<String>) -> Result<Watchlist, ListError> {
+    match (parsed.unread.lost_value.take(), origin) {
+        (Some(error), Origin::New) => return Err(error),
+        (error, _) => warnings.extend(error.map(|error| error.to_string())),
+    }
     let unread_names = parsed
         .unread_names()
         .filter(|_| !parsed.entries.is_empty() || parsed.unread.names.is_some());
@@ -302,13 +318,20 @@ fn finish(mut parsed: Parsed, bytes: &[u8], origin: Origin, mut warnings: Vec<St
         for entry in &mut parsed.entries {
             entry.names.retain(|name| name.text.chars().count() <= MAX_NAME_CHARS);
         }
-        (parsed.entries).retain(|entry| !entry.names.is_empty() || !entry.identifiers.is_empty());
     }
+    warnings.extend(parsed.skip_blank_entries());
     if parsed.entries.is_empty() {
         return Err(ListError::Empty);
     }
     check_limit(parsed.entries.len(), MAX_ENTRIES, "entries")?;
     parsed.entries.iter_mut().try_for_each(validate)?;
+    // The reader of local lists has split its cells, with warnings.
+    if !parsed.is_local() {
+        parsed
+            .entries
+            .iter_mut()
+            .try_for_each(|entry| split_names(entry, parsed.format))?;
+    }
     if warnings.len() > MAX_WARNINGS {
         let omitted = warnings.split_off(MAX_WARNINGS).len();
         warnings.push(format!("{omitted} more warnings are not shown"));
@@ -325,7 +348,23 @@ fn finish(mut parsed: Parsed, bytes: &[u8], origin: Origin, mut warnings: Vec<St
     })
 }
 
-/// Removes duplicates from an entry and rejects one that could never match.
+/// Adds the further names in each name of a valid entry.
+fn split_names(entry: &mut Entry, format: Format) -> Result<(), ListError> {
+    // OpenSanctions quotes an alias to say that its semicolon separates nothing.
+    let is_quoted = |at, name: &ListedName| format == Format::OpenSanctionsCsv && at > 0 && name.text.contains(';');
+    let names = entry
+        .names
+        .clone()
+        .into_iter()
+        .enumerate()
+        .filter(|(at, name)| !is_quoted(*at, name));
+    let added: usize = names
+        .map(|(_, name)| add_further_names(entry, &name.text, name.weak, Commas::Unknown))
+        .sum();
+    if added > 0 { validate(entry) } else { Ok(()) }
+}
+
+/// Removes duplicates from an entry and rejects a name that is too long.
 fn validate(entry: &mut Entry) -> Result<(), ListError> {
     let invalid = |problem: String| {
         Err(ListError::Entry {
@@ -333,9 +372,6 @@ fn validate(entry: &mut Entry) -> Result<(), ListError> {
             problem,
         })
     };
-    if entry.names.is_empty() && entry.identifiers.is_empty() {
-        return invalid("it has no name and no identifier".to_owned());
-    }
     if entry
         .names
         .iter()

@@ -1,9 +1,10 @@
 //! Local lists of parties, vessels and containers: one entry per row of a CSV file or workbook.
 
-use super::cell_names::further_names;
+use super::cell_names::{Commas, add_further_names};
+use super::cell_numbers::numbers;
 use super::table::{self, Header, Row, Table};
 use super::unread::Unread;
-use super::workbook::Sheet;
+use super::workbook::{NO_TEXT, Sheet};
 use super::{Parsed, check_limit, quoted};
 use crate::error::ListError;
 use crate::list::{
@@ -26,6 +27,22 @@ enum Column {
     /// Names nobody.
     Remark,
 }
+
+impl Column {
+    fn is_primary_name(self) -> bool {
+        matches!(self, Self::Name(_) | Self::NamePart)
+    }
+}
+
+/// The header of the names in OpenSanctions' exports. Beside another column of names, it may mean anything.
+const CAPTION: &str = "caption";
+/// A shorter part of a cell would match unrelated numbers.
+const MIN_PART: usize = 6;
+/// The errors of a spreadsheet, as it exports them.
+const ERRORS: [&str; 12] = [
+    "#N/A", "#REF!", "#NAME?", "#VALUE!", "#DIV/0!", "#NUM!", "#NULL!", "#SPILL!", "#ERROR!", "#NV", "#BEZUG!",
+    "#WERT!",
+];
 
 /// Header synonyms, as lower-case letters and digits.
 const COLUMNS: [(Column, &str); 20] = [
@@ -126,7 +143,7 @@ pub(super) fn read_csv(table: &Table<'_>, warnings: &mut Vec<String>) -> Result<
     let known = Vec::from_iter(columns.iter().map(Option::is_some));
     let (mut entries, mut unread) = (Vec::new(), Unread::default());
     table.rows_above().for_each(|row| note_title(&mut unread, "", &row));
-    let mut rows = table.rows().peekable();
+    let (mut rows, mut has_names) = (table.rows().peekable(), false);
     while let Some(row) = rows.next() {
         let row = row?;
         // People omit trailing empty cells, so a short row counts as truncation only if the text ends inside it.
@@ -135,13 +152,57 @@ pub(super) fn read_csv(table: &Table<'_>, warnings: &mut Vec<String>) -> Result<
             return Err(table::width_error(&row, columns.len(), cut));
         }
         unread.row("", &table.header, &known, &row);
+        has_names |= has_name(&row, &columns);
+        note_lost_value(&mut unread, "", &table.header, &columns, &row);
         entries.extend(entry(&row, &columns, &format!("line {}", row.line), warnings));
         check_limit(entries.len(), MAX_ENTRIES, "entries")?;
     }
+    end_table(&mut unread, has_names, &entries);
     Ok(Parsed {
         unread,
         ..Parsed::new(Format::PlainCsv, None, entries)
     })
+}
+
+fn has_name(row: &Row, columns: &[Option<Column>]) -> bool {
+    let mut columns = columns.iter().enumerate();
+    columns
+        .any(|(at, column)| column.is_some_and(Column::is_primary_name) && row.get(at).contains(char::is_alphanumeric))
+}
+
+/// A table without primary names probably has them in a column of text that is not read, unless it lists containers only.
+fn end_table(unread: &mut Unread, has_names: bool, entries: &[Entry]) {
+    let is_container = |entry: &Entry| {
+        entry.names.is_empty()
+            && entry
+                .identifiers
+                .iter()
+                .all(|one| one.kind == IdentifierKind::Container)
+    };
+    if let Some(column) = unread
+        .text
+        .take()
+        .filter(|_| !has_names && !entries.iter().all(is_container))
+    {
+        unread.instead_of_names.get_or_insert(column);
+    }
+}
+
+fn is_lost(cell: &str) -> bool {
+    cell == NO_TEXT || ERRORS.contains(&cell)
+}
+
+fn note_lost_value(unread: &mut Unread, prefix: &str, header: &Header, columns: &[Option<Column>], row: &Row) {
+    let is_screened =
+        |column: Column| column.is_primary_name() || matches!(column, Column::Aliases { .. } | Column::Identifier(_));
+    if let Some(at) = (0..columns.len()).find(|at| columns[*at].is_some_and(is_screened) && is_lost(row.get(*at))) {
+        unread.lost_value.get_or_insert_with(|| {
+            row.error(format!(
+                "{prefix}column {} has an error, a date or a formula without a result; enter the value as text, or clear the cell",
+                quoted(header.row.get(at))
+            ))
+        });
+    }
 }
 
 /// A row above the header is usually a title, but it may be an entry.
@@ -171,11 +232,15 @@ pub(super) fn read_workbook(sheets: &[Sheet], warnings: &mut Vec<String>) -> Res
         let known = Vec::from_iter(columns.iter().map(Option::is_some));
         let above = sheet.rows.iter().take_while(|row| row.line < header.row.line);
         above.for_each(|row| note_title(&mut unread, &prefix, row));
+        let (first, mut has_names) = (entries.len(), false);
         for row in sheet.rows.iter().filter(|row| row.line > header.row.line) {
             unread.row(&prefix, &header, &known, row);
+            has_names |= has_name(row, &columns);
+            note_lost_value(&mut unread, &prefix, &header, &columns, row);
             entries.extend(entry(row, &columns, &format!("{prefix}row {}", row.line), warnings));
             check_limit(entries.len(), MAX_ENTRIES, "entries")?;
         }
+        end_table(&mut unread, has_names, &entries[first..]);
     }
     if only_unknown_sheets == Some(true) {
         return Err(ListError::Unsupported(
@@ -189,7 +254,12 @@ pub(super) fn read_workbook(sheets: &[Sheet], warnings: &mut Vec<String>) -> Res
 }
 
 fn columns(header: &Header, prefix: &str, warnings: &mut Vec<String>) -> Result<Vec<Option<Column>>, ListError> {
-    let columns: Vec<Option<Column>> = header.names.iter().map(|name| column(name)).collect();
+    let mut columns: Vec<Option<Column>> = header.names.iter().map(|name| column(name)).collect();
+    if let Some(at) = header.position(&[CAPTION])
+        && !columns.iter().flatten().any(|column| column.is_primary_name())
+    {
+        columns[at] = Some(Column::Name(EntryKind::Party));
+    }
     let matchable = |column: &Column| matches!(column, Column::Name(_) | Column::NamePart | Column::Identifier(_));
     if !columns.iter().flatten().any(matchable) {
         return Err(ListError::Unsupported(
@@ -214,7 +284,7 @@ fn entry(row: &Row, columns: &[Option<Column>], place: &str, warnings: &mut Vec<
         .iter()
         .enumerate()
         .filter_map(|(at, column)| Some(((*column)?, row.get(at))));
-    let cells: Vec<(Column, &str)> = cells.filter(|(_, cell)| !cell.is_empty()).collect();
+    let cells: Vec<(Column, &str)> = cells.filter(|(_, cell)| !cell.is_empty() && !is_lost(cell)).collect();
     let of = |wanted: Column| {
         cells
             .iter()
@@ -246,7 +316,7 @@ fn entry(row: &Row, columns: &[Option<Column>], place: &str, warnings: &mut Vec<
                 }
                 kind.get_or_insert(implied);
                 entry.add_name(cell, false);
-                add_further(&mut entry, &further_names(cell, false), false, place, warnings);
+                add_further(&mut entry, cell, false, Commas::Unknown, place, warnings);
             }
             Column::Identifier(identifier) => add_identifiers(&mut entry, identifier, cell, place, warnings),
             Column::Programme => entry.add_programme(cell),
@@ -260,7 +330,8 @@ fn entry(row: &Row, columns: &[Option<Column>], place: &str, warnings: &mut Vec<
             entry.add_name(alias, weak);
             // "Tolvane, Mirko" is one name.
             let commas = kind != Some(EntryKind::Person) || alias.split(',').all(|part| part.trim().contains(' '));
-            add_further(&mut entry, &further_names(alias, commas), weak, place, warnings);
+            let commas = if commas { Commas::Separate } else { Commas::Unknown };
+            add_further(&mut entry, alias, weak, commas, place, warnings);
         }
     }
     entry.kind = match (kind, entry.identifiers.first().map(|identifier| identifier.kind)) {
@@ -276,10 +347,10 @@ fn entry(row: &Row, columns: &[Option<Column>], place: &str, warnings: &mut Vec<
     Some(entry)
 }
 
-fn add_further(entry: &mut Entry, names: &[String], weak: bool, place: &str, warnings: &mut Vec<String>) {
-    names.iter().for_each(|name| entry.add_name(name, weak));
-    if !names.is_empty() {
-        let names = Vec::from_iter(names.iter().take(5).map(|name| quoted(name))).join(", ");
+fn add_further(entry: &mut Entry, cell: &str, weak: bool, commas: Commas, place: &str, warnings: &mut Vec<String>) {
+    let known = entry.names.len();
+    if add_further_names(entry, cell, weak, commas) > 0 {
+        let names = Vec::from_iter(entry.names[known..].iter().take(5).map(|name| quoted(&name.text))).join(", ");
         warnings.push(format!(
             "{place}: a cell seems to hold more than one name, and was also read as {names}"
         ));
@@ -307,13 +378,28 @@ fn add_identifiers(entry: &mut Entry, kind: IdentifierKind, cell: &str, place: &
             IdentifierKind::Container if !is_container_number(&value) => Some("4 letters and 7 digits"),
             _ => None,
         };
+        let mut inside = numbers(text);
+        inside.retain(|number| {
+            let number = normalize_identifier(number);
+            number != value
+                && match kind {
+                    IdentifierKind::Imo => is_imo_number(&number),
+                    IdentifierKind::Container => is_container_number(&number),
+                    _ => number.len() >= MIN_PART,
+                }
+        });
         if let Some(expected) = expected {
+            let effect = match inside.is_empty() {
+                true => "it matches only as written".to_owned(),
+                false => format!("it was also read as {}", quoted(&inside.join(", "))),
+            };
             warnings.push(format!(
-                "{place}: the {kind} {} should have {expected}; it matches only as written",
+                "{place}: the {kind} {} should have {expected}; {effect}",
                 quoted(text)
             ));
         }
         entry.add_identifier(kind, text);
+        inside.iter().for_each(|number| entry.add_identifier(kind, number));
     }
 }
 

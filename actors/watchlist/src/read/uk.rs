@@ -71,7 +71,7 @@ pub(super) fn read_csv(table: &Table<'_>) -> Result<Parsed, ListError> {
     let (mut entries, mut positions) = (Vec::new(), BTreeMap::new());
     for row in table.full_rows() {
         let row = row?;
-        if row.get(id).is_empty() {
+        if row.get(id).is_empty() && names.iter().chain([&non_latin]).any(|at| !row.get(*at).is_empty()) {
             return Err(row.error("Unique ID is missing; download the file again".to_owned()));
         }
         let position = *positions.entry(row.get(id).to_owned()).or_insert_with(|| {
@@ -154,20 +154,9 @@ fn add_name(entry: &mut Entry, parts: [&str; 6], name_type: &str, strength: &str
     }
 }
 
-/// A field can hold several numbers, as in "(1) OGRN: 1020000000001 (2) INN 7700000001".
+/// A field without digits is a remark, such as "UNKNOWN", unless it gives a BIC.
 fn add_numbers(entry: &mut Entry, label: &str, field: &str) {
-    for part in field.split([';', ',', '|', '(', ')', '\n']) {
-        let value = part
-            .rsplit([':', '–'])
-            .next()
-            .and_then(|part| part.rsplit(" - ").next());
-        let value = value.unwrap_or_default().trim();
-        let value = ["OGRN", "INN", "KPP", "OKPO", "TIN"]
-            .iter()
-            .find_map(|scheme| value.strip_prefix(scheme))
-            .unwrap_or(value);
-        if value.contains(|c: char| c.is_ascii_digit()) {
-            identifiers::add(entry, label, value);
-        }
+    if field.contains(char::is_numeric) || field.contains("SWIFT") || field.contains("BIC") {
+        identifiers::add(entry, label, field);
     }
 }

@@ -5,6 +5,7 @@ use portcullis_documents::xml::Element;
 
 use super::quoted;
 use super::table::{Header, Row, fold};
+use crate::error::ListError;
 
 /// Parts of headers that announce names or aliases.
 const NAME_PARTS: &str =
@@ -24,8 +25,12 @@ pub(super) struct Unread {
     places: Vec<String>,
     /// The first column whose header announces names.
     pub(super) names: Option<String>,
-    /// The first column with words in it.
+    /// The first column of the current table with words in it.
     pub(super) text: Option<String>,
+    /// The same in a table without primary names.
+    pub(super) instead_of_names: Option<String>,
+    /// The first cell that should have a name or an identifier, and has lost its value.
+    pub(super) lost_value: Option<ListError>,
 }
 
 impl Unread {

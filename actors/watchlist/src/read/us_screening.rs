@@ -1,9 +1,10 @@
 //! The US Consolidated Screening List, `consolidated.csv`.
 
+use super::cell_names::{Commas, add_further_names, is_inverted};
 use super::table::{Header, Table};
 use super::{DateOrder, Parsed, check_limit, identifiers, iso_date};
 use crate::error::ListError;
-use crate::list::{Entry, EntryKind, Format, MAX_ENTRIES};
+use crate::list::{Entry, EntryKind, Format, MAX_ENTRIES, MAX_NAME_CHARS};
 
 /// The columns that are read, then those that name nobody who is listed by that row.
 pub(super) const COLUMNS: &str = "id source entitynumber type programs name altnames ids callsign addresses citizenships \
@@ -29,8 +30,15 @@ pub(super) fn read(table: &Table<'_>) -> Result<Parsed, ListError> {
         let id = references.iter().map(|at| row.get(*at)).find(|id| !id.is_empty());
         let kind = EntryKind::from_label(row.get(kind)).unwrap_or(EntryKind::Party);
         let mut entry = Entry::new(id.unwrap_or_default(), kind);
-        for name in values(name).chain(values(aliases)) {
-            entry.add_name(without_successors(name), false);
+        values(name).for_each(|name| entry.add_name(without_successors(name), false));
+        // Only the Treasury always separates aliases with semicolons.
+        let may_be_list = !row.get(source).contains("Treasury");
+        for alias in values(aliases).map(without_successors) {
+            let is_list =
+                may_be_list && !is_inverted(alias) && add_further_names(&mut entry, alias, false, Commas::Separate) > 1;
+            if !is_list || alias.chars().count() <= MAX_NAME_CHARS {
+                entry.add_name(alias, false);
+            }
         }
         values(programmes)
             .chain([row.get(source)])
@@ -56,7 +64,14 @@ pub(super) fn read(table: &Table<'_>) -> Result<Parsed, ListError> {
 /// Drops the State Department's "and any successor, sub-unit, or subsidiary thereof".
 fn without_successors(name: &str) -> &str {
     let lower = name.to_ascii_lowercase();
-    let formulas = ["and any successor", "and its successor", "and all successor"];
+    let formulas = [
+        "and any successor",
+        "and its successor",
+        "and all successor",
+        "and its sub-unit",
+        "and its subunit",
+        "and its subsidiaries",
+    ];
     let end = formulas.iter().filter_map(|formula| lower.find(formula)).min();
     name[..end.unwrap_or(name.len())].trim_end_matches([' ', ','])
 }

@@ -1,18 +1,24 @@
 //! Reads the sheets of an Excel workbook as rows of text, with bounded memory.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Cursor, Read as _};
 
 use calamine::{DataRef, Reader as _, Xlsx, XlsxError};
 use csv::StringRecord;
 
-use super::check_limit;
 use super::table::Row;
+use super::{check_limit, quoted};
 use crate::error::ListError;
 use crate::list::MAX_FILE_BYTES;
 
 /// Includes the empty cells before a row's last value.
 const MAX_CELLS: usize = 16_000_000;
 const MAX_SHEETS: usize = 256;
+/// Stands for an error, a date, or a formula that was saved without its result.
+pub(super) const NO_TEXT: &str = "\u{fffc}";
+/// Spreadsheets keep 15 digits of a number.
+const ROUNDED_FROM: f64 = 1e15;
+const MAX_FORMAT_BYTES: usize = 100;
 
 /// A worksheet without its empty rows.
 pub(super) struct Sheet {
@@ -20,7 +26,7 @@ pub(super) struct Sheet {
     pub(super) rows: Vec<Row>,
 }
 
-pub(super) fn sheets(bytes: &[u8]) -> Result<Vec<Sheet>, ListError> {
+pub(super) fn sheets(bytes: &[u8], warnings: &mut Vec<String>) -> Result<Vec<Sheet>, ListError> {
     check_archive(bytes)?;
     let mut workbook = Xlsx::new(Cursor::new(bytes)).map_err(damaged)?;
     let names = workbook.sheet_names();
@@ -32,22 +38,46 @@ pub(super) fn sheets(bytes: &[u8]) -> Result<Vec<Sheet>, ListError> {
             Err(XlsxError::NotAWorksheet(_)) => continue,
             reader => reader.map_err(damaged)?,
         };
-        let mut rows: Vec<Row> = Vec::new();
-        while let Some(cell) = reader.next_cell().map_err(damaged)? {
+        // The reader gives either formulas or styles, so it takes two passes. The second reports any damage.
+        let mut uncalculated = BTreeSet::new();
+        while let Ok(Some(cell)) = reader.next_cell_with_formula_metadata() {
+            // Programs that do not calculate save no result, or 0.
+            if cell.formula.is_some() && matches!(cell.value, DataRef::Empty | DataRef::Float(0.0)) {
+                uncalculated.insert(cell.pos);
+            }
+        }
+        drop(reader);
+        let mut reader = workbook.worksheet_cells_reader(&name).map_err(damaged)?;
+        let (mut rows, mut rounded): (Vec<Row>, _) = (Vec::new(), BTreeMap::new());
+        while let Some((cell, style)) = reader.next_cell_with_style_id().map_err(damaged)? {
+            let (line, column) = (u64::from(cell.get_position().0) + 1, cell.get_position().1 as usize);
             let text = match cell.get_value() {
+                _ if uncalculated.contains(&cell.get_position()) => NO_TEXT.to_owned(),
                 DataRef::SharedString(text) => (*text).to_owned(),
                 DataRef::String(text) => text.clone(),
                 DataRef::Int(number) => number.to_string(),
-                DataRef::Float(number) => number.to_string(),
+                DataRef::Float(number) => {
+                    if *number >= ROUNDED_FROM {
+                        rounded.entry(column + 1).or_insert(line);
+                    }
+                    let format = reader
+                        .styles()
+                        .get(style)
+                        .and_then(|style| style.number_format.as_ref());
+                    let digits = number.to_string();
+                    format
+                        .and_then(|format| displayed(&digits, &format.format_code))
+                        .unwrap_or(digits)
+                }
                 DataRef::Bool(value) => value.to_string(),
-                _ => continue,
+                DataRef::Empty => continue,
+                _ => NO_TEXT.to_owned(),
             };
             text_bytes += text.len();
             check_limit(text_bytes, MAX_FILE_BYTES, "bytes of text")?;
             if text.trim().is_empty() {
                 continue;
             }
-            let (line, column) = (u64::from(cell.get_position().0) + 1, cell.get_position().1 as usize);
             if rows.last().is_none_or(|row| row.line < line) {
                 rows.push(Row {
                     line,
@@ -66,9 +96,37 @@ pub(super) fn sheets(bytes: &[u8]) -> Result<Vec<Sheet>, ListError> {
             row.cells.extend(std::iter::repeat_n("", gap));
             row.cells.push_field(&text);
         }
+        warnings.extend(rounded.iter().map(|(column, line)| {
+            let problem =
+                "a spreadsheet rounds numbers of over 15 digits; format the column as text and enter them again";
+            format!("sheet {}, row {line}, column {column}: {problem}", quoted(&name))
+        }));
         sheets.push(Sheet { name, rows });
     }
     Ok(sheets)
+}
+
+/// A whole number with the leading zeros and the letters that a format such as `"DE"000-000` gives it.
+fn displayed(digits: &str, format: &str) -> Option<String> {
+    if format.len() > MAX_FORMAT_BYTES || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
+        return None;
+    }
+    let (mut before, mut after, mut width, mut chars) = (String::new(), String::new(), 0, format.chars());
+    while let Some(c) = chars.next() {
+        let literal = if width == 0 { &mut before } else { &mut after };
+        match c {
+            ';' => break,
+            '.' if format.matches('.').count() == 1 || format.contains(';') => break,
+            '0' => width += 1,
+            '"' => literal.extend(chars.by_ref().take_while(|c| *c != '"')),
+            '\\' => literal.extend(chars.next()),
+            '_' | '*' => _ = chars.next(),
+            '[' => _ = chars.find(|c| *c == ']'),
+            _ => {}
+        }
+    }
+    let shown = format!("{before}{digits:0>width$}{after}");
+    (width > 1).then(|| shown.replace(|c: char| !c.is_alphanumeric(), ""))
 }
 
 /// Unpacks every member once, which verifies its checksum and measures its real size.

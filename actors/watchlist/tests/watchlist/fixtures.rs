@@ -91,6 +91,12 @@ pub(crate) fn workbook_of_xml(sheets: &[Vec<u8>]) -> Vec<u8> {
         let sheet = [b"<worksheet><sheetData>", rows.as_slice(), b"</sheetData></worksheet>"].concat();
         add(&format!("xl/worksheets/{n}.xml"), &sheet);
     }
+    add(
+        "xl/styles.xml",
+        br#"<styleSheet><numFmts><numFmt numFmtId="164" formatCode="0000000000"/>
+        <numFmt numFmtId="165" formatCode="&quot;BE&quot;0000\.000\.000"/></numFmts>
+        <cellXfs><xf numFmtId="0"/><xf numFmtId="164"/><xf numFmtId="165"/><xf numFmtId="14"/><xf numFmtId="4"/></cellXfs></styleSheet>"#,
+    );
     let main = format!(r#"<Relationship Id="r" Type="{TYPES}/officeDocument" Target="xl/workbook.xml"/>"#);
     add(
         "_rels/.rels",

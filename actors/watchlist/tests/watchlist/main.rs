@@ -2,6 +2,8 @@
 
 #![allow(clippy::unwrap_used, reason = "tests")]
 
+mod cells;
+mod chance;
 mod fixtures;
 mod fuzz;
 mod matching;

@@ -96,6 +96,26 @@ fn variants_of_a_name_are_hits() {
 }
 
 #[test]
+fn legal_forms_in_other_scripts_cost_as_little_as_latin_ones() {
+    for (listed, queries) in [
+        ("주식회사 한빛정밀", "㈜한빛정밀|(주)한빛정밀|한빛정밀|한빛정밀(주)"),
+        ("株式会社北斗精機", "(株)北斗精機|北斗精機（株）|㈱北斗精機|北斗精機"),
+        ("北斗精机有限责任公司", "北斗精机有限公司|北斗精机公司|北斗精机"),
+        ("บริษัท ซาร์เวนโก จำกัด", "บจก.ซาร์เวนโก|ซาร์เวนโก"),
+        ("شركة زربوني ذ.م.م", "زربوني|زربوني المحدودة"),
+        ("זרבנקו בע\"מ", "זרבנקו"),
+        ("Ζαρβένκο Α.Ε.", "Ζαρβένκο|Ζαρβένκο Ανώνυμη Εταιρεία"),
+        ("ПрАТ Зарвенко", "Zarvenko JSC|Приватне акціонерне товариство Зарвенко"),
+        ("Công ty TNHH Zarvenko", "Zarvenko Co Ltd"),
+    ] {
+        let index = Index::new(vec![read_list(format!("Company\n{listed}\n").as_bytes()).unwrap()]);
+        for query in queries.split('|') {
+            assert_eq!(index.check_name(query, 98).unwrap().len(), 1, "{query}");
+        }
+    }
+}
+
+#[test]
 fn names_that_share_only_a_part_are_not_hits() {
     for (query, listed, kind) in [
         ("Zarvenko Shipping Ltd", "Brellik Shipping Ltd", Organisation),

@@ -1,0 +1,102 @@
+//! Hit rate and recall by threshold, from which a port chooses a list's threshold.
+
+use serde::Serialize;
+
+use crate::error::ListError;
+use crate::index::Index;
+use crate::list::MAX_FILE_BYTES;
+use crate::read::{check_limit, decode};
+
+const THRESHOLDS: [u8; 9] = [50, 55, 60, 65, 70, 75, 80, 90, 100];
+/// The most listed names that are declared in each form.
+const SAMPLE: usize = 1_000;
+
+/// The result of [`threshold_curve`] at one threshold. A recall is absent if its form changes no listed name.
+#[derive(Debug, Clone, PartialEq, Serialize)]
+#[non_exhaustive]
+pub struct CurvePoint {
+    /// The lowest score that counts as a hit.
+    pub threshold: u8,
+    /// The port's names with a hit, per 1,000.
+    pub hits_per_1000: f64,
+    /// The share of listed names that are found when wrapped over lines of 35 characters.
+    pub recall_wrapped: Option<f64>,
+    /// The same with one letter missing from the longest word.
+    pub recall_misspelt: Option<f64>,
+    /// The same with "Trading" added.
+    pub recall_extra_word: Option<f64>,
+    /// The same inside a sentence.
+    pub recall_in_sentence: Option<f64>,
+}
+
+/// Screens a text file with one declared name on each line, and variants of an even sample of the listed names.
+///
+/// # Errors
+/// The file has no names, is too large, is not text, or has a line that is too long.
+pub fn threshold_curve(index: &Index, names: &[u8]) -> Result<Vec<CurvePoint>, ListError> {
+    check_limit(names.len(), MAX_FILE_BYTES, "bytes")?;
+    let text = decode(names, &mut Vec::new())?;
+    let mut declared = Vec::new();
+    for (name, line) in text
+        .lines()
+        .zip(1..)
+        .filter(|(name, _)| name.contains(char::is_alphanumeric))
+    {
+        let hits = index.check_name(name, THRESHOLDS[0]).map_err(|error| ListError::Row {
+            line,
+            problem: error.to_string(),
+        })?;
+        declared.push(hits.first().map_or(0, |hit| hit.score));
+    }
+    if declared.is_empty() {
+        return Err(ListError::Empty);
+    }
+    let (wrapped, misspelt) = (own_scores(index, wrap), own_scores(index, misspell));
+    let extended = own_scores(index, |name| format!("{name} Trading"));
+    let in_sentence = own_scores(index, |name| format!("goods held by {name} until further notice"));
+    let points = THRESHOLDS.map(|threshold| {
+        let share = |scores: &[u8]| {
+            let hits = scores.iter().filter(|score| **score >= threshold).count();
+            (!scores.is_empty()).then(|| hits as f64 / scores.len() as f64)
+        };
+        CurvePoint {
+            threshold,
+            hits_per_1000: 1_000.0 * share(&declared).unwrap_or_default(),
+            recall_wrapped: share(&wrapped),
+            recall_misspelt: share(&misspelt),
+            recall_extra_word: share(&extended),
+            recall_in_sentence: share(&in_sentence),
+        }
+    });
+    Ok(points.into())
+}
+
+/// The score of each sampled entry when its primary name is declared in this form; 0 for a miss.
+fn own_scores(index: &Index, form: fn(&str) -> String) -> Vec<u8> {
+    let entries = index.lists().iter().flat_map(|list| &list.entries);
+    let changed =
+        Vec::from_iter(entries.filter(|entry| entry.names.first().is_some_and(|name| form(&name.text) != name.text)));
+    let sample = changed.iter().step_by(changed.len().div_ceil(SAMPLE).max(1));
+    let scores = sample.map(|entry| {
+        let hits = index
+            .check_name(&form(entry.caption()), THRESHOLDS[0])
+            .unwrap_or_default();
+        hits.iter()
+            .find(|hit| std::ptr::eq(hit.entry, *entry))
+            .map_or(0, |hit| hit.score)
+    });
+    scores.collect()
+}
+
+fn wrap(name: &str) -> String {
+    let letters = Vec::from_iter(name.chars());
+    Vec::from_iter(letters.chunks(35).map(String::from_iter)).join("\n")
+}
+
+fn misspell(name: &str) -> String {
+    let words = name.split(|c: char| !c.is_alphabetic());
+    let longest = words.max_by_key(|word| word.len()).unwrap_or_default();
+    let middle = longest.chars().count() / 2;
+    let rest = longest.chars().take(middle).chain(longest.chars().skip(middle + 1));
+    name.replacen(longest, &String::from_iter(rest), 1)
+}

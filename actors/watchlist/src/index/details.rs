@@ -1,0 +1,58 @@
+//! Compares a party's country and numbers with those of an entry. Agreement supports a name match. Disagreement never counts
+//! against one, because a listed party can declare any address.
+
+use crate::list::{Entry, normalize_identifier};
+use crate::read::cell_numbers::numbers;
+
+/// The ISO 3166-1 code of each country that is frequent on sanctions lists, with the words of its names there.
+const COUNTRIES: &str = "AE emirates,AE uae,AF afghanistan,AM armenia,AR argentina,AT austria,AU australia,AZ azerbaijan,BA bosnia,\
+    BD bangladesh,BE belgium,BG bulgaria,BR brazil,BY belarus,CA canada,CD congo,CF central african,CG congo,CH switzerland,CN china,\
+    CO colombia,CU cuba,CY cyprus,CZ czech,CZ czechia,DE germany,DO dominican,DZ algeria,EE estonia,EG egypt,ES spain,FI finland,\
+    FR france,GB united kingdom,GE georgia,GR greece,GT guatemala,HK hong kong,HK china,HN honduras,HT haiti,ID indonesia,IE ireland,\
+    IL israel,IN india,IQ iraq,IR iran,IT italy,JO jordan,JP japan,KE kenya,KG kyrgyzstan,KH cambodia,KP korea north,\
+    KP korea democratic,KR korea south,KW kuwait,KZ kazakhstan,LB lebanon,LR liberia,LT lithuania,LU luxembourg,LV latvia,LY libya,\
+    MA morocco,MD moldova,MH marshall islands,ML mali,MM burma,MM myanmar,MT malta,MV maldives,MX mexico,MY malaysia,NG nigeria,\
+    NI nicaragua,NL netherlands,OM oman,PA panama,PE peru,PH philippines,PK pakistan,PL poland,PS palestinian,PS gaza,PY paraguay,\
+    QA qatar,RS serbia,RU russia,RU russian,RW rwanda,SA saudi,SC seychelles,SD sudan,SE sweden,SG singapore,SK slovakia,SO somalia,\
+    SS south sudan,SV el salvador,SY syria,SY syrian,TH thailand,TN tunisia,TR turkey,TR turkiye,TW taiwan,UA ukraine,UG uganda,\
+    US united states,US usa,UZ uzbekistan,VE venezuela,VG virgin british,VN vietnam,VN viet nam,XK kosovo,YE yemen,ZA south africa,\
+    ZW zimbabwe";
+
+/// The countries and numbers in the declared details of a party.
+pub(super) struct Details {
+    countries: Vec<String>,
+    numbers: Vec<String>,
+}
+
+impl Details {
+    pub(super) fn of<'t>(texts: impl Iterator<Item = &'t str> + Clone) -> Self {
+        Self {
+            countries: texts.clone().flat_map(country_codes).collect(),
+            numbers: Vec::from_iter(texts.flat_map(numbers).map(|number| normalize_identifier(&number))),
+        }
+    }
+
+    /// The detail that the entry has too.
+    pub(super) fn shared_with(&self, entry: &Entry) -> Option<String> {
+        if let Some(number) = entry.identifiers.iter().find(|one| self.numbers.contains(&one.value)) {
+            return Some(number.to_string());
+        }
+        let countries = entry.countries.iter().filter(|_| !self.countries.is_empty());
+        let code = countries
+            .flat_map(|name| country_codes(name))
+            .find(|code| self.countries.contains(code))?;
+        Some(format!("country {code}"))
+    }
+}
+
+/// The text itself if it is a code, or else the countries that it names.
+fn country_codes(text: &str) -> Vec<String> {
+    let text = any_ascii::any_ascii(text.trim()).to_ascii_lowercase();
+    if text.len() == 2 {
+        return vec![text.to_ascii_uppercase()];
+    }
+    let words = Vec::from_iter(text.split(|c: char| !c.is_ascii_alphabetic()));
+    let countries = COUNTRIES.split(',').filter_map(|country| country.split_once(' '));
+    let named = countries.filter(|(_, name)| name.split(' ').all(|word| words.contains(&word)));
+    named.map(|(code, _)| code.to_owned()).collect()
+}

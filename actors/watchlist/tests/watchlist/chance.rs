@@ -1,0 +1,103 @@
+//! Chance matches, the details that support them, and the curve by threshold.
+
+use portcullis_watchlist::{DEFAULT_THRESHOLD, Index, ListError, read_list, threshold_curve};
+
+fn official(name: &str, kind: &str) -> Index {
+    let text = format!(
+        "id,schema,name,aliases,countries,identifiers\n1,{kind},{name},,RUSSIAN FEDERATION,770123;7700000016;IMO9000003\n"
+    );
+    Index::new(vec![read_list(text.as_bytes()).unwrap()])
+}
+
+#[test]
+fn a_chance_match_needs_a_shared_detail_a_lower_threshold_or_a_short_local_list() {
+    for (declared, listed, kind) in [
+        ("Zarko", "Zarvo", "Company"),
+        ("Sarwo GmbH", "OOO Zarvo", "Company"),
+        ("Quillon Inc", "QUILLON", "Vessel"),
+        ("QXZ Ltd", "QXZ", "Company"),
+        ("Zarvenka Systems", "Zarvenko", "Company"),
+        ("Silver Falcon Systems", "Silver Falcon LLC", "Company"),
+    ] {
+        let index = official(listed, kind);
+        let hits = |details: &[&str]| index.check_party(declared, details, DEFAULT_THRESHOLD).unwrap();
+        assert_eq!(hits(&["1 Dock Road, Santos", "BR"]), [], "{declared}");
+        for (detail, reason) in [
+            ("RU", "same country RU"),
+            ("Milden, Russia", "same country RU"),
+            ("Reg. 770123", "same identifier 770123"),
+        ] {
+            assert!(hits(&[detail])[0].reason.ends_with(reason), "{declared}");
+        }
+        assert_eq!(index.check_name(declared, 60).unwrap().len(), 1, "{declared}");
+        let local = Index::new(vec![
+            read_list(format!("Name,Type\n{listed},{kind}\n").as_bytes()).unwrap(),
+        ]);
+        assert_eq!(
+            local.check_name(declared, DEFAULT_THRESHOLD).unwrap().len(),
+            1,
+            "{declared}"
+        );
+    }
+}
+
+#[test]
+fn the_listed_name_or_a_rare_word_is_a_hit_from_any_country() {
+    for (declared, listed) in [
+        ("QXZ", "QXZ LLC"),
+        ("Falcon Ltd", "OOO Falcon"),
+        ("Zarvo GmbH", "Zarvo"),
+        ("Zarvo GmbH", "PJSC Zarvo"),
+        ("Sarwo LLC", "OOO Zarvo"),
+        ("Zarko LLC", "OOO Zarvo"),
+        ("Zarvenka", "Zarvenko"),
+        ("Brellik Trading", "Brellik"),
+        ("Example GmbH c/o Silver Falcon", "Silver Falcon LLC"),
+    ] {
+        let index = official(listed, "Company");
+        assert_eq!(
+            index.check_party(declared, &["BR"], DEFAULT_THRESHOLD).unwrap().len(),
+            1,
+            "{declared}"
+        );
+    }
+}
+
+#[test]
+fn a_long_identifier_is_found_inside_a_text() {
+    let index = official("Zarvo", "Company");
+    for (text, hits) in [
+        ("Dock Road 1, INN:7700000016", 1),
+        ("7700000016 12 pumps", 1),
+        ("spares for IMO 9000003", 1),
+        ("770123 Milden", 0),
+        ("9000003 bolts", 0),
+    ] {
+        assert_eq!(index.check_identifiers_in(text).len(), hits, "{text}");
+    }
+}
+
+#[test]
+fn the_curve_gives_hits_and_recall_at_each_threshold() {
+    let index = official("Zarvenko Brellik", "Company");
+    let curve = threshold_curve(
+        &index,
+        b"Zarvenko Brellik\nZarvenka Brellik\n\nHonest Cocoa\nExample Tiles\n",
+    )
+    .unwrap();
+    let at = |threshold| {
+        let point = curve.iter().find(|point| point.threshold == threshold).unwrap();
+        (
+            point.hits_per_1000,
+            [point.recall_wrapped, point.recall_misspelt, point.recall_in_sentence],
+        )
+    };
+    assert_eq!(at(70), (500.0, [None, Some(1.0), Some(1.0)]));
+    assert_eq!(at(80), (500.0, [None, Some(1.0), Some(0.0)]));
+    assert_eq!(at(90), (250.0, [None, Some(0.0), Some(0.0)]));
+    assert_eq!(threshold_curve(&index, b"\n"), Err(ListError::Empty));
+    assert!(matches!(
+        threshold_curve(&index, &[b'x'; 1_001]),
+        Err(ListError::Row { line: 1, .. })
+    ));
+}
