@@ -33,9 +33,9 @@ pub enum WatchlistCommand {
     #[command(after_help = "\
 Examples:
   portcullis watchlist import ofac sdn.xml consolidated.xml --max-age-days 7
-  portcullis watchlist import local tips.xlsx --allow-shrink")]
+  portcullis watchlist import local tips.xlsx --allow-shrink --threshold 60")]
     Import(import::ImportArgs),
-    /// List the cluster's watch lists, with version and age.
+    /// List the cluster's watch lists, with version, age and threshold.
     #[command(after_help = "\
 Example:
   portcullis watchlist ls")]
@@ -69,8 +69,8 @@ Examples:
         /// An identifier, such as a container, IMO or EORI number. Repeatable.
         #[arg(long)]
         id: Vec<String>,
-        /// The lowest score of a name hit.
-        #[arg(long, default_value_t = DEFAULT_THRESHOLD, value_parser = clap::value_parser!(u8).range(1..=100))]
+        /// The lowest score of a name hit; 0 for each list's own threshold, which is 70 for a file.
+        #[arg(long, default_value_t = 0, value_parser = clap::value_parser!(u8).range(0..=100))]
         threshold: u8,
     },
     /// Show all open hits, or the hits of one inspection: list, entry, score and the reason for the match.
@@ -163,7 +163,10 @@ pub(super) async fn run(
             names,
             id,
             threshold,
-        } => offline::check(output, list, names, id, *threshold),
+        } => {
+            let threshold = if *threshold == 0 { DEFAULT_THRESHOLD } else { *threshold };
+            offline::check(output, list, names, id, threshold)
+        }
         WatchlistCommand::Hits { inspection } if inspection.is_empty() => open_hits(&global.cluster()?, output).await,
         WatchlistCommand::Hits { inspection } => {
             let cluster = &global.cluster()?;

@@ -252,6 +252,22 @@ async fn until_alarm_stands(port: &Port, name: &str, wanted: bool) {
     .await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: screening"]
+async fn a_threshold_outlasts_imports_and_a_lower_one_screens_again() {
+    let port = selective_port().await;
+    let (first, second) = ("Name\nBrellik Marine\n", "Name\nOOO Zarvenko Shipping\n");
+    import(&port, first, &["--threshold", "99"]).await.good();
+    assert_eq!(import(&port, second, &[]).await.good()["threshold"], 99);
+    let checked = port.by(BEN, &["watchlist", "check", TRADER]).await.good();
+    assert_eq!(checked["lists"][0]["threshold"], 99);
+    assert_eq!(checked["checks"][0]["hits"], json!([]));
+    announce(&port, EARLIER, TRADER).await;
+    at_stage(&port, EARLIER, "released").await;
+    import(&port, second, &["--threshold", "70"]).await.good();
+    at_stage(&port, EARLIER, "under_review").await;
+}
+
 async fn import(port: &Port, csv: &str, options: &[&str]) -> Finished {
     let file = port.path("local.csv");
     std::fs::write(&file, csv).unwrap();

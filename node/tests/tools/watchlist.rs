@@ -56,3 +56,15 @@ async fn labelled_pairs_give_precision_recall_and_f1() {
     assert_eq!([&report["precision"], &report["recall"]], [1.0, 0.5]);
     assert!((report["f1"].as_f64().unwrap() - 2.0 / 3.0).abs() < 1e-3, "{report}");
 }
+
+#[tokio::test]
+#[ignore = "slow: screening"]
+async fn a_list_and_declared_names_give_a_curve() {
+    let directory = tempfile::tempdir().unwrap();
+    let [list, names] = ["local.csv", "names.txt"].map(|file| directory.path().join(file).display().to_string());
+    std::fs::write(&list, "Name\nZarvenko Oil\n").unwrap();
+    std::fs::write(&names, "Sarwenko Oil\nHonest Cocoa\n").unwrap();
+    let words = ["evaluate", "names", "--list", &list, "--names", &names];
+    let report = portcullis(&words, WITHIN).await.good();
+    assert_eq!(report["curve"][0]["hits_per_1000"], 500.0);
+}

@@ -74,6 +74,7 @@ async fn import(api: ApiClient, frame: &Frame, draft: &Draft) -> Result<(), Prob
         }],
         max_age_days: Some(REVIEW_AFTER_DAYS),
         allow_shrink: false,
+        threshold: None,
     };
     client.import_watchlist(request).await?;
     Ok(())

@@ -223,14 +223,22 @@ pub(super) fn find(name: &ListName, list: &Indexed, declared: &Declared) -> Vec<
         same.any(|one| declared.can_be(one, is_local(hit)))
             && (*field != Field::Vessel || hit.entry.kind == EntryKind::Vessel)
     });
+    if matches!(field, Field::Party(_) | Field::Goods) {
+        let mut known = BTreeSet::from_iter(hits.iter().map(|hit| std::ptr::from_ref(hit.entry)));
+        let inside = [value, address]
+            .into_iter()
+            .flat_map(|text| list.index.check_identifiers_in(text));
+        hits.extend(inside.filter(|hit| known.insert(std::ptr::from_ref(hit.entry))));
+    }
     let mut hits = Vec::from_iter(hits.into_iter().map(|hit| ("identifier", hit)));
     // A party is declared by its name or by its number, and nothing says which.
     if matches!(field, Field::Party(_)) {
-        let by_name = list.name_hits(value);
+        let details = [address.as_str(), country.as_str()];
+        let by_name = list.name_hits(value, &details);
         // The address may name another party, or hold the end of this one's name.
         let mut by_address = match address.is_empty() {
             true => Vec::new(),
-            false => list.name_hits(&format!("{value}\n{address}")),
+            false => list.name_hits(&format!("{value}\n{address}"), &details),
         };
         let known = BTreeSet::from_iter(by_name.iter().map(|hit| std::ptr::from_ref(hit.entry)));
         by_address.retain(|hit| !known.contains(&std::ptr::from_ref(hit.entry)));
@@ -332,6 +340,19 @@ mod tests {
     }
 
     #[test]
+    fn a_name_without_a_hit_is_screened_again_with_another_country() {
+        let csv = b"id,schema,name,aliases,countries\n1,Company,Zarvo,,ru\n";
+        let list = Indexed::new(vec![read_list(csv).unwrap()]);
+        for (country, hits) in [("BR", 0), ("RU", 1)] {
+            let declared = Declared {
+                country: country.to_owned(),
+                ..Declared::party(PartyRole::Consignee, "Zarko")
+            };
+            assert_eq!(find(&"open".parse().unwrap(), &list, &declared).len(), hits);
+        }
+    }
+
+    #[test]
     fn short_numbers_do_not_match_across_schemes() {
         let official = "source,programs,name,alt_names,ids\nExample,A,Mirko Tolvane,,\"Birth Certificate Number, 3946; \
                         Passport, 12345678; Tax ID No., 7700123456\"\n";
@@ -341,6 +362,8 @@ mod tests {
             (official, consignee, "3946", 0),
             (official, consignee, "12345678", 0),
             (official, consignee, "7700123456", 1),
+            (official, consignee, "Honest Cocoa, INN 7700123456", 1),
+            (official, Field::Goods, "12345678 bolts", 0),
             (local, consignee, "3946", 0),
             (local, consignee, "5011", 1),
             (local, consignee, "9000003", 0),

@@ -38,14 +38,25 @@ const BYTES_PER_ENTRY: u64 = 1500;
 /// The most names without a hit that are remembered for one list.
 const CLEAN_NAMES_MAX: usize = 50_000;
 
-/// The content of a watch-list record: the files as they were uploaded.
+/// The content of a watch-list record: the files as they were uploaded, and the threshold.
 #[derive(Clone, prost::Message)]
 pub(crate) struct Files {
     #[prost(message, repeated, tag = "1")]
     pub(crate) files: Vec<pb::WatchlistFile>,
+    /// 0 in the records of releases before 0.5.0.
+    #[prost(uint32, tag = "2")]
+    pub(crate) threshold: u32,
 }
 
 impl Files {
+    /// The lowest score of a name hit.
+    pub(crate) fn lowest_score(&self) -> u8 {
+        match u8::try_from(self.threshold) {
+            Ok(threshold @ 1..=100) => threshold,
+            _ => DEFAULT_THRESHOLD,
+        }
+    }
+
     /// The digest of a single file; otherwise that of the sorted digests. Names and order do not count.
     pub(crate) fn version(&self) -> Digest {
         let mut digests: Vec<_> = self.files.iter().map(|file| Digest::of(&file.content).0).collect();
@@ -69,6 +80,8 @@ impl Files {
 /// One version of a list, ready for queries.
 pub(crate) struct Indexed {
     pub(crate) index: Index,
+    /// The lowest score of a name hit.
+    pub(crate) threshold: u8,
     /// Digests of texts without a hit, and whether each was prose: most containers repeat the parties of earlier ones.
     clean: Mutex<BTreeSet<(bool, Digest)>>,
 }
@@ -77,28 +90,34 @@ impl Indexed {
     pub(super) fn new(lists: Vec<Watchlist>) -> Self {
         Self {
             index: Index::new(lists),
+            threshold: DEFAULT_THRESHOLD,
             clean: Mutex::default(),
         }
     }
 
     /// The hits of a declared name, or of a text with names in it. A text without letters or digits has none.
-    pub(super) fn name_hits(&self, name: &str) -> Vec<Hit<'_>> {
-        self.hits(name, false)
+    /// `details`: the party's address and country.
+    pub(super) fn name_hits(&self, name: &str, details: &[&str]) -> Vec<Hit<'_>> {
+        self.hits(name, details, false)
     }
 
     /// The hits of a text that is about something else than a party.
     pub(super) fn prose_hits(&self, text: &str) -> Vec<Hit<'_>> {
-        self.hits(text, true)
+        self.hits(text, &[], true)
     }
 
-    fn hits(&self, text: &str, is_prose: bool) -> Vec<Hit<'_>> {
-        let digest = (is_prose, Digest::of(text.as_bytes()));
+    fn hits(&self, text: &str, details: &[&str], is_prose: bool) -> Vec<Hit<'_>> {
+        let key = format!("{} {text}{details:?}", text.len());
+        let digest = (is_prose, Digest::of(key.as_bytes()));
         if self.clean().contains(&digest) {
             return Vec::new();
         }
         let check = |text: String| match is_prose {
-            true => self.index.check_prose(&text, DEFAULT_THRESHOLD).unwrap_or_default(),
-            false => self.index.check_name(&text, DEFAULT_THRESHOLD).unwrap_or_default(),
+            true => self.index.check_prose(&text, self.threshold).unwrap_or_default(),
+            false => self
+                .index
+                .check_party(&text, details, self.threshold)
+                .unwrap_or_default(),
         };
         let hits = block_in_place(|| Vec::from_iter(pieces(text).into_iter().flat_map(check)));
         if hits.is_empty() {
@@ -132,10 +151,14 @@ fn build(content: Vec<u8>) -> Result<Option<Indexed>, Shortage> {
     let Ok(lists) = read_stored_lists(&files.named()) else {
         return Ok(None);
     };
+    let threshold = files.lowest_score();
     drop(files);
     let lists = Vec::from_iter(lists.into_iter().map(|(_, list)| list));
     memory::check(memory_to_index(&lists), LOAD_RESERVE)?;
-    Ok(Some(Indexed::new(lists)))
+    Ok(Some(Indexed {
+        threshold,
+        ..Indexed::new(lists)
+    }))
 }
 
 /// Whether this node can screen with a list.
@@ -380,7 +403,11 @@ mod tests {
                 name: format!("{number}.csv"),
                 content: content.as_bytes().into(),
             });
-        Files { files: files.collect() }.version()
+        Files {
+            files: files.collect(),
+            threshold: 0,
+        }
+        .version()
     }
 
     fn list(content: &str) -> ListVersion {
@@ -425,7 +452,26 @@ mod tests {
                 "pump ".repeat(before),
                 " pump".repeat(400 - before)
             );
-            assert!(!list.name_hits(&text).is_empty(), "{before}");
+            assert!(!list.name_hits(&text, &[]).is_empty(), "{before}");
+        }
+    }
+
+    #[test]
+    fn a_record_is_screened_at_its_threshold_and_an_older_one_at_the_default() {
+        // 0 is not encoded, so that record has the bytes of an earlier release.
+        for (threshold, used, hits) in [(0, DEFAULT_THRESHOLD, 1), (99, 99, 0)] {
+            let files = vec![pb::WatchlistFile {
+                name: "local.csv".to_owned(),
+                content: "Name\nZarvenko Shipping\n".into(),
+            }];
+            let list = build(Files { files, threshold }.encode_to_vec())
+                .ok()
+                .flatten()
+                .unwrap();
+            assert_eq!(
+                (list.threshold, list.name_hits("Sarwenko Shipping", &[]).len()),
+                (used, hits)
+            );
         }
     }
 

@@ -12,7 +12,7 @@ use portcullis_domain::outcome::RefusalReason;
 use portcullis_domain::targeting::WatchList;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::watchlist_service_server::WatchlistService;
-use portcullis_watchlist::{DEFAULT_THRESHOLD, Hit, Index, QueryError};
+use portcullis_watchlist::{Hit, Index, QueryError};
 use portcullis_wire::context::decode_context;
 use portcullis_wire::write::encode_applied;
 use portcullis_wire::{InvalidField, status};
@@ -129,8 +129,8 @@ async fn check(
         return Err(invalid("names", format!("give 1 to {CHECK_MAX} names and identifiers")));
     }
     let threshold = match u8::try_from(request.threshold) {
-        Ok(0) => DEFAULT_THRESHOLD,
-        Ok(threshold @ ..=100) => threshold,
+        Ok(0) => None,
+        Ok(threshold @ ..=100) => Some(threshold),
         _ => return Err(invalid("threshold", "give a score from 1 to 100")),
     };
     let Viewed { view, read_point } = gateway.core.view(request.consistency, asked).await?;
@@ -153,11 +153,12 @@ async fn check(
         };
         indexes.push((&one.list, indexed));
     }
-    type Find<'f> = &'f dyn for<'i> Fn(&'i Index, &str) -> Result<Vec<Hit<'i>>, QueryError>;
+    type Find<'f> = &'f dyn for<'i> Fn(&'i Index, &str, u8) -> Result<Vec<Hit<'i>>, QueryError>;
     let check_one = |field: String, query: &String, find: Find<'_>| {
         let mut hits = Vec::new();
         for (list, indexed) in &indexes {
-            let found = find(&indexed.index, query).map_err(|error| invalid(&field, error.to_string()))?;
+            let found = find(&indexed.index, query, threshold.unwrap_or(indexed.threshold))
+                .map_err(|error| invalid(&field, error.to_string()))?;
             hits.extend(found.iter().map(|hit| Listed::of(hit).encode(&list.name, list.version)));
         }
         hits.sort_by_key(|hit| Reverse(hit.score));
@@ -168,12 +169,12 @@ async fn check(
     };
     let checks = block_in_place(|| {
         let names = request.names.iter().enumerate().map(|(at, name)| {
-            check_one(format!("names[{at}]"), name, &|index, name| {
+            check_one(format!("names[{at}]"), name, &|index, name, threshold| {
                 index.check_name(name, threshold)
             })
         });
         let identifiers = request.identifiers.iter().enumerate().map(|(at, id)| {
-            check_one(format!("identifiers[{at}]"), id, &|index, id| {
+            check_one(format!("identifiers[{at}]"), id, &|index, id, _| {
                 index.check_identifier(id)
             })
         });
@@ -187,10 +188,10 @@ async fn check(
 }
 
 fn encode_list(one: &WatchList, state: &ListState, now: Timestamp) -> pb::Watchlist {
-    let (state, files) = match state {
-        ListState::Loading | ListState::Building => (pb::WatchlistState::Loading, &[][..]),
-        ListState::Ready(indexed) => (pb::WatchlistState::Ready, indexed.index.lists()),
-        ListState::Unreadable | ListState::TooLarge(_) => (pb::WatchlistState::Unreadable, &[][..]),
+    let (state, files, threshold) = match state {
+        ListState::Loading | ListState::Building => (pb::WatchlistState::Loading, &[][..], 0),
+        ListState::Ready(indexed) => (pb::WatchlistState::Ready, indexed.index.lists(), indexed.threshold),
+        ListState::Unreadable | ListState::TooLarge(_) => (pb::WatchlistState::Unreadable, &[][..], 0),
     };
     let published = files.iter().filter_map(|file| file.published.clone()).min();
     pb::Watchlist {
@@ -203,6 +204,7 @@ fn encode_list(one: &WatchList, state: &ListState, now: Timestamp) -> pb::Watchl
         stale: one.is_stale(now),
         state: state.into(),
         published: published.unwrap_or_default(),
+        threshold: threshold.into(),
     }
 }
 

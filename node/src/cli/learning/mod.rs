@@ -70,10 +70,11 @@ Example:
 Example:
   portcullis evaluate schedule --per-minute 1.2")]
     Schedule(EvaluateScheduleArgs),
-    /// Evaluate watch-list name matching on labelled pairs: precision, recall and F1.
+    /// Evaluate watch-list name matching: F1 on labelled pairs, or hit rate and recall by threshold.
     #[command(after_help = "\
-Example:
-  portcullis evaluate names --pairs pairs.csv")]
+Examples:
+  portcullis evaluate names --pairs pairs.csv
+  portcullis evaluate names --list sdn.xml --names consignees.txt")]
     Names(super::EvaluateNamesArgs),
     /// Evaluate the forecast report: arrivals against seasonal naive, and the search for new smuggling routes.
     #[command(after_help = "\

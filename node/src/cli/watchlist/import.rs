@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::Args;
 use portcullis_proto::v1;
-use portcullis_watchlist::{MAX_FILES, MAX_IMPORT_BYTES};
+use portcullis_watchlist::{DEFAULT_THRESHOLD, MAX_FILES, MAX_IMPORT_BYTES};
 use serde_json::json;
 
 use super::offline;
@@ -31,6 +31,9 @@ pub struct ImportArgs {
     /// Accept a version that has lost over 10 % of its entries, names or identifiers, or a file that may be truncated.
     #[arg(long)]
     allow_shrink: bool,
+    /// The lowest score of a name hit, 50 to 100; see `evaluate names --list`. Default: as before, or 70 for a new list.
+    #[arg(long, value_name = "SCORE", value_parser = clap::value_parser!(u32).range(50..=100))]
+    threshold: Option<u32>,
     /// Request options.
     #[command(flatten)]
     options: RequestOptions,
@@ -57,6 +60,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Impo
         files: uploads,
         max_age_days: args.max_age_days,
         allow_shrink: args.allow_shrink,
+        threshold: args.threshold,
     };
     // The upload and the parsing come on top of an ordinary request: a second for each MiB.
     let timeout = global.timeout.saturating_add(Duration::from_secs((bytes >> 20) as u64));
@@ -65,14 +69,33 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Impo
         remark(format!("warning: {}", plain(warning)));
     }
     let (name, entries, version) = (&args.name, imported.entries, short(&imported.version));
+    // A node of an earlier release skips the field that it does not know.
+    let threshold = match imported.threshold {
+        0 => u32::from(DEFAULT_THRESHOLD),
+        threshold => threshold,
+    };
+    if args.threshold.is_some_and(|wanted| wanted != threshold) {
+        let why = format!("{name} is imported, but with threshold {threshold}: the node's release has no other");
+        let next = "upgrade every node, run `portcullis cluster upgrade finish`, and import it again";
+        return Err(Failure::new(Exit::Error, why).field("--threshold").next(next));
+    }
     let done = match imported.previous_entries {
-        _ if imported.renewed => format!("{name} is unchanged and renewed: version {version}, entries: {entries}"),
+        _ if imported.renewed => {
+            format!("{name} is renewed with unchanged files: version {version}, entries: {entries}")
+        }
         Some(before) => format!("{name} is updated to version {version}, entries: {entries}, before: {before}"),
         None => format!("{name} is imported: version {version}, entries: {entries}"),
     };
     let more = json!({
         "name": name, "version": hex::encode(&imported.version), "entries": entries,
         "previous_entries": imported.previous_entries, "renewed": imported.renewed, "warnings": imported.warnings,
+        "threshold": threshold,
     });
-    report(output, imported.applied, &context, more, &done)
+    report(
+        output,
+        imported.applied,
+        &context,
+        more,
+        &format!("{done}, threshold: {threshold}"),
+    )
 }

@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use portcullis_watchlist::{
-    DEFAULT_THRESHOLD, Hit, Index, MAX_FILE_BYTES, QueryError, Watchlist, evaluate_pairs, read_lists,
+    DEFAULT_THRESHOLD, Hit, Index, MATCHER_VERSION, MAX_FILE_BYTES, QueryError, Watchlist, evaluate_pairs, read_lists,
+    threshold_curve,
 };
 use serde_json::{Value, json};
 
@@ -19,8 +20,14 @@ use crate::output::{Output, remark};
 #[derive(Debug, Clone, Args)]
 pub struct EvaluateNamesArgs {
     /// CSV file with the columns name1, name2, is_match and, optionally, schema.
-    #[arg(long, value_name = "FILE")]
-    pairs: PathBuf,
+    #[arg(long, value_name = "FILE", required_unless_present_any = ["list", "names"])]
+    pairs: Option<PathBuf>,
+    /// Print hit rate and recall by threshold for this watch-list file. Repeatable.
+    #[arg(long, value_name = "FILE", requires = "names", conflicts_with_all = ["pairs", "threshold"])]
+    list: Vec<PathBuf>,
+    /// Text file of party names from your own declarations, one on each line.
+    #[arg(long, value_name = "FILE", requires = "list", conflicts_with_all = ["pairs", "threshold"])]
+    names: Option<PathBuf>,
     /// The lowest score of a hit.
     #[arg(long, default_value_t = DEFAULT_THRESHOLD, value_parser = clap::value_parser!(u8).range(1..=100))]
     threshold: u8,
@@ -77,8 +84,26 @@ pub(super) fn check(
 }
 
 pub(in crate::cli) fn evaluate(output: &mut Output, args: &EvaluateNamesArgs) -> Result<Exit, Failure> {
-    let report = evaluate_pairs(&read(&args.pairs)?, args.threshold)
-        .map_err(|error| files::failure(&args.pairs, error.to_string()))?;
+    match (&args.pairs, &args.names) {
+        (Some(pairs), _) => score_pairs(output, pairs, args.threshold),
+        (None, Some(names)) => curve(output, &args.list, names),
+        (None, None) => Err(Failure::new(Exit::Error, "give --pairs, or --list with --names")),
+    }
+}
+
+fn curve(output: &mut Output, lists: &[PathBuf], names: &Path) -> Result<Exit, Failure> {
+    let declared = read(names)?;
+    let index = Index::new(load(lists)?.into_iter().map(|(_, list)| list).collect());
+    let points = threshold_curve(&index, &declared).map_err(|error| files::failure(names, error.to_string()))?;
+    output.document(
+        || json!({ "curve": points, "matcher_version": MATCHER_VERSION }),
+        |layout| text::curve(&points, layout),
+    )?;
+    Ok(Exit::Ok)
+}
+
+fn score_pairs(output: &mut Output, pairs: &Path, threshold: u8) -> Result<Exit, Failure> {
+    let report = evaluate_pairs(&read(pairs)?, threshold).map_err(|error| files::failure(pairs, error.to_string()))?;
     output.document(
         || json!(report),
         |layout| {

@@ -1,6 +1,7 @@
 //! Watch lists and hits as text.
 
 use portcullis_proto::v1;
+use portcullis_watchlist::CurvePoint;
 
 use crate::layout::{Column, Layout, short};
 
@@ -123,10 +124,11 @@ pub(super) fn hits(response: &v1::ListHitsResponse, layout: Layout) -> String {
 }
 
 pub(super) fn lists(lists: &[v1::Watchlist], layout: Layout) -> String {
-    const COLUMNS: [Column<'_>; 8] = [
+    const COLUMNS: [Column<'_>; 9] = [
         Column::key("LIST"),
         Column::key("STATE"),
         Column::key("ENTRIES").number(),
+        Column::main("THRESHOLD").number(),
         Column::main("IMPORTED"),
         Column::main("MAX AGE"),
         Column::main("VERSION"),
@@ -147,6 +149,10 @@ pub(super) fn lists(lists: &[v1::Watchlist], layout: Layout) -> String {
             list.name.clone(),
             state.to_owned(),
             list.entries.to_string(),
+            match list.threshold {
+                0 => String::new(),
+                threshold => threshold.to_string(),
+            },
             layout.time(list.imported_at_ms),
             format!("{} d", list.max_age_days),
             short(&list.version),
@@ -155,4 +161,33 @@ pub(super) fn lists(lists: &[v1::Watchlist], layout: Layout) -> String {
         ]
     });
     layout.table(&COLUMNS, rows.collect())
+}
+
+pub(super) fn curve(points: &[CurvePoint], layout: Layout) -> String {
+    const COLUMNS: [Column<'_>; 6] = [
+        Column::key("THRESHOLD").number(),
+        Column::key("HITS PER 1,000").number(),
+        Column::main("WRAPPED").number(),
+        Column::main("MISSPELT").number(),
+        Column::main("EXTRA WORD").number(),
+        Column::main("IN A SENTENCE").number(),
+    ];
+    let percent = |share: Option<f64>| share.map_or_else(String::new, |share| format!("{:.1} %", 100.0 * share));
+    let rows = points.iter().map(|point| {
+        vec![
+            point.threshold.to_string(),
+            format!("{:.1}", point.hits_per_1000),
+            percent(point.recall_wrapped),
+            percent(point.recall_misspelt),
+            percent(point.recall_extra_word),
+            percent(point.recall_in_sentence),
+        ]
+    });
+    let note =
+        "Hits are per 1,000 of your names. Percentages are the recall of listed names that are declared in that form.";
+    format!(
+        "{}\n\n{}",
+        layout.table(&COLUMNS, rows.collect()),
+        layout.paragraph(note)
+    )
 }

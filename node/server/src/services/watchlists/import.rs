@@ -3,10 +3,13 @@
 use portcullis_actors::block_in_place;
 use portcullis_domain::command::{ExternalBody, TargetingCommand};
 use portcullis_domain::id::NodeId;
+use portcullis_domain::outcome::RefusalReason;
 use portcullis_domain::targeting::ListVersion;
+use portcullis_domain::version::Version;
 use portcullis_proto::v1 as pb;
 use portcullis_watchlist::{
-    MAX_ENTRIES, MAX_FILES, MAX_IMPORT_BYTES, Shrinkage, Watchlist, memory_to_index, read_lists, suspicious_shrinkage,
+    DEFAULT_THRESHOLD, MAX_ENTRIES, MAX_FILES, MAX_IMPORT_BYTES, MAX_SCORE_IN_TEXT, Shrinkage, Watchlist,
+    memory_to_index, read_lists, suspicious_shrinkage,
 };
 use portcullis_wire::context::decode_context;
 use portcullis_wire::status;
@@ -14,13 +17,15 @@ use portcullis_wire::write::encode_applied;
 use prost::Message as _;
 use tonic::Status;
 
-use super::{Asked, Gateway, count, invalid, list_name};
+use super::{Asked, Gateway, absent, count, invalid, list_name};
 use crate::memory::{self, IMPORT_RESERVE, Shortage};
 use crate::personal::{Kind, Lookup};
 use crate::selector::{Files, ListState};
 
 const DEFAULT_MAX_AGE_DAYS: u32 = 30;
 const FILE_NAME_MAX: usize = 255;
+/// Below this, ordinary names would be hits in large numbers.
+const THRESHOLD_MIN: u8 = 50;
 
 pub(super) async fn import(
     gateway: &Gateway,
@@ -33,15 +38,28 @@ pub(super) async fn import(
     if request.max_age_days == Some(0) {
         return Err(invalid("max_age_days", "it must be at least 1"));
     }
+    let wanted = match request.threshold.map(u8::try_from) {
+        None => None,
+        Some(Ok(threshold @ THRESHOLD_MIN..=100)) => Some(threshold),
+        Some(_) => {
+            return Err(invalid(
+                "threshold",
+                format!("give a score from {THRESHOLD_MIN} to 100"),
+            ));
+        }
+    };
     check_sizes(&request.files)?;
-    let files = Files { files: request.files };
+    let files = Files {
+        files: request.files,
+        threshold: 0,
+    };
     let too_large = |shortage| too_large_for(NodeId(core.consensus.node()), shortage);
     let parsed = lists.parse(move || {
         let read = memory::check(files.memory_to_read(), IMPORT_RESERVE).map(|()| read_lists(&files.named()));
         (files.version(), read, files)
     });
     let parsed = parsed.await;
-    let (version, read, files) = parsed.ok_or_else(|| status::internal("reading the files failed"))?;
+    let (version, read, mut files) = parsed.ok_or_else(|| status::internal("reading the files failed"))?;
     let read = read
         .map_err(too_large)?
         .map_err(|error| invalid("files", error.to_string()))?;
@@ -72,7 +90,30 @@ pub(super) async fn import(
             return Err(suspicious(&shrinkage.to_string()));
         }
     }
-    if same.is_none() {
+    let previous = match &current {
+        Some(old) => stored_threshold(gateway, old).await,
+        None => Some(DEFAULT_THRESHOLD),
+    };
+    let threshold = wanted.or(previous).unwrap_or(DEFAULT_THRESHOLD);
+    // An older release would screen at the default whenever it leads.
+    let has_thresholds = view.ledger.version() >= Version::V5.number();
+    if !has_thresholds && threshold != DEFAULT_THRESHOLD {
+        let why =
+            "a threshold needs cluster version 5; upgrade every node, then run `portcullis cluster upgrade finish`";
+        return Err(absent(RefusalReason::VersionNotActive, "threshold", why.to_owned()));
+    }
+    if has_thresholds && wanted.or(previous).is_none() {
+        warnings.push(format!(
+            "the previous threshold cannot be read, so {threshold} applies; for another, import again with --threshold"
+        ));
+    }
+    if threshold > MAX_SCORE_IN_TEXT {
+        warnings.push(format!(
+            "at threshold {threshold}, a name inside a sentence or a goods description is no hit; it scores {MAX_SCORE_IN_TEXT} at most"
+        ));
+    }
+    files.threshold = threshold.into();
+    if same.is_none() || previous.is_some_and(|previous| previous != threshold) {
         // The new entries and the old index are in memory now. Storing the files copies them twice.
         let needed = block_in_place(|| memory_to_index(&new)) + 2 * files.encoded_len() as u64;
         let needed = needed + lists.memory_promised(&view.ledger);
@@ -87,8 +128,9 @@ pub(super) async fn import(
     }
     block_in_place(|| drop(new));
 
-    // A renewal keeps the record, and with it the indexes, unless it has been lost.
-    let record = match same {
+    // A renewal keeps the record, and with it the indexes, unless it has been lost or the threshold changes.
+    let unchanged = same.filter(|_| previous == Some(threshold));
+    let record = match unchanged {
         Some(old) if matches!(core.personal.get(old.record).await, Ok(Lookup::Found(_))) => old.record,
         _ => core.personal.put(Kind::WatchList, files.encode_to_vec()).await?,
     };
@@ -109,7 +151,19 @@ pub(super) async fn import(
         previous_entries: current.as_ref().map(|old| old.entries),
         renewed: same.is_some(),
         warnings,
+        threshold: threshold.into(),
     })
+}
+
+/// None if the list's record cannot be read.
+async fn stored_threshold(gateway: &Gateway, list: &ListVersion) -> Option<u8> {
+    if let ListState::Ready(indexed) = gateway.lists.state(list) {
+        return Some(indexed.threshold);
+    }
+    let Ok(Lookup::Found(content)) = gateway.core.personal.get(list.record).await else {
+        return None;
+    };
+    Some(Files::decode(bytes::Bytes::from(content)).ok()?.lowest_score())
 }
 
 fn check_sizes(files: &[pb::WatchlistFile]) -> Result<(), Status> {
