@@ -96,6 +96,7 @@ fn inspection(apart: bool) -> Inspection {
         rollout: Default::default(),
         visit: Default::default(),
         scans: Vec::new(),
+        reports: Vec::new(),
         targeting: Default::default(),
     }
 }

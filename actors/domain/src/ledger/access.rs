@@ -59,8 +59,10 @@ impl Ledger {
             | ExternalBody::Document(DocumentCommand::Declare { announcement, .. }) => {
                 let open = self.open_inspection(&announcement.equipment);
                 let own = open.filter(|open| !open.is_unannounced() && !self.comes_to(open, announcement));
-                let own =
-                    own.filter(|open| open.terminal == announcement.terminal || !self.is_filed_late(announcement));
+                let own = own.filter(|open| {
+                    open.terminal == announcement.terminal
+                        || !(self.is_filed_late(announcement) || self.leaves_visit_alone(open, announcement))
+                });
                 [Some(&announcement.terminal), own.map(|open| &open.terminal)]
             }
             ExternalBody::Visit(VisitCommand::RecordArrival {

@@ -353,6 +353,22 @@ impl Ledger {
                 findings.extend(
                     new.and_then(|new| self.contradicts_retracted(&case.equipment, new, case.each_declaration())),
                 );
+                // Whatever the table says, these open an entry of the gate.
+                let undeclared =
+                    !all.empty && !declarations.iter().any(|one| declares_goods(one)) && !case.lacks_goods();
+                let [stays, stayed] =
+                    [all.routing(), case.routing()].map(|one| one.direction == Some(Direction::RemainingOnBoard));
+                if known.judged
+                    && !case.is_simulated()
+                    && (undeclared || (stays && !stayed))
+                    && !findings.iter().any(is_contradiction)
+                {
+                    findings.push(Finding::new(
+                        FindingCode::GoodsLate,
+                        "manifest",
+                        "no goods are declared for this port any more",
+                    ));
+                }
                 if as_one_load(&declarations) != all {
                     let detail = "house bills and their master bill, or the legs of a transhipment";
                     findings.push(Finding::new(FindingCode::SameLoad, "manifest", detail));

@@ -20,7 +20,6 @@ use crate::freight::routing::{ArrivalMode, Routing};
 use crate::log::command::{DocumentCommand, Revision};
 use crate::log::event::{Amendment, Event};
 use crate::log::outcome::{Answer, Outcome, Refusal};
-use crate::screening::comparison::is_really_empty;
 use crate::screening::gate::needs_review;
 use crate::screening::inspection::{Inspection, Stage};
 
@@ -338,7 +337,7 @@ impl Ledger {
         };
         let needless = match routing.arrived {
             None => return false,
-            Some(ArrivalMode::GateIn) if self.reconciles() => is_really_empty(manifest),
+            Some(ArrivalMode::GateIn) if self.reconciles() => self.is_plain_empty(manifest),
             Some(ArrivalMode::GateIn) => manifest.empty,
             Some(ArrivalMode::Discharge) => {
                 self.just_left(equipment).is_some_and(is_of_last_visit)
@@ -379,7 +378,7 @@ fn is_same_leg(one: &PackedManifest, other: &PackedManifest) -> bool {
 }
 
 /// The finding about a plan's description of the cargo, which a manifest replaces in the case and for rules.
-pub(super) fn unused_description(open: &Inspection, new: &PackedManifest) -> Option<Finding> {
+fn unused_description(open: &Inspection, new: &PackedManifest) -> Option<Finding> {
     let all = || open.each_declaration().iter().chain([new]);
     let (plans, manifests): (Vec<_>, Vec<_>) = all().partition(|one| DocumentKind::of(one) == DocumentKind::Plan);
     let declared = Vec::from_iter(

@@ -161,8 +161,7 @@ impl Known<'_> {
     }
 
     fn conflicts(&self, declarations: &[PackedManifest], further: Option<&PackedManifest>) -> Vec<Found> {
-        use ReportKind::{Displaced, Elsewhere, Refused};
-        let reported = self.reported(|kind| !matches!(kind, Displaced | Elsewhere | Refused));
+        let reported = self.reported(ReportKind::is_accepted);
         let plans = declarations.iter().chain(reported).chain(further);
         let plans = Vec::from_iter(plans.filter(|one| is_plan(one)));
         let manifests = Vec::from_iter(declarations.iter().filter(|one| !is_plan(one) && !says_nothing(one)));
@@ -218,9 +217,8 @@ impl Known<'_> {
                     ..Found::observed(mass_difference(mass, stated)?, detail)
                 })
             }));
-            let displaced = self.reported(|kind| kind == Displaced).filter(|one| is_plan(one));
             // An empty tank may hold a residue.
-            let laden = plans.iter().copied().chain(displaced).filter(|one| !one.empty);
+            let laden = plans.iter().filter(|one| !one.empty);
             let planned = BTreeSet::from_iter(laden.flat_map(|one| un_numbers(one)));
             found.extend(planned.difference(&un_numbers(&load)).map(|number| {
                 let detail = format!("the plan has dangerous goods UN {number:04}, the manifest does not");

@@ -63,6 +63,11 @@ impl ReportKind {
         }
     }
 
+    /// Whether it is about this port, and was not refused.
+    pub(crate) fn is_accepted(self) -> bool {
+        !matches!(self, Self::Elsewhere | Self::Refused)
+    }
+
     /// Whether the container has left its terminal.
     pub fn is_exit(self) -> bool {
         matches!(self, Self::GateOut | Self::Loading)
@@ -113,6 +118,26 @@ pub struct RecordedReport {
 
 canonical!(struct RecordedReport { report, source, at });
 
+/// The contents of the reports that are about this port, and were not refused.
+pub(crate) fn accepted(reports: &[RecordedReport]) -> impl Iterator<Item = &PackedManifest> {
+    reports
+        .iter()
+        .filter(|one| one.report.kind.is_accepted())
+        .map(|one| &one.report.content)
+}
+
+/// Every value in a document that may be the number of a bill, whatever field it stands in.
+pub(crate) fn possible_bills(document: &PackedManifest) -> impl Iterator<Item = BillNo> {
+    let routing = &document.routing;
+    let descriptions = document.goods.iter().map(|item| &item.description);
+    let texts = descriptions.chain(&document.seals).chain(&routing.details.vessels);
+    let keys = texts
+        .flat_map(|text| references_in(text))
+        .chain(routing.details.references.iter().cloned());
+    keys.filter_map(|key| BillNo::new(&key).ok())
+        .chain(routing.bills.iter().map(|bill| bill.number.clone()))
+}
+
 impl Inspection {
     /// Its declarations, then the contents of its reports. Holds, watch lists and rules test all of them.
     pub fn documents(&self) -> impl Iterator<Item = &PackedManifest> {
@@ -127,6 +152,21 @@ impl Inspection {
         here.map(|one| &one.report.content)
     }
 
+    /// Its documents without the refused ones.
+    pub(crate) fn accepted_documents(&self) -> impl Iterator<Item = &PackedManifest> {
+        self.each_declaration().iter().chain(accepted(&self.reports))
+    }
+
+    /// Whether a document reports a move that is no later than the last one known.
+    pub(crate) fn has_moved_since(&self, document: &PackedManifest) -> bool {
+        let mut times = self.accepted_documents().filter_map(|one| one.routing.details.moved_at);
+        document
+            .routing
+            .details
+            .moved_at
+            .is_some_and(|moved_at| times.any(|known| moved_at <= known))
+    }
+
     /// The documents that only cluster version 5 can have recorded, so that earlier selections re-derive without them.
     pub(crate) fn detailed_documents(&self) -> impl Iterator<Item = &PackedManifest> {
         let declarations = self.each_declaration().iter().filter(|one| one.has_details());
@@ -135,17 +175,8 @@ impl Inspection {
 
     /// Every value in its documents that may be the number of a bill, whatever field it stands in.
     pub fn possible_bills(&self) -> BTreeSet<BillNo> {
-        let mut numbers = BTreeSet::from_iter(self.routing().bills.into_iter().map(|bill| bill.number));
-        for document in self.documents() {
-            let routing = &document.routing;
-            numbers.extend(routing.bills.iter().map(|bill| bill.number.clone()));
-            let descriptions = document.goods.iter().map(|item| &item.description);
-            let texts = descriptions.chain(&document.seals).chain(&routing.details.vessels);
-            let found = texts.flat_map(|text| references_in(text));
-            let all = found.chain(routing.details.references.iter().cloned());
-            numbers.extend(all.filter_map(|key| BillNo::new(&key).ok()));
-        }
-        numbers
+        let bills = self.routing().bills.into_iter().map(|bill| bill.number);
+        bills.chain(self.documents().flat_map(possible_bills)).collect()
     }
 
     /// Whether a document about it was refused, and none of that format has been accepted since.

@@ -244,6 +244,44 @@ fn real_scans_differ_from_each_other_and_match_their_copies() {
 }
 
 #[test]
+#[ignore = "slow: scanners"]
+fn no_two_real_scans_match_and_every_copy_does() {
+    let Some(scans) = real("") else { return };
+    let print = |bytes: &[u8]| fingerprint::of(&Scan::read(bytes).unwrap());
+    let prints = Vec::from_iter(scans.iter().map(|bytes| print(bytes)));
+    let (mut nearest, mut matched) = (u32::MAX, [0; 6]);
+    for (at, (bytes, own)) in scans.iter().zip(&prints).enumerate() {
+        assert!(!prints[..at].iter().any(|other| other.matches(own)), "scan {at}");
+        nearest = prints[..at]
+            .iter()
+            .map(|other| other.distance(own))
+            .fold(nearest, u32::min);
+        if at % 4 > 0 {
+            continue;
+        }
+        let image = grey(bytes);
+        let (width, height) = image.dimensions();
+        let cropped =
+            |permille: u32| imageops::crop_imm(&image, 0, 0, width - width * permille / 1000, height).to_image();
+        let recompressed = grey(&encoded(image.clone(), ImageFormat::Jpeg));
+        let half = imageops::thumbnail(&image, width / 2, height / 2);
+        let copies = [
+            imageops::flip_horizontal(&image),
+            recompressed,
+            half,
+            cropped(5),
+            cropped(10),
+            cropped(20),
+        ];
+        for (count, copy) in matched.iter_mut().zip(copies) {
+            *count += usize::from(print(&encoded(copy, ImageFormat::Pnm)).matches(own));
+        }
+    }
+    println!("nearest pair: {nearest} bits; mirrored, recompressed, halved, cropped by 0.5, 1 and 2 %: {matched:?}");
+    assert_eq!(matched[..3], [scans.len().div_ceil(4); 3]);
+}
+
+#[test]
 fn a_portal_record_and_a_featureless_image_match_only_themselves_and_so_do_the_samples() {
     let file = |kind, name| {
         Originals::read(&[(0, kind, &sample(name))], Setup::default())

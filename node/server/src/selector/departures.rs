@@ -10,17 +10,18 @@ use std::time::Duration;
 use anyhow::{Context as _, ensure};
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::ClusterCommand;
+use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::Event;
 use portcullis_domain::id::{InspectionNo, ListName, Timestamp};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::manifest::PartyRole;
-use portcullis_domain::report::Report;
+use portcullis_domain::report::{Report, ReportKind};
 use portcullis_domain::targeting::WatchList;
 use portcullis_domain::version::Rule;
 use tokio::time::{Instant, sleep};
 
 use super::hits::Declared;
-use super::inputs::{has_new_hit, impersonal, in_time};
+use super::inputs::{has_new_hit, impersonal, impersonal_of, in_time};
 use super::lists::Indexed;
 use super::{ListState, Selector, held_bills};
 use crate::closed;
@@ -122,6 +123,14 @@ impl Sweep<'_> {
                         self.check(*no, Subject::Report(report), leaf.at, AlarmKey::Late(equipment.clone()))
                             .await?;
                     }
+                    Event::Reported {
+                        inspection: None,
+                        equipment,
+                        report,
+                        ..
+                    } if report.kind.is_exit() || report.kind == ReportKind::GateIn => {
+                        self.check_outside_visit(equipment, report, leaf.at).await?;
+                    }
                     Event::Collected {
                         inspection: Some(inspection),
                         equipment,
@@ -191,9 +200,29 @@ impl Sweep<'_> {
         if let Subject::Report(_) = subject {
             detail = format!("the report in entry {}: {detail}", self.next);
         }
+        self.raise(alarm, detail, subject == Subject::Collector).await
+    }
+
+    /// Screens the identifiers of a move that has no visit, such as an empty that is loaded on a listed vessel.
+    async fn check_outside_visit(&self, equipment: &EquipmentId, report: &Report, at: Timestamp) -> anyhow::Result<()> {
+        let values = impersonal_of(equipment, [&*report.content].into_iter(), &report.content.routing);
+        for (name, list) in self.indexes(at).await {
+            for value in &values {
+                if has_new_hit(&self.selector.personal, (&name, &list), value, InspectionNo(0)).await {
+                    let (entry, field) = (self.next, value.field.as_str());
+                    let detail = format!(
+                        "{equipment} moved without a visit, and has a hit on watch list {name}; see entry {entry}, field {field}"
+                    );
+                    return self.raise(AlarmKey::Late(equipment.clone()), detail, false).await;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    async fn raise(&self, alarm: AlarmKey, detail: String, of_collector: bool) -> anyhow::Result<()> {
         let stands = || self.selector.consensus.peek(|ledger| ledger.alarms().stands(&alarm));
         // The ledger raises the alarm about a collector too. A `late` alarm that stands may have any other cause.
-        let of_collector = subject == Subject::Collector;
         let settles = |event: &Event| match event {
             Event::AlarmRaised {
                 alarm: key,

@@ -26,6 +26,8 @@ pub(super) enum Field {
     /// The reference of the declaration, such as its MRN.
     Reference,
     Vessel,
+    /// The name of a vessel whose IMO number is unknown.
+    VesselName,
     /// A goods description.
     Goods,
     /// A number anywhere in a document.
@@ -53,7 +55,7 @@ impl Field {
             Self::Container => "container",
             Self::Seal => "seal",
             Self::Reference => "reference",
-            Self::Vessel => "vessel",
+            Self::Vessel | Self::VesselName => "vessel",
             Self::Goods => "goods",
             Self::Mention => "document",
         }
@@ -111,7 +113,7 @@ impl Declared {
         match (self.field, listed.kind) {
             (Field::Container, _) => true,
             (Field::Seal | Field::Reference, _) => general,
-            (Field::Goods, _) => false,
+            (Field::Goods | Field::VesselName, _) => false,
             // A call sign, or an IMO number in a list that does not label its numbers.
             (Field::Vessel, kind) => matches!(kind, IdentifierKind::Imo | IdentifierKind::Other),
             (Field::Party(PartyRole::Carrier) | Field::Mention, IdentifierKind::Imo) => true,
@@ -244,6 +246,13 @@ pub(super) fn find(name: &ListName, list: &Indexed, declared: &Declared) -> Vec<
         by_address.retain(|hit| !known.contains(&std::ptr::from_ref(hit.entry)));
         hits.extend(by_name.into_iter().map(|hit| ("name", hit)));
         hits.extend(by_address.into_iter().map(|hit| ("address", hit)));
+    } else if *field == Field::VesselName {
+        let named = list.name_hits(value, &[]).into_iter();
+        hits.extend(
+            named
+                .filter(|hit| hit.entry.kind == EntryKind::Vessel && hit.score == 100)
+                .map(|hit| ("name", hit)),
+        );
     } else if *field == Field::Goods {
         hits.extend(list.prose_hits(value).into_iter().map(|hit| ("name", hit)));
     }
@@ -370,6 +379,8 @@ mod tests {
             (local, consignee, "IMO 9000003", 1),
             (local, Field::Vessel, "9000003", 1),
             (local, Field::Vessel, "5011", 0),
+            (local, Field::VesselName, "QUILLON STAR", 1),
+            (local, Field::VesselName, "Mirko Tolvane", 0),
             (local, Field::Mention, "9000003", 1),
             (official, Field::Mention, "7700123456", 1),
             (official, Field::Mention, "12345678", 0),

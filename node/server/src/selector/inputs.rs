@@ -5,10 +5,11 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures::future::join_all;
+use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{InspectionNo, ListName};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::manifest::{Manifest, PartyRole, Personal};
-use portcullis_domain::routing::Routing;
+use portcullis_domain::routing::{Routing, references_in, search_key};
 use portcullis_domain::selection::{HITS_MAX, Inputs, ListHit};
 use portcullis_domain::targeting::ListVersion;
 use portcullis_domain::version::Version;
@@ -96,10 +97,16 @@ pub(super) async fn gather(
 
 /// The distinct values of its documents that are not parties: identifiers, vessels and goods descriptions.
 pub(super) fn impersonal(case: &Inspection) -> Vec<Declared> {
-    let routing = case.routing();
-    let values = values_of(case.documents().map(|one| &**one), &routing);
-    let mut all = vec![Declared::new(Field::Container, case.equipment.as_str())];
-    for (field, texts) in values {
+    impersonal_of(&case.equipment, case.documents().map(|one| &**one), &case.routing())
+}
+
+pub(super) fn impersonal_of<'a>(
+    equipment: &EquipmentId,
+    documents: impl Iterator<Item = &'a Manifest>,
+    routing: &'a Routing,
+) -> Vec<Declared> {
+    let mut all = vec![Declared::new(Field::Container, equipment.as_str())];
+    for (field, texts) in values_of(documents, routing) {
         all.extend(
             texts
                 .into_iter()
@@ -114,16 +121,17 @@ pub(super) fn impersonal(case: &Inspection) -> Vec<Declared> {
 fn values_of<'a>(
     documents: impl Iterator<Item = &'a Manifest>,
     routing: &'a Routing,
-) -> [(Field, BTreeSet<&'a str>); 5] {
+) -> [(Field, BTreeSet<&'a str>); 6] {
     let mut values = [
         Field::Seal,
         Field::Reference,
         Field::Goods,
         Field::Vessel,
+        Field::VesselName,
         Field::Mention,
     ]
     .map(|field| (field, BTreeSet::new()));
-    let [seals, references, goods, vessels, mentions] = values.each_mut().map(|(_, texts)| texts);
+    let [seals, references, goods, vessels, names, mentions] = values.each_mut().map(|(_, texts)| texts);
     let mut routings = vec![routing];
     for manifest in documents {
         seals.extend(manifest.seals.iter().map(|seal| seal.as_str()));
@@ -131,6 +139,15 @@ fn values_of<'a>(
         goods.extend(manifest.goods.iter().map(|item| item.description.as_str()));
         routings.push(&manifest.routing);
     }
+    // Many vessels share a name, so it counts only where no IMO number tells them apart.
+    let all_calls = || routings.iter().flat_map(|one| one.inbound.iter().chain(&one.outbound));
+    let numbered = all_calls().filter(|call| call.vessel_id.bytes().filter(u8::is_ascii_digit).count() == 7);
+    let numbered = BTreeSet::from_iter(numbered.map(|call| search_key(&call.vessel_name)));
+    names.extend(
+        all_calls()
+            .map(|call| call.vessel_name.as_str())
+            .filter(|name| !numbered.contains(&search_key(name))),
+    );
     for routing in routings {
         let calls = routing.inbound.iter().chain(&routing.outbound);
         vessels.extend(calls.flat_map(|call| [call.vessel_id.as_str(), call.vessel_name.as_str()]));
@@ -138,6 +155,12 @@ fn values_of<'a>(
         mentions.extend(routing.details.references.iter().map(|key| key.as_str()));
         mentions.extend(routing.bills.iter().map(|bill| bill.number.as_str()));
     }
+    mentions.extend(
+        seals
+            .iter()
+            .chain(&*vessels)
+            .filter(|text| !references_in(text).is_empty()),
+    );
     values
 }
 
@@ -219,13 +242,14 @@ mod tests {
         plan.routing.inbound.get_or_insert_default().vessel_id = "9000003".into();
         let mut report = plan.clone();
         report.seals.push("SL2".into());
+        report.routing.outbound.get_or_insert_default().vessel_name = "DAWN".into();
         report.routing.details.vessels.push("OXAB2".into());
         report.routing.details.references.push("EXL2600124".into());
         let values =
             values_of([&plan, &report].into_iter(), &routing).map(|(_, texts)| Vec::from_iter(texts).join(" "));
         assert_eq!(
             values.each_ref().map(|texts| texts.trim()),
-            ["SL1 SL2", "", "", "9000003 OXAB2", "EXL2600124"]
+            ["SL1 SL2", "", "", "9000003 DAWN OXAB2", "DAWN", "9000003 EXL2600124"]
         );
     }
 }

@@ -243,13 +243,28 @@ async fn read_and_apply(
     Ok(response)
 }
 
-async fn report_unreadable(core: &Core, asked: &Asked, submission: &Submission, original: Arc<Record>) -> Result<(), Status> {
+async fn report_unreadable(
+    core: &Core,
+    asked: &Asked,
+    submission: &Submission,
+    original: Arc<Record>,
+) -> Result<(), Status> {
     let refusals = block_in_place(|| Refusals::of_unreadable(submission));
-    if refusals.items.is_empty() {
+    if refusals.summary().is_none() {
         return Ok(());
     }
     let viewed = core.view(pb::Consistency::Lease.into(), asked).await;
     let view = viewed.map_err(not_applied)?.view;
-    let mut attempt = Attempt { core, asked, submission, ledger: &view.ledger, begun: view.ledger.number(), original, names: None, is_readable: false, stored: false };
+    let mut attempt = Attempt {
+        core,
+        asked,
+        submission,
+        ledger: &view.ledger,
+        begun: view.ledger.number(),
+        original,
+        names: None,
+        is_readable: false,
+        stored: false,
+    };
     attempt.report_refusals(refusals, false).await
 }

@@ -189,8 +189,13 @@ fn interchange(read: edifact::Interchange) -> Preview {
                 .containers
                 .push(Entry::of(action, item.segment as u64, container));
         }
+        if let Some(why) = message.refusal.filter(|_| message.skipped.is_empty()) {
+            preview
+                .containers
+                .push(Entry::declined(REFUSED, message.segment as u64, String::new(), why));
+        }
         for one in message.skipped {
-            let action = if matches!(one.reason, SkipReason::Invalid(_)) {
+            let action = if matches!(one.reason, SkipReason::Invalid(_) | SkipReason::Test) {
                 REFUSED
             } else {
                 "skipped"

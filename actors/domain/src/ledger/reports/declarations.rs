@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use super::{Request, repeats, reported};
-use crate::base::finding::{Finding, FindingCode};
+use crate::base::finding::{Finding, FindingCode, is_exercise};
 use crate::base::id::SourceId;
-use crate::base::refusal::Refusal;
+use crate::base::refusal::{Refusal, RefusalReason};
 use crate::freight::amendment::Amendment;
 use crate::freight::consignments::{joined, own_bills, without};
 use crate::freight::declarations::{corrects_plan, says_nothing};
@@ -13,13 +13,14 @@ use crate::freight::document::DocumentKind;
 use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{Announcement, FINDINGS_MAX};
-use crate::freight::routing::{ArrivalMode, BillNo, Direction};
+use crate::freight::routing::{ArrivalMode, Bill, BillNo, Direction};
 use crate::ledger::announcements::{Change, announced_by_another, reference, unchanged};
 use crate::ledger::documents::{
     Placing, earlier_version, is_copy, is_message, is_of_another_voyage, is_revision_of, marked_if_amended,
-    omits_dangerous_goods, rolled, unused_description,
+    omits_dangerous_goods, rolled,
 };
-use crate::ledger::validation::invalid;
+use crate::ledger::validation::{invalid, refuse};
+use crate::ledger::visits::Journey;
 use crate::ledger::{Decision, Ledger};
 use crate::log::command::{DocumentCommand, ExternalBody, Revision};
 use crate::log::event::Event;
@@ -52,15 +53,22 @@ impl Ledger {
             return self.file_late(request, &visit, report, revision, &announcement.findings);
         }
         let before = self.open_inspection(&equipment).cloned();
-        let outcome = match &before {
-            Some(open)
-                if report.kind == ReportKind::GateIn
-                    && self.precedes(open, &report)
-                    && self.needs_no_visit(announcement) =>
-            {
-                self.carry_out(request.by.clone(), Decision::nothing_new(Answer::Done), request.leaves)
+        let outcome = match before
+            .as_ref()
+            .filter(|open| self.leaves_visit_alone(open, announcement))
+        {
+            Some(open) if is_stale_arrival(open, announcement) => {
+                report.content = report.content.sealed();
+                let found = self.known(open).report(&report.content, None, request.source.as_str());
+                let findings = [
+                    self.findings_for(found, false),
+                    self.unread_in(open, Some(&report.content), &announcement.findings),
+                ];
+                self.log_report(request, open, report, findings.concat());
+                return self.carry_out(request.by.clone(), Decision::nothing_new(Answer::Done), request.leaves);
             }
-            _ => self.apply_plainly(request, body),
+            Some(_) => self.carry_out(request.by.clone(), Decision::nothing_new(Answer::Done), request.leaves),
+            None => self.apply_plainly(request, body),
         };
         let Outcome::Applied(applied) = &outcome else {
             return outcome;
@@ -81,6 +89,26 @@ impl Ledger {
         };
         events.into_iter().for_each(|event| self.log_after(request, event));
         outcome
+    }
+
+    /// Whether an arrival changes neither the place nor the declarations of an open visit: it was before the last transfer, or it is
+    /// the return of the empty container, before this visit or ahead of the report of its exit.
+    pub(in crate::ledger) fn leaves_visit_alone(&self, open: &Inspection, announcement: &Announcement) -> bool {
+        let (report, terminal) = (Report::of(announcement), &announcement.terminal);
+        let is_ahead = || {
+            *terminal != open.terminal
+                && self.may_leave(open)
+                && !self.is_destination(open, terminal)
+                && self.journey(open, announcement) != Journey::Later
+        };
+        let is_return = || {
+            report.kind == ReportKind::GateIn
+                && self.needs_no_visit(announcement)
+                && (self.precedes(open, &report) || is_ahead())
+        };
+        self.reconciles()
+            && !is_exercise(&announcement.findings)
+            && (is_stale_arrival(open, announcement) || is_return())
     }
 
     /// The events that keep a document which has not become a declaration, or the declaration that it has displaced.
@@ -104,7 +132,10 @@ impl Ledger {
         });
         let is_stored = before.each_declaration() != after.each_declaration();
         let is_new = !is_stored && has_facts(new) && !after.documents().any(|known| repeats(new, known));
-        if is_new || (before.open_refusal().is_some() && new.is_documented()) {
+        // Rules see the route of a declaration without details only where it is that of the visit.
+        let port = &new.routing.discharge_port;
+        let is_hidden = is_stored && !new.has_details() && !port.is_empty() && after.routing().discharge_port != *port;
+        if is_new || is_hidden || (before.open_refusal().is_some() && new.is_documented()) {
             let news = after.findings.get(before.findings.len()..).unwrap_or_default();
             events.extend(self.keep(after, report, news));
         }
@@ -143,7 +174,6 @@ impl Ledger {
         let misfit = self.misfit(open, &announcement).filter(|_| rolled.is_none());
         let mut findings = Vec::from_iter(announced_by_another(open, source).filter(|_| is_plain || at.is_none()));
         findings.extend(self.findings_for(Vec::from_iter(misfit), false));
-        findings.extend(unused_description(open, &new));
         if let Some(at) = at {
             let change = Change {
                 unchanged: unchanged(open, &announcement, false),
@@ -222,9 +252,20 @@ impl Ledger {
             .zip(case.each_declaration())
             .find(|(_, one)| is_message(one, wanted));
         let named = BTreeSet::from_iter(bills);
-        let Some((at, rest)) = found.and_then(|(at, old)| Some((at, without(old, &named)?))) else {
+        let is_named = |bill: &Bill| bills.iter().any(|one| one.may_be(&bill.number));
+        // A master bill covers its house bills.
+        let found = found.filter(|(_, old)| {
+            let mut masters = old.routing.bills.iter().filter(|bill| !bill.house).peekable();
+            masters.peek().is_none() || !masters.all(is_named)
+        });
+        let Some((at, old, rest)) = found.and_then(|(at, old)| Some((at, old, without(old, &named)?))) else {
             return self.cancel(equipment, wanted);
         };
+        if rest.goods == old.goods {
+            let why =
+                format!("no goods of {equipment} are known under these bills; send a replacement of the whole message");
+            return refuse(RefusalReason::InvalidArgument, "bills", why);
+        }
         let change = Change {
             amendment: Amendment::default(),
             declaration: Some(rest.into()),
@@ -234,6 +275,26 @@ impl Ledger {
         };
         self.change(case, change, Vec::new()).map(marked_if_amended)
     }
+}
+
+/// Whether the terminal that a container has since left reports its arrival there.
+pub(super) fn is_stale_arrival(open: &Inspection, announcement: &Announcement) -> bool {
+    let new = &announcement.manifest;
+    let is_origin = open
+        .visit
+        .transferred
+        .as_ref()
+        .is_some_and(|(_, origin)| *origin == announcement.terminal);
+    is_origin
+        && is_plan(new)
+        && match new.routing.arrived {
+            None => false,
+            Some(_) if new.routing.details.moved_at.is_some() => open.has_moved_since(new),
+            Some(ArrivalMode::Discharge) => open.routing().same_call(&new.routing) == Some(true),
+            Some(ArrivalMode::GateIn) => {
+                !open.visit.is_in_transit() && open.accepted_documents().any(|known| is_revision_of(known, new))
+            }
+        }
 }
 
 /// What a message makes of the earlier one with its reference.

@@ -1,6 +1,7 @@
 //! Reports that come after their visit has ended. They release nothing, and what would have stopped the container raises an alarm.
 
 use super::declarations::revised_by;
+use super::exits::by_land;
 use super::{Request, repeats, reported};
 use crate::base::finding::{Finding, FindingCode, is_exercise};
 use crate::base::id::{EntryNo, InspectionNo, RuleNo, SourceId, Timestamp};
@@ -23,7 +24,7 @@ use crate::log::transitions::Spot;
 use crate::screening::comparison::{Known, is_plan, is_really_empty};
 use crate::screening::gate::needs_review;
 use crate::screening::inspection::{Inspection, Stage};
-use crate::screening::report::{RecordedReport, Report, ReportKind};
+use crate::screening::report::{RecordedReport, Report, ReportKind, accepted};
 use crate::screening::targeting::Evaluation;
 use crate::screening::visit::{StopKey, StopTarget};
 
@@ -60,13 +61,7 @@ impl Ledger {
         let new = &report.content;
         let fits_open = || {
             let open = self.open_inspection(equipment);
-            open.is_some_and(|case| {
-                names(
-                    new,
-                    &case.routing(),
-                    case.each_declaration().iter().chain(accepted(&case.reports)),
-                )
-            })
+            open.is_some_and(|case| names(new, &case.routing(), case.accepted_documents()))
         };
         // An empty container comes back between two laden visits.
         let is_return = report.kind == ReportKind::GateIn && is_really_empty(new);
@@ -157,11 +152,12 @@ impl Ledger {
         let version = peers()
             .find(|(_, old)| is_version(old, new))
             .or_else(|| peers().find(|(_, old)| is_same_lot(old)));
-        let found = match version {
+        let mut found = match version {
             _ if is_plan(new) || says_nothing(new) => known.report(new, None, source.as_str()),
             Some((at, old)) => known.revise(Some(&revised_by(old, new.clone(), revision)), Some(at)),
             None => known.revise(Some(new), None),
         };
+        found.extend(by_land(&visit.routing, report).filter(|_| visit.exit().is_none()));
         if let Some(finding) = self.findings_for(found, true).into_iter().find(needs_review) {
             return Some(format!("a contradicting document ({})", finding.detail));
         }
@@ -246,12 +242,6 @@ fn bare_announcement(visit: &Ended, report: &Report, manifest: PackedManifest) -
         manifest,
         findings: Vec::new(),
     }
-}
-
-fn accepted(reports: &[RecordedReport]) -> impl Iterator<Item = &PackedManifest> {
-    let all = reports.iter().map(|one| &*one.report);
-    all.filter(|one| !matches!(one.kind, ReportKind::Elsewhere | ReportKind::Refused))
-        .map(|one| &one.content)
 }
 
 fn is_version(old: &PackedManifest, new: &PackedManifest) -> bool {

@@ -3,14 +3,15 @@
 use std::sync::Arc;
 
 use super::ended::ZONE_MS;
-use super::{Request, repeats, reported};
+use super::{REPORTS_MAX, Request, repeats, reported};
 use crate::base::finding::Finding;
 use crate::base::id::{Digest, Principal, TerminalId, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::cluster::alarm::AlarmKey;
 use crate::freight::equipment::EquipmentId;
+use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{FINDINGS_MAX, TEXT_MAX};
-use crate::freight::routing::{Direction, search_key};
+use crate::freight::routing::{Direction, Routing, search_key};
 use crate::ledger::announcements::reference;
 use crate::ledger::documents::earlier_version;
 use crate::ledger::exits::{SEEN_AGAIN_MS, is_free};
@@ -23,7 +24,7 @@ use crate::log::outcome::{Answer, Outcome};
 use crate::screening::comparison::{Found, is_really_empty};
 use crate::screening::inspection::Inspection;
 use crate::screening::policy::Difference;
-use crate::screening::report::{RecordedReport, Report, ReportKind};
+use crate::screening::report::{RecordedReport, Report, ReportKind, possible_bills};
 
 /// Two systems give one move times that are this far apart, in milliseconds.
 const SAME_MOVE_MS: u64 = 5 * 60 * 1000;
@@ -47,9 +48,9 @@ impl Ledger {
         }
         let mut answer = Answer::Done;
         let open = self.real_visit(&equipment);
-        match open
-            .filter(|case| report.kind == ReportKind::Refused || !self.is_of_other_terminal(request.principal, case))
-        {
+        // Another terminal must not use up the room for reports.
+        let has_room = |case: &Inspection| report.kind == ReportKind::Refused && case.reports.len() < REPORTS_MAX / 2;
+        match open.filter(|case| has_room(case) || !self.is_of_other_terminal(request.principal, case)) {
             None => self.log_before(request, reported(None, &equipment, report)),
             Some(case) => {
                 let mut found = Vec::new();
@@ -58,10 +59,14 @@ impl Ledger {
                     found = self.known(&case).report(&report.content, version, "a refused document");
                     found.push(Found::observed(
                         Difference::Refused,
-                        format!("a document was refused: {}", report.remark),
+                        format!("a document was refused at {}: {}", self.number, report.remark),
                     ));
                 }
-                if report.kind == ReportKind::Elsewhere && case.was_seen() && !is_free(self, &case) {
+                if report.kind == ReportKind::Elsewhere
+                    && case.routing().loading_port != report.remark
+                    && case.was_seen()
+                    && !is_free(self, &case)
+                {
                     let (alarm, port) = (AlarmKey::Exit(equipment.clone()), &report.remark);
                     let detail = format!(
                         "{equipment} ({}) must not leave, and a move of it is reported from {port}",
@@ -112,7 +117,13 @@ impl Ledger {
     }
 
     /// Logs a report with its findings. Those are the cluster's, so the sender does not become a source of the visit.
-    fn log_report(&mut self, request: &mut Request<'_>, case: &Inspection, report: Report, findings: Vec<Finding>) {
+    pub(super) fn log_report(
+        &mut self,
+        request: &mut Request<'_>,
+        case: &Inspection,
+        report: Report,
+        findings: Vec<Finding>,
+    ) {
         for event in self.keep(case, report, &findings) {
             self.log_before(request, event);
         }
@@ -193,7 +204,7 @@ impl Ledger {
 
     /// Whether a move was before a visit began, as when an exporter fetches the empty container.
     pub(super) fn precedes(&self, case: &Inspection, report: &Report) -> bool {
-        let arrivals = case.documents().filter(|one| one.routing.arrived.is_some());
+        let arrivals = case.accepted_documents().filter(|one| one.routing.arrived.is_some());
         let arrived_at = arrivals.filter_map(|one| one.routing.details.moved_at).min();
         if let Some((moved_at, arrived_at)) = report.moved_at().zip(arrived_at) {
             return arrived_at.millis_since(moved_at) > SAME_MOVE_MS;
@@ -231,8 +242,13 @@ impl Ledger {
         *origin == report.terminal && in_time
     }
 
+    /// Whether a move is of an empty container, and names no held bill.
+    pub(in crate::ledger) fn is_plain_empty(&self, content: &PackedManifest) -> bool {
+        is_really_empty(content) && possible_bills(content).all(|bill| self.holds_on_bill(&bill).next().is_none())
+    }
+
     fn exit_without_visit(&self, equipment: &EquipmentId, report: &Report) -> Result<Decision, Refusal> {
-        if is_really_empty(&report.content) && !self.is_wanted(equipment) {
+        if self.is_plain_empty(&report.content) && !self.is_wanted(equipment) {
             return Decision::nothing_new(Answer::Done);
         }
         let (alarm, gate) = (AlarmKey::Exit(equipment.clone()), report.remark.clone());
@@ -272,16 +288,22 @@ impl Ledger {
         let (mut known, routing) = (self.known(case), case.routing());
         known.judged = true;
         let mut found = known.report(&report.content, None, request.source.as_str());
-        let by_land = report.kind == ReportKind::GateOut && !is_permitted && !case.manifest.empty;
-        match routing.direction.filter(|_| by_land) {
-            Some(Direction::Transhipment) => found.push(Found::observed(
-                Difference::Diversion,
-                "it is a transhipment, and left by land",
-            )),
-            Some(Direction::Export) => {
-                found.push(Found::observed(Difference::Route, "it is an export, and left by land"))
-            }
-            _ => {}
+        found.extend(by_land(&routing, &report).filter(|_| !is_permitted && !case.manifest.empty));
+        let judged_at = case
+            .adjudications
+            .last()
+            .map(|one| one.at)
+            .or(case.conclusion.as_ref().map(|one| one.at));
+        let is_early = |(left_at, judged_at): (Timestamp, Timestamp)| {
+            left_at > case.announced_at && judged_at.millis_since(left_at) > SAME_MOVE_MS
+        };
+        if self.may_leave(case)
+            && !is_permitted
+            && !case.left_unreleased()
+            && case.visit.transferred.is_none()
+            && report.moved_at().zip(judged_at).is_some_and(is_early)
+        {
+            found.push(Found::observed(Difference::Visit, "it left before it was released"));
         }
         if self.is_shortlanded(case) {
             found.push(
@@ -335,6 +357,21 @@ impl Ledger {
                 case.equipment, case.no
             )
         })
+    }
+}
+
+/// The difference if a load that was to sail leaves through the gate.
+pub(super) fn by_land(routing: &Routing, report: &Report) -> Option<Found> {
+    match routing
+        .direction
+        .filter(|_| report.kind == ReportKind::GateOut && !report.content.empty)?
+    {
+        Direction::Transhipment => Some(Found::observed(
+            Difference::Diversion,
+            "it is a transhipment, and left by land",
+        )),
+        Direction::Export => Some(Found::observed(Difference::Route, "it is an export, and left by land")),
+        Direction::Import | Direction::RemainingOnBoard => None,
     }
 }
 

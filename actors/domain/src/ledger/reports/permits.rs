@@ -2,6 +2,7 @@
 
 use imbl::{OrdMap, OrdSet};
 
+use super::declarations::is_stale_arrival;
 use crate::base::codec::canonical;
 use crate::base::id::{InspectionNo, Principal, TerminalId, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
@@ -121,8 +122,13 @@ impl Ledger {
             .release_gate(case)
             .iter()
             .all(|one| matches!(one, Blocker::Screening | Blocker::Scan));
-        (sails && is_routine && !case.manifest.empty && case.stage.lane().is_none() && !case.is_simulated())
-            .then_some((to, permit))
+        (sails
+            && case.was_seen()
+            && is_routine
+            && !case.manifest.empty
+            && case.stage.lane().is_none()
+            && !case.is_simulated())
+        .then_some((to, permit))
     }
 
     /// The container's own permit under a standing one, unless it has one.
@@ -154,7 +160,8 @@ impl Ledger {
             }) => (equipment, Some(terminal)),
             ExternalBody::Announce(announcement)
             | ExternalBody::Document(DocumentCommand::Declare { announcement, .. })
-                if announcement.manifest.routing().arrived == Some(ArrivalMode::GateIn) =>
+                if announcement.manifest.routing().arrived == Some(ArrivalMode::GateIn)
+                    && !is_stale_arrival(self.open_inspection(&announcement.equipment)?, announcement) =>
             {
                 (&announcement.equipment, Some(&announcement.terminal))
             }

@@ -178,7 +178,7 @@ impl Ledger {
 
     /// The controls that the other grounds require; none if one of them may have asked for the document check too.
     fn controls_without_withdrawn(&self, case: &Inspection, selection: &Selection) -> Option<Controls> {
-        let mut scan = case.stage.lane().is_some() || case.conclusion.is_some();
+        let mut scan = case.stage.lane().is_some() || case.conclusion.is_some() || self.owes_scan(case, selection);
         for ground in &selection.grounds {
             match ground {
                 Ground::List(hit) if self.is_withdrawn(&Cause::List(hit.list.clone())) => {}

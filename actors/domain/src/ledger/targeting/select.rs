@@ -324,6 +324,17 @@ impl Ledger {
         by_finding || verdict.tier == Tier::Exam
     }
 
+    /// Whether its documents or the budget ask for a scan. Neither is recorded as a ground where another ground already does.
+    pub(in crate::ledger) fn owes_scan(&self, case: &Inspection, selection: &Selection) -> bool {
+        self.policy().is_none_or(|(_, policy)| {
+            let by_budget = policy.selection.as_ref().zip(selection.draw.as_ref());
+            self.is_held_by_documents(case, policy)
+                || by_budget.is_none_or(|(section, draw)| {
+                    draw.tie < self.targets.budget.probability_ppm(section, selection.risk)
+                })
+        })
+    }
+
     /// Adds the thresholds, the random draw and the budget.
     fn add_by_risk(
         &self,

@@ -113,14 +113,7 @@ impl Ledger {
         let since = dated.unwrap_or(open.ready_at).max(open.announced_at);
         let long_ago = self.now.millis_since(since) > STAY_MS;
         let discharged = arrival.is_some_and(|one| one.mode == ArrivalMode::Discharge);
-        let stated = open.documents().filter_map(|one| one.routing.details.moved_at).max();
-        if manifest
-            .routing
-            .details
-            .moved_at
-            .zip(stated)
-            .is_some_and(|(moved_at, last)| moved_at <= last)
-        {
+        if open.has_moved_since(manifest) {
             return false;
         }
         match (new.arrived, &new.inbound) {

@@ -2,6 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use crate::base::codec::to_bytes;
+use crate::base::finding::DETAIL_MAX;
+use crate::base::id::Digest;
 use crate::freight::declarations::{declares_goods, words};
 use crate::freight::document::DocumentKind;
 use crate::freight::manifest::packed::PackedManifest;
@@ -15,12 +18,12 @@ const SIGNIFICANT_LETTERS: usize = 5;
 /// More new words than this are no slips, which also bounds the work.
 const RESPELLED_MAX: usize = 8;
 
-/// How descriptions are compared where there are no codes.
+/// How closely goods have to agree. Descriptions count where there are no codes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Wording {
     /// Every word has to be known: a sender revises its own text.
     Same,
-    /// One word has to be known: the texts are by different senders.
+    /// One word, or the HS chapter, has to be known: the texts are by different senders.
     Related,
     /// Not at all: a scan will see the goods anyway.
     Any,
@@ -38,7 +41,8 @@ pub(super) fn changed(new: &Manifest, known: &Manifest, wording: Wording) -> Opt
     let mut kind_of = |item: &GoodsItem| {
         let code = item.commodity_code.as_str();
         if !code.is_empty() && !codes.is_empty() {
-            let kind = if agrees(code, 4) {
+            let is_loose = wording == Wording::Related && !SENSITIVE_CHAPTERS.iter().any(|one| code.starts_with(one));
+            let kind = if agrees(code, if is_loose { 2 } else { 4 }) {
                 Difference::Correction
             } else {
                 Difference::Goods
@@ -56,7 +60,10 @@ pub(super) fn changed(new: &Manifest, known: &Manifest, wording: Wording) -> Opt
                 (wording == Wording::Related && !code.is_empty()).then_some(Difference::Goods)
             }
             _ if unknown.is_empty() => None,
-            Wording::Related if shared.iter().any(|word| word.len() >= SIGNIFICANT_LETTERS) => {
+            Wording::Related
+                if vocabulary.iter().all(|word| shared.contains(word))
+                    || shared.iter().any(|word| word.len() >= SIGNIFICANT_LETTERS) =>
+            {
                 Some(Difference::Correction)
             }
             _ if unknown.iter().all(&mut is_respelled) => Some(Difference::Correction),
@@ -73,7 +80,23 @@ pub(super) fn changed(new: &Manifest, known: &Manifest, wording: Wording) -> Opt
         true => format!("{:?}, which it did not before", first.description.as_str()),
         false => format!("goods of code {}", Vec::from_iter(new_codes).join(", ")),
     };
-    Some((gravest, what))
+    // The text has to differ whenever the goods do, or an officer's release of the first would cover all.
+    let all = Vec::from_iter(
+        found
+            .iter()
+            .map(|(_, item)| (item.commodity_code.clone(), item.description.clone())),
+    );
+    match all.len() > 1 || what.len() > DETAIL_MAX / 2 {
+        true => Some((
+            gravest,
+            format!(
+                "{} items [{:.8}], among them {what}",
+                all.len(),
+                Digest::of(&to_bytes(&all)).to_string()
+            ),
+        )),
+        false => Some((gravest, what)),
+    }
 }
 
 fn codes(manifest: &Manifest) -> impl Iterator<Item = &str> {

@@ -12,6 +12,7 @@ use super::field::Field;
 use crate::base::finding::FindingCode;
 use crate::freight::document::DocumentKind;
 use crate::freight::equipment::Iso6346;
+use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{GoodsItem, Manifest};
 use crate::freight::routing::{BillNo, Routing, search_key};
 use crate::screening::inspection::Inspection;
@@ -61,6 +62,7 @@ impl fmt::Display for Unknown {
 
 /// Evaluates an expression that has passed the checks of a condition.
 pub(super) fn evaluate(expr: &Expr, inspection: &Inspection) -> Evaluation {
+    let loads = other_loads(inspection);
     let mut evaluator = Evaluator {
         inspection,
         manifest: &inspection.manifest,
@@ -70,11 +72,14 @@ pub(super) fn evaluate(expr: &Expr, inspection: &Inspection) -> Evaluation {
         steps_left: STEPS_MAX,
     };
     let mut result = evaluator.test(expr, None);
-    for routing in other_routings(inspection, &evaluator.routing) {
+    let by_route = other_routings(inspection, &evaluator.routing)
+        .into_iter()
+        .map(|routing| (routing, &*inspection.manifest));
+    for (routing, manifest) in by_route.chain(loads.iter().map(|load| (inspection.routing(), load))) {
         if matches!(result, Ok(true) | Err(Unknown::BudgetExceeded)) {
             break;
         }
-        evaluator.routing = routing;
+        (evaluator.routing, evaluator.manifest) = (routing, manifest);
         if let decisive @ (Ok(true) | Err(Unknown::BudgetExceeded)) = evaluator.test(expr, None) {
             result = decisive;
         }
@@ -100,6 +105,40 @@ fn other_routings(inspection: &Inspection, combined: &Routing) -> Vec<Routing> {
         }
     }
     all
+}
+
+/// The declared load with the goods of each further document added. A plan has only words, so those describe a declared item.
+fn other_loads(inspection: &Inspection) -> Vec<Manifest> {
+    let declared = &inspection.manifest;
+    let with = |document: &PackedManifest| {
+        let further = Vec::from_iter(
+            document
+                .goods
+                .iter()
+                .filter_map(|item| match DocumentKind::of(document) {
+                    DocumentKind::Plan if item.description.is_empty() => None,
+                    DocumentKind::Plan => Some(GoodsItem {
+                        description: item.description.clone(),
+                        ..declared.goods.first()?.clone()
+                    }),
+                    _ => Some(item.clone()),
+                }),
+        );
+        let country = Some(&document.dispatch_country)
+            .filter(|one| !one.is_empty())
+            .unwrap_or(&declared.dispatch_country);
+        let further = Vec::from_iter(further.into_iter().filter(|item| !declared.goods.contains(item)));
+        (!further.is_empty() || *country != declared.dispatch_country).then(|| Manifest {
+            goods: [declared.goods.clone(), further].concat(),
+            dispatch_country: country.clone(),
+            ..Manifest::clone(declared)
+        })
+    };
+    inspection
+        .detailed_documents()
+        .filter(|one| *one != declared)
+        .filter_map(with)
+        .collect()
 }
 
 /// The type check ensures that only values of the same variant are compared.

@@ -160,6 +160,7 @@ fn a_standing_permit_moves_a_transhipment_with_its_release_in_either_order_of_re
                 false => drop(send_at(&mut port, BOX, "south", gate_in())),
             }
         }
+        send(&mut port, BOX, discharge("1"));
         let case = port.case(BOX);
         assert_eq!(
             (case.no, case.stage, case.terminal.as_str()),

@@ -5,6 +5,7 @@ use portcullis_domain::id::{Digest, Timestamp};
 use portcullis_domain::policy::{Difference, Policy, Response};
 use portcullis_domain::report::{Report, ReportKind};
 use portcullis_domain::selection::Inputs;
+use portcullis_domain::targeting::Quantifier;
 
 use super::*;
 use crate::documents::declare;
@@ -547,4 +548,83 @@ fn the_gate_catches_a_missed_revocation() {
         (Stage::Released, vec![Blocker::Contradiction])
     );
     assert_eq!(port.depart(BOX), Err(RefusalReason::NotReleased));
+}
+
+#[test]
+fn rules_see_the_goods_of_a_document_that_changes_no_declaration() {
+    let mut order = with_goods("", 12, plan("O", 12));
+    order.goods[0].description = "rifles".into();
+    for (field, value, document) in [
+        (Field::HsCode, "090112", with_goods("090112", 12, manifest("1"))),
+        (Field::Description, "rifles", order),
+    ] {
+        let mut port = with_import();
+        add_rule(&mut port, Expr::Goods(Quantifier::Exists, equals(field, value).into())).unwrap();
+        assert_eq!(
+            (port.settle(BOX), send(&mut port, BOX, document)),
+            (Stage::Released, Stage::Queued)
+        );
+        port.check();
+    }
+}
+
+#[test]
+fn an_officers_release_of_other_goods_covers_no_further_ones() {
+    let (mut port, mut resent) = (
+        port(),
+        Manifest {
+            goods: Vec::new(),
+            ..manifest("1")
+        },
+    );
+    for (goods, expected) in [
+        ("tiles", Stage::Released),
+        ("chairs", Stage::UnderReview),
+        ("rifles", Stage::UnderReview),
+    ] {
+        resent.goods.push(GoodsItem {
+            description: goods.into(),
+            ..GoodsItem::default()
+        });
+        assert_eq!(send(&mut port, BOX, resent.clone()), expected);
+        assert_eq!(port.rule(BOX, Ruling::Release).is_ok(), expected == Stage::UnderReview);
+    }
+}
+
+#[test]
+fn a_displaced_plan_counts_and_so_does_an_exit_before_the_release() {
+    let mut port = port();
+    send(&mut port, BOX, plan("P", 26));
+    send(&mut port, BOX, plan("O", 12));
+    assert_eq!(send(&mut port, BOX, manifest("1")), Stage::UnderReview);
+    let exit = at(port.ledger.now(), a_move());
+    port.wait(2 * HOUR_MS);
+    port.rule(BOX, Ruling::Release).unwrap();
+    port.external("tos", reporting(BOX, "north", ReportKind::GateOut, exit))
+        .unwrap();
+    assert_eq!(alarm_kinds(&port), ["exit"]);
+}
+
+#[test]
+fn the_empty_may_be_back_at_another_terminal_before_its_exit_is_reported() {
+    let mut port = with_import();
+    let back = declaration(BOX, "south", weighed(0, gate_in()));
+    assert_eq!(
+        (port.ledger.scopes_of(&back).len(), port.external("tos", back)),
+        (1, Ok(Answer::Done))
+    );
+    moves(&mut port, ReportKind::GateOut, weighed(12, a_move()));
+    assert!(alarms(&port).is_empty() && port.ledger.inspection_count() == 0);
+}
+
+#[test]
+fn no_policy_leaves_a_release_standing_without_declared_goods() {
+    let mut port = port();
+    respond(&mut port, Difference::Goods, Response::Note);
+    send(&mut port, BOX, plan("P", 12));
+    send(&mut port, BOX, cuscar("M", COFFEE, 12));
+    port.refer(BOX, Channel::Scan).unwrap();
+    assert_eq!(port.pass(BOX, SCANNING), Ok(Stage::Released));
+    crate::documents::cancel(&mut port, "M").unwrap();
+    assert_eq!(port.stage(BOX), Stage::UnderReview);
 }

@@ -43,11 +43,15 @@ impl Refusals {
             let refused = message
                 .items
                 .iter()
-                .filter(|item| item.listed && item.result.outcome() == pb::ContainerOutcome::Refused);
+                .filter(|item| item.result.outcome() == pb::ContainerOutcome::Refused);
             for item in refused {
                 let Some(refusal) = item.result.refusal.as_ref().filter(counts) else {
                     continue;
                 };
+                // A replacement also finds containers that have moved on to another terminal.
+                if !item.listed && refusal.reason != "WRONG_STAGE" {
+                    continue;
+                }
                 all.reasons.insert(refusal.reason.clone());
                 if let Ok(equipment) = EquipmentId::new(&item.result.equipment_id) {
                     all.add(submission, &equipment, &refusal.reason, item.content.clone());
@@ -64,7 +68,7 @@ impl Refusals {
             for equipment in portcullis_documents::container_numbers(&submission.content) {
                 all.add(submission, &equipment, "UNREADABLE", None);
             }
-            all.reasons.extend(all.items.first().map(|_| "UNREADABLE".to_owned()));
+            all.reasons.insert("UNREADABLE".to_owned());
         }
         all
     }
