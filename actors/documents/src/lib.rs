@@ -17,7 +17,12 @@ pub mod dangerous_goods;
 pub mod decimal;
 pub mod declaration;
 pub mod file_type;
+mod goods_codes;
+mod identifiers;
+#[cfg(test)]
+mod planted;
 mod salvage;
+mod several;
 pub mod table;
 pub mod tare;
 pub mod unread;

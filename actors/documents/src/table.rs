@@ -7,6 +7,7 @@
 
 mod annotations;
 mod header;
+mod picture;
 mod sheet;
 #[cfg(test)]
 pub(crate) mod test_workbook;

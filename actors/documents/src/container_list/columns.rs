@@ -29,6 +29,8 @@ pub(super) enum Column {
     Net,
     Tare,
     Vgm,
+    /// The mass of the container and its cargo, as a terminal states it.
+    WithTare,
     MassUnit,
     Vessel,
     Imo,
@@ -59,21 +61,21 @@ pub(super) struct Meaning {
 }
 
 /// The name in mappings, then others: in lower case, without punctuation, a unit, or a closing word such as "number".
-const NAMES: [(Column, &str, &str); 33] = [
+const NAMES: [(Column, &str, &str); 34] = [
     (
         Column::Container,
         "container",
-        "containers cntr cont ctr cntnr equipment unit box containernummer contenedor conteneur",
+        "containers cntr cont ctr cntnr equipment unit box containernummer contenedor conteneur eq eqp equip ctnr",
     ),
     (
         Column::SizeType,
         "size type",
-        "iso isotype isosizetype type size containertype containersize containersizetype equipmenttype cntrtype cntrsize conttype sztp typesize eqtype",
+        "iso isotype isosizetype type size containertype containersize containersizetype equipmenttype cntrtype cntrsize conttype sztp typesize eqtype typeiso isocd eqpttype equiptype unittype ctrtype tpsz szty sizetypeiso",
     ),
     (
         Column::Status,
         "full/empty",
-        "fe ef fm status empty emptyfull ladenempty loadstatus containerstatus",
+        "fe ef fm status empty emptyfull ladenempty loadstatus containerstatus frghtkind freightkind fullmt fclmty",
     ),
     (
         Column::Seal,
@@ -102,7 +104,11 @@ const NAMES: [(Column, &str, &str); 33] = [
         "HS code",
         "hs hs6 hts hsn commoditycode tariff customstariff",
     ),
-    (Column::UnNumber, "UN number", "un undg dangerousgoods"),
+    (
+        Column::UnNumber,
+        "UN number",
+        "un undg dangerousgoods hazardun imdgun dgun",
+    ),
     (
         Column::Packages,
         "packages",
@@ -126,6 +132,11 @@ const NAMES: [(Column, &str, &str); 33] = [
     ),
     (Column::Tare, "tare", "taremass tareweight tarewt containertare tw tara"),
     (Column::Vgm, "VGM", "verifiedgrossmass vgmweight"),
+    (
+        Column::WithTare,
+        "container gross mass",
+        "containergrossweight containergrosswt cntrgrossweight weightincltare grossweightincltare scaleweight",
+    ),
     (
         Column::MassUnit,
         "mass unit",
@@ -162,12 +173,12 @@ const NAMES: [(Column, &str, &str); 33] = [
     (
         Column::Irrelevant,
         "ignore",
-        "stowage stow slot bay tier cell bayrowtier cbm volume volumecbm volumem3 m3 measurement measurementcbm meas teu temperature temp temperaturec tempc date phone tel telephone fax currency incoterms freightterms",
+        "stowage stow slot bay tier cell bayrowtier cbm volume volumecbm volumem3 m3 measurement measurementcbm meas teu temperature temp temperaturec tempc date phone tel telephone fax currency incoterms freightterms tstate vstate transitstate visitstate lastmove timein timeout dwell dwelldays yardposition yardlocation yardslot stowposition stowageposition reqspower temprequired temprequiredc ibactualvisit obactualvisit ibvisit obvisit obintendedvisit vesselvisit",
     ),
     (
         Column::Codes,
         "ignore codes",
-        "no nr sn sno slno srno serial seq sequence item pos position row index booking bookingref bookingreference invoice po order packagetype packaging imoclass imdgclass dgclass",
+        "no nr sn sno slno srno serial seq sequence item pos position row index booking bookingref bookingreference invoice po order packagetype packaging imoclass imdgclass dgclass bkg lot batch",
     ),
     (Column::Unknown, "unread", ""),
 ];
@@ -183,7 +194,7 @@ const ROLES: [(PartyRole, &str); 12] = [
     ),
     (
         PartyRole::Carrier,
-        "carrier line shippingline operator containeroperator",
+        "carrier line shippingline operator containeroperator lineop lineoperator opr oper",
     ),
     (PartyRole::Consignor, "consignor shipper shpr cnor sender absender"),
     (
@@ -201,7 +212,9 @@ const ROLES: [(PartyRole, &str); 12] = [
 ];
 
 /// Words at the end of a name that add nothing.
-const ENDINGS: [&str; 8] = ["number", "numbers", "no", "nos", "nr", "id", "code", "name"];
+const ENDINGS: [&str; 11] = [
+    "nbr", "nbrs", "num", "number", "numbers", "no", "nos", "nr", "id", "code", "name",
+];
 /// Words after a role that make the column an address.
 const ADDRESS: &str = "address addr street city town state zip postcode postal";
 /// Words after a role under which a name or number stands.
@@ -256,6 +269,10 @@ pub(super) fn unit(name: &str) -> Option<f64> {
 fn by_name(words: &[String]) -> Option<Column> {
     let joined = words.concat();
     let unnumbered = joined.trim_end_matches(|c: char| c.is_ascii_digit());
+    // "HBL260012" is a value.
+    if joined.len() > unnumbered.len() + 2 {
+        return None;
+    }
     let stems = ENDINGS.iter().filter_map(|ending| unnumbered.strip_suffix(ending));
     let whole = BY_NAME.get(&joined).copied();
     // "Weight 1000" is no second weight, and "Cargo No." no description.
@@ -355,7 +372,7 @@ impl Meaning {
 
 impl Column {
     pub(super) fn is_mass(self) -> bool {
-        matches!(self, Self::Gross | Self::Net | Self::Tare | Self::Vgm)
+        matches!(self, Self::Gross | Self::Net | Self::Tare | Self::Vgm | Self::WithTare)
     }
 
     pub(super) fn is_ignored(self) -> bool {
@@ -379,11 +396,16 @@ impl Column {
     /// Whether a list may have several of it, such as a consignee's number and name.
     pub(super) fn may_repeat(self) -> bool {
         use Column::{
-            Address, Codes, Country, Goods, Irrelevant, Packages, Party, Remarks, Seal, SizeType, Status, Unknown,
+            Address, Bill, Codes, Country, Goods, HouseBill, HsCode, Irrelevant, Packages, Party, Remarks, Seal,
+            SizeType, Status, UnNumber, Unknown,
         };
         matches!(
             self,
             Seal | Goods
+                | Bill
+                | HouseBill
+                | HsCode
+                | UnNumber
                 | Remarks
                 | SizeType
                 | Status

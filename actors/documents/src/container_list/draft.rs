@@ -12,16 +12,22 @@ use portcullis_domain::manifest::{
 use portcullis_domain::routing::{BILLS_MAX, Direction, NAME_MAX, VesselCall, search_key};
 
 use super::columns::{Column, Meaning, among, unit, words};
+use super::masses::Masses;
 use super::values::{self, cut, long_words, one_line};
-use super::{ListError, dates};
-use crate::country;
+use super::{ListError, dates, references};
 use crate::decimal::{DecimalMark, NotPlain, plain};
 use crate::declaration::DeclaredContainer;
+use crate::goods_codes::{self, CODES_MAX};
+use crate::identifiers::Identifiers;
 use crate::table::{Place, code, shortened};
 use crate::unread::{Account, Relevance, is_phrase};
+use crate::{country, several};
 
 /// More than any container or its goods weigh, grams.
 const MASS_MAX_G: f64 = 200e6;
+
+/// The most findings about pictures, totals and masses that stop one container.
+const DOUBTS_MAX: usize = 10;
 
 /// The sheet, line and column of a cell.
 pub(super) type At = (usize, u64, usize);
@@ -62,6 +68,14 @@ pub(super) struct Draft {
     pub(super) unread_goods: Vec<At>,
     manifest: Manifest,
     findings: Vec<Finding>,
+    /// Why an officer must read the original, besides unread cells.
+    doubts: Vec<Finding>,
+    identifiers: Identifiers,
+    /// The cells of the present row that were read as an amount, a date or a code.
+    parsed: Vec<At>,
+    masses: Masses,
+    /// The items for a row's further commodity codes and UN numbers.
+    further: Vec<GoodsItem>,
     parties: Vec<(PartyRole, String)>,
     /// The names of the last row, by column.
     names_above: Vec<(usize, String)>,
@@ -103,6 +117,31 @@ impl Draft {
         }
     }
 
+    /// Has an officer read the original.
+    pub(super) fn doubt(&mut self, field: &str, detail: &str) {
+        let finding = Finding::new(FindingCode::TextUnread, field, detail);
+        if self.doubts.len() < DOUBTS_MAX && !self.doubts.contains(&finding) {
+            self.doubts.push(finding);
+        }
+    }
+
+    /// About the bytes of its references and further goods items, of which one cell may give many.
+    pub(super) fn derived_bytes(&self) -> usize {
+        self.identifiers.count() * size_of::<String>() + self.further.len() * TEXT_MAX
+    }
+
+    pub(super) fn stated_mass_g(&self) -> u64 {
+        self.masses.stated(&self.manifest)
+    }
+
+    /// `stated` is the mass in all manifests of the container.
+    pub(super) fn check_unit(&mut self, stated: u64) {
+        if let Some((_, line, _)) = self.masses.doubtful(stated) {
+            let detail = format!("line {line} has no unit and is implausible in kilograms; read the original");
+            self.doubt("gross mass", &detail);
+        }
+    }
+
     /// Reads a cell, or notes that it is not `expected`. Words in it then stay unread.
     fn parse<T>(
         &mut self,
@@ -119,6 +158,9 @@ impl Draft {
         };
         if value.is_some() || long_words(field.text) <= harmless_words {
             self.account.mark_used(&field.at);
+        }
+        if value.is_some() && !matches!(field.meaning.column, Column::Voyage | Column::Imo) {
+            self.parsed.push(field.at);
         }
         if value.is_none() {
             self.note(
@@ -163,6 +205,11 @@ impl Draft {
         };
         let grams = number.zip(per_unit).map(|(number, unit)| number * unit);
         let grams = grams.filter(|grams| (0.0..=MASS_MAX_G).contains(grams));
+        let has_unit = of_cell.or(field.meaning.grams).is_some() || of_row.is_some_and(|text| !values::is_count(text));
+        if !has_unit && matches!(column, Column::Gross | Column::WithTare) {
+            let mass = grams.map(|grams| (grams as u64, field.at));
+            self.masses.without_unit = self.masses.without_unit.max(mass);
+        }
         let expected = match per_unit.is_some_and(f64::is_finite) {
             true => "a mass of up to 200 t",
             false => "in a clear unit; write kg, t or lb",
@@ -195,8 +242,9 @@ impl Draft {
         if source == Source::Title {
             self.names_above = above;
         }
+        self.add_references(fields);
         let limit = |what, limit| Err(ListError::Limit { what, limit });
-        if self.manifest.goods.len() > GOODS_ITEMS_MAX {
+        if self.manifest.goods.len() + self.further.len() > GOODS_ITEMS_MAX {
             limit("goods items for one container", GOODS_ITEMS_MAX)
         } else if self.manifest.seals.len() > SEALS_MAX {
             limit("seals for one container", SEALS_MAX)
@@ -207,13 +255,69 @@ impl Draft {
         }
     }
 
+    /// Keeps the references of every cell that was not read as something else.
+    fn add_references(&mut self, fields: &[Field<'_>]) {
+        let mut parsed = std::mem::take(&mut self.parsed);
+        parsed.sort_unstable();
+        for field in fields.iter().filter(|field| parsed.binary_search(&field.at).is_err()) {
+            let is_unread = self.account.unused(&field.at) == Some(Relevance::Text);
+            match field.meaning.column {
+                Column::Container | Column::Party(_) | Column::Address(_) => {}
+                Column::Remarks if field.text.contains(char::is_alphabetic) => {}
+                Column::Remarks | Column::Country(_) => self.identifiers.add(field.text, |_| true),
+                Column::Unknown | Column::Irrelevant | Column::Codes => {
+                    if references::may_refer(field.text) {
+                        self.identifiers
+                            .add(field.text, |_| is_unread || references::may_be_personal(field.header));
+                    }
+                }
+                Column::Bill | Column::HouseBill | Column::Seal => {
+                    self.identifiers.add(field.text, |_| is_unread);
+                    several::abbreviated(field.text).for_each(|number| self.identifiers.add(&number, |_| is_unread));
+                }
+                _ => self.identifiers.add(field.text, |_| is_unread),
+            }
+        }
+    }
+
+    /// All commodity codes and UN numbers of a row. A cell with anything else stays unread.
+    fn goods_codes(&mut self, fields: &[Field<'_>]) -> (Vec<String>, Vec<u16>) {
+        let (mut codes, mut numbers, mut cells) = (Vec::new(), Vec::new(), Vec::new());
+        for field in of(fields, Column::HsCode) {
+            let (written, is_clear) = goods_codes::commodity_codes(field.text);
+            let expected = codes.len() + written.len();
+            for (code, restored) in written.iter().filter_map(|code| values::hs_code(code)) {
+                if restored {
+                    self.note(FindingCode::ValueSpelling, field.header, "a leading zero was restored");
+                }
+                codes.push(code);
+            }
+            cells.push((field.at, is_clear && codes.len() == expected && expected <= CODES_MAX));
+        }
+        // "Dangerous goods: yes" is clear only beside a number.
+        let (flags, others): (Vec<&Field<'_>>, Vec<_>) =
+            of(fields, Column::UnNumber).partition(|field| among("y yes true x dg", field.text));
+        for field in others {
+            let (read, is_clear) = goods_codes::un_numbers(field.text);
+            numbers.extend(read);
+            cells.push((field.at, is_clear && numbers.len() <= CODES_MAX));
+        }
+        cells.extend(flags.iter().map(|field| (field.at, !numbers.is_empty())));
+        for (at, is_clear) in cells {
+            if is_clear {
+                self.account.mark_used(&at);
+                self.parsed.push(at);
+            } else {
+                self.account.register(at, Relevance::Text);
+            }
+        }
+        (codes, numbers)
+    }
+
     /// Goods and their masses add up over the rows. With `continues`, a description alone extends the last one.
     fn add_goods(&mut self, fields: &[Field<'_>], continues: bool, notation: Notation) -> Result<(), ListError> {
         let first = |column| of(fields, column).next();
-        let hs_code = self.parse(first(Column::HsCode), "one commodity code", values::hs_code);
-        if let (Some(((_, true), _)), Some(field)) = (&hs_code, first(Column::HsCode)) {
-            self.note(FindingCode::ValueSpelling, field.header, "a leading zero was restored");
-        }
+        let (codes, un_numbers) = self.goods_codes(fields);
         let count = |text: &str| {
             let number = plain(values::without_package(text), notation.mark)
                 .ok()?
@@ -223,7 +327,6 @@ impl Draft {
         };
         let packages = self.parse(first(Column::Packages), "a whole number", count);
         let origin = self.parse(first(Column::Origin), "a country", country::named);
-        let un_number = self.parse(first(Column::UnNumber), "one UN number", values::un_number);
         let (gross, net) = (
             self.grams(fields, Column::Gross, notation)?,
             self.grams(fields, Column::Net, notation)?,
@@ -233,6 +336,8 @@ impl Draft {
             self.grams(fields, Column::Vgm, notation)?,
         );
         once(&mut self.account, &mut self.manifest.tare_mass_g, tare);
+        let with_tare = self.grams(fields, Column::WithTare, notation)?;
+        once(&mut self.account, &mut self.masses.with_tare, with_tare);
         let cargo = vgm.filter(|_| gross.is_none());
         let cargo = cargo.and_then(|(total, at)| Some((total.checked_sub(self.manifest.tare_mass_g?)?, at)));
         if let Some((_, at)) = vgm.filter(|_| cargo.is_none()) {
@@ -241,7 +346,7 @@ impl Draft {
         once(&mut self.account, &mut self.manifest.gross_mass_g, cargo);
 
         let whole = Vec::from_iter(of(fields, Column::Goods).map(|field| one_line(field.text))).join(" ");
-        let says_empty = hs_code.is_none()
+        let says_empty = codes.is_empty()
             && ["empty", "empty container", "mty"]
                 .iter()
                 .any(|one| whole.eq_ignore_ascii_case(one));
@@ -249,20 +354,25 @@ impl Draft {
         let item = GoodsItem {
             // Items are numbered at the end, so that they can be compared.
             sequence: 0,
-            commodity_code: hs_code.map(|((code, _), _)| code).unwrap_or_default().into(),
+            commodity_code: codes.first().map_or("", String::as_str).into(),
             description: String::from_iter(whole.chars().take(TEXT_MAX).filter(|_| !says_empty)).into(),
             gross_mass_g: gross.map(|(grams, _)| grams),
             net_mass_g: net.map(|(grams, _)| grams),
             packages: packages.map(|(count, _)| count),
             origin: origin.map_or("", |(code, _)| code).into(),
             amount: None,
-            dangerous_goods: un_number.map(|(number, _)| number),
+            dangerous_goods: un_numbers.first().copied(),
         };
         if whole.chars().count() <= TEXT_MAX {
             of(fields, Column::Goods).for_each(|field| self.account.mark_used(&field.at));
         }
         let sheet = fields.first().map_or(0, |field| field.at.0);
         let is_coded = !item.commodity_code.is_empty() || item.dangerous_goods.is_some();
+        for more in goods_codes::further_items(&item, &codes, &un_numbers) {
+            if !self.further.contains(&more) {
+                self.further.push(more);
+            }
+        }
         let mut elsewhere = self
             .manifest
             .goods
@@ -270,7 +380,13 @@ impl Draft {
             .zip(&self.sheets)
             .filter(|(_, of)| **of != sheet);
         if !is_coded && item.description.is_empty() {
-            once(&mut self.account, &mut self.manifest.gross_mass_g, gross);
+            if self.manifest.gross_mass_g.is_some() {
+                once(&mut self.account, &mut self.manifest.gross_mass_g, gross);
+            } else if let Some((grams, at)) = gross
+                && !self.masses.add_lot(grams, sheet, fields)
+            {
+                self.account.register(at, Relevance::Value);
+            }
             let unused = [net.map(|one| one.1), packages.map(|one| one.1), origin.map(|one| one.1)];
             unused
                 .into_iter()
@@ -329,12 +445,7 @@ impl Draft {
         once(&mut self.account, &mut self.codes[1], dispatch);
         for field in of(fields, Column::Seal) {
             self.account.mark_used(&field.at);
-            for seal in field
-                .text
-                .split([',', ';', '\n'])
-                .map(one_line)
-                .filter(|seal| !seal.is_empty())
-            {
+            for seal in several::numbers(field.text) {
                 if seal.len() > TEXT_MAX || long_words(&seal) > 1 {
                     self.account.register(field.at, Relevance::Text);
                 }
@@ -379,6 +490,7 @@ impl Draft {
                         self.account.mark_used(&at);
                     }
                     let name = cut(name, NAME_MAX);
+                    self.identifiers.add_vessel(name);
                     match &self.vessel[1] {
                         Some(first) if search_key(first) != search_key(name) => {
                             self.account.register(at, Relevance::Text)
@@ -396,6 +508,7 @@ impl Draft {
                 }
                 Column::Imo => {
                     let id = self.parse(Some(field), "a vessel's IMO number or call sign", values::vessel_id);
+                    id.iter().for_each(|(id, _)| self.identifiers.add_vessel(id));
                     // A call sign beside the number names the same vessel.
                     let is_number = id.as_ref().is_some_and(|(id, _)| id.parse::<u32>().is_ok());
                     once(
@@ -561,6 +674,17 @@ impl Draft {
                 }
             }
         }
+        self.manifest.size_type = self.codes[0].as_deref().unwrap_or_default().into();
+        let is_empty = self.empty && !self.manifest.routing.full;
+        if self.masses.settle(&mut self.manifest, is_empty) {
+            self.note(FindingCode::CountedOnce, "gross mass", "several rows repeat it");
+        }
+        if is_empty && self.masses.is_laden(&self.manifest) {
+            self.doubt(
+                "gross mass",
+                "it is too high for a container that is listed as empty; read the original",
+            );
+        }
         if self.empty && self.manifest.routing.full {
             self.note(
                 FindingCode::ValueUnreadable,
@@ -586,6 +710,7 @@ impl Draft {
             );
         }
         let mut manifest = self.manifest;
+        manifest.goods.append(&mut self.further);
         (1..)
             .zip(&mut manifest.goods)
             .for_each(|(number, item)| item.sequence = number);
@@ -635,6 +760,8 @@ impl Draft {
         manifest.document = Some(document);
         // Unread text comes first, so that no limit on findings drops it.
         let mut findings = self.account.findings(describe);
+        findings.extend(self.identifiers.store(&equipment, &mut manifest, |_| salt()));
+        findings.extend(self.doubts);
         findings.extend(self.findings);
         DeclaredContainer {
             equipment,

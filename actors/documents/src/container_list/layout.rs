@@ -9,6 +9,7 @@ use super::columns::{Column, Meaning, among, letters, unit, words};
 use super::mapping::{Mapping, key};
 use super::notes::unit_in;
 use super::values::{container, is_placeholder, numbers_in, trimmed};
+use crate::several;
 use crate::table::{Sheet, shortened};
 
 /// The most columns of a table.
@@ -56,7 +57,10 @@ pub(super) fn header_rows(sheet: &Sheet, mapping: &Mapping) -> Vec<(usize, usize
     let (mut found, mut current) = (Vec::new(), Vec::new());
     let mut pending: Option<(usize, usize, Vec<usize>)> = None;
     for (at, (_, row)) in sheet.rows.iter().enumerate() {
-        let has_number = |columns: &[usize]| columns.iter().any(|at| container(cell(row, *at)).is_some());
+        let has_number = |columns: &[usize]| {
+            let mut cells = columns.iter().map(|at| cell(row, *at));
+            cells.any(|text| container(text).is_some() || several::containers(text).is_some())
+        };
         if let Some((at, known, columns)) = pending.take_if(|(.., columns)| has_number(columns)) {
             found.push((at, known));
             current = columns;
@@ -137,8 +141,19 @@ fn header(sheet: &Sheet, at: usize, free: usize, mapping: &Mapping) -> Result<He
             limit: COLUMNS_MAX,
         });
     }
+    // A terminal operating system weighs the container with its cargo.
+    let of_terminal = names
+        .iter()
+        .any(|name| among("unitnbr frghtkind freightkind lineop tstate", &words(name).concat()));
     let meaning = |(at, name): (usize, String)| {
-        let meaning = by_letter(mapping, at).or_else(|| mapping.meaning(&name));
+        let named = mapping.meaning(&name).map(|mut one| {
+            let is_of_cargo = || mapping.entries.contains_key(&key(&name)) || name.to_lowercase().contains("cargo");
+            if of_terminal && one.column == Column::Gross && !is_of_cargo() {
+                one.column = Column::WithTare;
+            }
+            one
+        });
+        let meaning = by_letter(mapping, at).or(named);
         (name, meaning.unwrap_or(Meaning::UNKNOWN))
     };
     let mut columns: Vec<_> = names.into_iter().enumerate().map(meaning).collect();
@@ -220,7 +235,7 @@ fn settle(columns: &mut [(String, Meaning)]) -> Result<(), ListError> {
     for (at, (name, meaning)) in columns.iter().enumerate() {
         let mut earlier = columns[..at].iter().filter(|_| !meaning.column.may_repeat());
         // Such as ETA and ATA, or IMO number and call sign.
-        let has_kinds = matches!(meaning.column, Column::Eta | Column::Etd | Column::Bill | Column::Imo);
+        let has_kinds = matches!(meaning.column, Column::Eta | Column::Etd | Column::Imo);
         if let Some((first, _)) =
             earlier.find(|(other, one)| one.column == meaning.column && (!has_kinds || key(other) == key(name)))
         {

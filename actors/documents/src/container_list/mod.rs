@@ -8,8 +8,10 @@ mod dates;
 mod draft;
 mod layout;
 mod mapping;
+mod masses;
 mod notes;
 mod reader;
+mod references;
 #[cfg(test)]
 mod tests;
 mod totals;
@@ -214,6 +216,7 @@ pub fn read_mapped(
         reader.aside(number, sheet)?;
     }
     reader.settle_mentions()?;
+    reader.check_units();
     if reader.entries.is_empty() {
         return Err(ListError::Empty);
     }

@@ -1,5 +1,7 @@
 //! Walks the rows of every sheet, and hands each cell to the containers that it concerns.
 
+mod outside;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use csv::StringRecord;
@@ -7,13 +9,16 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::{PartyRole, TEXT_MAX};
 
+use self::outside::{Strays, strays_around, strays_in};
 use super::columns::{Column, Meaning};
 use super::draft::{At, Draft, Field, Notation, Source};
 use super::layout::{Header, cell, filled};
 use super::mapping::Mapping;
+use super::references::{UNLABELLED, stray};
 use super::totals::{self, Totals};
 use super::values::{self, container, cut, is_common, long_words, mentions_total, numbers_in, one_line};
 use super::{ListError, notes};
+use crate::several;
 use crate::table::{Sheet, TableError, shortened};
 use crate::unread::{Account, Relevance};
 
@@ -49,6 +54,8 @@ pub(super) struct Reader<'a> {
     /// Text about particular containers, which may be listed later. It is a remark if its meaning says so, and otherwise unread.
     mentions: Vec<(EquipmentId, Field<'a>)>,
     spent: usize,
+    /// The bytes of all references and further goods items.
+    derived: usize,
 }
 
 /// The state of the walk through one sheet.
@@ -72,6 +79,13 @@ struct Walk<'a> {
     titled: BTreeSet<usize>,
     /// Whether a merged range covers several containers, by its column and first line.
     shared: BTreeMap<(usize, u64), bool>,
+    /// How many containers the last container cell names, and the entries of those that were read.
+    sharers: usize,
+    sharing: Vec<usize>,
+    strays: Strays<'a>,
+    /// The entries since the last total, and the earlier ones that no total has put in doubt.
+    untotalled: Vec<usize>,
+    totalled: Vec<usize>,
 }
 
 /// The position of a line among the rows of a sheet, or of the next one.
@@ -122,7 +136,8 @@ impl Walk<'_> {
         let footer_unit = notes::agreed(below);
         // A statement between containers may or may not be meant for those above it.
         let above = footer_unit.or(cover);
-        let unit = notes::agreed(between.into_iter().chain([above.unwrap_or(1e3)]));
+        let assumed = (!between.is_empty()).then_some(1e3);
+        let unit = notes::agreed(between.into_iter().chain(above.or(assumed)));
         Self {
             unit,
             footer_unit,
@@ -144,6 +159,7 @@ impl<'a> Reader<'a> {
             positions: BTreeMap::new(),
             mentions: Vec::new(),
             spent: 0,
+            derived: 0,
         }
     }
 
@@ -179,7 +195,16 @@ impl<'a> Reader<'a> {
             return Ok(None);
         };
         if !fields.is_empty() {
+            let before = draft.derived_bytes();
             draft.add(fields, source, self.notation)?;
+            self.derived += draft.derived_bytes() - before;
+        }
+        if self.derived > TEXT_BYTES_MAX {
+            let (what, limit) = (
+                "bytes of references and codes, counted for each container",
+                TEXT_BYTES_MAX,
+            );
+            return Err(ListError::Limit { what, limit });
         }
         Ok(Some(draft))
     }
@@ -207,7 +232,7 @@ impl<'a> Reader<'a> {
         headers: &'a [Header],
         unit: Option<f64>,
     ) -> Result<(), ListError> {
-        let (mut walk, mut listed) = (Walk::new(sheet, headers, unit), BTreeMap::new());
+        let (mut walk, mut listed) = (Walk::new(sheet, headers, unit), BTreeMap::<u64, Vec<usize>>::new());
         for (at, (line, row)) in sheet.rows.iter().enumerate() {
             match headers[..headers.partition_point(|header| header.rows.start <= at)].last() {
                 Some(header) if header.rows.contains(&at) => {
@@ -215,24 +240,31 @@ impl<'a> Reader<'a> {
                     walk.above.clear();
                     walk.last = walk.last.map(|(entry, _)| (entry, None));
                 }
-                Some(header) => listed.extend(
-                    self.row(&mut walk, number, sheet, header, at)?
-                        .map(|entry| (*line, entry)),
-                ),
-                None => self.note(&mut walk, number, *line, row)?,
+                Some(header) => {
+                    let mut nth = 0;
+                    while (nth == 0 || nth < walk.sharers)
+                        && let Some(entry) = self.row(&mut walk, number, sheet, header, at, nth)?
+                    {
+                        listed.entry(*line).or_default().push(entry);
+                        nth += 1;
+                    }
+                }
+                None => self.note(&mut walk, number, *line, row, None)?,
             }
         }
         for ((line, column), text) in &sheet.annotations.asides {
             let at = (number, *line, *column);
             match listed.get(line) {
-                Some(entry) => {
+                Some(entries) => {
                     self.remember(&[free(text, at)]);
-                    let draft = self.give(*entry, &[], Source::Title)?;
-                    draft
-                        .into_iter()
-                        .for_each(|draft| draft.account.register(at, Relevance::Text));
+                    for entry in entries {
+                        if let Some(draft) = self.give(*entry, stray("", text, at).as_slice(), Source::Title)? {
+                            draft.account.register(at, Relevance::Text);
+                        }
+                    }
                 }
                 None if text.is_empty() => self.account.register(at, Relevance::Value),
+                None if is_common(text) => walk.strays.pending.extend(stray(UNLABELLED, text, at)),
                 None => walk.free.push(free(text, at)),
             }
         }
@@ -259,7 +291,12 @@ impl<'a> Reader<'a> {
             field.meaning = Meaning::of(Column::Party(PartyRole::Other));
         }
         walk.free.truncate(2 * FREE_TEXTS_MAX);
+        self.pictures(sheet, headers.first(), &listed, walk.entries.iter().copied());
+        let mut strays = self.general_strays(walk.strays);
+        strays.extend(strays_around(number, sheet, headers));
+        self.remember(&strays);
         for entry in walk.entries {
+            self.give_strays(entry, &strays)?;
             self.give(entry, &walk.block, Source::Title)?;
             self.give(entry, &walk.free, Source::Title)?;
         }
@@ -267,7 +304,14 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads a row that is not part of a table.
-    fn note(&mut self, walk: &mut Walk<'a>, sheet: usize, line: u64, row: &'a StringRecord) -> Result<(), ListError> {
+    fn note(
+        &mut self,
+        walk: &mut Walk<'a>,
+        sheet: usize,
+        line: u64,
+        row: &'a StringRecord,
+        header: Option<&'a Header>,
+    ) -> Result<(), ListError> {
         walk.last = walk.last.map(|(entry, _)| (entry, None));
         let text = notes::joined(row);
         if let Some(unit) = notes::unit_in(&text).filter(|_| walk.last.is_none() || !mentions_total(&text)) {
@@ -276,9 +320,17 @@ impl<'a> Reader<'a> {
         let fields = notes::fields(sheet, line, row, self.mapping);
         self.remember(&fields);
         let named: Vec<_> = filled(row).flat_map(|(_, text)| numbers_in(text)).collect();
+        for field in strays_in((sheet, line), row, header, &fields) {
+            walk.strays.pending.extend(named.is_empty().then_some(field));
+            named.iter().try_for_each(|id| self.mention(id.clone(), field))?;
+            walk.strays.named.extend(numbers_in(field.text).map(|id| (id, field)));
+        }
         for mut field in fields {
             let is_free = field.meaning.column == Column::Unknown;
             if is_free && !named.is_empty() {
+                if let Some(stray) = stray("", field.text, field.at) {
+                    walk.strays.named.extend(numbers_in(field.text).map(|id| (id, stray)));
+                }
                 field.meaning = Meaning::of(Column::Remarks);
                 named.iter().try_for_each(|id| self.mention(id.clone(), field))?;
             } else if is_free {
@@ -293,7 +345,7 @@ impl<'a> Reader<'a> {
         check_labels(walk.block.len())
     }
 
-    /// Reads a row below a header, and returns its entry if it has one.
+    /// Reads a row below a header for the `nth` of its containers, and returns its entry if it has one.
     fn row(
         &mut self,
         walk: &mut Walk<'a>,
@@ -301,6 +353,7 @@ impl<'a> Reader<'a> {
         sheet: &'a Sheet,
         header: &'a Header,
         at: usize,
+        nth: usize,
     ) -> Result<Option<usize>, ListError> {
         let (line, row) = (sheet.rows[at].0, &sheet.rows[at].1);
         let column_of = |at: usize| {
@@ -350,7 +403,8 @@ impl<'a> Reader<'a> {
             }
         }
         let written = texts[header.container];
-        let id = container(written);
+        let ids = several::containers(written).unwrap_or_default();
+        let id = ids.get(nth).cloned().or_else(|| container(written));
         if sheet
             .annotations
             .asides
@@ -419,12 +473,19 @@ impl<'a> Reader<'a> {
             {
                 draft.unread_goods.push((number, line, column));
             }
-            self.note(walk, number, line, row)?;
+            self.note(walk, number, line, row, Some(header))?;
             return Ok(None);
         }
         check_width(sheet, header, at, id.is_some())?;
-        self.totals
-            .add(&amounts, id.as_ref().is_some_and(|id| !self.positions.contains_key(id)));
+        let is_new = id.as_ref().is_some_and(|id| !self.positions.contains_key(id));
+        match nth {
+            0 => self.totals.add(&amounts, is_new),
+            _ => self.totals.add_sharer(is_new),
+        }
+        if nth == 0 && !written.is_empty() {
+            walk.sharers = ids.len();
+            walk.sharing.clear();
+        }
 
         let (mut fields, mut shared_mass, mut unusable) = (Vec::new(), false, Vec::new());
         let mut labelled = Vec::new();
@@ -440,6 +501,9 @@ impl<'a> Reader<'a> {
                 let may_name = meaning.column.is_screened();
                 unusable.push((at, if may_name { Relevance::Text } else { Relevance::Value }));
                 continue;
+            } else if walk.sharers > 1 && (adds_up || meaning.column.is_mass()) && values::is_amount(text) {
+                unusable.push((at, Relevance::Value));
+                continue;
             } else if let Some((first, last)) = merged(sheet, line, column).filter(|_| adds_up) {
                 let is_shared = *walk.shared.entry((column, first)).or_insert_with(|| {
                     let rows = &sheet.rows[position(sheet, first)..position(sheet, last.saturating_add(1))];
@@ -449,6 +513,7 @@ impl<'a> Reader<'a> {
                     ids.any(|other| Some(other) != id)
                 });
                 unusable.extend(is_shared.then(|| (at, Relevance::of_unknown(text))));
+                fields.extend(stray(name, text, at).filter(|_| is_shared && !values::is_amount(text)));
                 shared_mass |= !is_shared && meaning.column == Column::Gross;
                 if is_shared || first < line {
                     continue;
@@ -476,12 +541,12 @@ impl<'a> Reader<'a> {
             let starts_another = fields.iter().any(|field| {
                 let is_own = matches!(
                     field.meaning.column,
-                    Column::SizeType | Column::Tare | Column::Vgm | Column::Bill | Column::Status
+                    Column::SizeType | Column::Tare | Column::Vgm | Column::WithTare | Column::Bill | Column::Status
                 );
                 is_own && walk.above.get(field.at.2) != Some(&field.text)
             });
             let (entry, _) = follows.filter(|_| !starts_another).ok_or(ListError::Orphan(line))?;
-            (entry, Source::Continuation)
+            (walk.sharing.get(nth).copied().unwrap_or(entry), Source::Continuation)
         } else {
             if !walk.block.is_empty() {
                 let labels: BTreeSet<Column> = walk.block.iter().map(|field| field.meaning.column).collect();
@@ -493,6 +558,9 @@ impl<'a> Reader<'a> {
             }
             (self.entry(id, written, line, &fields, &walk.title)?, Source::Row)
         };
+        walk.sharing.extend((source == Source::Row).then_some(entry));
+        walk.untotalled.push(entry);
+        self.join_group(&mut walk.strays, entry)?;
         // A sheet with merged cells looks like this when it is saved as text.
         let is_party = |at: usize| matches!(column_of(at), Column::Party(_));
         let lost_party = source == Source::Row
@@ -557,14 +625,25 @@ impl<'a> Reader<'a> {
     }
 
     /// Reports a wrong total for the file, and for the containers above it on its sheet. Returns whether it could be checked.
-    fn check_total(&mut self, walk: &Walk<'_>, sheet: &Sheet, line: u64, row: &totals::Row<'_>) -> bool {
+    fn check_total(&mut self, walk: &mut Walk<'_>, sheet: &Sheet, line: u64, row: &totals::Row<'_>) -> bool {
         let checked = self.totals.check(row);
-        let wrong = checked.iter().filter(|(_, agrees)| !agrees);
-        for (what, _) in wrong.take(WRONG_TOTALS_MAX - self.wrong_totals.len()) {
-            let place = match sheet.separator {
-                Some(_) => format!("line {line}"),
-                None => format!("sheet {}, row {line}", sheet.number),
-            };
+        let place = match sheet.separator {
+            Some(_) => format!("line {line}"),
+            None => format!("sheet {}, row {line}", sheet.number),
+        };
+        if let Some(total) = checked.iter().find(|one| one.exceeds) {
+            if !total.is_subtotal || walk.untotalled.is_empty() {
+                walk.untotalled.append(&mut walk.totalled);
+            }
+            let detail = format!(
+                "the {} in {place} is more than the rows declare; read the original",
+                total.what
+            );
+            self.doubt(walk.untotalled.drain(..), "total", &detail);
+        }
+        walk.totalled.append(&mut walk.untotalled);
+        let wrong = checked.iter().filter(|one| !one.agrees).map(|one| one.what);
+        for what in wrong.take(WRONG_TOTALS_MAX - self.wrong_totals.len()) {
             let detail = format!(
                 "the {what} in {place} is not the sum of the rows above; check for a missing row or a wrong unit"
             );
@@ -634,7 +713,19 @@ impl<'a> Reader<'a> {
     /// Accounts for a sheet that is hidden or has no table. A row concerns the containers that it names, else those that the sheet
     /// names, else all. Only the labelled values of a visible cover sheet are read.
     pub(super) fn aside(&mut self, number: usize, sheet: &'a Sheet) -> Result<(), ListError> {
-        let named = |row: &'a StringRecord| filled(row).flat_map(|(_, text)| numbers_in(text));
+        let mapping = self.mapping;
+        let named = |row: &'a StringRecord| {
+            // A bill may have the shape of a container number.
+            let label = filled(row)
+                .next()
+                .and_then(|(_, text)| mapping.meaning(text.split(':').next()?));
+            let is_bill = filled(row).count() <= 2
+                && label.is_some_and(|one| matches!(one.column, Column::Bill | Column::HouseBill));
+            filled(row)
+                .filter(move |_| !is_bill)
+                .flat_map(|(_, text)| numbers_in(text))
+        };
+        let mut strays = strays_around(number, sheet, &[]);
         let on_sheet: BTreeSet<EquipmentId> = sheet.rows.iter().flat_map(|(_, row)| named(row)).collect();
         let asides = sheet
             .annotations
@@ -657,14 +748,26 @@ impl<'a> Reader<'a> {
             let is_cover =
                 !sheet.hidden && on_sheet.is_empty() && cells.len() <= 2 * row.as_slice().matches(':').count().max(1);
             if is_cover {
-                let fields = notes::fields(number, *line, row, self.mapping).into_iter();
-                let (unknown, known): (Vec<_>, Vec<_>) =
-                    fields.partition(|field| field.meaning.column == Column::Unknown);
+                let fields = notes::fields(number, *line, row, self.mapping);
+                strays.extend(strays_in((number, *line), row, None, &fields));
+                let (unknown, known): (Vec<_>, Vec<_>) = fields
+                    .into_iter()
+                    .partition(|field| field.meaning.column == Column::Unknown);
                 self.remember(&known);
                 general.extend(unknown);
                 labelled.extend(known);
                 check_labels(labelled.len())?;
-            } else if let Some(text) = cells.iter().copied().find(is_text) {
+                continue;
+            }
+            let text = cells.iter().copied().find(is_text);
+            for field in cells.iter().filter_map(|cell| stray("", cell.text, cell.at)) {
+                strays.extend(ids.is_empty().then_some(field));
+                let own = container(field.text);
+                ids.iter()
+                    .filter(|id| own.as_ref() != Some(*id))
+                    .try_for_each(|id| self.mention(id.clone(), field))?;
+            }
+            if let Some(text) = text {
                 general.extend(ids.is_empty().then_some(text));
                 ids.into_iter().try_for_each(|id| self.mention(id, text))?;
             }
@@ -679,11 +782,37 @@ impl<'a> Reader<'a> {
                 .copied()
                 .collect(),
         };
+        // A lone number under which no container is listed may be a bill.
+        if concerned.is_empty() && on_sheet.len() == 1 {
+            let rows = sheet
+                .rows
+                .iter()
+                .filter(|(_, row)| named(row).next().is_some() && filled(row).count() == 1);
+            let lone = Vec::from_iter(rows.flat_map(|(line, row)| strays_in((number, *line), row, None, &[])));
+            (0..self.entries.len()).try_for_each(|entry| self.give_strays(entry, &lone))?;
+        }
+        self.pictures(sheet, None, &BTreeMap::new(), concerned.iter().copied());
         for entry in concerned {
+            self.give_strays(entry, &strays)?;
             self.give(entry, &labelled, Source::Title)?;
             self.give(entry, &general, Source::Title)?;
         }
         Ok(())
+    }
+
+    /// Doubts the masses without a unit that are implausible for their container. One of several lots may be light.
+    pub(super) fn check_units(&mut self) {
+        for entries in self.positions.values() {
+            let drafts = entries
+                .values()
+                .filter_map(|entry| self.entries[*entry].container.as_ref().ok());
+            let stated = drafts.map(|(.., draft)| draft.stated_mass_g()).sum();
+            for entry in entries.values() {
+                if let Ok((.., draft)) = &mut self.entries[*entry].container {
+                    draft.check_unit(stated);
+                }
+            }
+        }
     }
 
     /// Hands out the text about particular containers, once all are known.

@@ -1,4 +1,6 @@
+mod facts;
 mod layouts;
+mod references;
 
 use portcullis_domain::document::DocumentKind;
 use portcullis_domain::manifest::Manifest;

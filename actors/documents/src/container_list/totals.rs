@@ -69,6 +69,16 @@ fn container_count(row: &StringRecord) -> Option<f64> {
     })
 }
 
+/// One amount of a total row.
+pub(super) struct Checked {
+    pub(super) what: &'static str,
+    /// It is the sum of the rows above.
+    pub(super) agrees: bool,
+    /// It is more than that, so the rows may lack some cargo.
+    pub(super) exceeds: bool,
+    pub(super) is_subtotal: bool,
+}
+
 /// The running sums of a file.
 #[derive(Default)]
 pub(super) struct Totals {
@@ -86,6 +96,12 @@ impl Totals {
         self.starts.push(self.sums);
     }
 
+    /// Counts a further container of the last row.
+    pub(super) fn add_sharer(&mut self, is_new: bool) {
+        let [.., containers] = &mut self.sums;
+        *containers += f64::from(is_new);
+    }
+
     pub(super) fn add(&mut self, row: &Row<'_>, is_new_container: bool) {
         if is_new_container {
             self.container_start = self.sums;
@@ -100,8 +116,8 @@ impl Totals {
         }
     }
 
-    /// What a total row states that can be checked, each with whether it is the sum of the rows above.
-    pub(super) fn check(&mut self, row: &Row<'_>) -> Vec<(&'static str, bool)> {
+    /// What a total row states that can be checked.
+    pub(super) fn check(&mut self, row: &Row<'_>) -> Vec<Checked> {
         let text = notes::joined(row.cells);
         let of_label = row.cells.iter().find_map(notes::unit_in);
         let is_subtotal = text.to_lowercase().contains("sub") || values::numbers_in(&text).next().is_some();
@@ -129,13 +145,16 @@ impl Totals {
                 starts.any(|sums| (sums[at] - start).abs() <= tolerance)
             };
             let stated = own.or(of_label.filter(|_| column.is_mass()));
-            checked.push((
-                name,
-                stated
-                    .map_or([general, self.units[at]], |unit| [unit; 2])
-                    .into_iter()
-                    .any(agrees),
-            ));
+            let units = stated.map_or([general, self.units[at]], |unit| [unit; 2]);
+            let agrees = units.into_iter().any(agrees);
+            let section = self.starts.last().map(|start| self.sums[at] - start[at]);
+            let rows = section.filter(|sum| *sum > 0.0).unwrap_or(self.sums[at]);
+            checked.push(Checked {
+                what: name,
+                agrees,
+                exceeds: !agrees && number * units[0] > rows,
+                is_subtotal,
+            });
         }
         self.start_section();
         checked

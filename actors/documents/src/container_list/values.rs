@@ -5,9 +5,9 @@ use portcullis_domain::manifest::PartyRole;
 use portcullis_domain::routing::{Bill, Direction};
 
 use super::columns::{Column, Meaning, among, unit, words};
-use crate::country;
 use crate::table::code;
 use crate::unread::{self, Relevance};
+use crate::{country, several};
 
 /// Words of titles, labels and totals, which name neither a party nor goods.
 const COMMON: &str = "a all and as at by for from in no of on per the to are list lists container containers cntr cntrs cargo \
@@ -98,11 +98,7 @@ pub(super) fn is_reference(text: &str) -> bool {
 
 /// The parts of a cell with bills of lading, each with its bill unless it is a phrase or a placeholder.
 pub(super) fn bills(text: &str, house: bool) -> impl Iterator<Item = (String, Option<Bill>)> {
-    let parts = text
-        .split([',', ';', '\n'])
-        .map(one_line)
-        .filter(|part| !part.is_empty());
-    parts.map(move |part| {
+    several::numbers(text).into_iter().map(move |part| {
         let bill = unread::bill(&part, house).filter(|_| is_reference(&part));
         (part, bill)
     })
@@ -147,6 +143,10 @@ pub(super) fn numbers_in(text: &str) -> impl Iterator<Item = EquipmentId> {
     text.as_bytes().windows(4).enumerate().filter_map(move |(at, owner)| {
         let starts = owner.iter().all(u8::is_ascii_alphabetic) && owner[3].eq_ignore_ascii_case(&b'U');
         let rest = text.get(at + 4..).filter(|_| starts)?.bytes().take(11);
+        // A longer number is a bill.
+        if rest.clone().take_while(u8::is_ascii_digit).count() > 7 {
+            return None;
+        }
         let rest = rest.take_while(|byte| matches!(byte, b'0'..=b'9' | b' ' | b'-'));
         let digits: String = rest.filter(u8::is_ascii_digit).take(7).map(char::from).collect();
         EquipmentId::new(&format!("{}{digits}", &text[at..at + 4]))
@@ -166,6 +166,11 @@ pub(super) fn split_unit(text: &str) -> (&str, Option<f64>) {
         }
         (_, after) => unit(after).map_or((text, None), |grams| (&text[..end], Some(grams))),
     }
+}
+
+/// Whether a cell has no letters besides a unit or a kind of package.
+pub(super) fn is_amount(text: &str) -> bool {
+    !without_package(split_unit(text).0).contains(char::is_alphabetic)
 }
 
 /// A count without the kind of package after it.
@@ -189,11 +194,6 @@ pub(super) fn hs_code(text: &str) -> Option<(String, bool)> {
     let restored = digits.len() % 2 == 1 && digits.len() < 10 && !digits.starts_with('0');
     let valid = (1..=14).contains(&digits.len()) && digits.bytes().all(|byte| byte.is_ascii_digit());
     valid.then(|| (format!("{}{digits}", if restored { "0" } else { "" }), restored))
-}
-
-pub(super) fn un_number(text: &str) -> Option<u16> {
-    let number = code(text).to_uppercase().trim_start_matches("UN").trim().parse().ok();
-    number.filter(|no| (1..=9999).contains(no))
 }
 
 /// An ISO 6346 code, also for the trade's abbreviations such as `40'HC`.

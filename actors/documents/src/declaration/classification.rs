@@ -4,6 +4,8 @@ use portcullis_domain::finding::FindingCode;
 
 use super::reader::Reader;
 use super::shortened;
+use crate::goods_codes::{CODES_MAX, commodity_codes};
+use crate::several::digits;
 use crate::xml::Element;
 
 /// Types of codes that begin with the six digits of the Harmonized System.
@@ -12,6 +14,8 @@ const WHOLE: [&str; 6] = ["TSP", "HS", "CN", "TRC", "TARIC", "HTS"];
 const CONTINUATIONS: [(usize, &str); 3] = [(6, "CN"), (8, "TRC"), (8, "TARIC")];
 /// Types of additional codes, which choose a duty or tax and do not say what the goods are.
 const ADDITIONAL: [&str; 2] = ["TRA", "GN"];
+/// The type of the CUS number of a chemical, which has eight digits, too.
+const CHEMICAL: &str = "CV";
 /// The longest national code, in digits.
 const DIGITS_MAX: usize = 12;
 
@@ -57,7 +61,11 @@ impl Reader {
                 self.mark_used(element);
                 continue;
             }
-            let code = element.trimmed().replace(|c: char| c == '.' || c.is_whitespace(), "");
+            let (codes, _) = commodity_codes(element.trimmed());
+            let first = codes.first().filter(|_| codes.len() > 1);
+            let code = first
+                .map_or(element.trimmed(), String::as_str)
+                .replace(|c: char| c == '.' || c.is_whitespace(), "");
             classes.push(Class { kind, element, code });
         }
         let main = (classes
@@ -79,6 +87,37 @@ impl Reader {
             true => self.completed(main.code.clone(), &classes),
             false => String::new(),
         }
+    }
+
+    /// Every whole commodity code in a goods item.
+    pub(super) fn all_codes(&mut self, item: &Element<'_>) -> Vec<String> {
+        let mut all = Vec::new();
+        for class in item.all().filter(|element| element.name == "Classification") {
+            let kind = class
+                .text_at(&["IdentificationTypeCode"])
+                .unwrap_or("HS")
+                .to_ascii_uppercase();
+            // Under an unknown type, the shape decides.
+            let is_code = |text: &str| match kind.as_str() {
+                kind if WHOLE.contains(&kind) => text.len() > 2,
+                kind if ADDITIONAL.contains(&kind) || kind == CHEMICAL => false,
+                _ => {
+                    let (codes, is_clear) = commodity_codes(text);
+                    is_clear && !codes.is_empty() && codes.iter().all(|code| matches!(digits(code), 6 | 8 | 10))
+                }
+            };
+            for id in class.children("ID").filter(|id| is_code(id.trimmed())) {
+                let (written, mut is_clear) = commodity_codes(id.trimmed());
+                for code in written.iter().map(|code| code.replace(['.', ','], "")) {
+                    is_clear &= code.len() <= DIGITS_MAX;
+                    all.extend((code.len() <= DIGITS_MAX).then_some(code));
+                }
+                self.mark_used(id);
+                self.unreadable
+                    .extend((!is_clear || all.len() > CODES_MAX).then_some(id.offset));
+            }
+        }
+        all
     }
 
     fn note_oddities(&mut self, main: &Class<'_>, field: &str) {

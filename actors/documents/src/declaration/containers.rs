@@ -6,7 +6,8 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Digest;
 use portcullis_domain::manifest::{
-    Document, FINDINGS_MAX, GoodsItem, Manifest, PARTIES_MAX, Party, PartyDetails, PartyRole, Personal, TEXT_MAX,
+    Document, FINDINGS_MAX, GOODS_ITEMS_MAX, GoodsItem, Manifest, PARTIES_MAX, Party, PartyDetails, PartyRole,
+    Personal, TEXT_MAX,
 };
 use portcullis_domain::routing::{BILLS_MAX, Routing};
 use portcullis_domain::text::Text;
@@ -38,7 +39,7 @@ impl Declaration {
                 .iter()
                 .any(|goods| goods.equipment.len() != 1 && !goods.elsewhere);
         let lacks_masses = self.goods.iter().any(|goods| goods.item.gross_mass_g.is_none());
-        let mut salts = BTreeMap::new();
+        let (mut salts, mut number_salts) = (BTreeMap::new(), BTreeMap::new());
         self.equipment
             .iter()
             .map(|equipment| {
@@ -75,7 +76,17 @@ impl Declaration {
                         value: party.1.clone(),
                     },
                 });
-                let manifest = self.manifest(equipment, parties.collect(), self.routing_with(&own, &mut findings));
+                let mut manifest = self.manifest(equipment, parties.collect(), self.routing_with(&own, &mut findings));
+                if manifest.goods.len() > GOODS_ITEMS_MAX {
+                    manifest.goods.truncate(GOODS_ITEMS_MAX);
+                    let detail =
+                        format!("only {GOODS_ITEMS_MAX} commodity codes and UN numbers are kept; read the original");
+                    findings.push(Finding::new(FindingCode::TextUnread, "Commodity", detail));
+                }
+                let mut identifiers = self.identifiers.clone();
+                own.iter().for_each(|one| identifiers.merge(&one.identifiers));
+                let salt_of = |value: &str| *number_salts.entry(value.to_owned()).or_insert_with(&mut salt);
+                findings.extend(identifiers.store(&equipment.id, &mut manifest, salt_of));
                 unread::truncate(&mut findings, FINDINGS_MAX);
                 DeclaredContainer {
                     equipment: equipment.id.clone(),
@@ -190,21 +201,28 @@ impl Declaration {
 
     fn manifest(&self, equipment: &Equipment, parties: Vec<Party>, routing: Routing) -> Manifest {
         let alone = self.is_alone();
-        let goods = self.goods.iter().filter_map(|goods| match goods.equipment.as_slice() {
-            _ if alone => Some(goods.item.clone()),
-            [only] if *only == equipment.id && !goods.elsewhere => Some(goods.item.clone()),
+        let inside = self.goods.iter().filter_map(|goods| match goods.equipment.as_slice() {
+            _ if alone => Some((goods, true)),
+            [only] if *only == equipment.id && !goods.elsewhere => Some((goods, true)),
             [] if goods.elsewhere => None,
-            several if several.is_empty() || several.contains(&equipment.id) => Some(GoodsItem {
-                gross_mass_g: None,
-                net_mass_g: None,
-                ..goods.item.clone()
-            }),
+            several if several.is_empty() || several.contains(&equipment.id) => Some((goods, false)),
             _ => None,
         });
-        let goods: Vec<GoodsItem> = goods.collect();
+        let share = |item: &GoodsItem, is_whole: bool| GoodsItem {
+            gross_mass_g: item.gross_mass_g.filter(|_| is_whole),
+            net_mass_g: item.net_mass_g.filter(|_| is_whole),
+            ..item.clone()
+        };
+        let mut goods = Vec::from_iter(inside.clone().map(|(goods, is_whole)| share(&goods.item, is_whole)));
         let by_item = goods
             .iter()
             .all(|item| item.gross_mass_g.is_some_and(|grams| grams > 0));
+        let last = self.goods.iter().map(|goods| goods.item.sequence).max().unwrap_or(0);
+        let further = inside.flat_map(|(goods, is_whole)| goods.further.iter().map(move |item| share(item, is_whole)));
+        goods.extend(further.take(GOODS_ITEMS_MAX).zip(1..).map(|(item, at)| GoodsItem {
+            sequence: last.saturating_add(at),
+            ..item
+        }));
         let version = self.model_version.as_deref().unwrap_or("unknown");
         Manifest {
             document: Some(Document {

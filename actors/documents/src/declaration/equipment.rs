@@ -4,15 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use portcullis_domain::equipment::{EQUIPMENT_ID_MAX, EquipmentId};
 use portcullis_domain::finding::FindingCode;
-use portcullis_domain::manifest::SEALS_MAX;
+use portcullis_domain::manifest::{SEALS_MAX, TEXT_MAX};
 
 use super::reader::Reader;
 use super::{DeclarationError, EQUIPMENT_MAX, Equipment, shortened};
+use crate::several;
 use crate::xml::Element;
 
 /// Which container an element names.
 pub(super) enum ContainerReference {
-    Known(EquipmentId),
+    Known(Vec<EquipmentId>),
     /// One whose id cannot be read.
     Unreadable,
     /// None at all.
@@ -25,7 +26,7 @@ pub(super) struct Containers {
     pub(super) known: Vec<Equipment>,
     /// Where each of them is in `known`.
     places: BTreeMap<EquipmentId, usize>,
-    by_sequence: BTreeMap<String, EquipmentId>,
+    by_sequence: BTreeMap<String, Vec<EquipmentId>>,
     /// Those whose ids cannot be read, as they are written.
     pub(super) unreadable: BTreeSet<String>,
 }
@@ -40,8 +41,8 @@ impl Reader {
         let sequence = element.text_at(&["SequenceNumeric"]).unwrap_or_default();
         let Some(written) = element.child("ID").and_then(|id| self.take(id)) else {
             // A goods item may name a container of the consignment by its number alone.
-            if let Some(id) = containers.by_sequence.get(sequence) {
-                return Ok(ContainerReference::Known(id.clone()));
+            if let Some(ids) = containers.by_sequence.get(sequence) {
+                return Ok(ContainerReference::Known(ids.clone()));
             }
             let detail = format!(
                 "equipment {:?} has no id, so it identifies no container",
@@ -50,8 +51,9 @@ impl Reader {
             self.note(FindingCode::ElementMissing, "TransportEquipment/ID", detail);
             return Ok(ContainerReference::Nothing);
         };
-        let id = match EquipmentId::new(written) {
-            Ok(id) => id,
+        let one = EquipmentId::new(written).map(|id| vec![id]);
+        let ids = match one.or_else(|error| several::containers(written).ok_or(error)) {
+            Ok(ids) => ids,
             Err(error) => {
                 let detail = format!(
                     "{error}; at most {EQUIPMENT_ID_MAX} letters and digits are allowed; this container and its \
@@ -62,37 +64,41 @@ impl Reader {
                 return Ok(ContainerReference::Unreadable);
             }
         };
-        let at = *containers.places.entry(id.clone()).or_insert(containers.known.len());
-        if at == containers.known.len() {
-            if at >= EQUIPMENT_MAX {
-                return Err(DeclarationError::Limit {
-                    what: "containers",
-                    limit: EQUIPMENT_MAX,
+        for id in &ids {
+            let at = *containers.places.entry(id.clone()).or_insert(containers.known.len());
+            if at == containers.known.len() {
+                if at >= EQUIPMENT_MAX {
+                    return Err(DeclarationError::Limit {
+                        what: "containers",
+                        limit: EQUIPMENT_MAX,
+                    });
+                }
+                if !sequence.is_empty() {
+                    containers
+                        .by_sequence
+                        .entry(shortened(sequence))
+                        .or_insert_with(|| ids.clone());
+                }
+                containers.known.push(Equipment {
+                    id: id.clone(),
+                    size_type: String::new(),
+                    seals: Vec::new(),
                 });
             }
-            if !sequence.is_empty() {
-                containers
-                    .by_sequence
-                    .entry(shortened(sequence))
-                    .or_insert_with(|| id.clone());
-            }
-            containers.known.push(Equipment {
-                id: id.clone(),
-                size_type: String::new(),
-                seals: Vec::new(),
-            });
+            self.add_details(element, &mut containers.known[at]);
         }
-        self.add_details(element, &mut containers.known[at]);
-        Ok(ContainerReference::Known(id))
+        Ok(ContainerReference::Known(ids))
     }
 
     /// Merges the details from one mention of a container.
     fn add_details(&mut self, element: &Element<'_>, known: &mut Equipment) {
         for seal in element.children("Seal") {
-            if known.seals.len() < SEALS_MAX
-                && let Some(seal) = self.text(seal, "ID").filter(|seal| !known.seals.contains(seal))
-            {
-                known.seals.push(seal);
+            let written = (known.seals.len() < SEALS_MAX).then(|| self.text(seal, "ID")).flatten();
+            for seal in several::numbers(&written.unwrap_or_default()) {
+                // What has no room here is still among the references.
+                if known.seals.len() < SEALS_MAX && seal.len() <= TEXT_MAX && !known.seals.contains(&seal) {
+                    known.seals.push(seal);
+                }
             }
         }
         if known.size_type.is_empty() {

@@ -8,6 +8,7 @@ use super::reader::Reader;
 use super::values::normalised;
 use super::{DeclarationError, Goods, shortened};
 use crate::dangerous_goods::{is_explosive, is_radioactive};
+use crate::goods_codes::{self, CODES_MAX};
 use crate::unread;
 use crate::xml::Element;
 
@@ -60,9 +61,15 @@ impl Reader {
                 "the container is listed under Commodity instead of Consignment; it was accepted",
             );
             match self.equipment(named, containers)? {
-                ContainerReference::Known(id) if !own.contains(&id) => own.push(id),
+                ContainerReference::Known(ids) => {
+                    for id in ids {
+                        if !own.contains(&id) {
+                            own.push(id);
+                        }
+                    }
+                }
                 ContainerReference::Unreadable => elsewhere = true,
-                ContainerReference::Known(_) | ContainerReference::Nothing => {}
+                ContainerReference::Nothing => {}
             }
         }
         // Some profiles put the measures beside the commodity.
@@ -80,7 +87,7 @@ impl Reader {
             .chain(others)
             .filter_map(|origin| origin.child("CountryCode"));
         let origin = self.take_first(origins).unwrap_or_default();
-        let item = GoodsItem {
+        let mut item = GoodsItem {
             sequence,
             commodity_code: self.commodity_code(commodity, &here).into(),
             description: self.description(commodity, &here).into(),
@@ -89,9 +96,19 @@ impl Reader {
             packages: self.packages(element, &here),
             origin: self.country(origin, &here("Origin/CountryCode")).into(),
             amount: self.price(element, &here),
-            dangerous_goods: self.dangerous_goods(commodity, &here),
+            dangerous_goods: None,
         };
+        let (codes, numbers) = (self.all_codes(element), self.un_numbers(element, &here));
+        if item.commodity_code.is_empty() {
+            item.commodity_code = codes.first().map_or("", String::as_str).into();
+        }
+        // The item itself has the first number of class 1 or 7, or else the first.
+        item.dangerous_goods = numbers
+            .iter()
+            .copied()
+            .min_by_key(|number| !(is_explosive(*number) || is_radioactive(*number)));
         Ok(Goods {
+            further: goods_codes::further_items(&item, &codes, &numbers),
             item,
             equipment: own,
             elsewhere,
@@ -193,28 +210,20 @@ impl Reader {
         sum
     }
 
-    /// A manifest holds one UN number for each item: the first of class 1 or 7, or else the first.
-    fn dangerous_goods(&mut self, commodity: Option<&Element<'_>>, here: &impl Fn(&str) -> String) -> Option<u16> {
-        let mut stated: Vec<(&Element<'_>, u16)> = Vec::new();
-        for element in commodity?
-            .children("DangerousGoods")
-            .flat_map(|goods| goods.children("UNDGID"))
-        {
-            match element.trimmed().trim_start_matches("UN").trim().parse() {
-                Ok(number) => stated.push((element, number)),
-                Err(_) => {
-                    if let Some(written) = self.take(element) {
-                        let detail = format!("{:?} is not a UN number", shortened(written));
-                        self.note(FindingCode::ValueUnreadable, &here("DangerousGoods/UNDGID"), detail);
-                    }
-                }
+    /// Every UN number in a goods item.
+    fn un_numbers(&mut self, item: &Element<'_>, here: &impl Fn(&str) -> String) -> Vec<u16> {
+        let mut numbers = Vec::new();
+        for element in item.all().filter(|element| element.name == "UNDGID") {
+            let Some(written) = self.take(element) else { continue };
+            let (read, is_clear) = goods_codes::un_numbers(written);
+            numbers.extend(read);
+            if !is_clear {
+                let detail = format!("{:?} is not a UN number", shortened(written));
+                self.note(FindingCode::ValueUnreadable, &here("DangerousGoods/UNDGID"), detail);
             }
+            self.unreadable
+                .extend((!is_clear || numbers.len() > CODES_MAX).then_some(element.offset));
         }
-        let numbers = stated.iter().map(|(_, number)| *number);
-        let chosen = numbers.min_by_key(|number| !(is_explosive(*number) || is_radioactive(*number)))?;
-        for (element, _) in stated.iter().filter(|(_, number)| *number == chosen) {
-            self.mark_used(element);
-        }
-        Some(chosen)
+        numbers
     }
 }

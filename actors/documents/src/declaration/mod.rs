@@ -13,6 +13,7 @@ mod equipment;
 mod function;
 mod goods;
 mod reader;
+mod references;
 mod routing;
 mod units;
 mod unused;
@@ -27,13 +28,14 @@ use portcullis_domain::routing::{Bill, Routing};
 use thiserror::Error;
 
 use crate::file_type;
+pub use crate::identifiers::Identifiers;
 use crate::xml::{Element, Limits, Place, Source, XmlError};
 pub use containers::untagged;
 use function::Function;
 use reader::Reader;
 
 /// Name and version of this reader.
-pub const VERSION: &str = "wco-declaration/3";
+pub const VERSION: &str = "wco-declaration/4";
 
 /// Maximum number of containers in a declaration.
 pub const EQUIPMENT_MAX: usize = 200;
@@ -73,6 +75,8 @@ pub struct Declaration {
     pub routing: Routing,
     /// What concerns only some containers.
     pub particulars: Vec<Particulars>,
+    /// The references and vessels of all containers.
+    pub identifiers: Identifiers,
 }
 
 /// What a goods item with containers of its own, or the element of one container, adds for those containers.
@@ -84,6 +88,8 @@ pub struct Particulars {
     pub parties: Vec<(PartyRole, String)>,
     /// Further bills of lading.
     pub bills: Vec<Bill>,
+    /// Further references and vessels.
+    pub identifiers: Identifiers,
     /// Text that was not read.
     pub findings: Vec<Finding>,
 }
@@ -104,6 +110,8 @@ pub struct Equipment {
 pub struct Goods {
     /// What is declared.
     pub item: GoodsItem,
+    /// An item without a mass of its own for each further commodity code and UN number.
+    pub further: Vec<GoodsItem>,
     /// The containers that the item itself names; none if it leaves that to the consignment.
     pub equipment: Vec<EquipmentId>,
     /// It names a container whose id is unreadable, so it must not be assigned to containers that it does not name.
@@ -292,6 +300,7 @@ fn read_as(bytes: &[u8], accepted: &[Function]) -> Result<Declaration, Declarati
         .map(str::to_owned);
     let (all, particulars) = walk::Walk::run(&mut reader, outermost, declaration);
     (read.parties, read.routing.bills, read.particulars) = (all.parties, all.bills, particulars);
+    read.identifiers = all.identifiers;
     read.findings = reader.finish(all.findings);
     Ok(read)
 }

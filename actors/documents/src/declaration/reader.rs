@@ -8,7 +8,7 @@ use portcullis_domain::id::Digest;
 use portcullis_domain::manifest::FINDINGS_MAX;
 
 use super::equipment::{ContainerReference, Containers};
-use super::{Declaration, DeclarationError, Goods};
+use super::{Declaration, DeclarationError, Goods, Identifiers};
 use crate::unread;
 use crate::xml::Element;
 
@@ -17,6 +17,8 @@ pub(super) struct Reader {
     findings: Vec<Finding>,
     /// The offsets of the elements that were used, or reported as unusable.
     used: BTreeSet<usize>,
+    /// The offsets of the commodity codes and UN numbers that an officer must read.
+    pub(super) unreadable: BTreeSet<usize>,
     /// The offsets of the elements that concern only these containers.
     pub(super) scopes: BTreeMap<usize, Vec<EquipmentId>>,
     /// The first text that was cut off.
@@ -29,6 +31,7 @@ impl Reader {
         Self {
             findings,
             used: BTreeSet::new(),
+            unreadable: BTreeSet::new(),
             scopes: BTreeMap::new(),
             cut_off: None,
         }
@@ -116,8 +119,8 @@ impl Reader {
                 .children("Consignment")
                 .flat_map(|parent| parent.children("TransportEquipment"))
             {
-                if let ContainerReference::Known(id) = self.equipment(element, &mut containers)? {
-                    self.scopes.insert(element.offset, vec![id]);
+                if let ContainerReference::Known(ids) = self.equipment(element, &mut containers)? {
+                    self.scopes.insert(element.offset, ids);
                 }
             }
             let own: Vec<EquipmentId> = containers
@@ -214,6 +217,7 @@ impl Reader {
             findings: Vec::new(),
             routing: self.routing(root),
             particulars: Vec::new(),
+            identifiers: Identifiers::default(),
         })
     }
 

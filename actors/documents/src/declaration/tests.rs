@@ -3,6 +3,7 @@
 mod accounting;
 mod edge_cases;
 mod profiles;
+mod references;
 mod schema;
 
 use std::time::{Duration, Instant};
@@ -357,6 +358,16 @@ fn a_sound_declaration_has_no_findings_and_exact_numbers() {
 }
 
 #[test]
+fn words_in_place_of_a_code_are_unread() {
+    for (from, to, code) in [
+        ("<ID>18040000</ID>", "<ID>cocoa</ID>", FindingCode::CommodityCodeOdd),
+        ("<UNDGID>1203<", "<UNDGID>petrol<", FindingCode::ValueUnreadable),
+    ] {
+        assert_eq!(codes(&changed(from, to).unwrap()), [code, FindingCode::TextUnread]);
+    }
+}
+
+#[test]
 fn each_deviation_is_a_finding() {
     for (from, to, code) in [
         (
@@ -395,10 +406,8 @@ fn each_deviation_is_a_finding() {
         (">15.5<", ">9<", FindingCode::MassInconsistent),
         (">0.0102504<", ">0<", FindingCode::MassZero),
         ("<ID>18040000</ID>", "<ID>1804000</ID>", FindingCode::CommodityCodeOdd),
-        ("<ID>18040000</ID>", "<ID>cocoa</ID>", FindingCode::CommodityCodeOdd),
         (">TSP<", ">XXX<", FindingCode::CommodityCodeOdd),
         ("'EUR'", "'euro'", FindingCode::ValueUnreadable),
-        ("<UNDGID>1203<", "<UNDGID>petrol<", FindingCode::ValueUnreadable),
         ("<SequenceNumeric>1</SequenceNumeric>", "", FindingCode::ElementMissing),
     ] {
         let read = changed(from, to).unwrap_or_else(|error| panic!("{from} -> {to}: {error}"));

@@ -1,6 +1,7 @@
 //! What an element or attribute that the reader did not use can be. Repeats and the elements of other national profiles are
 //! reported without being known.
 
+use crate::goods_codes::says_none;
 use crate::unread::{Relevance, is_phrase};
 use crate::xml::Element;
 
@@ -45,6 +46,14 @@ fn is_time_text(parent: &str, name: &str) -> bool {
     parent.ends_with("DateTime") && name.starts_with("DateTime")
 }
 
+/// Whether an element is a mass, an amount, a count or a time, by its name and its text.
+pub(super) fn is_quantity(parent: &str, element: &Element<'_>) -> bool {
+    (ends_in(element.name, &VALUES) || is_time_text(parent, element.name))
+        && !element
+            .trimmed()
+            .contains(|c: char| c.is_alphabetic() && !matches!(c, 'T' | 'Z'))
+}
+
 /// For the text of an element. `repeated`: its predecessor has the same name and another text.
 pub(super) fn of_element(parent: &str, element: &Element<'_>, in_irrelevant: bool, repeated: bool) -> Relevance {
     let (name, text) = (element.name, element.trimmed());
@@ -61,7 +70,7 @@ pub(super) fn of_element(parent: &str, element: &Element<'_>, in_irrelevant: boo
         Relevance::Irrelevant
     } else if !is_value && !is_code {
         Relevance::of_unknown(text)
-    } else if is_phrase(text) {
+    } else if is_phrase(text) || (name == "UNDGID" && !says_none(text)) {
         Relevance::Text
     } else if is_value || repeated {
         Relevance::Value

@@ -2,12 +2,15 @@
 
 use std::collections::BTreeSet;
 
+use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::Finding;
 use portcullis_domain::manifest::{PARTIES_MAX, PartyDetails, PartyRole};
 
 use super::reader::Reader;
+use super::references::{self, PartyNumbers};
 use super::values::normalised;
 use super::{Particulars, shortened, unused};
+use crate::several;
 use crate::unread::{self, Account, Relevance};
 use crate::xml::Element;
 
@@ -30,6 +33,11 @@ pub(super) struct Walk<'r, 'e> {
     current: Found<'e>,
     values: Account<Place<'e>>,
     scoped: Vec<Particulars>,
+    party_numbers: PartyNumbers,
+    /// The offsets of the elements that are part of a party's value.
+    in_parties: BTreeSet<usize>,
+    /// The present element is within a party, an address or a vehicle.
+    is_personal: bool,
 }
 
 fn role_of(name: &str) -> Option<PartyRole> {
@@ -83,6 +91,9 @@ impl<'r, 'e> Walk<'r, 'e> {
             current: Found::default(),
             values: Account::default(),
             scoped: Vec::new(),
+            party_numbers: PartyNumbers::new(root.all().filter(|element| role_of(element.name).is_some())),
+            in_parties: BTreeSet::new(),
+            is_personal: false,
         };
         // The first party of a role is part of the declaration's reference, and must be the same in every release.
         let shipment = declaration.child("GoodsShipment");
@@ -120,7 +131,12 @@ impl<'r, 'e> Walk<'r, 'e> {
         if element.name.ends_with("Document") {
             self.bill(element);
         }
-        if !element.trimmed().is_empty() && !self.reader.is_used(element) {
+        let was_personal = self.is_personal;
+        self.is_personal |= role.is_some() || references::is_personal_group(element);
+        self.identify(parent, element);
+        if self.reader.unreadable.contains(&element.offset) {
+            self.register((element.offset, parent, element.name), Relevance::Text);
+        } else if !element.trimmed().is_empty() && !self.reader.is_used(element) {
             let relevance = unused::of_element(parent, element, in_irrelevant, repeated);
             self.register((element.offset, parent, element.name), relevance);
         }
@@ -133,11 +149,42 @@ impl<'r, 'e> Walk<'r, 'e> {
             self.visit(element.name, child, in_irrelevant, repeated);
             last = Some(child);
         }
+        self.is_personal = was_personal;
         if let Some((equipment, outer)) = scope.zip(outer) {
             let found = std::mem::replace(&mut self.current, outer).finish();
             if found != Particulars::default() {
                 self.scoped.push(Particulars { equipment, ..found });
             }
+        }
+    }
+
+    /// Keeps the references of an element that was not read as something else, and the names of a vessel.
+    fn identify(&mut self, parent: &str, element: &Element<'_>) {
+        let (identifiers, text) = (&mut self.current.particulars.identifiers, element.trimmed());
+        if references::is_vessel(element) {
+            let names = element.children("ID").chain(element.children("Name"));
+            names.for_each(|name| identifiers.add_vessel(name.trimmed()));
+        }
+        for (name, value) in &element.attributes {
+            if unused::of_attribute(name, value) != Relevance::Irrelevant {
+                identifiers.add(value, |_| true);
+            }
+        }
+        let is_read = || self.reader.is_used(element) && !self.reader.unreadable.contains(&element.offset);
+        let is_parsed = match (parent, element.name) {
+            ("TransportEquipment", "ID") => {
+                is_read() && (EquipmentId::new(text).is_ok() || several::containers(text).is_some())
+            }
+            ("Classification", "ID") => {
+                is_read() && !text.contains(char::is_alphabetic) && several::digits(text).is_multiple_of(2)
+            }
+            (_, "UNDGID") => is_read(),
+            _ => unused::is_quantity(parent, element),
+        };
+        if !is_parsed && !self.in_parties.contains(&element.offset) {
+            identifiers.add(text, |keys| {
+                self.is_personal || !references::is_impersonal(parent, element.name) || self.party_numbers.are_in(keys)
+            });
         }
     }
 
@@ -150,14 +197,14 @@ impl<'r, 'e> Walk<'r, 'e> {
 
     /// The identifier comes first and stands for the trader. Watch lists mostly have the name only.
     fn party(&mut self, element: &'e Element<'e>, role: PartyRole, has_id: bool) {
-        let reader = &mut *self.reader;
-        let ids = element
-            .children("ID")
-            .filter(|_| has_id)
-            .filter_map(|id| reader.take(id));
+        let mut take = |part: &'e Element<'e>| {
+            self.in_parties.insert(part.offset);
+            self.reader.take(part)
+        };
+        let ids = element.children("ID").filter(|_| has_id).filter_map(&mut take);
         let mut names: Vec<String> = ids.map(normalised).collect();
         let lines = std::iter::once(element).chain(element.children("Name"));
-        let name = Vec::from_iter(lines.filter_map(|line| reader.take(line))).join(" ");
+        let name = Vec::from_iter(lines.filter_map(&mut take)).join(" ");
         names.extend((!name.is_empty()).then(|| normalised(&name)));
         let (mut lines, mut country) = (Vec::new(), String::new());
         for part in element
@@ -165,7 +212,7 @@ impl<'r, 'e> Walk<'r, 'e> {
             .flat_map(Element::all)
             .filter(|part| part.name != "TypeCode")
         {
-            match reader.take(part) {
+            match take(part) {
                 Some(code) if part.name == "CountryCode" && country.is_empty() && code.len() == 2 => {
                     country = code.to_ascii_uppercase();
                 }
@@ -202,6 +249,7 @@ impl<'r, 'e> Walk<'r, 'e> {
             .iter()
             .any(|role| text.eq_ignore_ascii_case(role));
         if unread::words(text).next().is_some() && !is_role {
+            self.in_parties.insert(element.offset);
             self.add(
                 PartyRole::Other,
                 PartyDetails {
@@ -233,7 +281,10 @@ impl<'r, 'e> Walk<'r, 'e> {
             _ => return,
         };
         for id in document.children("ID") {
-            if let Some(bill) = unread::bill(id.trimmed(), house) {
+            for bill in several::numbers(id.trimmed())
+                .iter()
+                .filter_map(|number| unread::bill(number, house))
+            {
                 self.reader.mark_used(id);
                 self.current.particulars.bills.push(bill);
             }

@@ -1,4 +1,4 @@
-//! What a workbook has besides its cells' values: merged ranges, hidden rows and columns, comments, text boxes and page headers.
+//! What a workbook has besides its cells' values: merged ranges, hidden rows and columns, comments, text boxes, pictures and page headers.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{Cursor, Read as _};
@@ -9,6 +9,7 @@ use quick_xml::events::{BytesStart, Event};
 use zip::ZipArchive;
 
 use super::TableError;
+use super::picture::{Picture, ROW_EMU};
 use super::workbook::{Budget, UNPACKED_MAX, damaged};
 
 /// The annotations of one sheet. Lines count from 1, columns from 0.
@@ -22,6 +23,7 @@ pub(crate) struct Annotations {
     pub(crate) asides: BTreeMap<(u64, usize), String>,
     /// Text boxes, page headers and page footers.
     pub(crate) texts: Vec<String>,
+    pub(crate) pictures: Vec<Picture>,
 }
 
 /// The parts of a workbook's archive.
@@ -76,7 +78,15 @@ impl<'b> Package<'b> {
             Node::Open("c", tag) => {
                 at = cell(&attribute(tag, "r")).unwrap_or(at);
                 is_text = attribute(tag, "t") == "str";
+                // A picture in a cell is an error value with metadata.
+                if attribute(tag, "t") == "e" && !attribute(tag, "vm").is_empty() {
+                    all.pictures.push(Picture {
+                        first: at.0,
+                        ..Picture::default()
+                    });
+                }
             }
+            Node::Open("oleObject", _) => all.pictures.push(Picture::default()),
             Node::Open("f", _) => uncalculated = true,
             Node::Open("v" | "is", _) => (in_value, uncalculated) = (true, uncalculated && !is_text),
             Node::Text(_) if in_value => uncalculated = false,
@@ -104,9 +114,24 @@ impl<'b> Package<'b> {
         }
         for (kind, part) in self.related(&part)?.into_values() {
             let (mut text, mut in_text) = (String::new(), false);
+            let (mut anchor, mut in_row) = (Picture::default(), false);
+            let rows = |tag: &BytesStart<'_>, name| attribute(tag, name).parse::<u64>().unwrap_or(0) / ROW_EMU;
             if kind == "comments" || kind == "drawing" {
                 self.scan(&part, |node| match node {
                     Node::Open("comment", tag) => at = cell(&attribute(tag, "ref")).unwrap_or_default(),
+                    Node::Open("twoCellAnchor" | "oneCellAnchor" | "absoluteAnchor", _) => anchor = Picture::default(),
+                    Node::Open("row", _) => in_row = true,
+                    Node::Close("row") => in_row = false,
+                    Node::Text(row) if in_row => {
+                        let line = row.trim().parse::<u32>().map_or(0, |row| u64::from(row) + 1);
+                        match anchor.first {
+                            0 => anchor.first = line,
+                            _ => anchor.last = Some(line),
+                        }
+                    }
+                    Node::Open("pos", tag) => anchor.first = rows(tag, "y") + 1,
+                    Node::Open("ext", tag) => anchor.rows = anchor.rows.max(rows(tag, "cy")),
+                    Node::Close("pic" | "blipFill") => all.pictures.push(anchor),
                     Node::Open("t", _) => in_text = true,
                     Node::Close("t") => in_text = false,
                     Node::Text(more) if in_text => text.push_str(more),

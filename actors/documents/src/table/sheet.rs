@@ -42,7 +42,9 @@ pub(crate) fn sheets(bytes: &[u8], score: impl Fn(&Sheet) -> usize) -> Result<Ve
             .max_by_key(score);
         vec![of_text(&text, best.unwrap_or(b','), usize::MAX)?]
     };
-    sheets.retain(|sheet| !sheet.rows.is_empty() || !sheet.annotations.texts.is_empty());
+    sheets.retain(|sheet| {
+        !sheet.rows.is_empty() || !sheet.annotations.texts.is_empty() || !sheet.annotations.pictures.is_empty()
+    });
     Ok(sheets)
 }
 

@@ -8,12 +8,12 @@ use proptest::test_runner::RngSeed;
 use super::*;
 use crate::table::test_workbook::package;
 
-const A: &str = "MSKU1234565";
-const B: &str = "CBHU6192031";
+pub(super) const A: &str = "MSKU1234565";
+pub(super) const B: &str = "CBHU6192031";
 const NAME: &str = "Zarvenko Shipping LLC";
 
 /// A sheet from lines with bars between the cells. `24.5@2` is a number with style 2, and a line that starts with `~` is hidden.
-fn sheet(text: &str, merged: &[&str]) -> String {
+pub(super) fn sheet(text: &str, merged: &[&str]) -> String {
     let mut xml = "<sheetData>".to_owned();
     for (row, line) in text.lines().zip(1..) {
         xml += &format!("<row r='{line}' hidden='{}'>", row.starts_with('~'));
@@ -32,16 +32,16 @@ fn sheet(text: &str, merged: &[&str]) -> String {
     format!("{xml}</sheetData><mergeCells>{merged}</mergeCells>")
 }
 
-fn book(text: &str, merged: &[&str]) -> Vec<u8> {
+pub(super) fn book(text: &str, merged: &[&str]) -> Vec<u8> {
     package(&[sheet(text, merged)], &[], &[])
 }
 
-fn containers(bytes: impl AsRef<[u8]>) -> Vec<DeclaredContainer> {
+pub(super) fn containers(bytes: impl AsRef<[u8]>) -> Vec<DeclaredContainer> {
     let list = read(bytes.as_ref(), || [0; 16]).unwrap_or_else(|error| panic!("{error}"));
     list.rows.into_iter().map(|row| row.container.unwrap()).collect()
 }
 
-fn parties(one: &DeclaredContainer) -> Vec<(PartyRole, &str)> {
+pub(super) fn parties(one: &DeclaredContainer) -> Vec<(PartyRole, &str)> {
     let parties = one.manifest.parties.iter().map(|party| match &party.identity {
         Personal::Open { value, .. } => (party.role, value.as_str()),
         Personal::Sealed(_) => unreachable!(),
@@ -49,7 +49,7 @@ fn parties(one: &DeclaredContainer) -> Vec<(PartyRole, &str)> {
     parties.collect()
 }
 
-fn is_unread(one: &DeclaredContainer) -> bool {
+pub(super) fn is_unread(one: &DeclaredContainer) -> bool {
     one.findings
         .iter()
         .any(|finding| finding.code == FindingCode::TextUnread)
@@ -520,9 +520,9 @@ fn too_many_labels_and_notes_are_refused() {
     assert!(error(&format!("{note}\nContainer,Goods\n{A},Tea")).contains("more than 500000 notes"));
 }
 
-const HEADER: &str = "Container|ISO|F/E|Seal|Ref|B/L|Goods|Remarks|HS code|UN|Packages|Origin|Dispatch country|Gross|Net|Tare|\
+pub(super) const HEADER: &str = "Container|ISO|F/E|Seal|Ref|B/L|Goods|Remarks|HS code|UN|Packages|Origin|Dispatch country|Gross|Net|Tare|\
     Unit|Vessel|IMO|Voyage|ETA|Direction|POL|POD|Shipper|Address|Country|Handler|";
-const ROW: &str =
+pub(super) const ROW: &str =
     "|45G1|F|S1|R1|BL1|Tea||090210||5|CN|CN|900|800|3900|kg|STAR|9074729|1W|2027-03-01|import|CNSHA|NLRTM|X|Y|CN||";
 
 proptest! {

@@ -7,15 +7,15 @@ use proptest::test_runner::RngSeed;
 
 use super::*;
 
-fn containers(text: &str) -> Vec<DeclaredContainer> {
+pub(super) fn containers(text: &str) -> Vec<DeclaredContainer> {
     read(text.as_bytes()).unwrap().containers(|| [0; 16])
 }
 
-fn is_unread(container: &DeclaredContainer) -> bool {
+pub(super) fn is_unread(container: &DeclaredContainer) -> bool {
     container.findings.iter().any(|one| one.code == FindingCode::TextUnread)
 }
 
-fn parties(container: &DeclaredContainer) -> Vec<String> {
+pub(super) fn parties(container: &DeclaredContainer) -> Vec<String> {
     let text = |party: &portcullis_domain::manifest::Party| match &party.identity {
         Personal::Open { value, .. } => format!("{:?} {}", party.role, value.replace('\u{1f}', "|")),
         Personal::Sealed(_) => panic!("sealed"),

@@ -24,15 +24,18 @@ fn a_commodity_code_is_read_whole_or_from_its_parts() {
         ("HS 180400000", "180400000", &[]),
         ("HTS 1804.00.0000", "1804000000", &[FindingCode::ValueSpelling]),
         ("ZZZ 180400", "180400", &[FindingCode::CommodityCodeOdd]),
+        ("HS 180400, ZZZ 930200", "180400 930200", &[]),
         ("HS 180400, TRC 20", "180400", &[FindingCode::ElementUnused]),
-        ("TSP 18040000, TSP 93020000", "18040000", &[FindingCode::ElementUnused]),
+        ("TSP 18040000, TSP 93020000", "18040000 93020000", &[]),
     ] {
         let classes = parts.split(", ").map(|part| {
             let (kind, id) = part.split_once(' ').unwrap();
             CLASS.replace("18040000", id).replace("TSP", kind)
         });
         let read = changed(CLASS, &classes.collect::<String>()).unwrap();
-        assert_eq!(read.goods[0].item.commodity_code, code, "{parts}");
+        let items = std::iter::once(&read.goods[0].item).chain(&read.goods[0].further);
+        let found = Vec::from_iter(items.map(|item| item.commodity_code.as_str()));
+        assert_eq!(found.join(" "), code, "{parts}");
         assert_eq!(codes(&read), findings, "{parts}");
     }
 }
@@ -103,7 +106,10 @@ fn repeats_are_used_or_reported() {
     )
     .unwrap();
     assert_eq!(read.goods[0].item.dangerous_goods, Some(12), "cartridges before petrol");
-    assert_eq!(unused(&read), ["DangerousGoods/UNDGID"]);
+    assert_eq!(
+        (read.goods[0].further[0].dangerous_goods, codes(&read)),
+        (Some(1203), vec![])
+    );
 
     let again =
         "<TransportEquipment><ID>CBHU6192031</ID><Seal><ID>S1</ID></Seal><Seal><ID>S2</ID></Seal></TransportEquipment>";

@@ -1,0 +1,58 @@
+//! Which cells may hold a reference, and which of those may be personal.
+
+use portcullis_domain::routing::references_in;
+
+use super::columns::{Column, Meaning, among, words};
+use super::dates;
+use super::draft::{At, Field};
+use super::values::is_common;
+use crate::several::digits;
+use crate::table::code;
+
+/// Words of headers over the numbers of cargo and its documents.
+const OF_CARGO: &str = "ref reference references booking bkg job file order po invoice lot batch sku article part bl bol mbl hbl lading \
+    waybill seal mrn shipment consignment manifest container vessel feeder imo voyage visit yard";
+/// Words of headers over the numbers of people, companies and vehicles.
+const OF_PERSONS: &str = "phone tel telephone fax mobile email contact driver truck plate licence license passport tax vat eori account \
+    customer client payer user by pin";
+
+/// The label of a text that has none, and only the usual words of a title.
+pub(super) const UNLABELLED: &str = "reference";
+
+/// Whether the values under a header or label may be personal. An unknown one is, unless it speaks of cargo.
+pub(super) fn may_be_personal(header: &str) -> bool {
+    let words = words(super::values::cut(header, 200));
+    let has = |list| words.iter().any(|word| among(list, word));
+    let is_impersonal = |one: Meaning| !matches!(one.column, Column::Party(_) | Column::Address(_) | Column::Remarks);
+    has(OF_PERSONS) || !(has(OF_CARGO) || Meaning::named(header).is_some_and(is_impersonal))
+}
+
+/// Whether a cell whose column does not say what it is may hold a reference. A date or a decimal amount does not.
+pub(super) fn may_refer(text: &str) -> bool {
+    let text = code(text);
+    let is_amount = || {
+        let decimals = text.rsplit_once(['.', ',']).map(|(_, decimals)| decimals.len());
+        matches!(decimals, Some(1 | 2)) && text.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'.' | b','))
+    };
+    let is_date = || {
+        digits(&text) < text.len()
+            && [true, false]
+                .into_iter()
+                .any(|order| dates::read(&text, order).is_some())
+    };
+    !references_in(&text).is_empty() && !is_amount() && !is_date()
+}
+
+/// A text that is read only for its references, if it may have some.
+pub(super) fn stray<'a>(label: &'a str, text: &'a str, at: At) -> Option<Field<'a>> {
+    may_refer(text).then(|| Field {
+        meaning: Meaning::of(Column::Irrelevant),
+        header: if is_common(text) && !text.contains('+') {
+            label
+        } else {
+            ""
+        },
+        text,
+        at,
+    })
+}

@@ -1,0 +1,79 @@
+//! Every identifier of a list reaches its container, and no personal one reaches the log.
+
+use portcullis_domain::routing::REFERENCES_MAX;
+
+use super::layouts::{A, B, HEADER, ROW, containers, is_unread, parties, sheet};
+use super::*;
+use crate::planted::{self, is_screened};
+use crate::table::test_workbook::package;
+
+#[test]
+fn references_leave_out_what_is_parsed_stored_or_personal() {
+    let one = containers(format!(
+        "List JOB77001\nTel:|5550199\nContainer|B/L|Seal|HS|Weight|Date|Booking|Phone|Plate|Remarks|Importer|Vessel|IMO|Call sign\n\
+         {A}|EXL2600124|EX100231|690721|12000.55|2027-03-01|BK-445566|5550123|AB123CD|7700000016|GB123456789|STAR|9074729|OXAB2\n\
+         Total||||12000.55"
+    )).remove(0);
+    let details = &one.manifest.routing.details;
+    assert_eq!(
+        details.references,
+        ["445566", "9074729", "BK445566", "JOB77001", "LISTJOB77001"]
+    );
+    assert_eq!(details.vessels, ["9074729", "OXAB2", "STAR"]);
+    let values = Vec::from_iter(parties(&one).into_iter().map(|party| party.1));
+    assert_eq!(values, ["GB123456789", "5550123", "5550199", "7700000016", "AB123CD"]);
+    assert!(!is_unread(&one));
+}
+
+#[test]
+fn only_what_has_no_room_is_unread() {
+    for (header, count, unread) in [
+        ("Booking", REFERENCES_MAX, false),
+        ("Booking", REFERENCES_MAX + 1, true),
+        ("Other", 900, false),
+    ] {
+        let rows = String::from_iter((0..count).map(|at| format!("{A},X{at:06}\n")));
+        let one = containers(format!("Container,{header}\n{rows}")).remove(0);
+        assert_eq!((is_unread(&one), one.manifest.check()), (unread, Ok(())));
+        assert!(is_screened(&one, "X000899"));
+    }
+}
+
+proptest! {
+    #![proptest_config(planted::config())]
+
+    /// Lines 0 and 5 are a title and a footer, 3 is between the containers, and 6 and 7 are on a visible and a hidden further sheet.
+    #[test]
+    fn an_identifier_in_any_cell_is_screened(values in planted::values()) {
+        let (blank, header) = ("|".repeat(32), format!("{HEADER}|Booking|Date|Phone|Stowage"));
+        let rows = [A, B].map(|id| format!("{id}{ROW}||||"));
+        for (line, column) in (0..8).flat_map(|line| (0..33).map(move |column| (line, column))) {
+            for value in &values {
+                let mut lines = [&blank, &header, &rows[0], &blank, &rows[1], &blank, &blank, &blank].map(String::clone);
+                let mut cells = Vec::from_iter(lines[line].split('|'));
+                cells[column] = value;
+                lines[line] = cells.join("|");
+                let bytes = match line > 5 {
+                    true => package(&[&lines[..6].join("\n"), &lines[6], &lines[7]].map(|text| sheet(text, &[])), &[3], &[]),
+                    false => lines.join("\n").into_bytes(),
+                };
+                let Ok(list) = read(&bytes, || [0; 16]) else {
+                    prop_assert!(column == 0 || line == 1, "line {line}, column {column}");
+                    continue;
+                };
+                // In the container column it is a container, or a refused row.
+                if column == 0 && (2..6).contains(&line) {
+                    prop_assert!(list.rows.iter().any(|row| row.line == line as u64 + 1));
+                    continue;
+                }
+                for row in list.rows.iter().filter(|row| !matches!((line, row.line), (2 | 3, 5) | (4 | 5, 3))) {
+                    let Ok(one) = &row.container else { prop_assert_eq!((line, column), (1, 0)); continue; };
+                    let is_parsed = one.manifest.goods.iter().any(|item| {
+                        item.commodity_code.strip_prefix('0') == Some(value) || item.packages.is_some_and(|count| count.to_string() == *value)
+                    });
+                    prop_assert!(is_parsed || is_screened(one, value), "{value} in line {line}, column {column}");
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,89 @@
+//! Which elements may hold a reference, and which of those may be personal.
+
+use std::collections::BTreeSet;
+
+use portcullis_domain::routing::search_key;
+use portcullis_domain::text::Text;
+
+use crate::xml::Element;
+
+/// Endings of the groups whose codes and ids are those of cargo, documents and places.
+const OF_CARGO: [&str; 19] = [
+    "MetaData",
+    "Declaration",
+    "Shipment",
+    "Consignment",
+    "Item",
+    "Commodity",
+    "Classification",
+    "DangerousGoods",
+    "Packaging",
+    "Equipment",
+    "Seal",
+    "Document",
+    "UCR",
+    "Invoice",
+    "Location",
+    "Office",
+    "Warehouse",
+    "DutyTaxFee",
+    "TransportMeans",
+];
+/// The elements in them that identify no person.
+const IMPERSONAL: [&str; 8] = [
+    "ID",
+    "Name",
+    "MarksNumbersID",
+    "JourneyID",
+    "QuotaOrderID",
+    "UNDGID",
+    "Description",
+    "CargoDescription",
+];
+/// So many characters at the start of a party's digits give it away.
+const TELLTALE: usize = 8;
+
+/// Identification types 10 and 11 are of sea-going vessels, 80 and 81 of barges; modes 1 and 8 are by water.
+pub(super) fn is_vessel(element: &Element<'_>) -> bool {
+    element.name.ends_with("TransportMeans")
+        && match element.text_at(&["IdentificationTypeCode"]) {
+            Some(kind) => matches!(kind, "10" | "11" | "80" | "81"),
+            None => matches!(element.text_at(&["ModeCode"]), Some("1" | "8")),
+        }
+}
+
+/// Whether all in a group may be personal, although it is no party. A vehicle has a plate.
+pub(super) fn is_personal_group(element: &Element<'_>) -> bool {
+    matches!(element.name, "Contact" | "Communication" | "Address")
+        || (element.name.ends_with("TransportMeans") && !is_vessel(element))
+}
+
+/// Whether an element is known to identify no person.
+pub(super) fn is_impersonal(parent: &str, name: &str) -> bool {
+    OF_CARGO.iter().any(|ending| parent.ends_with(ending))
+        && (IMPERSONAL.contains(&name) || name.ends_with("Code") || name.ends_with("ReferenceID"))
+}
+
+/// The numbers of a declaration's parties. References of consignments, authorisations and guarantees embed them.
+pub(super) struct PartyNumbers(BTreeSet<Vec<u8>>);
+
+impl PartyNumbers {
+    pub(super) fn new<'e>(parties: impl Iterator<Item = &'e Element<'e>>) -> Self {
+        let keys = parties
+            .flat_map(|party| party.children("ID"))
+            .map(|id| search_key(id.trimmed()));
+        let telltale = |key: String| {
+            let digits = key.trim_start_matches(char::is_alphabetic);
+            let part = if digits.len() >= TELLTALE { digits } else { &key };
+            Vec::from_iter(part.bytes().take(TELLTALE))
+        };
+        Self(keys.map(telltale).collect())
+    }
+
+    pub(super) fn are_in(&self, keys: &[Text]) -> bool {
+        let mut parts = keys
+            .iter()
+            .flat_map(|key| key.as_bytes().windows(TELLTALE).chain([key.as_bytes()]));
+        parts.any(|part| self.0.contains(part))
+    }
+}

@@ -1,0 +1,119 @@
+//! The commodity codes and UN numbers in a field, and the goods items that carry all but the first.
+
+use portcullis_domain::manifest::GoodsItem;
+use portcullis_domain::routing::search_key;
+
+use crate::several::digits;
+use crate::table::code;
+
+/// The most codes, and the most UN numbers, of one row or goods item.
+pub(crate) const CODES_MAX: usize = 100;
+/// Search keys that only say that there is no code.
+const NONE: &str = "N NA NO NIL NONE NULL FALSE TBA TBC TBD TBN UNKNOWN PENDING NOTAPPLICABLE NOTAVAILABLE NONDG NODG NOTDG NDG NONHAZ \
+    NONHAZARDOUS NOTHAZARDOUS NONDANGEROUS NOTDANGEROUS NOTRESTRICTED NOTREGULATED NONIMO NEIN \u{2013} \u{2014} 无";
+/// Words that stand around codes.
+const LABELS: &str = "UN HS HTS CODE CODES NO NR AND UND OR CLASS CL IMO IMDG PG I II III PGI PGII PGIII LQ";
+
+fn among(list: &str, word: &str) -> bool {
+    word.is_empty() || list.split(' ').any(|one| one.eq_ignore_ascii_case(word))
+}
+
+pub(crate) fn says_none(text: &str) -> bool {
+    among(NONE, search_key(text).trim_start_matches('0'))
+}
+
+/// The UN numbers of a field, and whether all of it was understood.
+pub(crate) fn un_numbers(text: &str) -> (Vec<u16>, bool) {
+    let text = code(text).to_uppercase();
+    if says_none(&text) {
+        return (Vec::new(), true);
+    } else if let Ok(number @ 1..=9999) = text.trim_start_matches("UN").trim().parse::<u16>() {
+        return (vec![number], true);
+    }
+    let (mut numbers, mut is_clear) = (Vec::new(), true);
+    for word in text
+        .split(|c: char| !c.is_alphanumeric())
+        .flat_map(|word| word.split("UN"))
+    {
+        match word.parse::<u16>() {
+            Ok(number @ 1..) if word.len() == 4 => numbers.push(number),
+            // A hazard class, such as the parts of 1.4S.
+            _ => is_clear &= among(LABELS, word) || (digits(word) == 1 && word.len() <= 2),
+        }
+    }
+    is_clear &= !numbers.is_empty();
+    (numbers, is_clear)
+}
+
+/// The commodity codes of a field, with their points, and whether all of it was understood.
+pub(crate) fn commodity_codes(text: &str) -> (Vec<String>, bool) {
+    let is_decimal = |(whole, rest): (&str, &str)| (3..=4).contains(&whole.len()) && rest.len() <= 2;
+    if says_none(text) {
+        return (Vec::new(), true);
+    } else if digits(text) == text.len()
+        || (digits(text) + 1 == text.len() && text.split_once(['.', ',']).is_some_and(is_decimal))
+    {
+        return (vec![text.to_owned()], true);
+    }
+    let text = code(text);
+    let mut is_clear = text.split(|c: char| !c.is_alphabetic()).all(|word| among(LABELS, word));
+    let mut all = Vec::new();
+    for part in text.split(|c: char| !matches!(c, '0'..='9' | '.' | ' ' | '-')) {
+        let groups = Vec::from_iter(part.split([' ', '-', '.']).filter(|group| !group.is_empty()));
+        let is_one = digits(part) <= 11
+            && groups
+                .iter()
+                .skip(1)
+                .all(|group| group.len() <= 4 || groups[0].len() <= 4);
+        let codes = Vec::from_iter(
+            groups
+                .chunk_by(|_, next| is_one || next.len() < 4)
+                .map(|code| code.join(".")),
+        );
+        let least = if is_one { 4 } else { 5 };
+        if codes.iter().all(|code| digits(code) >= least) {
+            all.extend(codes);
+        } else if let Some(codes) = part
+            .split_whitespace()
+            .map(|code| (digits(code) >= 6).then(|| code.replace('-', ".")))
+            .collect::<Option<Vec<_>>>()
+        {
+            all.extend(codes);
+        } else {
+            is_clear = false;
+        }
+    }
+    is_clear &= !all.is_empty();
+    (all, is_clear)
+}
+
+/// An item for each code and UN number that `first` has not. Their mass is part of that of `first`.
+pub(crate) fn further_items(first: &GoodsItem, codes: &[String], un_numbers: &[u16]) -> Vec<GoodsItem> {
+    let item = |code: &str, dangerous_goods| GoodsItem {
+        commodity_code: code.into(),
+        dangerous_goods,
+        gross_mass_g: first.gross_mass_g.map(|_| 0),
+        net_mass_g: first.net_mass_g.map(|_| 0),
+        packages: first.packages.map(|_| 0),
+        amount: None,
+        ..first.clone()
+    };
+    let codes = codes
+        .iter()
+        .take(CODES_MAX)
+        .filter(|code| !first.commodity_code.starts_with(code.as_str()));
+    let numbers = un_numbers
+        .iter()
+        .take(CODES_MAX)
+        .filter(|number| first.dangerous_goods != Some(**number));
+    let mut items = Vec::new();
+    for item in codes
+        .map(|code| item(code, None))
+        .chain(numbers.map(|number| item(&first.commodity_code, Some(*number))))
+    {
+        if !items.contains(&item) {
+            items.push(item);
+        }
+    }
+    items
+}

@@ -1,0 +1,120 @@
+//! Collects the values of a document that may identify something, so that holds and watch lists can test all of them.
+
+use std::collections::BTreeSet;
+
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::finding::{Finding, FindingCode};
+use portcullis_domain::manifest::{Manifest, PARTIES_MAX, Party, PartyRole, Personal, TEXT_MAX};
+use portcullis_domain::routing::{NAME_MAX, REFERENCES_MAX, references_in, search_key};
+use portcullis_domain::text::Text;
+
+use crate::table::code;
+use crate::unread;
+
+/// The most names and ids of vessels for one container.
+const VESSELS_MAX: usize = 32;
+/// The most values that are collected. Bills and seals are taken out of them afterwards.
+const COLLECTED_MAX: usize = 2 * REFERENCES_MAX;
+
+/// The references and vessels in a part of a document. They become the details of a container's routing.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Identifiers {
+    references: BTreeSet<Text>,
+    /// The log cannot be erased, so these become parties.
+    personal: BTreeSet<Text>,
+    vessels: BTreeSet<Text>,
+    is_cut: bool,
+}
+
+/// Returns whether all values had room.
+fn fill(set: &mut BTreeSet<Text>, values: impl IntoIterator<Item = Text>, max: usize) -> bool {
+    values.into_iter().all(|value| {
+        let fits = set.len() < max || set.contains(&value);
+        set.extend(fits.then_some(value));
+        fits
+    })
+}
+
+impl Identifiers {
+    /// Adds the references in a field. `is_personal` is asked only if there are some.
+    pub(crate) fn add(&mut self, text: &str, is_personal: impl FnOnce(&[Text]) -> bool) {
+        let text = code(text);
+        let keys = references_in(&text);
+        if keys.is_empty() {
+            return;
+        }
+        self.is_cut |= !if !is_personal(&keys) {
+            fill(&mut self.references, keys, COLLECTED_MAX)
+        } else if text.len() > NAME_MAX || unread::is_prose(&text) || text.contains(char::is_control) {
+            fill(&mut self.personal, keys, COLLECTED_MAX)
+        } else {
+            fill(&mut self.personal, [Text::from(&*text)], COLLECTED_MAX)
+        };
+    }
+
+    pub(crate) fn add_vessel(&mut self, name: &str) {
+        let named = (!name.is_empty()).then(|| name.into());
+        self.is_cut |= name.len() > NAME_MAX || !fill(&mut self.vessels, named, VESSELS_MAX);
+    }
+
+    pub(crate) fn count(&self) -> usize {
+        self.references.len() + self.personal.len()
+    }
+
+    pub(crate) fn merge(&mut self, other: &Self) {
+        self.is_cut |= other.is_cut;
+        self.is_cut |= !fill(&mut self.references, other.references.iter().cloned(), COLLECTED_MAX);
+        self.is_cut |= !fill(&mut self.personal, other.personal.iter().cloned(), COLLECTED_MAX);
+        self.is_cut |= !fill(&mut self.vessels, other.vessels.iter().cloned(), VESSELS_MAX);
+    }
+
+    /// Gives a complete manifest what it has not yet. Returns a finding if something had no room.
+    pub(crate) fn store(
+        mut self,
+        id: &EquipmentId,
+        manifest: &mut Manifest,
+        mut salt: impl FnMut(&str) -> [u8; 16],
+    ) -> Option<Finding> {
+        let bills = manifest.routing.bills.iter().map(|bill| bill.number.as_str());
+        for known in bills
+            .chain(manifest.seals.iter().map(Text::as_str))
+            .chain([id.as_str()])
+        {
+            let key = Text::from(search_key(known));
+            self.references.remove(&key);
+            self.personal.remove(&key);
+        }
+        for party in &manifest.parties {
+            if let Personal::Open { value, .. } = &party.identity {
+                self.personal.remove(value.as_str());
+            }
+        }
+        // Values share a party only if there are too many.
+        let room = PARTIES_MAX.saturating_sub(manifest.parties.len());
+        let mut values: Vec<String> = Vec::new();
+        for value in &self.personal {
+            match values.last_mut() {
+                Some(last) if self.personal.len() > room && last.len() + value.len() + 2 <= TEXT_MAX => {
+                    last.extend(["; ", value.as_str()])
+                }
+                _ => values.push(value.to_string()),
+            }
+        }
+        self.is_cut |= values.len() > room || self.references.len() > REFERENCES_MAX;
+        manifest
+            .parties
+            .extend(values.into_iter().take(room).map(|value| Party {
+                role: PartyRole::Other,
+                identity: Personal::Open {
+                    salt: salt(&value),
+                    value,
+                },
+            }));
+        let details = &mut manifest.routing.details;
+        details.references = self.references.into_iter().take(REFERENCES_MAX).collect();
+        details.vessels = Vec::from_iter(self.vessels);
+        let detail = "there are more references or vessel names than can be screened; read the original";
+        self.is_cut
+            .then(|| Finding::new(FindingCode::TextUnread, "references", detail))
+    }
+}
