@@ -255,6 +255,10 @@ impl Draft {
         }
     }
 
+    pub(super) fn has_goods(&self) -> bool {
+        !self.manifest.goods.is_empty()
+    }
+
     /// Keeps the references of every cell that was not read as something else.
     fn add_references(&mut self, fields: &[Field<'_>]) {
         let mut parsed = std::mem::take(&mut self.parsed);

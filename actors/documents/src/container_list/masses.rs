@@ -45,7 +45,12 @@ impl Masses {
                 .is_some();
         }
         let of_lot = row.iter().filter(|field| match field.meaning.column {
-            Column::Party(_) | Column::Packages | Column::Net | Column::Reference => true,
+            Column::Party(_)
+            | Column::Packages
+            | Column::Net
+            | Column::Reference
+            | Column::Bill
+            | Column::HouseBill => true,
             Column::Codes | Column::Unknown => words(field.header)
                 .iter()
                 .any(|word| among("lot batch item order po invoice booking", word)),

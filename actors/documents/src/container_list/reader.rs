@@ -695,6 +695,28 @@ impl<'a> Reader<'a> {
             sources.into_iter().find_map(of)
         });
         let reference = reference.map(|text| cut(&text, TEXT_MAX).to_owned());
+        // Lots without goods or parties are one plan of the load, whatever their bills.
+        let declares = |field: &Field<'_>| {
+            matches!(
+                field.meaning.column,
+                Column::Goods | Column::HsCode | Column::UnNumber | Column::Party(_)
+            )
+        };
+        let is_lot = fields.iter().any(|field| field.meaning.column == Column::Gross)
+            && !fields.iter().chain(title).any(declares);
+        let first = self
+            .positions
+            .get(&id)
+            .filter(|known| is_lot && known.len() == 1)
+            .and_then(|known| known.values().next());
+        if let Some(&at) = first.filter(|at| {
+            self.entries[**at]
+                .container
+                .as_ref()
+                .is_ok_and(|(.., draft)| !draft.has_goods())
+        }) {
+            return Ok(at);
+        }
         let entry = *self
             .positions
             .entry(id.clone())

@@ -84,6 +84,14 @@ impl PartyNumbers {
         let mut parts = keys
             .iter()
             .flat_map(|key| key.as_bytes().windows(TELLTALE).chain([key.as_bytes()]));
-        parts.any(|part| self.0.contains(part))
+        // A consignment reference is a year's digit, a country and the number of a trader, who need not be a party.
+        let is_ucr = |key: &Text| {
+            key.as_bytes().get(..3 + TELLTALE).is_some_and(|start| {
+                (0..)
+                    .zip(start)
+                    .all(|(at, byte)| byte.is_ascii_digit() != matches!(at, 1 | 2))
+            })
+        };
+        keys.iter().any(is_ucr) || parts.any(|part| self.0.contains(part))
     }
 }

@@ -48,6 +48,19 @@ impl Found {
         }
     }
 
+    fn of_mass(observed: u64, stated: u64) -> Option<Self> {
+        let kind = mass_difference(observed, stated).filter(|_| stated.abs_diff(observed) > SCALES_G)?;
+        let detail = format!(
+            "the plan says {} kg, the manifest {} kg",
+            observed / 1000,
+            stated / 1000
+        );
+        Some(Self {
+            excess_g: Some(i128::from(observed) - i128::from(stated)),
+            ..Self::observed(kind, detail)
+        })
+    }
+
     fn repeats(&self, known: &Self) -> bool {
         match self.excess_g.zip(known.excess_g) {
             Some((new, old)) => self.kind <= known.kind && new.abs_diff(old) <= u128::from(SCALES_G),
@@ -208,15 +221,7 @@ impl Known<'_> {
             } else {
                 load.declared_mass_g().or_else(|| masses().next())
             };
-            found.extend(masses().filter_map(|mass| {
-                let stated = stated.filter(|stated| stated.abs_diff(mass) > SCALES_G)?;
-                let detail = format!("the plan says {} kg, the manifest {} kg", mass / 1000, stated / 1000);
-                let excess_g = Some(i128::from(mass) - i128::from(stated));
-                Some(Found {
-                    excess_g,
-                    ..Found::observed(mass_difference(mass, stated)?, detail)
-                })
-            }));
+            found.extend(masses().filter_map(|mass| Found::of_mass(mass, stated?)));
             // An empty tank may hold a residue.
             let laden = plans.iter().filter(|one| !one.empty);
             let planned = BTreeSet::from_iter(laden.flat_map(|one| un_numbers(one)));
@@ -224,6 +229,23 @@ impl Known<'_> {
                 let detail = format!("the plan has dangerous goods UN {number:04}, the manifest does not");
                 Found::observed(Difference::DangerousGoods, detail)
             }));
+        }
+        // A list with parties and no goods only weighs the load. Its lots come one by one, so it may well be lighter.
+        let is_tally = |one: &&PackedManifest| DocumentKind::of(one) == DocumentKind::List && one.goods.is_empty();
+        if manifests.iter().any(is_tally) {
+            let mass_of = |tally: bool| {
+                as_one_load(&Vec::from_iter(
+                    manifests
+                        .iter()
+                        .filter(|one| is_tally(one) == tally)
+                        .map(|one| (*one).clone()),
+                ))
+                .declared_mass_g()
+            };
+            let both = mass_of(true)
+                .zip(mass_of(false))
+                .filter(|(mass, stated)| (1..*mass).contains(stated));
+            found.extend(both.and_then(|(mass, stated)| Found::of_mass(mass, stated)));
         }
         found.extend(goods::disagreements(declarations).map(|detail| Found::declared(Difference::Goods, detail)));
         found

@@ -149,7 +149,7 @@ fn case_sections(pack: &Pack, case: &Case) -> Markup {
                 .unwrap_or_default(),
         ),
     ];
-    let parties = inspection.each_declaration().iter().flat_map(|one| &one.parties);
+    let parties = inspection.documents().flat_map(|one| &one.parties);
     let parties = parties.chain(inspection.visit.collectors.iter().flat_map(|one| &one.parties));
     let parties = parties.filter_map(|party| match party.identity.sealed() {
         Personal::Sealed(id) => {

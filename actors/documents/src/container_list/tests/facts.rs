@@ -80,6 +80,7 @@ fn lots_add_up_and_a_repeated_mass_does_not() {
         ("Weight|Goods\n#|9000|Tea\n#|9000|", 9_000),
         ("Weight|Lot\n#|9000|1\n#|9000|2", 18_000),
         ("Weight|Consignee\n#|9000|One\n#|9000|Two", 18_000),
+        ("Weight|B/L\n#|9000|EXL100\n#|9000|EXL200", 18_000),
         ("Weight|Seal\n#|9000|S1\n#|9000|S2", 9_000),
         ("Weight|Goods\n#|22000|Tea\n#|22000|Rice", 22_000),
         ("VGM|Tare|Lot\n#|12000|4000|1\n#|12000|4000|2", 8_000),

@@ -628,3 +628,12 @@ fn no_policy_leaves_a_release_standing_without_declared_goods() {
     crate::documents::cancel(&mut port, "M").unwrap();
     assert_eq!(port.stage(BOX), Stage::UnderReview);
 }
+
+#[test]
+fn a_terminals_list_weighs_the_load_even_if_it_names_the_carrier() {
+    for (tonnes, expected) in [(3, Stage::Released), (26, Stage::UnderReview)] {
+        let mut list = weighed(tonnes, report("container-list/csv", Routing::default()));
+        list.parties.push(party(PartyRole::Carrier, "EXL"));
+        assert_eq!(send(&mut with_import(), BOX, list), expected);
+    }
+}
