@@ -388,10 +388,7 @@ async fn a_day_of_two_sites_records_every_scan_once_and_its_decisions_re_derive(
             true
         );
     }
-    let size = by(&port, ANA, "log head").await.good()["size"].clone();
-    let events = by(&port, ANA, &format!("events tail --from 0 --limit {size}"))
-        .await
-        .stdout;
+    let events = by(&port, ANA, "events tail --no-follow").await.stdout;
     let submitted = |line: &&str| line.contains("\"scan_recorded\"") && line.contains("\"external\"");
     // One for each container, one for the identification, the update and the second scan.
     assert_eq!(events.lines().filter(submitted).count(), 18 + 3);
