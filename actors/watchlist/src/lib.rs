@@ -16,6 +16,7 @@
 mod curve;
 mod error;
 mod evaluate;
+mod field;
 mod index;
 mod list;
 mod matching;
@@ -25,6 +26,7 @@ mod read;
 pub use curve::{CurvePoint, threshold_curve};
 pub use error::{FileError, ListError, QueryError};
 pub use evaluate::{PairsReport, evaluate_pairs};
+pub use field::{Field, LOCAL_DIGITS};
 pub use index::{Hit, Index, MatchedOn};
 pub use list::{
     Entry, EntryKind, Format, Identifier, IdentifierKind, ListedName, MAX_ENTRIES, MAX_FILE_BYTES, MAX_FILES,

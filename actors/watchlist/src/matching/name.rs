@@ -493,7 +493,7 @@ fn legal_form(tokens: &[Token]) -> Option<(usize, String, Role)> {
                 (exact, misspelt) = (Some((count, joined.clone(), Role::LegalForm(group))), None);
             }
         } else if token.text.len() > 2
-            && let Some(group) = VOCABULARY.misspelt_legal_form(&joined)
+            && let Some(group) = VOCABULARY.misspelt_legal_form(&joined, &token.text)
         {
             misspelt = Some((count, joined.clone(), Role::LegalForm(group)));
         }

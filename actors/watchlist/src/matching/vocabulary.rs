@@ -191,8 +191,9 @@ impl Vocabulary {
         SLASHED_MARKERS.contains(&letters)
     }
 
-    /// The group of a long legal form that is misspelt or transliterated differently.
-    pub(super) fn misspelt_legal_form(&self, text: &str) -> Option<u8> {
+    /// The group of a long legal form that is misspelt or transliterated differently. The text's last word has to bring it closer to
+    /// that form, or a short name after the form would pass for a misspelling.
+    pub(super) fn misspelt_legal_form(&self, text: &str, last: &str) -> Option<u8> {
         if text.len() < LONG_FORM - 1 {
             return None;
         }
@@ -201,6 +202,8 @@ impl Vocabulary {
             form.get(..2) == text.get(..2)
                 && form.len().abs_diff(text.len()) <= edits
                 && strsim::osa_distance(form, text) <= edits
+                && strsim::osa_distance(form, text)
+                    < strsim::osa_distance(form, text.strip_suffix(last).unwrap_or_default())
         };
         self.long_forms
             .iter()

@@ -101,3 +101,13 @@ fn the_curve_gives_hits_and_recall_at_each_threshold() {
         Err(ListError::Row { line: 1, .. })
     ));
 }
+
+#[test]
+fn a_short_word_after_a_long_legal_form_is_part_of_the_name() {
+    let index = official(
+        "Obshchestvo s ogranichennoy otvetstvennostyu QXZ Tekhnologii",
+        "Company",
+    );
+    let hits = |name| index.check_name(name, DEFAULT_THRESHOLD).unwrap().len();
+    assert_eq!([hits("OOO QXZ Tekhnologii"), hits("OOO Tekhnologii")], [1, 0]);
+}

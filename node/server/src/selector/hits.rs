@@ -5,62 +5,14 @@ use std::collections::BTreeSet;
 use portcullis_domain::id::{Digest, ListName};
 use portcullis_domain::manifest::{PartyDetails, PartyRole};
 use portcullis_proto::v1 as pb;
-use portcullis_watchlist::{EntryKind, Format, Hit, Identifier, IdentifierKind, MatchedOn};
+use portcullis_watchlist::{EntryKind, Format, Hit, MatchedOn};
+pub(super) use portcullis_watchlist::{Field, LOCAL_DIGITS};
 use serde::{Deserialize, Serialize};
 
 use super::lists::Indexed;
 
 /// The most numbers of either side that a hit shows.
 const NUMBERS_MAX: usize = 10;
-/// A party's number with fewer digits is probably its sender's own customer number.
-const OFFICIAL_DIGITS: usize = 9;
-/// The same on a port's own list, which has few numbers.
-pub(super) const LOCAL_DIGITS: usize = 7;
-
-/// A field of a declaration that is screened.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Field {
-    Party(PartyRole),
-    Container,
-    Seal,
-    /// The reference of the declaration, such as its MRN.
-    Reference,
-    Vessel,
-    /// The name of a vessel whose IMO number is unknown.
-    VesselName,
-    /// A goods description.
-    Goods,
-    /// A number anywhere in a document.
-    Mention,
-}
-
-impl Field {
-    pub(super) fn as_str(self) -> &'static str {
-        match self {
-            Self::Party(PartyRole::Importer) => "importer",
-            Self::Party(PartyRole::Exporter) => "exporter",
-            Self::Party(PartyRole::Declarant) => "declarant",
-            Self::Party(PartyRole::Agent) => "agent",
-            Self::Party(PartyRole::Carrier) => "carrier",
-            Self::Party(PartyRole::Consignor) => "consignor",
-            Self::Party(PartyRole::Consignee) => "consignee",
-            Self::Party(PartyRole::Notify) => "notify",
-            Self::Party(PartyRole::Manufacturer) => "manufacturer",
-            Self::Party(PartyRole::Buyer) => "buyer",
-            Self::Party(PartyRole::Seller) => "seller",
-            Self::Party(PartyRole::Other) => "other",
-            Self::Party(PartyRole::Haulier) => "haulier",
-            Self::Party(PartyRole::Driver) => "driver",
-            Self::Party(PartyRole::Vehicle) => "vehicle",
-            Self::Container => "container",
-            Self::Seal => "seal",
-            Self::Reference => "reference",
-            Self::Vessel | Self::VesselName => "vessel",
-            Self::Goods => "goods",
-            Self::Mention => "document",
-        }
-    }
-}
 
 /// A declared value. Only a party has an address and a country.
 #[derive(Debug, Clone)]
@@ -104,26 +56,6 @@ impl Declared {
             .take(NUMBERS_MAX)
             .cloned()
             .collect()
-    }
-
-    /// Whether this value can be a number of that scheme. Short numbers are equal by chance in unrelated schemes.
-    fn can_be(&self, listed: &Identifier, is_local: bool) -> bool {
-        let general = is_local && listed.kind == IdentifierKind::Other;
-        let is_short = |least| self.value.chars().all(|c| !c.is_alphabetic()) && listed.value.len() < least;
-        match (self.field, listed.kind) {
-            (Field::Container, _) => true,
-            (Field::Seal | Field::Reference, _) => general,
-            (Field::Goods | Field::VesselName, _) => false,
-            // A call sign, or an IMO number in a list that does not label its numbers.
-            (Field::Vessel, kind) => matches!(kind, IdentifierKind::Imo | IdentifierKind::Other),
-            (Field::Party(PartyRole::Carrier) | Field::Mention, IdentifierKind::Imo) => true,
-            (Field::Party(_) | Field::Mention, IdentifierKind::Imo | IdentifierKind::Passport) => {
-                !is_short(OFFICIAL_DIGITS)
-            }
-            (Field::Party(_) | Field::Mention, _) => {
-                general || !is_short(if is_local { LOCAL_DIGITS } else { OFFICIAL_DIGITS })
-            }
-        }
     }
 }
 
@@ -222,7 +154,7 @@ pub(super) fn find(name: &ListName, list: &Indexed, declared: &Declared) -> Vec<
     let mut hits = list.index.check_identifier(value).unwrap_or_default();
     hits.retain(|hit| {
         let mut same = hit.entry.identifiers.iter().filter(|one| one.value == hit.matched);
-        same.any(|one| declared.can_be(one, is_local(hit)))
+        same.any(|one| field.can_hold(value, one, is_local(hit)))
             && (*field != Field::Vessel || hit.entry.kind == EntryKind::Vessel)
     });
     if matches!(field, Field::Party(_) | Field::Goods) {
