@@ -46,6 +46,7 @@ mod privacy;
 mod python_client;
 mod readings;
 mod real_input;
+mod reconciliation;
 mod reports;
 mod restore;
 mod rolling_restart;

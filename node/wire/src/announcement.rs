@@ -134,7 +134,13 @@ pub(crate) fn decode_manifest(manifest: pb::Manifest, salt: &[u8; 16]) -> Result
 
 /// Writes a manifest as a client sends it, names in the clear.
 pub fn encode_declaration(manifest: &Manifest) -> pb::Manifest {
-    encode_manifest(manifest, true)
+    let (mut sent, details) = (encode_manifest(manifest, true), &manifest.routing.details);
+    if !details.references.is_empty() || !details.vessels.is_empty() {
+        let routing = sent.routing.get_or_insert_default();
+        [routing.references, routing.vessels] =
+            [&details.references, &details.vessels].map(|all| all.iter().map(ToString::to_string).collect());
+    }
+    sent
 }
 
 /// Writes a manifest. Names are sealed unless `open` says that the reader is the one who may see them.

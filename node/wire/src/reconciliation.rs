@@ -12,6 +12,7 @@ use crate::context::decode_context;
 use crate::invalid::{self, InvalidField, Within as _};
 use crate::reader::Reader;
 use crate::routing::decode_call;
+use crate::visit::encode_cause;
 
 /// Reads the move of a call.
 ///
@@ -120,15 +121,6 @@ pub fn decode_cause(cause: Option<pb::StopCause>) -> Result<Cause, InvalidField>
         pb::stop_cause::Cause::Find(no) => Cause::Find(InspectionNo(invalid::positive("cause.find", no)?)),
         pb::stop_cause::Cause::List(name) => Cause::List(invalid::parse("cause.list", &name)?),
     })
-}
-
-pub(crate) fn encode_cause(cause: &Cause) -> pb::StopCause {
-    pb::StopCause {
-        cause: Some(match cause {
-            Cause::Find(no) => pb::stop_cause::Cause::Find(no.0),
-            Cause::List(name) => pb::stop_cause::Cause::List(name.to_string()),
-        }),
-    }
 }
 
 /// How many containers a write has changed, and how many it has left as they are.

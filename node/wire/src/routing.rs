@@ -1,6 +1,11 @@
 //! A container's direction, vessel calls, ports and bills of lading.
 
-use portcullis_domain::routing::{ArrivalMode, BILLS_MAX, Bill, Direction, NAME_MAX, Routing, VesselCall, search_key};
+use std::collections::BTreeSet;
+
+use portcullis_domain::routing::{
+    ArrivalMode, BILLS_MAX, Bill, Details, Direction, NAME_MAX, REFERENCES_MAX, Routing, VesselCall, search_key,
+};
+use portcullis_domain::text::Text;
 use portcullis_proto::v1 as pb;
 
 use crate::invalid::{self, InvalidField, Within as _};
@@ -12,6 +17,17 @@ pub(crate) fn decode_routing(routing: pb::Routing) -> Result<Routing, InvalidFie
         return Err(InvalidField::new("arrived", why));
     }
     let direction = (routing.direction != 0).then(|| decode_direction("direction", routing.direction));
+    let texts = |field, all| {
+        invalid::list(field, all, REFERENCES_MAX, |text| {
+            invalid::text::<Text>("", text, NAME_MAX)
+        })
+    };
+    let references = BTreeSet::from_iter(
+        texts("references", routing.references)?
+            .iter()
+            .map(|one| search_key(one)),
+    );
+    let references = references.into_iter().map(Text::from).collect();
     Ok(Routing {
         direction: direction.transpose()?,
         inbound: routing.inbound.map(decode_call).transpose().within("inbound")?,
@@ -26,8 +42,11 @@ pub(crate) fn decode_routing(routing: pb::Routing) -> Result<Routing, InvalidFie
         })?,
         arrived: None,
         full: routing.full,
-        // Only the readers of documents supply these.
-        details: Default::default(),
+        details: Details {
+            references,
+            vessels: texts("vessels", routing.vessels)?,
+            ..Details::default()
+        },
     })
 }
 
@@ -63,6 +82,7 @@ pub(crate) fn encode_routing(routing: &Routing) -> Option<pb::Routing> {
         bills: routing.bills.iter().map(bill).collect(),
         arrived: encode_arrival(routing.arrived).into(),
         full: routing.full,
+        ..Default::default()
     });
     // It may have only details.
     shown.filter(|shown| *shown != pb::Routing::default())

@@ -5,7 +5,9 @@ use portcullis_domain::id::InspectionNo;
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::manifest::{Party, PartyDetails, PartyRole, Personal, TEXT_MAX};
 use portcullis_domain::routing::ArrivalMode;
-use portcullis_domain::visit::{Closure, Collector, IdentityCheck, NqrStatus, PERMIT_VALID_MS, Permit, RelatedFind};
+use portcullis_domain::visit::{
+    Cause, Closure, Collector, IdentityCheck, NqrStatus, PERMIT_VALID_MS, Permit, RelatedFind,
+};
 use portcullis_proto::v1 as pb;
 
 use crate::announcement::{decode_equipment, encode_party, salt_of};
@@ -208,6 +210,15 @@ pub(crate) fn encode_closure(audience: Audience, closure: &Closure) -> pb::Closu
             Closure::Officer(reason) if audience == Audience::Customs => reason.clone(),
             _ => String::new(),
         },
+    }
+}
+
+pub(crate) fn encode_cause(cause: &Cause) -> pb::StopCause {
+    pb::StopCause {
+        cause: Some(match cause {
+            Cause::Find(no) => pb::stop_cause::Cause::Find(no.0),
+            Cause::List(name) => pb::stop_cause::Cause::List(name.to_string()),
+        }),
     }
 }
 

@@ -17,10 +17,11 @@ use crate::watch::decode_kinds;
 
 const SECRET_PREFIX: &str = "whsec_";
 /// The kinds of events that can release a container.
-const RELEASING_KINDS: [&str; 6] = [
+const RELEASING_KINDS: [&str; 7] = [
     "adjudicated",
     "agency_hold_removed",
     "approved",
+    "cause_removed",
     "concluded",
     "ruled",
     "selected",

@@ -75,7 +75,7 @@ pub enum Control {
     NothingFound,
     /// An officer ruled that it be examined.
     Referred,
-    /// Other goods were declared after the assessment.
+    /// Its documents and reports contradict each other.
     GoodsChanged,
     /// Whatever stopped it has ended, and a ruling is still needed.
     Ended,

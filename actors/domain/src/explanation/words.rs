@@ -232,7 +232,7 @@ fn control(control: Control, grounds: &[&str]) -> String {
         Control::RelatedFind => "Another container on its bill of lading had a find",
         Control::NothingFound => "The examination found nothing",
         Control::Referred => "An officer referred it for examination",
-        Control::GoodsChanged => "The declared goods changed",
+        Control::GoodsChanged => "Its documents and reports disagree",
         Control::Ended => "It was stopped earlier and still needs a decision",
         Control::NotScanned => "No scan was required",
         Control::LeftUnreleased => "A gate reported that it left without a release",

@@ -269,15 +269,18 @@ impl Ledger {
         };
         let known = case.each_declaration();
         let at = known.iter().position(|one| is_message(one, wanted));
-        // Another document announced it, or it is here and its manifest has overtaken the plan.
-        let Some(at) = at.filter(|at| {
-            DocumentKind::of(&known[*at]) != DocumentKind::Plan
-                || !has_manifest(case)
-                || (self.reconciles() && !case.was_seen())
-        }) else {
-            return Decision::nothing_new(answer(case.stage));
+        // Another document announced it, or a plan has been overtaken by a manifest: the container still comes.
+        let Some(at) = at.filter(|at| DocumentKind::of(&known[*at]) != DocumentKind::Plan || !has_manifest(case))
+        else {
+            let plan = at.filter(|_| self.reconciles());
+            let event = plan.and_then(|at| self.learn(case, vec![cancelled_plan(&known[at])]));
+            return Ok(Decision {
+                event,
+                answer: answer(case.stage),
+            });
         };
-        if known.len() == 1 {
+        let is_void = |other: usize| self.reconciles() && case.findings.contains(&cancelled_plan(&known[other]));
+        if (0..known.len()).all(|other| other == at || is_void(other)) {
             let event = self
                 .withdraw(equipment, format!("message {wanted} was cancelled"))?
                 .event;
@@ -347,6 +350,12 @@ impl Ledger {
         let needless = needless && !self.is_wanted(equipment);
         needless && DocumentKind::of(manifest) == DocumentKind::Plan && !announcement.findings.iter().any(needs_review)
     }
+}
+
+/// The finding about a plan that was cancelled after the manifest had come. It keeps no visit open by itself.
+fn cancelled_plan(plan: &PackedManifest) -> Finding {
+    let detail = format!("plan {} was cancelled", reference(plan).unwrap_or_default());
+    Finding::new(FindingCode::ElementUnused, "plan", detail)
 }
 
 /// The tag of the voyage that a cargo manifest states.

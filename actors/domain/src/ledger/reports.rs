@@ -208,7 +208,7 @@ impl Ledger {
     }
 
     /// The event that adds findings to an open inspection, and revokes its release if one needs a review; none if all are known.
-    fn learn(&self, case: &Inspection, mut findings: Vec<Finding>) -> Option<Event> {
+    pub(super) fn learn(&self, case: &Inspection, mut findings: Vec<Finding>) -> Option<Event> {
         findings.retain(|one| !case.findings.contains(one));
         let revokes = self.is_revocable(case) && findings.iter().any(needs_review);
         self.limit_findings(case, &mut findings);

@@ -5,7 +5,7 @@ use portcullis_proto::v1::event::{self as of, Details};
 
 use crate::audience::Audience;
 use crate::inspection::reports::encode_report;
-use crate::reconciliation::encode_cause;
+use crate::visit::encode_cause;
 
 /// None for an event of another area.
 pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Details> {

@@ -108,11 +108,10 @@ impl Ledger {
             changed,
             unchanged: events.len() as u64 - changed,
         };
-        events
-            .into_iter()
-            .flatten()
-            .for_each(|event| self.log_before(request, event));
-        self.carry_out(request.by.clone(), Decision::nothing_new(answer), request.leaves)
+        let mut events = events.into_iter().flatten();
+        let event = events.next_back();
+        events.for_each(|event| self.log_before(request, event));
+        self.carry_out(request.by.clone(), Ok(Decision { event, answer }), request.leaves)
     }
 
     /// The new terminal's discharge report counts now, if it was refused before.

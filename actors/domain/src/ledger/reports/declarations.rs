@@ -45,9 +45,8 @@ impl Ledger {
         }
         let equipment = announcement.equipment.clone();
         let mut report = Report::of(announcement);
-        // The response to a plain announcement would tell it of another terminal's inspection.
         let ended = self.ended_visit_of(&equipment, &report);
-        if let Some(visit) = ended.filter(|visit| revision.is_some() || visit.may_be_at(&report.terminal)) {
+        if let Some(visit) = ended.filter(|_| revision.is_some() || self.is_filed_late(announcement)) {
             let revision = revision.unwrap_or(Revision::Original);
             report.content = report.content.sealed();
             return self.file_late(request, &visit, report, revision, &announcement.findings);

@@ -79,11 +79,13 @@ impl Ledger {
         })
     }
 
-    /// Whether an announcement is about an ended visit at its own terminal, wherever the container is now.
+    /// Whether an announcement is about an ended visit at its own terminal, wherever the container is now. A reference alone
+    /// does not show that: callers of `Announce` reuse theirs.
     pub(in crate::ledger) fn is_filed_late(&self, announcement: &Announcement) -> bool {
         let ended = || self.ended_visit_of(&announcement.equipment, &Report::of(announcement));
         self.reconciles()
             && !is_exercise(&announcement.findings)
+            && !announcement.manifest.routing().is_empty()
             && ended().is_some_and(|visit| visit.may_be_at(&announcement.terminal))
     }
 

@@ -1,0 +1,177 @@
+//! Whatever a document says reaches holds, watch lists and customs: through the readers, the server and the ledger.
+
+use std::fs;
+
+use crate::support::test_data;
+use crate::week::harness::{OFFICER, POLICE, RELEASED, T1, Week};
+use crate::week::messages::{Cargo, Vessel, gate_move};
+
+const PETREL: Vessel = Vessel::new("AMBER PETREL", "ZZA101", "101W");
+
+async fn hold_bill(week: &Week, bill: &str) {
+    week.good(
+        POLICE[0],
+        &format!("hold place --bill {bill} --agency police --reason tip"),
+    )
+    .await;
+}
+
+async fn watch(week: &Week, name: &str, rows: &str) {
+    let file = week.port.path("list.csv");
+    fs::write(&file, rows).unwrap();
+    week.port
+        .by(OFFICER, &["watchlist", "import", name, &file])
+        .await
+        .good();
+}
+
+/// Returns the exit code.
+async fn announce(week: &Week, content: impl AsRef<[u8]>) -> Option<i32> {
+    let file = week.port.path("document");
+    fs::write(&file, content).unwrap();
+    week.port
+        .by(T1.identity, &["announce", "--declaration", &file, "--terminal", "T1"])
+        .await
+        .code
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: screening"]
+async fn a_held_bill_or_listed_number_in_any_cell_stops_its_container_before_and_after() {
+    let week = Box::pin(Week::start()).await;
+    let cells = [
+        ("Goods", "tiles"),
+        ("B/L", "EXL100"),
+        ("Seal", "S1"),
+        ("Consignee", "Example Tiles"),
+        ("Vessel", "PETREL"),
+        ("Voyage", "1W"),
+        ("Remarks", ""),
+        ("Booking", ""),
+        ("Ref", ""),
+        ("Misc", ""),
+    ];
+    let planted = ["EXL2600124", "TIP7700124", "EXL2600125", "TIP7700125"];
+    let container = |value: usize, cell: usize| format!("TSTU{value:03}{cell:03}");
+    let mut rows = vec![format!("Container,{}", cells.map(|(header, _)| header).join(","))];
+    for (number, value) in planted.into_iter().enumerate() {
+        // The last container has nothing planted.
+        for at in 0..=cells.len() {
+            let row = (0..)
+                .zip(cells)
+                .map(|(cell, (_, usual))| if cell == at { value } else { usual });
+            rows.push(format!("{},{}", container(number, at), Vec::from_iter(row).join(",")));
+        }
+    }
+    hold_bill(&week, planted[0]).await;
+    watch(&week, "before", &format!("Identifier\n{}\n", planted[1])).await;
+    assert_eq!(announce(&week, rows.join("\n")).await, Some(0));
+    week.told(&T1, &[&container(3, cells.len())], RELEASED).await;
+    hold_bill(&week, planted[2]).await;
+    watch(&week, "after", &format!("Identifier\n{}\n", planted[3])).await;
+    for (number, entry) in ["agency_hold", "watchlist_hit"].repeat(2).into_iter().enumerate() {
+        for at in 0..cells.len() {
+            week.blocked_by(&container(number, at), entry).await;
+        }
+        assert_eq!(week.case(&container(number, cells.len())).await["may_leave"], true);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: screening"]
+async fn customs_hears_of_refused_and_late_documents_and_a_test_changes_nothing() {
+    let (week, [cut_off, gone, empty]) = (
+        Box::pin(Week::start()).await,
+        ["MSKU1234565", "TEMU3412100", "CSQU3054383"],
+    );
+    watch(&week, "own", "Name,Seal\nNordlicht Handel GmbH,\n,TIP777001\n").await;
+    let both = [cut_off, gone];
+    let manifest = |function| PETREL.manifest("M1", function, &[Cargo::new("EXL100", &both, "COFFEE")]);
+    assert_ne!(announce(&week, manifest(53)).await, Some(0));
+    week.fails(OFFICER, &format!("inspection show {gone}"), "UNKNOWN_CONTAINER")
+        .await;
+    assert!(!week.good(OFFICER, "alarm ls").await.to_string().contains("refused"));
+    week.send(&T1, &manifest(9)).await;
+    week.told(&T1, &both, RELEASED).await;
+
+    week.send(&T1, &gate_move(36, "G1", gone)).await;
+    let listed = Cargo::new("EXL100", &both[1..], "COFFEE").shipped_by("Nordlicht Handel GmbH");
+    week.send(&T1, &PETREL.manifest("M1", 4, &[listed])).await;
+    week.alarm(&format!("late:{gone}")).await;
+    assert_eq!(week.case(gone).await["stage"], "departed");
+
+    assert_ne!(
+        announce(
+            &week,
+            format!("UNH+1+CUSCAR:D:95B:UN'BGM+85+M2+9'EQD+CN+{cut_off}'FTX+AAA+++RIF")
+        )
+        .await,
+        Some(0)
+    );
+    week.alarm("refused:T1").await;
+    week.send(&T1, &gate_move(36, "G2", cut_off)).await;
+    week.alarm(&format!("late:{cut_off}")).await;
+
+    announce(
+        &week,
+        format!("UNH+1+CODECO:D:95B:UN'BGM+36+G3+9'EQD+CN+{empty}+45G1++2+4'SEL+TIP777001'UNT+5+1'"),
+    )
+    .await;
+    week.shows(
+        OFFICER,
+        &format!("events tail --equipment {empty} --no-follow"),
+        "gate_out",
+    )
+    .await;
+    week.alarm(&format!("late:{empty}")).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: screening"]
+async fn the_files_that_release_0_4_misread_stop_the_right_containers() {
+    let Some(data) = test_data("reconciliation") else {
+        return;
+    };
+    let (week, folder) = (Box::pin(Week::start()).await, data.join("faults-0.4"));
+    watch(
+        &week,
+        "own",
+        &fs::read_to_string(folder.join("watch-list.csv")).unwrap(),
+    )
+    .await;
+    for bill in ["EXL2600500", "EXLU6265500153", "EXL2600124"] {
+        hold_bill(&week, bill).await;
+    }
+    week.good(POLICE[0], "hold place TSTU5400604 --agency police --reason tip")
+        .await;
+    for file in [
+        "52-master-bill-in-cni.edi",
+        "53-bill-without-carrier-code.edi",
+        "54-plan-with-imo-number.edi",
+        "54-manifest-with-call-sign.edi",
+        "55-other-qualifiers.edi",
+        "56-manifest-with-seal.edi",
+        "56-discharged-with-another-seal.edi",
+        "57-two-bills-in-a-cell.csv",
+        "59-manifest.edi",
+        "59-stowage-plan-3.1.edi",
+        "60-gate-out-and-status-change.edi",
+    ] {
+        announce(&week, fs::read(folder.join(file)).unwrap()).await;
+    }
+    for container in ["TSTU5400522", "TSTU5400538", "TSTU5400570"] {
+        week.blocked_by(container, "agency_hold").await;
+    }
+    for container in ["TSTU5400543", "TSTU5400559"] {
+        week.blocked_by(container, "watchlist_hit").await;
+    }
+    week.told(&T1, &["TSTU5400564", "TSTU5400590"], RELEASED).await;
+    let resealed = week.case("TSTU5400564").await.to_string();
+    assert!(
+        ["EX100231", "ZZ999888", "SEAL_CHANGED"]
+            .iter()
+            .all(|text| resealed.contains(text)),
+        "{resealed}"
+    );
+    week.alarm("exit:TSTU5400604").await;
+}
