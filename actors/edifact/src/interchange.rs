@@ -181,6 +181,8 @@ pub enum Action {
     Loaded(GateMove),
     /// COARRI: it was discharged. The manifest is that of a plan.
     Discharged(Manifest),
+    /// CODECO: its status has changed, and it has not moved.
+    StatusChanged(Manifest),
 }
 
 /// A move through a terminal's gate, or onto a vessel.
@@ -233,8 +235,6 @@ pub enum SkipReason {
     Test,
     /// Its move is reported from this other port.
     Elsewhere(String),
-    /// CODECO: only its status has changed.
-    NoMove,
 }
 
 impl Locode {
@@ -281,7 +281,10 @@ impl MessageType {
 impl Action {
     pub(crate) fn manifest(&self) -> Option<&Manifest> {
         match self {
-            Self::Declare(manifest) | Self::Plan(manifest) | Self::Discharged(manifest) => Some(manifest),
+            Self::Declare(manifest)
+            | Self::Plan(manifest)
+            | Self::Discharged(manifest)
+            | Self::StatusChanged(manifest) => Some(manifest),
             Self::GateIn(moved) | Self::GateOut(moved) | Self::Loaded(moved) => moved.plan.as_deref(),
             Self::Cancel => None,
         }
@@ -325,7 +328,6 @@ impl fmt::Display for SkipReason {
                 f,
                 "the report is from {port}; if that is this port, add it to cluster.locodes"
             ),
-            Self::NoMove => f.write_str("the report is a change of status, not a gate move"),
         }
     }
 }

@@ -214,10 +214,15 @@ impl Store {
                 [trader],
                 id,
             )?);
+            // A carrier or contact stands on a whole vessel, whose examinations are not about them.
+            let [carrier, other] = [PartyRole::Carrier, PartyRole::Other].map(|role| Kind::Party(role).code());
             ids.extend(sql.all(
                 "SELECT id FROM appearance CROSS JOIN link USING (inspection) CROSS JOIN record ON record.no = link.record
-                 WHERE appearance.trader = ? AND kind IN (?, ?)",
-                params![trader, Kind::Note.code(), Kind::Photo.code()],
+                 WHERE appearance.trader = ? AND kind IN (?, ?) AND (
+                     SELECT min(party.kind IN (?, ?)) FROM link AS own CROSS JOIN record AS party ON party.no = own.record
+                     WHERE own.inspection = appearance.inspection AND party.trader = appearance.trader AND party.kind != ?
+                 ) IS NOT 1",
+                params![trader, Kind::Note.code(), Kind::Photo.code(), carrier, other, Kind::Hit.code()],
                 id,
             )?);
         }

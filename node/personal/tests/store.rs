@@ -245,7 +245,8 @@ fn the_records_about_a_name_leave_out_other_parties_and_watch_lists() {
     );
     expected.extend([number.id(), add(&mut store, 5, Kind::Note, "see de 4711")]);
     assert_eq!(store.about("DE4711").unwrap(), store.about("Ana Roe").unwrap());
-    add(&mut store, 1, Kind::Party(PartyRole::Carrier), "Blue Line");
+    let carrier = add(&mut store, 1, Kind::Party(PartyRole::Carrier), "Blue Line");
+    assert!(matches!(&store.about("Blue Line").unwrap()[..], [only] if only.id == carrier));
     add(&mut store, 2, IMPORTER, "Ana Roeder");
     add(&mut store, 3, Kind::Note, "called Ana Roeder");
     add(&mut store, 4, Kind::WatchList, "name\nAna Roe");

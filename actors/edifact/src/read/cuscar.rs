@@ -16,6 +16,7 @@ use super::header::Header;
 use super::notes::Notes;
 use super::parties::{self, Parties, Salt, role_of};
 use super::ports::Itinerary;
+use super::references::References;
 use super::routing::{BILL_MIN, Bills, Route, country_of, routing, take_bill};
 use super::segment::{Segment, cut};
 use crate::error::ReadError;
@@ -419,6 +420,8 @@ impl Cuscar {
         }
         let mut loads: Vec<Load> = self.equipment.iter().map(|_| Load::default()).collect();
         let mut has_unplaced = false;
+        let last_placed = self.consignments.iter().rposition(Consignment::is_placed);
+        let (mut of_masters, mut follows_master) = (References::default(), false);
         for (number, consignment) in self.consignments.iter_mut().enumerate() {
             consignment.settle_total();
             let is_placed = consignment.is_placed();
@@ -426,7 +429,18 @@ impl Cuscar {
                 // It may be the master bill of those that follow.
                 self.parties.append(&mut consignment.parties);
                 self.parties.append(&mut consignment.remarks);
-                notes.share(&consignment.notes.take_shared(), budget)?;
+                let shared = consignment.notes.take_shared();
+                notes.share_texts(&shared, budget)?;
+                if !std::mem::replace(&mut follows_master, true) {
+                    of_masters = References::default();
+                }
+                match last_placed > Some(number) {
+                    true => of_masters.extend(&shared.references),
+                    false => notes.share_references(&shared.references, budget)?,
+                }
+            } else if is_placed {
+                follows_master = false;
+                consignment.notes.share_references(&of_masters, budget)?;
             }
             if let Some(bill) = consignment
                 .document

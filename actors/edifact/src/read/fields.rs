@@ -47,6 +47,11 @@ fn is_by_water(tdt: &Segment<'_>, message_type: MessageType) -> bool {
     match (tdt.peek(2, 0).bytes().next(), tdt.peek(0, 0)) {
         (Some(b'2' | b'3'), _) => false,
         (Some(b'1' | b'8'), _) | (_, "20") => true,
+        // Pre-carriage and on-carriage are mostly by road. Code lists 103 and 146 are those of call signs and IMO numbers.
+        (None, "10" | "30") => {
+            matches!(tdt.peek(7, 1), "103" | "146")
+                || (tdt.peek(7, 0).len() == 7 && tdt.peek(7, 0).parse::<u32>().is_ok())
+        }
         (None, stage) => stage != "1" && message_type != MessageType::Codeco,
         _ => false,
     }

@@ -269,7 +269,8 @@ impl List {
             Some(Report::GateOut) => Action::GateOut(moved(plan)),
             Some(Report::Loading) => Action::Loaded(moved(plan)),
             Some(Report::Discharge) => Action::Discharged(plan),
-            Some(Report::StatusChange) | None => Action::Plan(plan),
+            Some(Report::StatusChange) => Action::StatusChanged(plan),
+            None => Action::Plan(plan),
         })
     }
 

@@ -97,8 +97,7 @@ impl Report {
     pub(super) fn moved_here(self, equipment: &Equipment, header: &Header<'_>) -> Result<(), SkipReason> {
         let is_bound_here = self == Self::Loading && header.ports.is_here(equipment.route.discharge());
         let of_vessel = match self {
-            Self::StatusChange => return Err(SkipReason::NoMove),
-            Self::GateIn | Self::GateOut => None,
+            Self::GateIn | Self::GateOut | Self::StatusChange => None,
             Self::Discharge => Some(&header.sites.discharge),
             Self::Loading => Some(&header.sites.loading),
         };

@@ -51,7 +51,7 @@ impl PersonalData {
     }
 
     /// The same for any parties. `old` has the names that are not in the store.
-    pub(super) async fn look_up(&self, all: &[Party], old: &[Party]) -> Result<(Vec<NamedParty>, bool), Status> {
+    pub(crate) async fn look_up(&self, all: &[Party], old: &[Party]) -> Result<(Vec<NamedParty>, bool), Status> {
         let (mut parties, mut responded, mut seen) = (Vec::new(), true, BTreeSet::new());
         for party in all {
             let sealed = party.identity.sealed();

@@ -12,7 +12,7 @@ use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::ClusterCommand;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::Event;
-use portcullis_domain::id::{InspectionNo, ListName, Timestamp};
+use portcullis_domain::id::{Digest, InspectionNo, ListName, Timestamp};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::manifest::PartyRole;
 use portcullis_domain::report::{Report, ReportKind};
@@ -47,6 +47,8 @@ struct Sweep<'a> {
     /// The lists whose import it has passed. They were in force even if they have been imported again since.
     imported: BTreeSet<ListName>,
     failing_since: Option<Instant>,
+    /// The latest document with moves outside a visit, and its values that have raised an alarm.
+    alarmed: (Option<Digest>, Vec<Declared>),
 }
 
 pub(super) async fn watch(selector: &Selector) {
@@ -55,6 +57,7 @@ pub(super) async fn watch(selector: &Selector) {
         next: 0,
         imported: BTreeSet::new(),
         failing_since: None,
+        alarmed: (None, Vec::new()),
     };
     // Without a list or a held bill, nothing before this entry is due.
     let (view, now) = (selector.consensus.view(), selector.port_time.now());
@@ -203,17 +206,36 @@ impl Sweep<'_> {
         self.raise(alarm, detail, subject == Subject::Collector).await
     }
 
-    /// Screens the identifiers of a move that has no visit, such as an empty that is loaded on a listed vessel.
-    async fn check_outside_visit(&self, equipment: &EquipmentId, report: &Report, at: Timestamp) -> anyhow::Result<()> {
-        let values = impersonal_of(equipment, [&*report.content].into_iter(), &report.content.routing);
+    /// Screens a move that has no visit, such as an empty that is loaded on a listed vessel. A value raises one alarm for its document.
+    async fn check_outside_visit(
+        &mut self,
+        equipment: &EquipmentId,
+        report: &Report,
+        at: Timestamp,
+    ) -> anyhow::Result<()> {
+        let (personal, content) = (&self.selector.personal, &*report.content);
+        let document = content.document.as_ref().map(|one| one.digest);
+        if self.alarmed.0 != document {
+            self.alarmed = (document, Vec::new());
+        }
+        let mut values = impersonal_of(equipment, [content].into_iter(), &content.routing);
+        let parties = in_time(personal.look_up(&content.parties, &[])).await;
+        for party in parties.context("the personal data store does not respond")?.0 {
+            if let Lookup::Found(name) = party.name {
+                values.push(Declared::party(party.role, &String::from_utf8_lossy(&name)));
+            }
+        }
+        values.retain(|value| !self.alarmed.1.contains(value));
         for (name, list) in self.indexes(at).await {
             for value in &values {
-                if has_new_hit(&self.selector.personal, (&name, &list), value, InspectionNo(0)).await {
+                if has_new_hit(personal, (&name, &list), value, InspectionNo(0)).await {
                     let (entry, field) = (self.next, value.field.as_str());
                     let detail = format!(
-                        "{equipment} moved without a visit, and has a hit on watch list {name}; see entry {entry}, field {field}"
+                        "{equipment} moved without a visit, and has a hit on watch list {name}; see entry {entry}, field {field}, and the other containers of that document"
                     );
-                    return self.raise(AlarmKey::Late(equipment.clone()), detail, false).await;
+                    self.raise(AlarmKey::Late(equipment.clone()), detail, false).await?;
+                    self.alarmed.1.push(value.clone());
+                    return Ok(());
                 }
             }
         }

@@ -15,7 +15,7 @@ use super::lists::Indexed;
 const NUMBERS_MAX: usize = 10;
 
 /// A declared value. Only a party has an address and a country.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Declared {
     pub(super) field: Field,
     value: String,

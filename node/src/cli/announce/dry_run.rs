@@ -174,6 +174,7 @@ fn interchange(read: edifact::Interchange) -> Preview {
             let (action, manifest) = match item.action {
                 Action::Declare(manifest) => ("announce", manifest),
                 Action::Plan(manifest) => ("plan", manifest),
+                Action::StatusChanged(manifest) => ("status_change", manifest),
                 Action::Discharged(manifest) => ("discharge", manifest),
                 Action::GateIn(moved) => ("gate_in", of_move(moved)),
                 Action::GateOut(moved) => ("gate_out", of_move(moved)),

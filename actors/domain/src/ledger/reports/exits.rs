@@ -1,4 +1,4 @@
-//! Reports that cannot open a visit: gate-outs, loadings, moves in other ports, and refused documents.
+//! Reports that cannot open a visit: gate-outs, loadings, changes of status, moves in other ports, and refused documents.
 
 use std::sync::Arc;
 
@@ -41,7 +41,12 @@ impl Ledger {
         if command.report.kind.is_exit() {
             return self.apply_exit(request, command);
         }
-        let ReportCommand { equipment, report, .. } = command;
+        let ReportCommand {
+            equipment,
+            report,
+            findings,
+            ..
+        } = command;
         let ended = self.ended_visit_of(&equipment, &report);
         if let Some(visit) = ended.filter(|_| report.kind == ReportKind::Refused) {
             return self.file_late(request, &visit, report, Revision::Change, &[]);
@@ -54,7 +59,9 @@ impl Ledger {
             None => self.log_before(request, reported(None, &equipment, report)),
             Some(case) => {
                 let mut found = Vec::new();
-                if report.kind == ReportKind::Refused {
+                if report.kind == ReportKind::Document {
+                    found = self.known(&case).report(&report.content, None, request.source.as_str());
+                } else if report.kind == ReportKind::Refused {
                     let version = earlier_version(&case, &report.content).map(|at| &case.each_declaration()[at]);
                     found = self.known(&case).report(&report.content, version, "a refused document");
                     found.push(Found::observed(
@@ -81,7 +88,11 @@ impl Ledger {
                     known: true,
                 };
                 if case.reports.last().is_none_or(|last| *last.report != report) {
-                    self.log_report(request, &case, report, self.findings_for(found, false));
+                    let findings = [
+                        self.findings_for(found, false),
+                        self.unread_in(&case, Some(&report.content), &findings),
+                    ];
+                    self.log_report(request, &case, report, findings.concat());
                 }
             }
         }

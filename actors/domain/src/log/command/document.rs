@@ -96,7 +96,7 @@ canonical!(enum DocumentCommand {
     10 => CancelBills { equipment, reference, bills }, 11 => Refuse { terminal, document, what }
 });
 
-/// An exit, a move in another port, a shortlanded container, or one that a refused document names.
+/// An exit, a change of status, a move in another port, a shortlanded container, or one that a refused document names.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReportCommand {
     /// The container.

@@ -637,3 +637,11 @@ fn a_terminals_list_weighs_the_load_even_if_it_names_the_carrier() {
         assert_eq!(send(&mut with_import(), BOX, list), expected);
     }
 }
+
+#[test]
+fn a_change_of_status_is_compared_too() {
+    let mut port = port();
+    assert_eq!(send(&mut port, BOX, weighed(0, discharge("1"))), Stage::Released);
+    moves(&mut port, ReportKind::Document, weighed(12, a_move()));
+    assert_eq!(gate(&port, BOX), [Blocker::Contradiction]);
+}

@@ -127,9 +127,23 @@ fn every_move_has_its_time_and_what_the_terminal_saw() {
             (name == 111, matches!(name, 109 | 46))
         );
     }
+    let resealed = message("CODECO", "BGM+999+R+9'EQD+CN+A1'SEL+S2'");
+    assert!(matches!(&resealed.items[0].action, Action::StatusChanged(now) if now.seals == ["S2"]));
+}
+
+#[test]
+fn a_master_bill_concerns_the_consignments_that_follow_it_and_a_plate_is_no_reference() {
+    let lot = |n| format!("CNI+{n}'RFF+MB:EXL260000{n}'CNI+1{n}'GID+1'FTX+AAA+++TEA'SGP+A{n}'");
+    let body = format!(
+        "BGM+85+M+9'TDT+30+++31++++AB123CD'EQD+CN+A1'EQD+CN+A2'{}{}",
+        lot(1),
+        lot(2)
+    );
+    let read = message("CUSCAR", &body);
+    let routing = format!("{:?}", read.items[1].action.manifest().unwrap().routing);
     assert_eq!(
-        reasons(&message("CODECO", "BGM+999+R+9'EQD+CN+A1'")),
-        [SkipReason::NoMove]
+        ["EXL2600002", "EXL2600001", "AB123CD"].map(|one| routing.contains(one)),
+        [true, false, false]
     );
 }
 

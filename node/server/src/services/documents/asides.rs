@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use portcullis_domain::command::DocumentCommand;
-use portcullis_domain::manifest::{Party, PartyDetails, PartyRole, Personal};
+use portcullis_domain::manifest::{PARTIES_MAX, Party, PartyDetails, PartyRole, Personal, TEXT_MAX};
 use portcullis_domain::version::Rule;
 use portcullis_edifact::Aside;
 use tonic::Status;
@@ -84,13 +84,44 @@ impl Kept {
         let asides = BTreeSet::from_iter(item.asides.iter().chain(of_message));
         let listed = asides.iter().filter(|aside| self.listed.contains(aside));
         let listed = Vec::from_iter(listed.map(|aside| party(aside.role.unwrap_or(PartyRole::Other), aside)));
-        let others = Vec::from_iter(asides.into_iter().filter_map(|aside| self.parties.get(aside)).cloned());
+        let kept = Vec::from_iter(asides.into_iter().filter_map(|aside| self.parties.get_key_value(aside)));
+        let others = match manifest.parties.len() + kept.len() > PARTIES_MAX {
+            true => packed(kept.into_iter().map(|(aside, _)| aside)),
+            false => Vec::from_iter(kept.into_iter().map(|(_, party)| party.clone())),
+        };
         if !(listed.is_empty() && others.is_empty())
             && let Some(finding) = manifest.add_routine_text(listed, others)
         {
             findings.insert(0, finding);
         }
     }
+}
+
+/// Several texts in each party: groupage has more phone and tax numbers than a manifest has room for.
+fn packed<'a>(asides: impl Iterator<Item = &'a Aside>) -> Vec<Party> {
+    let mut all: Vec<Aside> = Vec::new();
+    let is_number = |aside: &Aside| {
+        aside
+            .value
+            .chars()
+            .filter(|c| c.is_alphabetic() || c.is_control())
+            .count()
+            <= 4
+    };
+    let (numbers, names): (Vec<_>, Vec<_>) = asides.partition(|aside| is_number(aside));
+    for number in numbers {
+        match all
+            .last_mut()
+            .filter(|last| last.value.len() + number.value.len() < TEXT_MAX / 2)
+        {
+            Some(last) => last.value.extend(["; ", &number.value]),
+            None => all.push(number.clone()),
+        }
+    }
+    all.iter()
+        .chain(names)
+        .map(|aside| party(PartyRole::Other, aside))
+        .collect()
 }
 
 fn party(role: PartyRole, aside: &Aside) -> Party {
@@ -105,6 +136,17 @@ mod tests {
     use portcullis_domain::report::{Report, ReportKind};
 
     use super::*;
+
+    #[test]
+    fn many_numbers_take_few_parties_and_none_is_lost() {
+        let phones = Vec::from_iter((0..60).map(|at| Aside {
+            role: None,
+            value: format!("+3110555{at:04}"),
+        }));
+        let parties = packed(phones.iter());
+        assert_eq!(parties.len(), 4);
+        assert!(phones.iter().all(|one| format!("{parties:?}").contains(&one.value)));
+    }
 
     #[test]
     fn the_containers_of_a_report_share_its_carrier_and_get_no_finding() {

@@ -225,6 +225,19 @@ fn message(submission: &Submission, port: &Port<'_>, mut message: edifact::Messa
                 "GATE_IN",
                 &format!("gate-ins are recorded from cluster version {VISITS_VERSION} on"),
             ),
+            Action::StatusChanged(manifest) => {
+                let mut command = bare_report(submission, equipment.clone(), ReportKind::Document, "");
+                (command.report.content, command.findings) = (
+                    completed(manifest).into(),
+                    foremost(&findings).chain(shared.iter().cloned()).collect(),
+                );
+                let outcome = if reconciles { Skipped } else { Refused };
+                Item {
+                    command: reconciles.then_some(DocumentCommand::Report(command)),
+                    asides: asides.clone(),
+                    ..declined(outcome, "NO_MOVE", "the report is a change of status, not a gate move")
+                }
+            }
             Action::GateOut(moved) => exit(ReportKind::GateOut, submission.terminal.to_string(), moved),
             Action::Loaded(moved) => exit(ReportKind::Loading, vessel.clone(), moved),
             Action::Cancel => match irrevocable {
@@ -243,11 +256,12 @@ fn message(submission: &Submission, port: &Port<'_>, mut message: edifact::Messa
     };
     let skipped = message.skipped.into_iter().map(|one| {
         let (outcome, reason) = match one.reason {
+            // It cannot be recorded, so its sender has to know.
+            SkipReason::Elsewhere(_) if !reconciles => (Refused, "INVALID_ARGUMENT"),
             SkipReason::OtherPort(_) | SkipReason::Elsewhere(_) => (Skipped, "OTHER_PORT"),
             SkipReason::NotAContainer(_) => (Skipped, "NOT_A_CONTAINER"),
             SkipReason::Restow => (Skipped, "RESTOW"),
             SkipReason::Shortlanded => (Skipped, "SHORTLANDED"),
-            SkipReason::NoMove => (Skipped, "NO_MOVE"),
             SkipReason::Test => (Refused, TEST_MESSAGE),
             SkipReason::Invalid(_) => (Refused, "INVALID_ARGUMENT"),
         };
