@@ -16,7 +16,6 @@ use portcullis_domain::inspection::Inspection;
 use portcullis_domain::ledger::Ledger;
 use portcullis_proto::v1 as pb;
 
-pub(crate) use self::custody::voids_permit;
 pub use self::custody::{Custody, Whereabouts, container_of};
 use crate::audience::{Audience, WITHHELD_TEXT};
 use crate::inspection::{InspectionView, encode_status_headline, encode_with_policy};

@@ -1,8 +1,9 @@
 //! Visits: arrivals, permits to move, collectors and closures.
 
 use portcullis_domain::command::{ExternalBody, ExternalCommand, VisitCommand};
+use portcullis_domain::event::Event;
 use portcullis_domain::id::InspectionNo;
-use portcullis_domain::inspection::Inspection;
+use portcullis_domain::inspection::{Inspection, Ruling};
 use portcullis_domain::manifest::{Party, PartyDetails, PartyRole, Personal, TEXT_MAX};
 use portcullis_domain::routing::ArrivalMode;
 use portcullis_domain::visit::{
@@ -210,6 +211,16 @@ pub(crate) fn encode_closure(audience: Audience, closure: &Closure) -> pb::Closu
             Closure::Officer(reason) if audience == Audience::Customs => reason.clone(),
             _ => String::new(),
         },
+    }
+}
+
+/// Whether an event ends an unused permit without a `permit_cancelled` of its own.
+pub(crate) fn voids_permit(event: &Event) -> bool {
+    match event {
+        Event::HoldPlaced { .. } | Event::StopApplied { .. } | Event::RelatedFindNoted { .. } => true,
+        Event::Adjudicated { ruling, .. } | Event::Ruled { ruling, .. } => *ruling != Ruling::Release,
+        Event::NqrReported { status, .. } => *status == NqrStatus::Alarm,
+        _ => false,
     }
 }
 

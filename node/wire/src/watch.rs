@@ -12,8 +12,8 @@ use crate::announcement::decode_equipment;
 use crate::audience::{Audience, CLEARANCE_CHANGED, Outline};
 use crate::inspection::{InspectionView, decode_view};
 use crate::invalid::{self, InvalidField};
-use crate::reader::voids_permit;
 use crate::token::{Conditions, TokenError, decode_page_token, decode_resume_token};
+use crate::visit::voids_permit;
 use crate::vocabulary::{decode_stage, encode_stage};
 
 /// The most values of one condition.

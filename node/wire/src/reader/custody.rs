@@ -3,24 +3,13 @@
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::Event;
 use portcullis_domain::id::{EntryNo, TerminalId};
-use portcullis_domain::inspection::Ruling;
-use portcullis_domain::visit::NqrStatus;
 
 use super::Reader;
+use crate::visit::voids_permit;
 
 /// The container that an event names, as its subject or in the name of an alarm.
 pub fn container_of(event: &Event) -> Option<EquipmentId> {
     event.subjects().equipment
-}
-
-/// Whether an event ends an unused permit without a `permit_cancelled` of its own.
-pub(crate) fn voids_permit(event: &Event) -> bool {
-    match event {
-        Event::HoldPlaced { .. } | Event::StopApplied { .. } | Event::RelatedFindNoted { .. } => true,
-        Event::Adjudicated { ruling, .. } | Event::Ruled { ruling, .. } => *ruling != Ruling::Release,
-        Event::NqrReported { status, .. } => *status == NqrStatus::Alarm,
-        _ => false,
-    }
 }
 
 /// How a container relates to a reader's terminals at one entry.
