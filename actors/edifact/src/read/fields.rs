@@ -48,8 +48,10 @@ fn is_by_water(tdt: &Segment<'_>, message_type: MessageType) -> bool {
         (Some(b'2' | b'3'), _) => false,
         (Some(b'1' | b'8'), _) | (_, "20") => true,
         // Pre-carriage and on-carriage are mostly by road. Code lists 103 and 146 are those of call signs and IMO numbers.
-        (None, "10" | "30") => {
-            matches!(tdt.peek(7, 1), "103" | "146")
+        (None, "10" | "30") if message_type != MessageType::Codeco => {
+            let is_name = tdt.peek(7, 0).is_empty() && !tdt.peek(7, 3).contains(char::is_numeric);
+            is_name
+                || matches!(tdt.peek(7, 1), "103" | "146")
                 || (tdt.peek(7, 0).len() == 7 && tdt.peek(7, 0).parse::<u32>().is_ok())
         }
         (None, stage) => stage != "1" && message_type != MessageType::Codeco,
