@@ -115,7 +115,16 @@ async fn strangers_and_those_who_lost_their_certificate_are_refused_and_the_hone
         if seen.code == Some(0) { Err(seen.stdout) } else { Ok(()) }
     })
     .await;
-    let revoked = port.by("system-tos-1", &announce).await;
+    // Each node reloads the revocation list by itself.
+    let revoked = eventually("the leader refuses the certificate", async || {
+        let seen = port.by("system-tos-1", &announce).await;
+        if seen.stderr.contains("NOT_PERMITTED") {
+            Err(seen.stderr)
+        } else {
+            Ok(seen)
+        }
+    })
+    .await;
     refused(&revoked, "CERTIFICATE_REFUSED");
 
     // A node's certificate is good for what nodes do.

@@ -79,16 +79,17 @@ async fn dead_nodes_with_the_only_copies_are_removed_by_force_alone_and_their_re
         .ids()
         .into_iter()
         .partition(|id| has_readings(&cluster.nodes[id].data()));
-    if holders.len() > 2 {
-        // On a busy machine a third node stood in; its copy goes, too.
-        for extra in &holders[2..] {
-            cluster.node(*extra).stop().await;
-        }
-    }
     for id in &holders[..2] {
         cluster.node(*id).kill().await;
     }
-    for extra in &holders[2..] {
+    // On a busy machine a third node stands in, even after the write was acknowledged. Its copy goes, too.
+    let extras: Vec<u64> = (holders[2..].iter().chain(&others).copied())
+        .filter(|id| has_readings(&cluster.nodes[id].data()))
+        .collect();
+    for extra in &extras {
+        cluster.node(*extra).kill().await;
+    }
+    for extra in &extras {
         std::fs::remove_dir_all(cluster.nodes[extra].data().join("blobs")).unwrap();
         cluster.node(*extra).start();
     }

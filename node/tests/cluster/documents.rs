@@ -326,9 +326,10 @@ async fn documents_combine_apply_once_and_are_erased_with_a_trader() {
 
     assert_eq!(
         apply(&interchange("CUSCAR", "85+M1", 1, "")).await,
-        json!({ "amended": 1 })
+        json!({ "withdrawn": 1 }),
+        "neither a plan nor a manifest lists it any more"
     );
-    assert_eq!(goods().await, Value::Null, "the plan remains");
+    assert_eq!(shown(&port, BOXES[0]).await["stage"], "withdrawn");
 
     activate_selection(&port).await;
     Box::pin(loading_ends_a_visit_and_discharge_or_arrival_begins_one(&port)).await;
