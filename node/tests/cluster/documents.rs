@@ -195,12 +195,18 @@ async fn loading_ends_a_visit_and_discharge_or_arrival_begins_one(port: &Port) {
         json!({ "skipped": 1 })
     );
     assert_eq!(
-        apply(&cargo("M2", &arriving(eta), released, "NLRTM")).await,
+        apply(&cargo("M5", "", released, "NLRTM")).await,
+        json!({ "unchanged": 1 }),
+        "a late manifest of the same call belongs to the visit that ended"
+    );
+    let next_voyage = |document: String| document.replace("+V12+", "+V13+");
+    assert_eq!(
+        apply(&next_voyage(cargo("M2", &arriving(eta), released, "NLRTM"))).await,
         json!({ "announced": 1 })
     );
     assert_ne!(shown(port, released).await["number"], first_visit);
     assert_eq!(ready(released).await, eta);
-    let discharge = report("98+D1", 9, &[(released, 3), (unknown, 3)]);
+    let discharge = next_voyage(report("98+D1", 9, &[(released, 3), (unknown, 3)]));
     assert_eq!(apply(&discharge).await, json!({ "amended": 1, "announced": 1 }));
     assert!(ready(released).await < now + HOUR_MS);
     assert_eq!(apply(&discharge).await, json!({ "duplicates": 2 }));
