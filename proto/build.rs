@@ -8,6 +8,18 @@ use protox::prost_reflect::prost_types::FileDescriptorSet;
 /// The public contract.
 const PACKAGE: &str = "portcullis.v1";
 
+/// Methods that were added to a service after its release.
+const ADDED_METHODS: [&str; 8] = [
+    "add_standing_permit",
+    "cancel_standing_permit",
+    "cancel_vessel_call",
+    "confirm_delivery",
+    "list_standing_permits",
+    "move_vessel_call",
+    "retire_gateway",
+    "withdraw_cause",
+];
+
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     // Asked when it runs: a script that was built in another checkout would look there.
     let folder = std::env::var_os("CARGO_MANIFEST_DIR").ok_or("cargo says where the crate is")?;
@@ -24,7 +36,24 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     std::fs::write(out.join("calls.rs"), calls(&descriptors))?;
     std::fs::write(out.join("event_kinds.rs"), format!("&{:?}", event_kinds(&descriptors)))?;
     tonic_prost_build::configure().bytes(".").compile_fds(descriptors)?;
+    let generated = out.join(format!("{PACKAGE}.rs"));
+    std::fs::write(&generated, with_default_bodies(std::fs::read_to_string(&generated)?)?)?;
     Ok(())
+}
+
+/// Lets added methods answer `UNIMPLEMENTED` by default, so that implementations of the released traits still compile.
+/// tonic's `generate_default_stubs` would remove the traits' associated stream types.
+fn with_default_bodies(mut code: String) -> Result<String, String> {
+    for method in ADDED_METHODS {
+        // The client's method of that name begins with `pub`.
+        let end = code
+            .find(&format!("  async fn {method}("))
+            .and_then(|start| Some(start + code[start..].find(';')?))
+            .ok_or_else(|| format!("no service has the method {method}; correct ADDED_METHODS"))?;
+        let body = format!(" {{ let _ = request; Err(tonic::Status::unimplemented({method:?})) }}");
+        code.replace_range(end..=end, &body);
+    }
+    Ok(code)
 }
 
 /// The messages of the public API alone: no comments, source positions, services or internal package.
