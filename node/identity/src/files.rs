@@ -120,6 +120,10 @@ impl Files {
         Some(FileError::at(self.revoked.as_ref()?, revoked.problem.clone()?))
     }
 
+    pub(crate) fn missing_list(&self, revoked: &Revocations) -> Option<FileError> {
+        Some(FileError::at(self.revoked.as_ref()?, revoked.missing.clone()?))
+    }
+
     /// The lists in force after reading their file.
     pub(crate) fn revocations(
         &self,

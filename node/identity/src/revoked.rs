@@ -9,6 +9,7 @@ mod signer;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::SystemTime;
 
@@ -113,6 +114,8 @@ pub(crate) struct Revocations {
     provisional: Vec<Arc<List>>,
     /// The first thing that is wrong with the file, and what to do.
     pub(crate) problem: Option<String>,
+    /// Names the trusted CAs that have no list. Whether their certificates are revoked is unknown (RFC 5280, 6.3.3).
+    pub(crate) missing: Option<String>,
     /// The earliest `nextUpdate`.
     pub(crate) next_update: Option<SystemTime>,
 }
@@ -157,7 +160,23 @@ impl Revocations {
         next.accepted
             .retain(|one| one.list.base.is_none() || one.complete_number(&accepted) < one.list.number.as_ref());
         next.compare_with_file(&offered);
+        next.missing = next.missing_lists(&signers);
         next
+    }
+
+    /// By key, because a replaced CA and its successor may have one name.
+    fn missing_lists(&self, signers: &[Signer]) -> Option<String> {
+        let has_list = |signer: &Signer| self.accepted.iter().any(|one| one.signer.key == signer.key);
+        let without = signers
+            .iter()
+            .filter(|signer| signer.may_sign_lists && !has_list(signer));
+        let names: BTreeSet<&str> = without.map(|signer| signer.description.as_str()).collect();
+        (!names.is_empty()).then(|| {
+            format!(
+                "there is no list of the trusted CA {}, so its revoked certificates are accepted; add its list, or stop trusting it",
+                Vec::from_iter(names).join(" nor of ")
+            )
+        })
     }
 
     fn report(&mut self, list: &List, what: &str) {

@@ -168,7 +168,9 @@ impl Identity {
 
     /// What is wrong with the file of revocation lists. The lists that were accepted before stay in force.
     pub fn list_problem(&self) -> Option<FileError> {
-        self.0.files.list_problem(&self.0.now.load().material.revoked)
+        let (files, now) = (&self.0.files, self.0.now.load());
+        let revoked = &now.material.revoked;
+        files.list_problem(revoked).or_else(|| files.missing_list(revoked))
     }
 
     /// When the newest accepted revocation list was issued.

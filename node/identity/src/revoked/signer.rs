@@ -15,8 +15,10 @@ pub(super) struct Signer {
     pub(super) subject: Vec<u8>,
     /// The encoded `SubjectPublicKeyInfo`.
     pub(super) key: Vec<u8>,
+    /// Name and start of validity, for messages.
+    pub(super) description: String,
     is_ca: bool,
-    may_sign_lists: bool,
+    pub(super) may_sign_lists: bool,
 }
 
 impl Signer {
@@ -29,6 +31,11 @@ impl Signer {
             der: der.to_vec(),
             subject: certificate.subject().to_der().ok()?,
             key: certificate.subject_public_key_info().to_der().ok()?,
+            description: format!(
+                "{:?} (valid from {})",
+                certificate.subject().to_string(),
+                certificate.validity().not_before
+            ),
             is_ca: constraints.is_some_and(|(_, constraints)| constraints.ca),
             may_sign_lists: usage.is_none_or(|(_, usage)| usage.crl_sign()),
         })

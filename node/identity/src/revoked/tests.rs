@@ -81,7 +81,7 @@ impl Pki {
             .filter(|name| state.any([&certificate(name)]))
             .collect();
         assert_eq!(found.join(" "), revoked, "{files}: {:?}", state.problem);
-        match (state.problem.as_deref(), problem) {
+        match (state.problem.as_deref().or(state.missing.as_deref()), problem) {
             (Some(found), Some(wanted)) => assert!(found.contains(wanted), "{files}: {found}"),
             (found, wanted) => assert_eq!(found, wanted, "{files}"),
         }
@@ -117,6 +117,50 @@ fn only_a_newer_list_of_the_same_ca_readmits_a_certificate() {
     }
     pki.install("restored", "ana ben", Some("older"));
     pki.install("newer older partial", "", None);
+}
+
+#[test]
+fn every_trusted_ca_without_a_list_is_reported() {
+    let script = "root other other; root twin ca; issue middle ca true; issue ben other false
+        list first ca 01 '' ana; list second other 01 '' ben; list third twin 01 ''; list lower middle 01 ''";
+    let Some(mut pki) = Pki::new(script) else { return };
+    pki.trusted = vec!["ca", "other", "twin"];
+    pki.install("first", "ana", Some("nor of \"CN=other\""));
+    pki.install("first second", "ana ben", Some("no list of the trusted CA \"CN=ca\""));
+    pki.install(
+        "first second third middle",
+        "ana ben",
+        Some("no list of the trusted CA \"CN=middle\""),
+    );
+    pki.install("first second third middle lower", "ana ben", None);
+}
+
+#[test]
+fn a_node_starts_without_the_list_of_its_second_ca_and_reports_it() {
+    let folders = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let [authority, _] = folders
+        .each_ref()
+        .map(|folder| Authority::found(folder.path(), "north").unwrap());
+    let both = |file| {
+        folders
+            .each_ref()
+            .map(|folder| std::fs::read_to_string(folder.path().join(file)).unwrap())
+            .concat()
+    };
+    let [own, trusted, list] = ["own", "trusted", "revoked.pem"].map(|name| folders[0].path().join(name));
+    let issued = authority.issue(&"node/1".parse().unwrap(), &[], Duration::from_secs(600));
+    replace(&own, &issued.unwrap().pem).unwrap();
+    replace(&trusted, &both("authority.pem")).unwrap();
+    let files = Files {
+        authorities: Some(trusted),
+        revoked: Some(list.clone()),
+        ..Files::one(&own)
+    };
+    let node = Identity::read(files, Vec::new()).unwrap();
+    assert!(node.list_problem().unwrap().why.contains("no list of the trusted CA"));
+    replace(&list, &both("revoked.pem")).unwrap();
+    node.reread().unwrap();
+    assert!(node.list_problem().is_none());
 }
 
 #[test]
