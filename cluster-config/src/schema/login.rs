@@ -36,6 +36,8 @@ pub struct ProviderSection {
     pub secret: Option<PathBuf>,
     /// The claim with the user name.
     pub claim: String,
+    /// The claim that identifies an account; `sub` if absent.
+    pub subject_claim: Option<String>,
     /// Whom to believe that it is the provider; by default whom this machine believes.
     pub authorities: Option<PathBuf>,
     /// Where logins of other devices begin, if it does not say so itself.
@@ -71,6 +73,11 @@ table! {
             "The claim that contains the user name (`upn` in ADFS). It is suggested as the person's name for an \
              unbound account. Up to cluster version 2 it is used as that name, so choose a claim that people cannot \
              change.",
+        }
+        subject_claim: Option<String> {
+            Text, Absent("`sub`"),
+            "The claim that identifies an account. Entra ID needs `oid`, because its `sub` differs for each client. It \
+             must be unique and never reassigned. After changing it, bind all accounts again.",
         }
         authorities: Option<String> {
             Text, Absent("the system trust store"),
@@ -126,6 +133,7 @@ impl LoginShape {
             let more = [
                 ("login.client", self.client.is_some()),
                 ("login.secret", self.secret.is_some()),
+                ("login.subject_claim", self.subject_claim.is_some()),
                 ("login.authorities", self.authorities.is_some()),
                 ("login.device_endpoint", self.device_endpoint.is_some()),
                 ("login.device_client", self.device_client.is_some()),
@@ -155,6 +163,7 @@ impl LoginShape {
                 secret: self.secret.map(PathBuf::from),
                 // Always set: the key has a default.
                 claim: self.claim.unwrap_or_default(),
+                subject_claim: self.subject_claim,
                 authorities: self.authorities.map(PathBuf::from),
                 device_endpoint: self.device_endpoint,
                 device_client: self.device_client,
@@ -181,6 +190,7 @@ impl From<&LoginSection> for LoginShape {
             client: provider.map(|provider| provider.client.clone()),
             secret: provider.and_then(|provider| provider.secret.as_ref()).map(path),
             claim: provider.map(|provider| provider.claim.clone()),
+            subject_claim: provider.and_then(|provider| provider.subject_claim.clone()),
             authorities: provider.and_then(|provider| provider.authorities.as_ref()).map(path),
             device_endpoint: provider.and_then(|provider| provider.device_endpoint.clone()),
             device_client: provider.and_then(|provider| provider.device_client.clone()),

@@ -233,8 +233,17 @@ impl Provider {
             None if !device.is_empty() => None,
             None => return Err(self.failed("it returned no ID token: OpenID Connect is not enabled for this client")),
         };
+        let subject_claim = self.section.subject_claim.as_deref().unwrap_or("sub");
+        let subject_of = |claims: &Value| {
+            claims[subject_claim]
+                .as_str()
+                .filter(|subject| !subject.is_empty())
+                .map(str::to_owned)
+        };
+        // Entra ID has `oid` in the ID token only.
+        let subject = claims.as_ref().and_then(subject_of);
         let claims = match claims {
-            Some(claims) if claims.get(&self.section.claim).is_some() => claims,
+            Some(claims) if subject.is_some() && claims.get(&self.section.claim).is_some() => claims,
             // The user name is only a suggestion, so the ID token is enough if there is no more.
             Some(claims) => match self.more_claims(&described, &answer, Some(&claims)).await {
                 Err(Failed::Provider(_)) => claims,
@@ -242,11 +251,14 @@ impl Provider {
             },
             None => self.more_claims(&described, &answer, None).await?,
         };
-        let subject = claims["sub"].as_str().filter(|subject| !subject.is_empty());
-        let subject = subject.ok_or_else(|| self.failed("it returned no subject (`sub`)"))?;
+        let subject = subject.or_else(|| subject_of(&claims)).ok_or_else(|| {
+            self.failed(&format!(
+                "it returned no subject (`{subject_claim}`); check login.subject_claim"
+            ))
+        })?;
         Ok(Finished::Account(Account {
-            id: account_id(&self.section.issuer, subject),
-            subject: subject.to_owned(),
+            id: account_id(&self.section.issuer, &subject),
+            subject,
             name: name(&claims, &self.section.claim)
                 .map_err(|why| format!("the identity provider {}: {why}", self.section.issuer)),
         }))
@@ -392,7 +404,7 @@ mod tests {
     /// The fields of each POST, with `authorization` among them.
     type Posted = Arc<Mutex<Vec<BTreeMap<String, String>>>>;
 
-    /// A provider behind a proxy that answers every token request with `slow_down`.
+    /// A provider behind a proxy that grants the code `good`, with a subject for each client, and answers any other with `slow_down`.
     async fn provider(device_client: Option<&str>) -> (Provider, Posted) {
         let posted = Posted::default();
         let seen = Arc::clone(&posted);
@@ -403,10 +415,16 @@ mod tests {
                     .get("authorization")
                     .map(|value| ("authorization".to_owned(), value.to_str().unwrap().to_owned())),
             );
+            let granted = fields.values().any(|value| value == "good");
+            let client = fields.get("client_id").map_or("web", String::as_str);
+            let claims = json!({ "iss": ISSUER, "aud": client, "exp": 600, "iat": 0, "sub": format!("for-{client}"), "oid": "ben-oid" });
+            let [header, claims] =
+                [json!({ "alg": "RS256" }), claims].map(|part| URL_SAFE_NO_PAD.encode(part.to_string()));
             seen.lock().unwrap().extend((!body.is_empty()).then_some(fields));
             let at = |path: &str| format!("{ISSUER}/{path}");
             match uri.path() {
                 "/device" => json!({ "device_code": "d", "user_code": "u" }),
+                "/token" if granted => json!({ "id_token": format!("{header}.{claims}.c2ln") }),
                 "/token" => json!({ "error": "slow_down" }),
                 _ => json!({ "issuer": ISSUER, "authorization_endpoint": at("auth"), "token_endpoint": at("token"), "device_authorization_endpoint": at("device") }),
             }
@@ -430,12 +448,37 @@ mod tests {
             client: "web".to_owned(),
             secret: Some(folder.path().join("secret")),
             claim: "upn".to_owned(),
+            subject_claim: None,
             authorities: Some(folder.path().join("authority.pem")),
             device_endpoint: None,
             device_client: device_client.map(str::to_owned),
             proxy: Some(proxy),
         };
         (Provider::new(section).unwrap(), posted)
+    }
+
+    #[tokio::test]
+    async fn with_pairwise_subjects_the_console_and_the_command_line_are_one_account_by_oid() {
+        let (mut provider, _) = provider(Some("cli")).await;
+        for (claim, expected) in [(None, ["for-web", "for-cli"]), (Some("oid"), ["ben-oid"; 2])] {
+            provider.section.subject_claim = claim.map(str::to_owned);
+            for (pending, subject) in ["state=s", "device_code=good"].into_iter().zip(expected) {
+                let finished = provider.finish(pending, "good", "s", 0).await;
+                let Ok(Finished::Account(account)) = finished else {
+                    panic!("{finished:?}")
+                };
+                assert_eq!(
+                    (account.id, account.subject.as_str()),
+                    (account_id(ISSUER, subject), subject)
+                );
+            }
+        }
+        provider.section.subject_claim = Some("uid".to_owned());
+        let refused = provider.finish("state=s", "good", "s", 0).await;
+        assert!(
+            matches!(&refused, Err(Failed::Provider(why)) if why.contains("no subject (`uid`)")),
+            "{refused:?}"
+        );
     }
 
     #[tokio::test]
