@@ -285,6 +285,14 @@ fn the_pages_install_a_cluster_revoke_back_up_and_recover_from_the_last_node() {
     let after = "export PORTCULLIS_ENDPOINT=10.0.0.3:7401; portcullis cluster wait; portcullis announce --equipment TCLU1234568 --goods tea --terminal T1; portcullis access ls";
     assert!(!site.on("office", after).unwrap().contains("person/ben"));
 
+    // The installed manual has its examples, and every link in it and in the units leads to a file.
+    let manual = r#"cd /usr/share/doc/portcullis; cat examples/selective.toml examples/partners.toml examples/webhook_receiver.py >/dev/null
+        for page in $(find . -name '*.md'); do
+            for link in $(grep -oE ']\([^):#]+[)#]' $page | tr -d ']()#'); do test -e ${page%/*}/$link || echo $page: $link; done
+        done
+        for page in $(sed -n 's,^Documentation=file://,,p' deploy/systemd/*); do test -e $page || echo $page; done"#;
+    assert_eq!(site.on("node-3", manual).unwrap().trim(), "");
+
     // Removing and installing again keeps data and configuration, and brings the units back.
     let again = "apt remove --yes portcullis; apt install --yes ./portcullis.deb; systemctl is-active portcullis portcullis-backup.timer
                  grep -q 'Permission is hereby granted' /usr/share/doc/portcullis/copyright; grep -q '^== openraft' /usr/share/doc/portcullis/copyright
