@@ -135,8 +135,8 @@ impl Settings {
             ));
         }
         // Entries count as heartbeats if that cannot make a follower wait too long.
-        let tick = (heartbeat * 13 / 64).max(1);
-        let suppress = election_min > 2 * heartbeat + tick;
+        let margin = (heartbeat / 5).max(1);
+        let suppress = election_min > 2 * heartbeat + margin;
         Config {
             cluster_name: self.cluster.to_string(),
             heartbeat_interval: heartbeat,
@@ -158,7 +158,7 @@ impl Settings {
             replication_lag_threshold: self.snapshot_every.saturating_add(self.keep_entries).saturating_mul(4),
             // How long the receiver of a snapshot may be silent (it speaks each second), not how long it may take.
             install_snapshot_timeout: 20_000,
-            backoff: "10ms 20ms ...200ms".to_owned(),
+            backoff: Some("10ms 20ms ...200ms".to_owned()),
             ..Config::default()
         }
         .validate()

@@ -295,3 +295,54 @@ async fn the_script_stops_at_a_node_that_does_not_start_and_the_cluster_keeps_it
     assert!(said.contains("node-3 is down"), "{said}");
     cluster.announce(&announce("after", "MSKU1234565", "T9")).await;
 }
+
+/// 0.4.0 has another version of openraft, with another vote request.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: upgrade"]
+async fn a_cluster_mixed_with_0_4_0_elects_and_transfers_leadership_in_both_directions() {
+    let Some(released) = release("the mixed cluster", "0.4.0/portcullis.xz").await else {
+        return;
+    };
+    let mut cluster = Cluster::start_as(&released.program, 3, Vec::new()).await;
+    let all = endpoints(&cluster).join(",");
+    let mut acknowledged = Vec::new();
+    let mut write = async |cluster: &Cluster| {
+        let container = format!("MIXED{}", acknowledged.len());
+        cluster.announce(&announce(&container, &container, "T9")).await;
+        acknowledged.push(container);
+    };
+    // First the new release is the minority, then the majority. Node 1 stays old.
+    for upgraded in [3, 2] {
+        let node = cluster.node(upgraded);
+        node.stop().await;
+        node.program = PROGRAM.into();
+        node.start();
+        at(&all, "cluster wait").await.good();
+        // Every ordered pair of nodes.
+        for to in [1, 2, 3, 1, 3, 2, 1] {
+            let moved = at(&all, &format!("cluster transfer-leader {to}")).await.good();
+            assert_eq!(moved["leader"], to, "{moved}");
+            write(&cluster).await;
+        }
+    }
+    // Only the survivor with the longer log can win, and it needs the vote of the other release.
+    for (winner, voter) in [(1, 3), (3, 1)] {
+        at(&all, "cluster transfer-leader 2").await.good();
+        cluster.node(voter).kill().await;
+        write(&cluster).await;
+        cluster.node(2).kill().await;
+        cluster.node(voter).start();
+        assert_eq!(cluster.leader().await, winner);
+        write(&cluster).await;
+        cluster.node(2).start();
+        at(&all, "cluster wait").await.good();
+    }
+    let size = cluster.head().await.size;
+    for node in cluster.ids() {
+        let events = cluster.events(node, 0, size).await.into_iter();
+        let logged = events
+            .filter(|event| event.kind == "announced")
+            .map(|event| event.equipment_id);
+        assert_eq!(Vec::from_iter(logged), acknowledged, "node {node}");
+    }
+}

@@ -3,8 +3,8 @@
 use openraft::entry::RaftEntry;
 use openraft::raft::TransferLeaderError;
 use openraft::raft::{
-    AppendEntriesRequest, StreamAppendError, StreamAppendResult, TransferLeaderRequest, TransferLeaderResponse,
-    VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendError, AppendResult, TransferLeaderRequest, TransferLeaderResponse, VoteRequest,
+    VoteResponse,
 };
 use portcullis_proto::internal::v1 as pb;
 
@@ -117,25 +117,28 @@ pub(crate) fn get_append(request: pb::AppendRequest) -> Result<AppendEntriesRequ
     })
 }
 
-pub(crate) fn put_appended(result: &StreamAppendResult<TypeConfig>) -> pb::AppendResponse {
+pub(crate) fn put_appended(result: &AppendResult<TypeConfig>) -> pb::AppendResponse {
     use pb::append_response::{Matched, Result};
     let result = match result {
         Ok(matched) => Result::Matched(Matched {
             id: put_last(matched.as_ref()),
         }),
-        Err(StreamAppendError::Conflict(id)) => Result::Conflict(put_log_id(id)),
-        Err(StreamAppendError::HigherVote(vote)) => Result::HigherVote(put_vote(vote)),
+        Err(AppendError::Conflict { log_id: id, .. }) => Result::Conflict(put_log_id(id)),
+        Err(AppendError::HigherVote(vote)) => Result::HigherVote(put_vote(vote)),
     };
     pb::AppendResponse { result: Some(result) }
 }
 
-pub(crate) fn get_appended(response: &pb::AppendResponse) -> Result<StreamAppendResult<TypeConfig>, WireError> {
+pub(crate) fn get_appended(response: &pb::AppendResponse) -> Result<AppendResult<TypeConfig>, WireError> {
     use pb::append_response::Result;
     const MESSAGE: &str = "AppendResponse";
     match &response.result {
         Some(Result::Matched(matched)) => Ok(Ok(get_last(matched.id.as_ref()))),
-        Some(Result::Conflict(id)) => Ok(Err(StreamAppendError::Conflict(get_log_id(id)))),
-        Some(Result::HigherVote(vote)) => Ok(Err(StreamAppendError::HigherVote(get_vote(MESSAGE, Some(vote))?))),
+        Some(Result::Conflict(id)) => Ok(Err(AppendError::Conflict {
+            log_id: get_log_id(id),
+            hint: None,
+        })),
+        Some(Result::HigherVote(vote)) => Ok(Err(AppendError::HigherVote(get_vote(MESSAGE, Some(vote))?))),
         None => Err(WireError::missing(MESSAGE, "result")),
     }
 }
@@ -144,15 +147,22 @@ pub(crate) fn put_vote_request(request: &VoteRequest<TypeConfig>) -> pb::VoteReq
     pb::VoteRequest {
         vote: Some(put_vote(&request.vote)),
         last: put_last(request.last_log_id.as_ref()),
-        leadership_transfer: request.leadership_transfer,
+        leadership_transfer: request.leadership_transfer_from.is_some(),
+        transfer_from: request.leadership_transfer_from.as_ref().map(put_vote),
     }
 }
 
 pub(crate) fn get_vote_request(request: &pb::VoteRequest) -> Result<VoteRequest<TypeConfig>, WireError> {
+    // A candidate of 0.4.0 does not name the leader, so its election is an ordinary one. It still wins: the leader's transfer request
+    // ends the lease on every voter.
+    let from = request
+        .transfer_from
+        .as_ref()
+        .map(|from| get_vote("VoteRequest", Some(from)));
     Ok(VoteRequest {
         vote: get_vote("VoteRequest", request.vote.as_ref())?,
         last_log_id: get_last(request.last.as_ref()),
-        leadership_transfer: request.leadership_transfer,
+        leadership_transfer_from: from.transpose()?,
     })
 }
 
@@ -248,11 +258,14 @@ mod tests {
         let back = get_append(put_append(&request)).unwrap();
         assert_eq!(format!("{back:?}"), format!("{request:?}"));
 
-        let results: [StreamAppendResult<TypeConfig>; 4] = [
+        let results: [AppendResult<TypeConfig>; 4] = [
             Ok(None),
             Ok(Some(log_id(1, 2, 3))),
-            Err(StreamAppendError::Conflict(log_id(1, 2, 4))),
-            Err(StreamAppendError::HigherVote(vote)),
+            Err(AppendError::Conflict {
+                log_id: log_id(1, 2, 4),
+                hint: None,
+            }),
+            Err(AppendError::HigherVote(vote)),
         ];
         for result in results {
             assert_eq!(get_appended(&put_appended(&result)).unwrap(), result);
@@ -270,6 +283,20 @@ mod tests {
         ] {
             assert_eq!(get_transferred(&put_transferred(&result)).unwrap(), result);
         }
+    }
+
+    #[test]
+    fn a_transfer_election_overrides_a_lease_only_if_it_names_the_leader() {
+        let request = VoteRequest::<TypeConfig> {
+            vote: Vote::new(8, 3),
+            last_log_id: Some(log_id(7, 2, 41)),
+            leadership_transfer_from: Some(Vote::new_committed(7, 2)),
+        };
+        let mut sent = put_vote_request(&request);
+        assert!(sent.leadership_transfer, "0.4.0 reads the flag");
+        assert_eq!(get_vote_request(&sent).unwrap(), request);
+        sent.transfer_from = None;
+        assert_eq!(get_vote_request(&sent).unwrap().leadership_transfer_from, None);
     }
 
     #[test]

@@ -15,8 +15,8 @@ use openraft::network::{
     Backoff, NetBackoff, NetSnapshot, NetStreamAppend, NetTransferLeader, NetVote, RPCOption, RaftNetworkFactory,
 };
 use openraft::raft::{
-    AppendEntriesRequest, SnapshotResponse, StreamAppendResult, TransferLeaderRequest, TransferLeaderResponse,
-    VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendResult, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse, VoteRequest,
+    VoteResponse,
 };
 use openraft::{OptionalSend, RPCTypes};
 use portcullis_proto::internal::v1 as pb;
@@ -149,7 +149,7 @@ impl NetBackoff<TypeConfig> for Peer {
     }
 }
 
-type Appended = Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>;
+type Appended = Result<AppendResult<TypeConfig>, RPCError<TypeConfig>>;
 
 impl NetStreamAppend<TypeConfig> for Peer {
     fn stream_append<'s, S>(
@@ -161,20 +161,21 @@ impl NetStreamAppend<TypeConfig> for Peer {
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
     {
         let peer = self.clone();
-        let limit = option.soft_ttl().max(self.network.patience);
+        let limit = match self.appends {
+            // openraft sends no further heartbeat while one is unanswered, so a long wait would let the follower start an election.
+            TrafficClass::Control => option.hard_ttl(),
+            _ => option.soft_ttl().max(self.network.patience),
+        };
         Box::pin(async move {
-            // openraft sleeps its backoff inside this stream. Dialling before the first request is there would never reach
-            // that sleep, and a leader with one dead peer would spin.
+            // Dial only once there is a request to send.
             let Some(first) = input.next().await else {
                 let nothing: BoxStream<'s, Appended> = Box::pin(stream::empty());
                 return Ok(nothing);
             };
             let watch = Arc::new(Outstanding::default());
-            let sent = Arc::clone(&watch);
-            let requests = coalesced(stream::iter(Some(first)).chain(input)).map(move |request| {
-                sent.sent();
-                messages::put_append(&request)
-            });
+            let requests =
+                coalesced(stream::iter(Some(first)).chain(input)).map(|request| messages::put_append(&request));
+            let requests = Arc::clone(&watch).track(requests);
             let (requests, answered) = until_dropped(requests);
             let mut client = peer.client(peer.appends);
             let responses = match timeout(limit, client.append(peer.request(requests))).await {
@@ -252,6 +253,12 @@ struct Outstanding {
 }
 
 impl Outstanding {
+    /// Counts the requests, and their end as one more: openraft keeps a closed replication task until its responses have ended.
+    fn track<S: Stream>(self: Arc<Self>, requests: S) -> impl Stream<Item = S::Item> {
+        let with_end = requests.map(Some).chain(stream::iter([None]));
+        with_end.inspect(move |_| self.sent()).filter_map(std::future::ready)
+    }
+
     fn sent(&self) {
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
         state.0 += 1;
@@ -271,7 +278,7 @@ impl Outstanding {
     /// The next answer; `Err(None)` when it is later than `limit`.
     async fn next(
         &self,
-        responses: &mut tonic::Streaming<pb::AppendResponse>,
+        responses: &mut (impl Stream<Item = Result<pb::AppendResponse, Status>> + Unpin),
         limit: Duration,
     ) -> Option<Result<pb::AppendResponse, Option<Status>>> {
         loop {
@@ -493,6 +500,17 @@ mod tests {
             assert_eq!(requests.next().await, None);
         }
         assert_eq!(take.next().await, Some(2), "it is left for the next stream");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_peer_that_does_not_close_a_finished_stream_times_out() {
+        let watch = Arc::new(Outstanding::default());
+        assert_eq!(Arc::clone(&watch).track(stream::iter([1])).count().await, 1);
+        let mut responses = stream::iter([Ok(pb::AppendResponse::default())]).chain(stream::pending());
+        let limit = Duration::from_secs(1);
+        assert!(matches!(watch.next(&mut responses, limit).await, Some(Ok(_))));
+        let end = timeout(3 * limit, watch.next(&mut responses, limit)).await;
+        assert!(matches!(end, Ok(Some(Err(None)))), "{end:?}");
     }
 
     #[tokio::test]
