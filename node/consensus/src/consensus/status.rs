@@ -83,7 +83,7 @@ impl Consensus {
             indexed: self.index().indexed(),
             missing_bundle: self.replica().decision_log.bundles.missing(1).next(),
             voters: membership.voter_ids().map(member).collect(),
-            learners: membership.learner_ids().map(member).collect(),
+            learners: membership.non_write_voter_ids().map(member).collect(),
             quorum_age: metrics.last_quorum_acked.map(|at| at.elapsed()),
             matched: metrics
                 .replication

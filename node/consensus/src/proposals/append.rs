@@ -8,7 +8,7 @@ use futures::{Stream, StreamExt};
 use openraft::Instant as _;
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::ClientWriteError;
-use openraft::raft::WriteResult;
+use openraft::raft::{WriteOption, WriteResult};
 use portcullis_domain::id::Timestamp;
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::{Instant, timeout_at};
@@ -86,7 +86,7 @@ impl Appender {
             proposals.push(entry.finish(now));
             groups.push(group);
         }
-        let results = match self.raft.client_write_many(proposals).await {
+        let results = match self.raft.client_write_many(proposals, WriteOption::default()).await {
             Ok(results) => results,
             Err(fatal) => {
                 for command in groups.into_iter().flatten() {

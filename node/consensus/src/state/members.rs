@@ -19,7 +19,7 @@ impl Members {
         let member = |id: u64| (id, membership.get_node(&id).cloned().unwrap_or_default());
         Members {
             voters: membership.voter_ids().map(member).collect(),
-            learners: membership.learner_ids().map(member).collect(),
+            learners: membership.non_write_voter_ids().map(member).collect(),
         }
     }
 
