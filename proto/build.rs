@@ -9,11 +9,12 @@ use protox::prost_reflect::prost_types::FileDescriptorSet;
 const PACKAGE: &str = "portcullis.v1";
 
 /// Methods that were added to a service after its release.
-const ADDED_METHODS: [&str; 8] = [
+const ADDED_METHODS: [&str; 9] = [
     "add_standing_permit",
     "cancel_standing_permit",
     "cancel_vessel_call",
     "confirm_delivery",
+    "demote_node",
     "list_standing_permits",
     "move_vessel_call",
     "retire_gateway",

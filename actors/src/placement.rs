@@ -125,7 +125,7 @@ impl PlacementActor {
                 let is_me = (node, record.boot) == (me.node, me.boot);
                 if !is_me && liveness.is_overdue(node, record.boot, now) {
                     overdue.push((node, record.boot));
-                } else {
+                } else if !ledger.is_standby(node) {
                     homes.push(Home {
                         node,
                         boot: record.boot,

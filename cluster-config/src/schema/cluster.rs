@@ -9,7 +9,7 @@ use crate::validator::Validator;
 
 section! {
     pub(super) static CLUSTER = "[cluster]",
-        "The cluster that the node belongs to. The same on every node, except for `bootstrap` and `join`.";
+        "The cluster that the node belongs to. The same on every node, except for `bootstrap`, `join` and `standby`.";
 
     struct ClusterShape;
 
@@ -50,6 +50,12 @@ section! {
             "Addresses of nodes in a running cluster for this new node to join. One reachable node is enough. Omit \
              `peers`, and also `node.id`, which the cluster assigns. Ignored once the node is a member.",
             custom Vec<String> = |cluster| cluster.join.iter().map(ToString::to_string).collect(),
+        }
+        /// This node joins as a standby.
+        pub standby: bool {
+            Bool, Value("false"),
+            "Join as a standby, which receives all data and never votes or runs actors. Needs `join`. Ignored once the \
+             node is a member: `cluster promote` and `cluster demote` change its role.",
         }
         /// UN/LOCODEs of the port, in capitals.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -192,6 +198,12 @@ fn join(
 ) -> Vec<PeerAddress> {
     const KEY: &str = "cluster.join";
     if shape.join.is_empty() {
+        if shape.standby {
+            validator.refuse(
+                "cluster.standby",
+                "needs cluster.join: a standby joins a running cluster",
+            );
+        }
         let from_certificate = has_certificate && this.advertise.is_some() && !shape.bootstrap;
         if this.id.is_none() && !from_certificate {
             validator.refuse(

@@ -3,6 +3,7 @@
 mod clocks;
 mod health;
 pub(crate) mod rules;
+pub(crate) mod standby;
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
@@ -56,6 +57,8 @@ struct Table {
     answered: BTreeMap<NodeId, Answered>,
     differing: BTreeMap<NodeId, u64>,
     lag: health::Lag,
+    /// On a standby: when the leader had nothing that this node lacks now.
+    replicated: BTreeMap<standby::Data, Instant>,
 }
 
 #[derive(Debug, Clone, Copy)]

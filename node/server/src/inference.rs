@@ -193,6 +193,9 @@ impl Algorithms for Inference {
 
 /// The models that this node may be asked for. A node without capacity runs no lane, but as leader it assesses a candidate.
 fn models_for(ledger: &Ledger, node: NodeId) -> BTreeSet<Model> {
+    if ledger.is_standby(node) {
+        return BTreeSet::new();
+    }
     let runs_lanes = ledger.nodes().any(|(id, record)| id == node && record.capacity > 0);
     let active = ledger.policy().map(|(_, policy)| policy).filter(|_| runs_lanes);
     let candidate = ledger.rollout().running().and_then(|run| ledger.policy_of(&run.policy));

@@ -168,6 +168,7 @@ impl Audience {
             | E::RulingsDiffer { .. }
             | E::Ruled { .. }
             | E::NodeEnrolled { .. }
+            | E::StandbyEnrolled { .. }
             | E::NodeDrained { .. }
             | E::NodeUndrained { .. }
             | E::NodeRemoved { .. }

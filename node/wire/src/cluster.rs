@@ -6,7 +6,7 @@ use portcullis_domain::policy::Policy;
 use portcullis_proto::v1 as pb;
 
 use crate::announcement::encode_digest;
-use crate::heartbeat::{Heartbeat, NodeLoad};
+use crate::heartbeat::{Heartbeat, NodeLoad, StandbyLag};
 use crate::vocabulary::encode_actor_key;
 
 /// What people are told where too few nodes answer to decide anything.
@@ -32,6 +32,15 @@ pub fn encode_policy_name(policy: &Policy) -> pb::PolicyName {
     pb::PolicyName {
         name: policy.name.clone(),
         sha256: encode_digest(&policy.digest()),
+    }
+}
+
+/// Writes the replication lag of a standby.
+pub fn encode_standby_lag(lag: StandbyLag) -> pb::StandbyLag {
+    pb::StandbyLag {
+        log_ms: lag.log_ms,
+        personal_ms: lag.personal_ms,
+        readings_ms: lag.readings_ms,
     }
 }
 
@@ -81,6 +90,7 @@ pub fn encode_node(node: NodeId, record: &NodeRecord, heartbeat: Option<&Heartbe
         clock_offset_ms: None,
         drained: false,
         leaving: false,
+        standby: None,
         clock_error_ms: None,
         found_at: String::new(),
         program_version: health.program,

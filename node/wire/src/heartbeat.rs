@@ -71,6 +71,19 @@ pub struct NodeHealth {
     pub archive_fails: bool,
     /// Background tasks that have panicked lately.
     pub failing_tasks: Vec<String>,
+    /// Its replication lag, if it is a standby.
+    pub lag: StandbyLag,
+}
+
+/// A standby has everything that the leader had this long ago, milliseconds. None until its copy was complete once.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct StandbyLag {
+    /// Of the decision log.
+    pub log_ms: Option<u64>,
+    /// Of personal records and keys.
+    pub personal_ms: Option<u64>,
+    /// Of raw readings.
+    pub readings_ms: Option<u64>,
 }
 
 /// The decision log at a size.
@@ -152,6 +165,11 @@ pub fn decode_heartbeat(heartbeat: pb::BeatRequest) -> Result<Heartbeat, Invalid
             readings_lost: heartbeat.readings_lost,
             archive_fails: heartbeat.archive_fails,
             failing_tasks: heartbeat.failing_tasks,
+            lag: StandbyLag {
+                log_ms: heartbeat.log_lag_ms,
+                personal_ms: heartbeat.personal_lag_ms,
+                readings_ms: heartbeat.readings_lag_ms,
+            },
         },
     })
 }
@@ -197,6 +215,9 @@ pub fn encode_heartbeat(heartbeat: &Heartbeat) -> pb::BeatRequest {
         readings_lost: heartbeat.health.readings_lost,
         archive_fails: heartbeat.health.archive_fails,
         failing_tasks: heartbeat.health.failing_tasks.clone(),
+        log_lag_ms: heartbeat.health.lag.log_ms,
+        personal_lag_ms: heartbeat.health.lag.personal_ms,
+        readings_lag_ms: heartbeat.health.lag.readings_ms,
     }
 }
 

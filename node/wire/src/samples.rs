@@ -605,6 +605,11 @@ pub(crate) fn heartbeat() -> Heartbeat {
             readings_lost: 3,
             archive_fails: true,
             failing_tasks: vec!["retention".to_owned()],
+            lag: crate::heartbeat::StandbyLag {
+                log_ms: Some(40),
+                personal_ms: Some(90),
+                readings_ms: None,
+            },
         },
     }
 }

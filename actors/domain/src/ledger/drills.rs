@@ -56,7 +56,7 @@ impl Ledger {
         if let Some((lane, _)) = self.lanes().find(|(id, lane)| lane.open && !runs(*id)) {
             return Some(format!("{lane} is open and no node runs it"));
         }
-        let members = self.roster().filter(|(_, one)| !one.removed);
+        let members = self.main_members();
         let (all, up) = members.fold((0, 0), |(all, up), (node, one)| {
             let runs = !one.drained && self.nodes.get(&node).is_some_and(|record| record.up);
             (all + 1, up + usize::from(runs))

@@ -120,7 +120,21 @@ impl Ledger {
                 above,
                 incarnation,
                 address,
-            } => self.add_node(wanted, above, incarnation, &address),
+            } => self.enrol(
+                self.node_id_for(wanted, above, incarnation, &address)?,
+                incarnation,
+                &address,
+            ),
+            ExternalBody::AddStandby {
+                wanted,
+                above,
+                incarnation,
+                address,
+            } => self.enrol_standby(
+                self.node_id_for(wanted, above, incarnation, &address)?,
+                incarnation,
+                address,
+            ),
             ExternalBody::DrainNode { node } => match self.enrolled(node)? {
                 true => Decision::nothing_new(Answer::Done),
                 false => Decision::event(Event::NodeDrained { node }),
@@ -155,13 +169,14 @@ impl Ledger {
         }
     }
 
-    fn add_node(
+    /// The id that a data directory has or gets.
+    fn node_id_for(
         &self,
         wanted: Option<NodeId>,
         above: NodeId,
         incarnation: Incarnation,
         address: &str,
-    ) -> Result<Decision, Refusal> {
+    ) -> Result<NodeId, Refusal> {
         self.check_address(address, Some(incarnation))?;
         if let Some((node, enrolment)) = self.node_of(incarnation) {
             if enrolment.removed {
@@ -174,7 +189,7 @@ impl Ledger {
                     format!("the data folder belongs to {node}; start it under that id"),
                 ));
             }
-            return self.enrol(node, incarnation, address);
+            return Ok(node);
         }
         let node = match wanted {
             None => self.fresh_node(above),
@@ -185,7 +200,7 @@ impl Ledger {
                 None => wanted,
             },
         };
-        self.enrol(node, incarnation, address)
+        Ok(node)
     }
 
     /// Binds an id that is free or belongs to this folder already.

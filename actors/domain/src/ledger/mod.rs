@@ -39,6 +39,7 @@ mod scans;
 mod second_looks;
 mod sessions;
 mod snapshot;
+mod standbys;
 mod state;
 mod targeting;
 #[cfg(test)]

@@ -15,11 +15,11 @@ impl Ledger {
         self.roster.get(&node)
     }
 
-    /// Whether a node is to carry no actors: drained, or on its way out.
+    /// Whether a node is to carry no actors: drained, on its way out, or a standby.
     pub fn carries_nothing(&self, node: NodeId) -> bool {
         self.roster
             .get(&node)
-            .is_some_and(|enrolment| enrolment.drained || enrolment.removed)
+            .is_some_and(|enrolment| enrolment.drained || enrolment.removed || self.is_standby(node))
     }
 
     /// Whether a node is to give away what it carries: it is to carry nothing, and another one is up that may take it.

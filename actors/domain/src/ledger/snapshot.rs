@@ -128,6 +128,9 @@ impl Canonical for Ledger {
             self.stops.put(out);
             self.history.put(out);
         }
+        if self.holds(Rule::StandbysNeverVote) {
+            self.standbys.put(out);
+        }
         if self.holds(Rule::ScansAreRecorded) {
             self.cases.put_scans(out);
             self.scans.put(out);
@@ -196,6 +199,7 @@ impl Canonical for Ledger {
             origins: Origins::default(),
             removals: OrdMap::new(),
             zones: OrdMap::new(),
+            standbys: OrdMap::new(),
             copies: None,
             targets: Targets::default(),
             safety_instruction: String::new(),
@@ -278,6 +282,9 @@ impl Canonical for Ledger {
             ledger.cases.take_visits(from)?;
             ledger.stops = Canonical::take(from)?;
             ledger.history = Canonical::take(from)?;
+        }
+        if ledger.holds(Rule::StandbysNeverVote) {
+            ledger.standbys = Canonical::take(from)?;
         }
         if ledger.holds(Rule::ScansAreRecorded) {
             ledger.cases.take_scans(from)?;

@@ -92,6 +92,8 @@ pub struct Ledger {
     /// Seized containers that may leave, with the entry that says so.
     pub(super) removals: OrdMap<InspectionNo, EntryNo>,
     pub(super) zones: OrdMap<NodeId, String>,
+    /// The standbys, removed ones included, each with the entry that made it one.
+    pub(super) standbys: OrdMap<NodeId, EntryNo>,
     /// None until a port has set it.
     pub(super) copies: Option<u8>,
     pub(super) targets: Targets,
@@ -132,6 +134,7 @@ impl Ledger {
             former: self.cluster.or(self.former),
             cluster: None,
             roster: OrdMap::new(),
+            standbys: OrdMap::new(),
             ..self.clone()
         }
     }

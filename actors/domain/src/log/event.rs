@@ -113,6 +113,15 @@ events! {
             /// Where it is reached, `host:port`.
             address: String,
         },
+        /// A node joined as a standby, or a member became one.
+        170 => StandbyEnrolled as "standby_enrolled" about [] {
+            /// Which node.
+            node: NodeId,
+            /// Its data directory.
+            incarnation: Incarnation,
+            /// Its address, `host:port`.
+            address: String,
+        },
         /// A node was drained: its actors move to other nodes, and it gets no new ones.
         41 => NodeDrained as "node_drained" about [] {
             /// Which.

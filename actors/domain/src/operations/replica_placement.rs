@@ -24,6 +24,7 @@ pub const AWAY_MAX_MS: u64 = 10 * 60 * 1000;
 const REPLICATION_SINCE: Version = Version::V2;
 
 /// The nodes eligible for replicas, by id: cluster members that accept replicas and have not been down for long.
+/// A standby is not among them: it copies every reading asynchronously.
 pub fn keepers(ledger: &Ledger, now: Timestamp) -> Vec<NodeId> {
     let is_eligible = |node: NodeId| {
         ledger.node(node).is_some_and(|record| {
@@ -32,7 +33,7 @@ pub fn keepers(ledger: &Ledger, now: Timestamp) -> Vec<NodeId> {
             available && record.version >= REPLICATION_SINCE.number()
         })
     };
-    let members = ledger.roster().filter(|(_, enrolment)| !enrolment.removed);
+    let members = ledger.main_members();
     members
         .map(|(node, _)| node)
         .filter(|node| is_eligible(*node))

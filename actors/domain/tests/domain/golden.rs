@@ -629,6 +629,11 @@ fn events() -> Vec<Event> {
             lost: true,
             reason: "yearly".to_owned(),
         },
+        Event::StandbyEnrolled {
+            node: NodeId(4),
+            incarnation: INCARNATION,
+            address: "127.0.0.1:7404".to_owned(),
+        },
     ]
 }
 
@@ -841,6 +846,12 @@ fn external_body(index: usize) -> Option<(&'static str, ExternalBody)> {
             lost: true,
             reason: "yearly".to_owned(),
         },
+        41 => ExternalBody::AddStandby {
+            wanted: Some(NodeId(4)),
+            above: NodeId(3),
+            incarnation: INCARNATION,
+            address: "127.0.0.1:7404".to_owned(),
+        },
         _ => return None,
     };
     let name = match &body {
@@ -853,6 +864,7 @@ fn external_body(index: usize) -> Option<(&'static str, ExternalBody)> {
         ExternalBody::AddPolicy(_) => "add_policy",
         ExternalBody::ActivatePolicy { .. } => "activate_policy",
         ExternalBody::AddNode { .. } => "add_node",
+        ExternalBody::AddStandby { .. } => "add_standby",
         ExternalBody::DrainNode { .. } => "drain_node",
         ExternalBody::UndrainNode { .. } => "undrain_node",
         ExternalBody::RemoveNode { .. } => "remove_node",
@@ -1312,7 +1324,7 @@ fn leaves_of_every_event_have_the_bytes_they_always_had() {
 #[test]
 fn commands_of_every_kind_have_the_bytes_they_always_had() {
     let commands = commands();
-    assert_eq!(commands.len(), 63);
+    assert_eq!(commands.len(), 64);
     compare("commands.hex", &commands);
 }
 

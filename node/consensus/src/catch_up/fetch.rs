@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 use portcullis_domain::backoff::Backoff;
-use portcullis_domain::id::Digest;
+use portcullis_domain::id::{Digest, NodeId};
 use portcullis_proto::internal::v1 as pb;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout};
@@ -213,6 +213,10 @@ impl Fetcher {
         // Not all nodes to the same one.
         let turn = (self.peers.node() as usize) % others.len().max(1);
         others.rotate_left(turn);
+        // A standby is far away, and may be slow or down.
+        self.replica
+            .ledger
+            .read(|ledger| others.sort_by_key(|(node, _)| ledger.is_standby(NodeId(*node))));
         others
     }
 }

@@ -3,15 +3,17 @@
 //!
 //! The decision log names every reading, so a node goes through it and asks itself each time whether the reading is one of its
 //! own and whether it is here. That yields to everything else: beside a busy log it hardly moves, and between copies it rests.
+//! A standby copies every reading this way, and does not yield.
 
 use std::collections::VecDeque;
 use std::io;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures::future::join_all;
 use portcullis_domain::health_alarms::is_running_full;
 use portcullis_domain::id::{Digest, InspectionNo};
-use portcullis_domain::replica_placement::{COPIES, readings_of};
+use portcullis_domain::replica_placement::{COPIES, Layout, readings_of};
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
@@ -41,6 +43,11 @@ const MISSING_MAX: usize = 100_000;
 const DELETE_AGAIN: Duration = Duration::from_secs(10);
 /// Progress is written down when it is this old.
 const SAVE_AFTER: Duration = Duration::from_secs(30);
+/// A standby polls this often, and fetches this many readings at once to hide the latency of its link.
+const STANDBY_POLL: Duration = Duration::from_millis(100);
+const STANDBY_FETCHES: usize = 8;
+/// An import does not reach a standby, so it requests a batch of the lost readings again this often.
+const STANDBY_RETRY_LOST: Duration = Duration::from_secs(5);
 
 impl Readings {
     /// Copies what is missing until stopped.
@@ -68,9 +75,14 @@ impl Readings {
         let mut failed = None;
         let mut lost_checked = None;
         let mut rescan_until = 0;
+        let mut lost_retried = (Instant::now(), None);
         loop {
             let since = Instant::now();
-            let layout = self.layout();
+            let standby = replica.ledger.read(|ledger| ledger.is_standby(self.0.me));
+            let layout = match standby {
+                true => Layout::without_zones(vec![self.0.me]),
+                false => self.layout(),
+            };
             // After a start, lost readings are counted and not known by name.
             let forgotten = progress.lost > 0 && self.lost().is_empty();
             if layout != progress.layout || forgotten {
@@ -92,12 +104,23 @@ impl Readings {
                 };
             }
             let looked = self.look_on(&mut progress, &mut inventory).await;
-            let copied = self.copy_some(&mut progress).await;
+            if standby && progress.missing.is_empty() && lost_retried.0.elapsed() >= STANDBY_RETRY_LOST {
+                let page = self.lost_page(lost_retried.1).into_iter().take(BATCH);
+                progress
+                    .missing
+                    .extend(page.map(|(digest, inspection)| (inspection, digest)));
+                lost_retried = (Instant::now(), progress.missing.back().map(|(_, digest)| *digest));
+            }
+            let copied = self.copy_some(&mut progress, standby).await;
             lost_checked = self.forget_found(&mut progress, lost_checked).await;
             if progress.checked >= rescan_until && progress.missing.is_empty() {
                 progress.lost_before = 0;
             }
-            let told = progress.told();
+            let mut told = progress.told();
+            if standby {
+                // The voters count these.
+                (told.alone, told.lost) = (0, 0);
+            }
             if saved.0.elapsed() >= SAVE_AFTER && saved.1 != told {
                 self.save(&progress).await;
                 saved = (Instant::now(), told.clone());
@@ -105,6 +128,8 @@ impl Readings {
             self.0.copies.send_replace(told);
             let behind = looked && replica.ledger.checkpoint().log_size > progress.checked + ENTRIES as u64;
             let rest = match copied || behind {
+                true if standby => Duration::ZERO,
+                false if standby && progress.missing.is_empty() => STANDBY_POLL,
                 _ if busy => RETRY,
                 // Half of the time is for others.
                 true => since.elapsed().min(REST_MAX),
@@ -209,7 +234,7 @@ impl Readings {
     }
 
     /// Copies some of what is missing. False if nothing came of it.
-    async fn copy_some(&self, progress: &mut Progress) -> bool {
+    async fn copy_some(&self, progress: &mut Progress, standby: bool) -> bool {
         if progress.missing.is_empty() || !self.has_room().await {
             return false;
         }
@@ -218,29 +243,33 @@ impl Readings {
         let mut lost: Vec<(InspectionNo, Digest)> = Vec::new();
         let mut unanswered = VecDeque::new();
         while copied.len() < BATCH && copied.iter().map(|(_, content)| content.len()).sum::<usize>() < BATCH_BYTES {
-            let Some((inspection, digest)) = progress.missing.pop_front() else {
+            let count = progress.missing.len().min(if standby { STANDBY_FETCHES } else { 1 });
+            if count == 0 || unanswered.len() >= UNANSWERED_MAX {
                 break;
-            };
-            match self.is_deleted(inspection).await {
-                Ok(false) => {}
-                Ok(true) => continue,
+            }
+            let next = match self
+                .not_deleted(progress.missing.range(..count).copied().collect())
+                .await
+            {
+                Ok(next) => next,
                 Err(error) => {
-                    tracing::debug!(%inspection, %error, "cannot determine whether the inspection's readings are retained; will retry");
-                    progress.missing.push_front((inspection, digest));
+                    tracing::debug!(%error, "cannot determine which readings are retained; will retry");
                     break;
                 }
-            }
-            match self.0.fetcher.blob(digest).await {
-                Ok(content) => {
-                    copied.push((digest, content));
-                    from.push(inspection);
-                }
-                Err(NoBlob::Nowhere) => lost.push((inspection, digest)),
-                Err(NoBlob::Unanswered(detail)) => {
-                    tracing::debug!(%inspection, %digest, detail, "a reading cannot be copied now");
-                    unanswered.push_back((inspection, digest));
-                    if unanswered.len() == UNANSWERED_MAX {
-                        break;
+            };
+            progress.missing.drain(..count);
+            let fetches = Vec::from_iter(next.iter().map(|(_, digest)| self.0.fetcher.blob(*digest)));
+            for (fetched, (inspection, digest)) in join_all(fetches).await.into_iter().zip(next) {
+                match fetched {
+                    Ok(content) => {
+                        copied.push((digest, content));
+                        from.push(inspection);
+                    }
+                    Err(NoBlob::Nowhere) if self.lost().contains_key(&digest) => {}
+                    Err(NoBlob::Nowhere) => lost.push((inspection, digest)),
+                    Err(NoBlob::Unanswered(detail)) => {
+                        tracing::debug!(%inspection, %digest, detail, "a reading cannot be copied now");
+                        unanswered.push_back((inspection, digest));
                     }
                 }
             }

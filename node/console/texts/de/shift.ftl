@@ -86,6 +86,7 @@ event-agency_hold_applied = Durch eine Behördensperre angehalten
 event-agency_hold_removed = Behördensperre gilt nicht mehr
 event-related_find = Nach einem Fund im selben Konnossement angehalten
 event-node_enrolled = Knoten aufgenommen
+event-standby_enrolled = Standby-Knoten aufgenommen
 event-node_drained = Knoten gibt seine Aufgaben ab
 event-node_undrained = Knoten ist wieder im Dienst
 event-node_removed = Knoten entfernt

@@ -127,6 +127,7 @@ impl Heartbeats {
             readings_lost: inner.consensus.copies().lost,
             archive_fails: inner.archive.as_ref().is_some_and(Archive::is_failing),
             failing_tasks: inner.tasks.failing(),
+            lag: self.own_lag(),
         }
     }
 }

@@ -29,6 +29,8 @@ pub async fn enrol(
         incarnation: consensus.incarnation(),
         address,
         node: Some(node),
+        // A change of address leaves the role as it is.
+        standby: false,
     };
     let mut said = String::new();
     let mut looks = tokio::time::interval(LOOK);

@@ -7,9 +7,11 @@ use portcullis_config::PeerAddress;
 use portcullis_consensus::Connector;
 use portcullis_domain::id::{ClusterId, Incarnation, NodeId};
 use portcullis_domain::outcome::RefusalReason;
-use portcullis_domain::version::Version;
+use portcullis_domain::version::{Rule, Version};
 use portcullis_proto::internal::v1 as pb;
 use portcullis_proto::internal::v1::membership_service_client::MembershipServiceClient;
+use portcullis_proto::v1::GetNodeStatusRequest;
+use portcullis_proto::v1::cluster_service_client::ClusterServiceClient;
 use portcullis_wire::status::WriteAnswer;
 use tonic::{Code, Request, Status};
 
@@ -31,6 +33,8 @@ pub struct Applicant {
     pub address: String,
     /// The id that it has or would like.
     pub node: Option<NodeId>,
+    /// It joins as a standby.
+    pub standby: bool,
 }
 
 /// What the cluster answered.
@@ -73,12 +77,16 @@ pub async fn join(applicant: &Applicant, at: &[PeerAddress], connector: &Connect
 /// # Errors
 /// What it answered instead.
 pub async fn ask(applicant: &Applicant, address: &str, connector: &Connector) -> Result<Taken, Status> {
+    if applicant.standby {
+        check_supports_standbys(address, connector).await?;
+    }
     let mut request = Request::new(pb::JoinRequest {
         cluster_id: applicant.cluster.map(|id| id.0.to_vec().into()).unwrap_or_default(),
         incarnation: applicant.incarnation.0.to_vec().into(),
         address: applicant.address.clone(),
         node: applicant.node.map(|node| node.0),
         version: Version::NEWEST.number(),
+        standby: applicant.standby,
     });
     request.set_timeout(ANSWER);
     let mut client = MembershipServiceClient::new(connector(address, None));
@@ -99,6 +107,23 @@ pub async fn ask(applicant: &Applicant, address: &str, connector: &Connector) ->
         node,
         neighbours: Neighbours::told(node, members, voters),
     })
+}
+
+/// An older binary would ignore the flag and make the applicant a voter.
+async fn check_supports_standbys(address: &str, connector: &Connector) -> Result<(), Status> {
+    let mut client = ClusterServiceClient::new(connector(address, None));
+    let status = tokio::time::timeout(ANSWER, client.get_node_status(GetNodeStatusRequest {})).await;
+    let status = status
+        .map_err(|_| Status::unavailable("the request timed out"))??
+        .into_inner();
+    let needed = Rule::StandbysNeverVote.since().number();
+    match status.node.map_or(0, |node| node.version) {
+        0 => Err(Status::unavailable("it is still starting")),
+        version if version < needed => Err(Status::failed_precondition(format!(
+            "a standby needs cluster version {needed}; upgrade every node, then run `portcullis cluster upgrade finish`"
+        ))),
+        _ => Ok(()),
+    }
 }
 
 /// Whether a retry would get the same response. A cluster that was just bootstrapped or restored refuses every write for a moment.

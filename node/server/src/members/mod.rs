@@ -8,6 +8,7 @@ mod joining;
 mod lanes;
 mod reconciler;
 pub(crate) mod removal;
+mod standby;
 mod zone;
 
 pub use bootstrap::found;
@@ -17,4 +18,5 @@ pub use joining::{Applicant, Taken, ask, join};
 pub use lanes::take_over_lanes;
 pub use reconciler::bring_in_line;
 pub(crate) use reconciler::reconcile;
+pub(crate) use standby::measure_lag;
 pub use zone::report_zone;

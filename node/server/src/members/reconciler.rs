@@ -184,12 +184,16 @@ fn plan(
         if enrolment.incarnation.is_none() {
             continue;
         }
+        let standby = ledger.is_standby(node);
         match known {
             // Dialling a node that never started would be pointless.
             None if is_up(node) => return Some(Step::Learn(node, enrolment.address.clone())),
             Some(member) if member.address != enrolment.address => {
                 return Some(Step::Readdress(node, enrolment.address.clone()));
             }
+            Some(_) if standby && votes && node == me => return Some(Step::HandOver),
+            Some(_) if standby && votes => return Some(Step::Demote(node)),
+            Some(_) if standby => {}
             Some(_) if !votes && is_up(node) && is_caught_up(node) => return Some(Step::Promote(node)),
             _ => {}
         }
@@ -342,6 +346,28 @@ mod tests {
         case.ask(ExternalBody::RemoveNode { node: NodeId(3) });
         assert_eq!(planned(&case), Some(Step::Demote(NodeId(3))));
         assert_eq!(case.next(), Some(Step::Demote(NodeId(2))));
+    }
+
+    #[test]
+    fn a_standby_never_gets_a_vote_and_a_demoted_voter_loses_its_own() {
+        let mut case = Case::new();
+        for version in 2..=5 {
+            case.apply(CommandBody::Cluster(ClusterCommand::ActivateVersion { version }));
+        }
+        let standby = |node: u8| ExternalBody::AddStandby {
+            wanted: None,
+            above: NodeId(3),
+            incarnation: Incarnation([node; 16]),
+            address: address(node.into()),
+        };
+        case.ask(standby(4));
+        assert_eq!(case.next(), Some(Step::Learn(NodeId(4), address(4))));
+        case.members.learners.insert(4, Member::new(address(4)));
+        assert_eq!(case.next(), None);
+        case.ask(standby(3));
+        assert_eq!(case.next(), Some(Step::Demote(NodeId(3))));
+        case.ask(standby(1));
+        assert_eq!(case.next(), Some(Step::HandOver));
     }
 
     #[test]

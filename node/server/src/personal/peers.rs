@@ -118,7 +118,7 @@ impl Peers {
         }
     }
 
-    /// The other members, learners included; those that are up come first.
+    /// The other members, learners included; those that are up come first, and standbys last among them.
     fn all(&self) -> Vec<Peer> {
         let mut members = self.consensus.members();
         members.remove(&self.consensus.node());
@@ -134,8 +134,12 @@ impl Peers {
             });
         }
         let mut all: Vec<Peer> = known.values().cloned().collect();
-        all.sort_by_cached_key(|peer| !self.heartbeats.is_up(peer.node));
+        all.sort_by_cached_key(|peer| (!self.heartbeats.is_up(peer.node), self.is_standby(peer.node)));
         all
+    }
+
+    pub(super) fn is_standby(&self, node: NodeId) -> bool {
+        self.consensus.peek(|ledger| ledger.is_standby(node))
     }
 
     pub(super) fn is_up(&self, node: NodeId) -> bool {
@@ -151,8 +155,8 @@ impl Peers {
         let (done, mut results) = mpsc::channel(peers.len().max(1));
         let mut pending = Vec::new();
         for peer in peers {
-            // Writes do not queue up for a node that is down: it fetches what it lacks when it returns.
-            if peer.writes.available_permits() > 0 || self.is_up(peer.node) {
+            // Writes do not queue up for a standby or a node that is down: it fetches what it lacks later.
+            if peer.writes.available_permits() > 0 || (self.is_up(peer.node) && !self.is_standby(peer.node)) {
                 pending.push(peer.node);
                 let (done, cluster, records) = (done.clone(), self.cluster, records.to_vec());
                 tokio::spawn(async move {

@@ -131,7 +131,9 @@ impl PersonalData {
     pub(crate) async fn moved_from(&self, leaving: NodeId, log_size: u64, within: Duration) -> Result<(), String> {
         let replicas = Box::pin(self.replica_status(log_size, within)).await;
         let responded = |node| replicas.members.iter().any(|one| one.0 == node && one.1.is_some());
-        replicas.check(|node| node != leaving && (responded(node) || self.0.peers.is_up(node)))
+        replicas.check(|node| {
+            node != leaving && !self.0.peers.is_standby(node) && (responded(node) || self.0.peers.is_up(node))
+        })
     }
 
     /// Refuses to remove a node that may have the only copy of a record, whether it is up or down.
@@ -166,7 +168,8 @@ impl PersonalData {
         // This runs while the store is locked, when it reports to nobody. So two nodes cannot each rely on the other.
         let others_are_complete = async {
             let (log_size, within) = (*consensus.changes().borrow(), within.min(COUNT_TIMEOUT));
-            let members = self.0.peers.holdings(log_size, within * 2 / 3, within).await;
+            let mut members = self.0.peers.holdings(log_size, within * 2 / 3, within).await;
+            members.retain(|(node, _)| !self.0.peers.is_standby(*node));
             if members.len() < WIPE_OTHERS_MIN {
                 return Err(format!(
                     "deleting a personal data store needs {WIPE_OTHERS_MIN} other nodes"

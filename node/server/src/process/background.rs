@@ -176,4 +176,11 @@ fn start_maintenance(startup: &Startup, peers: &Peers, personal: &PersonalData) 
         [zone, consensus],
         members::report_zone(node, zone, consensus, stop)
     );
+    supervise!(
+        tasks,
+        "standby-lag",
+        stop,
+        [consensus, heartbeats, personal],
+        members::measure_lag(consensus, heartbeats, personal, stop)
+    );
 }

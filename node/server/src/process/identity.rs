@@ -61,6 +61,7 @@ pub(super) async fn settle_identity(config: &mut NodeConfig, platform: &Platform
 pub(super) fn applicant(config: &NodeConfig, incarnation: Incarnation) -> Applicant {
     Applicant {
         cluster: config.cluster.id,
+        standby: config.cluster.standby,
         incarnation,
         address: match config.address_of(config.node.id) {
             Some(address) => address.to_string(),

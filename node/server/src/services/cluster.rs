@@ -10,7 +10,7 @@ use portcullis_domain::inspection::Stage;
 use portcullis_domain::placement::{ActorKey, NodeRecord};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::cluster_service_server::ClusterService;
-use portcullis_wire::cluster::encode_placement;
+use portcullis_wire::cluster::{encode_placement, encode_standby_lag};
 use portcullis_wire::upgrade::encode_upgrade;
 use portcullis_wire::vocabulary::encode_stage;
 use portcullis_wire::write::encode_applied;
@@ -178,6 +178,13 @@ impl ClusterService for Gateway {
         }))
     }
 
+    async fn demote_node(
+        &self,
+        request: Request<pb::DemoteNodeRequest>,
+    ) -> Result<Response<pb::DemoteNodeResponse>, Status> {
+        self.members.demote(request).await
+    }
+
     async fn remove_node(
         &self,
         request: Request<pb::RemoveNodeRequest>,
@@ -280,6 +287,10 @@ impl LocalNode {
             node.leaving = enrolment.removed;
         }
         node.voter = status.voters.contains_key(&id.0);
+        node.standby = view
+            .ledger
+            .is_standby(id)
+            .then(|| encode_standby_lag(core.heartbeats.standby_lag(id)));
         view.ledger.zone(id).clone_into(&mut node.zone);
         // Without a quorum the ledger cannot take down who is gone.
         let has_quorum = *core.heartbeats.quorum().borrow();

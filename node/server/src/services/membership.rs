@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use portcullis_consensus::{ChangeError, Member};
-use portcullis_domain::command::{ExternalBody, ExternalCommand};
+use portcullis_domain::command::{CommandBody, ExternalBody, ExternalCommand};
 use portcullis_domain::id::{ClusterId, Incarnation, NodeId, Principal, RequestId, SourceId};
 use portcullis_domain::outcome::{Answer, Applied, Refusal, RefusalReason};
 use portcullis_domain::version::{self, Version};
@@ -73,15 +73,27 @@ impl MembershipService for Gateway {
         {
             return Err(status::refused(&portcullis_domain::roster::taken(wanted)));
         }
+        let (above, address) = (
+            NodeId(members.all().map(|(node, _)| node).max().unwrap_or(0)),
+            join.address,
+        );
         let command = ExternalCommand {
             source: label(SourceId::new("join"))?,
             request: label(RequestId::new(format!("{:032x}", rand::random::<u128>())))?,
             principal: label(Principal::new(format!("folder-{incarnation}")))?,
-            body: ExternalBody::AddNode {
-                wanted,
-                above: NodeId(members.all().map(|(node, _)| node).max().unwrap_or(0)),
-                incarnation,
-                address: join.address,
+            body: match join.standby {
+                true => ExternalBody::AddStandby {
+                    wanted,
+                    above,
+                    incarnation,
+                    address,
+                },
+                false => ExternalBody::AddNode {
+                    wanted,
+                    above,
+                    incarnation,
+                    address,
+                },
             },
         };
         let applied = self.core.write(command, &asked).await?;
@@ -359,6 +371,45 @@ impl Members {
         Ok(Response::new(pb::RemoveNodeResponse {
             applied: Some(portcullis_wire::write::encode_applied(&applied)),
             left: matches!(left, Ok(Ok(_))),
+        }))
+    }
+
+    /// Makes a voter a standby. It stays a member, so the others can still fetch what only it has.
+    pub(super) async fn demote(
+        &self,
+        request: Request<pb::DemoteNodeRequest>,
+    ) -> Result<Response<pb::DemoteNodeResponse>, Status> {
+        let (core, asked) = (&self.core, Asked::of(&self.core, &request));
+        let deadline = Instant::now() + asked.within;
+        let mut message = request.into_inner();
+        let context = asked.context(&mut message.context)?;
+        let node = NodeId(positive("node", message.node).map_err(|invalid| status::invalid(&invalid))?);
+        let view = core.view(pb::Consistency::Quorum.into(), &asked).await?.view;
+        let member = view.ledger.enrolment(node).filter(|known| !known.removed);
+        let Some((incarnation, address)) = member.and_then(|known| Some((known.incarnation?, known.address.clone())))
+        else {
+            let detail = format!("there is no {node}; see `cluster status`");
+            return Err(super::absent(RefusalReason::UnknownNode, "node", detail));
+        };
+        let body = ExternalBody::AddStandby {
+            wanted: Some(node),
+            above: node,
+            incarnation,
+            address,
+        };
+        let command = context.clone().command(body);
+        let admitted = view.ledger.admits(&CommandBody::External(command.clone()));
+        admitted.map_err(|refusal| status::refused(&refusal))?;
+        if !view.ledger.is_standby(node) {
+            self.quorum_without(node)?;
+            self.log_without(node, deadline).await?;
+            let within = deadline.saturating_duration_since(Instant::now()) / 2;
+            core.personal.check_removal(node, within).await?;
+            self.empty(node, &context, &asked, deadline).await?;
+        }
+        let applied = core.write(command, &asked).await?;
+        Ok(Response::new(pb::DemoteNodeResponse {
+            applied: Some(portcullis_wire::write::encode_applied(&applied)),
         }))
     }
 

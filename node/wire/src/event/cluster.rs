@@ -59,6 +59,15 @@ pub(super) fn encode_details(event: &Event, audience: Audience) -> Option<Detail
             incarnation: incarnation.0.to_vec().into(),
             address: address.clone(),
         }),
+        Event::StandbyEnrolled {
+            node,
+            incarnation,
+            address,
+        } => Details::StandbyEnrolled(of::StandbyEnrolled {
+            node: node.0,
+            incarnation: incarnation.0.to_vec().into(),
+            address: address.clone(),
+        }),
         Event::NodeDrained { node } => Details::NodeDrained(of::NodeDrained { node: node.0 }),
         Event::NodeUndrained { node } => Details::NodeUndrained(of::NodeUndrained { node: node.0 }),
         Event::NodeRemoved { node } => Details::NodeRemoved(of::NodeRemoved { node: node.0 }),

@@ -91,6 +91,17 @@ impl Ledger {
                 enrolment.incarnation = Some(incarnation);
                 enrolment.address = address;
             }
+            Event::StandbyEnrolled {
+                node,
+                incarnation,
+                address,
+            } => {
+                let enrolment = self.roster.entry(node).or_default();
+                (enrolment.incarnation, enrolment.address) = (Some(incarnation), address);
+                // A drained node would raise no alarm when it goes down.
+                enrolment.drained = false;
+                self.standbys.insert(node, entry);
+            }
             Event::NodeDrained { node } => self.roster.entry(node).or_default().drained = true,
             Event::NodeUndrained { node } => self.roster.entry(node).or_default().drained = false,
             Event::NodeRemoved { node } => {
@@ -114,6 +125,7 @@ impl Ledger {
                 // The data directories of the former cluster are not part of this one. Their node ids stay in `nodes`.
                 self.roster.clear();
                 self.zones.clear();
+                self.standbys.clear();
                 self.alarms.forget_nodes();
                 self.restore_webhooks(spot, former);
                 self.scans.note_restore();

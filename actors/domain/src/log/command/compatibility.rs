@@ -144,6 +144,10 @@ impl CommandBody {
                     ),
                 ..
             })
+            | Self::External(ExternalCommand {
+                body: E::AddStandby { .. },
+                ..
+            })
             | Self::Cluster(C::NoteBill { .. }) => Version::V5,
             Self::External(ExternalCommand {
                 body: E::Visit(_) | E::Document(DocumentCommand::GateOut { .. } | DocumentCommand::Restow(_)),

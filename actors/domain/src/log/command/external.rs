@@ -198,6 +198,17 @@ pub enum ExternalBody {
         /// Where its node is reached, `host:port`.
         address: String,
     },
+    /// Like `AddNode`, for a standby. If the data directory belongs to a member, that member becomes a standby.
+    AddStandby {
+        /// The requested id; without one the ledger takes a fresh one.
+        wanted: Option<NodeId>,
+        /// A fresh id is above this one.
+        above: NodeId,
+        /// The data directory.
+        incarnation: Incarnation,
+        /// Its address, `host:port`.
+        address: String,
+    },
     /// A node is to give its actors away and get no others.
     DrainNode {
         /// Which.
@@ -369,6 +380,7 @@ canonical!(enum ExternalBody {
     38 => BindAccount { name, account, reason }, 39 => AuthorizeRemoval { inspection, reason }, 40 => SetCopies { copies, reason },
     47 => Webhook { name, command },
     49 => RetireLogKey { lost, reason },
+    58 => AddStandby { wanted, above, incarnation, address },
     41 => Targeting(command), 42 => Rollout(command), 45 => Document(command), 50 => Visit(command),
     51 => Scan(command)
 });

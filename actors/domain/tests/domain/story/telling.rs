@@ -266,7 +266,9 @@ impl Story {
             }
             Event::SessionUsed { .. } => String::new(),
             Event::ReadingsDeleted { fate, inspections, .. } => format!(": {fate}, {}", inspections.len()),
-            Event::NodeEnrolled { node, address, .. } => format!(": {node} at {address}"),
+            Event::NodeEnrolled { node, address, .. } | Event::StandbyEnrolled { node, address, .. } => {
+                format!(": {node} at {address}")
+            }
             Event::NodeDrained { node } | Event::NodeUndrained { node } | Event::NodeRemoved { node } => {
                 format!(": {node}")
             }

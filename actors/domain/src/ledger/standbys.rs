@@ -1,0 +1,106 @@
+//! Standbys: members that receive all data, and never vote, run actors or count as a replica.
+
+use super::{Decision, Ledger};
+use crate::base::id::{Incarnation, NodeId};
+use crate::cluster::roster::Enrolment;
+use crate::log::event::Event;
+use crate::log::outcome::{Answer, Refusal, RefusalReason};
+
+impl Ledger {
+    /// Whether a node is a standby.
+    pub fn is_standby(&self, node: NodeId) -> bool {
+        self.standbys.contains_key(&node)
+    }
+
+    /// The members that vote or will vote.
+    pub(crate) fn main_members(&self) -> impl Iterator<Item = (NodeId, &Enrolment)> {
+        self.roster()
+            .filter(|(node, enrolment)| !enrolment.removed && !self.is_standby(*node))
+    }
+
+    pub(super) fn enrol_standby(
+        &self,
+        node: NodeId,
+        incarnation: Incarnation,
+        address: String,
+    ) -> Result<Decision, Refusal> {
+        if self.is_standby(node) {
+            return self.enrol(node, incarnation, &address);
+        }
+        if self.main_members().map(|(member, _)| member).eq([node]) {
+            let why = format!("{node} is the only voter; add other nodes before it becomes a standby");
+            return Err(Refusal::new(RefusalReason::QuorumAtRisk, "node", why));
+        }
+        Decision::answered(
+            Event::StandbyEnrolled {
+                node,
+                incarnation,
+                address,
+            },
+            Answer::Node { node },
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::base::codec::{from_bytes, to_bytes};
+    use crate::base::id::{Principal, RequestId, SourceId};
+    use crate::ledger::testing::{apply, founded};
+    use crate::log::command::{CommandBody, ExternalBody, ExternalCommand};
+
+    fn add(ledger: &mut Ledger, node: u8, standby: bool) -> Option<RefusalReason> {
+        let (wanted, above, incarnation) = (Some(NodeId(node.into())), NodeId::NONE, Incarnation([node; 16]));
+        let address = format!("127.0.0.{node}:{}", ledger.number().0);
+        let command = ExternalCommand {
+            source: SourceId::new("join").unwrap(),
+            request: RequestId::new(ledger.number().0.to_string()).unwrap(),
+            principal: Principal::new("ana").unwrap(),
+            body: match standby {
+                true => ExternalBody::AddStandby {
+                    wanted,
+                    above,
+                    incarnation,
+                    address,
+                },
+                false => ExternalBody::AddNode {
+                    wanted,
+                    above,
+                    incarnation,
+                    address,
+                },
+            },
+        };
+        apply(ledger, CommandBody::External(command))
+            .refusal()
+            .map(|refusal| refusal.reason)
+    }
+
+    #[test]
+    fn a_standby_stays_one_when_it_moves_and_in_a_snapshot_but_not_in_a_new_cluster() {
+        let mut ledger = founded();
+        for (node, standby) in [(1, false), (2, true), (2, false)] {
+            assert_eq!(add(&mut ledger, node, standby), None);
+        }
+        let read: Ledger = from_bytes(&to_bytes(&ledger)).unwrap();
+        assert!(read.is_standby(NodeId(2)) && read.carries_nothing(NodeId(2)));
+        assert!(!read.is_standby(NodeId(1)) && !read.detached().is_standby(NodeId(2)));
+    }
+
+    #[test]
+    fn the_last_voter_cannot_become_a_standby() {
+        let mut ledger = founded();
+        for (node, standby) in [(1, false), (2, false), (2, true)] {
+            assert_eq!(add(&mut ledger, node, standby), None);
+        }
+        assert_eq!(add(&mut ledger, 1, true), Some(RefusalReason::QuorumAtRisk));
+    }
+
+    #[test]
+    fn a_standby_needs_cluster_version_5() {
+        let mut ledger = founded();
+        ledger.version = 4;
+        assert_eq!(add(&mut ledger, 2, true), Some(RefusalReason::VersionNotActive));
+    }
+}

@@ -1,0 +1,66 @@
+//! A standby measures its replication lag: it notes the leader's log size, and waits until it has all data up to there.
+
+use std::time::Duration;
+
+use futures::future::join_all;
+use portcullis_consensus::Consensus;
+use portcullis_domain::id::NodeId;
+use tokio::time::sleep;
+use tokio_util::sync::CancellationToken;
+
+use crate::heartbeat::Heartbeats;
+use crate::heartbeat::standby::Data;
+use crate::personal::PersonalData;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// How often a voter checks whether it was demoted.
+const ROLE_INTERVAL: Duration = Duration::from_secs(1);
+/// How long a count of personal records waits for those in flight.
+const COUNT_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Measures the lag once this node is a standby, until `stop`.
+pub(crate) async fn measure_lag(
+    consensus: Consensus,
+    heartbeats: Heartbeats,
+    personal: PersonalData,
+    stop: CancellationToken,
+) {
+    let work = async {
+        while !consensus.peek(|ledger| ledger.is_standby(NodeId(consensus.node()))) {
+            sleep(ROLE_INTERVAL).await;
+        }
+        let kinds = [Data::Log, Data::Personal, Data::Readings];
+        join_all(kinds.map(|data| measure(data, &consensus, &heartbeats, &personal))).await;
+    };
+    stop.run_until_cancelled(work).await;
+}
+
+async fn measure(data: Data, consensus: &Consensus, heartbeats: &Heartbeats, personal: &PersonalData) {
+    let mut target = None;
+    loop {
+        target = target.or_else(|| heartbeats.leader_log_size());
+        if let Some((size, at)) = target
+            && is_complete(data, size, consensus, personal).await
+        {
+            heartbeats.note_replicated(data, at);
+            target = None;
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// Whether this node has all `data` of the first `size` log entries, except what no node has.
+async fn is_complete(data: Data, size: u64, consensus: &Consensus, personal: &PersonalData) -> bool {
+    match data {
+        Data::Log => consensus.peek(|ledger| ledger.log().size()) >= size && consensus.holding().is_whole(),
+        Data::Personal => {
+            let report = personal.replica_report(size, COUNT_TIMEOUT).await;
+            report.is_ok_and(|report| report.checked >= size && report.missing == report.lost)
+        }
+        Data::Readings => {
+            let copies = consensus.copies();
+            // Until it has learnt of its role, it counts only a voter's share.
+            copies.keepers == [NodeId(consensus.node())] && copies.checked >= size && copies.missing == 0
+        }
+    }
+}
