@@ -9,12 +9,12 @@ use portcullis_domain::id::{Digest, InspectionNo};
 use rusqlite::params;
 
 use crate::error::Error;
+use crate::key;
 use crate::mentions::parts;
 use crate::name::normalize;
 use crate::record::{Kind, Record};
 use crate::statements::Statements;
 use crate::store::{Store, int, read};
-use crate::traders;
 
 impl Record {
     /// The record of the names in a document; none if there are none. Its salt derives from the document, so a retry gives the
@@ -37,7 +37,7 @@ impl Record {
 /// The originals that have this name, and their records of names.
 pub(crate) fn naming(sql: &mut Statements<'_>, name: &str) -> Result<Vec<Digest>, Error> {
     let name = normalize(name).into_bytes();
-    let pseudonym = traders::pseudonym(&traders::key(sql)?, &name);
+    let pseudonym = key::pseudonym(&key::read(sql)?, &name);
     let query =
         "SELECT id FROM mention CROSS JOIN record ON record.no = mention.record WHERE pseudonym = ? AND referenced";
     let mut found = Vec::new();

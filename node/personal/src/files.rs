@@ -46,6 +46,19 @@ pub(crate) fn connect(directory: &Path) -> Result<Connection, Error> {
     Ok(db)
 }
 
+/// Keeps checkpoints away from an existing store until the result is dropped. They would wait for a reader, and stall writes.
+pub(crate) fn lock_for_reading(directory: &Path) -> Result<File, Error> {
+    if let Some(name) = [DATABASE, WAL]
+        .iter()
+        .find(|name| matches!(directory.join(name).try_exists(), Ok(false)))
+    {
+        return Err(Error::Damaged(format!("{name} is missing")));
+    }
+    let lock = File::open(directory)?;
+    lock.lock_shared()?;
+    Ok(lock)
+}
+
 pub(crate) fn wal_bytes(directory: &Path) -> u64 {
     std::fs::metadata(directory.join(WAL)).map_or(0, |wal| wal.len())
 }

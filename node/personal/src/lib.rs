@@ -9,6 +9,7 @@ mod cells;
 mod documents;
 mod error;
 mod files;
+mod key;
 mod mentions;
 mod name;
 mod queries;

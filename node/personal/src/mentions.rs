@@ -6,9 +6,9 @@ use portcullis_domain::id::Digest;
 use rusqlite::params;
 
 use crate::error::Error;
+use crate::key;
 use crate::record::{Kind, Record};
 use crate::statements::Statements;
-use crate::traders;
 
 pub(crate) const SCHEMA: &str = "
     CREATE TABLE IF NOT EXISTS mention (pseudonym INTEGER, record INTEGER, PRIMARY KEY (pseudonym, record)) WITHOUT ROWID;
@@ -24,11 +24,23 @@ pub(crate) fn parts(record: &Record) -> Option<(Digest, impl Iterator<Item = &[u
 /// Indexes a record that has just been stored, if it holds the names of a document.
 pub(crate) fn index(sql: &mut Statements<'_>, record: &Record) -> Result<(), Error> {
     let Some((_, names)) = parts(record) else { return Ok(()) };
-    let key = traders::key(sql)?;
-    let pseudonyms: BTreeSet<u16> = names.map(|name| traders::pseudonym(&key, name)).collect();
+    let key = key::read(sql)?;
+    let pseudonyms: BTreeSet<u16> = names.map(|name| key::pseudonym(&key, name)).collect();
     let insert = "INSERT OR IGNORE INTO mention SELECT ?, no FROM record WHERE id = ?";
     let id = record.id().0;
     pseudonyms
         .into_iter()
         .try_for_each(|pseudonym| sql.run(insert, params![pseudonym, &id[..]]))
+}
+
+/// Whether every name of a stored record, if it holds those of a document, leads to it.
+pub(crate) fn is_indexed(sql: &mut Statements<'_>, no: i64, record: &Record) -> Result<bool, Error> {
+    let indexed = sql.all("SELECT pseudonym FROM mention WHERE record = ?", [no], |row| {
+        row.get::<_, u16>(0)
+    })?;
+    let Some((_, mut names)) = parts(record) else {
+        return Ok(indexed.is_empty());
+    };
+    let (key, indexed) = (key::read(sql)?, BTreeSet::from_iter(indexed));
+    Ok(names.all(|name| indexed.contains(&key::pseudonym(&key, name))))
 }

@@ -1,6 +1,7 @@
 //! The database: storing, reading and deleting records.
 
 mod copies;
+mod integrity;
 mod links;
 
 use std::path::{Path, PathBuf};
@@ -14,7 +15,7 @@ use crate::cells::{self, Cell};
 use crate::error::Error;
 use crate::record::{Lookup, Record};
 use crate::statements::Statements;
-use crate::{files, mentions, traders};
+use crate::{files, key, mentions, traders};
 
 const FORMAT: i32 = 1;
 /// A larger WAL is moved into the database file.
@@ -74,7 +75,12 @@ impl Store {
         completed.execute_batch(mentions::SCHEMA)?;
         completed.execute_batch(links::COUNT_APPEARANCES)?;
         completed.commit()?;
-        Ok(Self { db, directory })
+        let checksum = db.execute_batch(key::SCHEMA).map_err(Error::from);
+        match checksum.and_then(|()| key::add_checksum(&mut Statements::new(&db))) {
+            // A damaged store opens, so that its records can be salvaged. Every use of its key fails.
+            Ok(()) | Err(Error::Damaged(_)) => Ok(Self { db, directory }),
+            Err(error) => Err(error),
+        }
     }
 
     pub(crate) fn statements(&self) -> Statements<'_> {
@@ -108,7 +114,7 @@ impl Store {
     /// Stores records durably, with one sync. Those that are stored or erased already are skipped.
     pub fn put<'a>(&mut self, records: impl IntoIterator<Item = &'a Record>) -> Result<(), Error> {
         self.write(true, |sql| {
-            let (mut cells, mut traders) = (cells::Writer::default(), traders::Writer::new(sql)?);
+            let (mut cells, mut traders) = (cells::Writer::default(), traders::Writer::new(sql));
             for record in records {
                 let id = record.id().0;
                 let known = "SELECT cell IS NOT NULL OR erased FROM record WHERE id = ?";

@@ -5,11 +5,11 @@
 
 use std::collections::BTreeMap;
 
-use portcullis_domain::id::Digest;
 use rusqlite::params;
 
 use crate::cells::{self, Cell, SMALL_MAX};
 use crate::error::Error;
+use crate::key::{self, pseudonym};
 use crate::name::normalize;
 use crate::statements::Statements;
 
@@ -19,16 +19,6 @@ pub(crate) const SCHEMA: &str = "
         visits INTEGER NOT NULL DEFAULT 0, examinations INTEGER NOT NULL DEFAULT 0, finds INTEGER NOT NULL DEFAULT 0
     );
     CREATE INDEX trader_by_pseudonym ON trader (pseudonym);";
-
-pub(crate) fn key(sql: &mut Statements<'_>) -> Result<Vec<u8>, Error> {
-    let key: Option<Vec<u8>> = sql.first("SELECT key FROM state", [], |row| row.get(0))?;
-    key.ok_or_else(|| Error::Damaged("it has no key".to_owned()))
-}
-
-pub(crate) fn pseudonym(key: &[u8], normalised: &[u8]) -> u16 {
-    let Digest([high, low, ..]) = Digest::of(&[key, normalised].concat());
-    u16::from_be_bytes([high, low])
-}
 
 /// The normalised name, cut to fit a small cell, its pseudonym, and its trader if there is one.
 fn identify(sql: &mut Statements<'_>, key: &[u8], name: &str) -> Result<(Vec<u8>, u16, Option<i64>), Error> {
@@ -44,21 +34,22 @@ fn identify(sql: &mut Statements<'_>, key: &[u8], name: &str) -> Result<(Vec<u8>
 }
 
 pub(crate) fn find(sql: &mut Statements<'_>, name: &str) -> Result<Option<i64>, Error> {
-    let key = key(sql)?;
+    let key = key::read(sql)?;
     identify(sql, &key, name).map(|(_, _, trader)| trader)
 }
 
 /// Finds and adds traders within one transaction that erases none.
 pub(crate) struct Writer {
-    key: Vec<u8>,
+    /// Records without a name can be stored even if it is damaged.
+    key: Result<Vec<u8>, Error>,
     /// By name as it was given. A manifest repeats its large traders.
     seen: BTreeMap<String, i64>,
 }
 
 impl Writer {
-    pub(crate) fn new(sql: &mut Statements<'_>) -> Result<Self, Error> {
-        let (key, seen) = (key(sql)?, BTreeMap::new());
-        Ok(Self { key, seen })
+    pub(crate) fn new(sql: &mut Statements<'_>) -> Self {
+        let (key, seen) = (key::read(sql), BTreeMap::new());
+        Self { key, seen }
     }
 
     pub(crate) fn find_or_add(
@@ -70,7 +61,7 @@ impl Writer {
         if let Some(trader) = self.seen.get(&name) {
             return Ok(*trader);
         }
-        let trader = match identify(sql, &self.key, &name)? {
+        let trader = match identify(sql, self.key.as_ref().map_err(Error::clone)?, &name)? {
             (_, _, Some(known)) => known,
             (normalised, pseudonym, None) => {
                 let cell = cells.write(sql, &normalised)?;

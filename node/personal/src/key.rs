@@ -1,0 +1,48 @@
+//! The key of the pseudonyms, and its checksum. With a damaged key, lookups by name would silently find nothing.
+//!
+//! The checksum has a table of its own, which releases up to 0.4.0 ignore. All other keys are records, and have commitments.
+
+use portcullis_domain::id::Digest;
+
+use crate::error::Error;
+use crate::statements::Statements;
+
+pub(crate) const SCHEMA: &str = "CREATE TABLE IF NOT EXISTS key_checksum (sha256 BLOB NOT NULL);";
+
+/// The key, if it matches its checksum.
+pub(crate) fn read(sql: &mut Statements<'_>) -> Result<Vec<u8>, Error> {
+    let stored: Option<(Vec<u8>, Vec<u8>)> =
+        sql.first("SELECT key, sha256 FROM state, key_checksum", [], |row| row.try_into())?;
+    match stored {
+        Some((key, checksum)) if checksum == Digest::of(&key).0 => Ok(key),
+        Some(_) => Err(Error::Damaged(
+            "the pseudonym key does not match its checksum".to_owned(),
+        )),
+        None => Err(Error::Damaged(
+            "the pseudonym key does not match the stored names".to_owned(),
+        )),
+    }
+}
+
+pub(crate) fn pseudonym(key: &[u8], normalised: &[u8]) -> u16 {
+    let Digest([high, low, ..]) = Digest::of(&[key, normalised].concat());
+    u16::from_be_bytes([high, low])
+}
+
+/// Gives a new or an older store its checksum, unless the oldest names show that the key has changed since they were stored.
+pub(crate) fn add_checksum(sql: &mut Statements<'_>) -> Result<(), Error> {
+    let unchecked = "SELECT key FROM state WHERE NOT EXISTS (SELECT 1 FROM key_checksum)";
+    let Some(key) = sql.first(unchecked, [], |row| row.get::<_, Vec<u8>>(0))? else {
+        return Ok(());
+    };
+    let oldest: Vec<(u16, Vec<u8>)> = sql.all(
+        "SELECT pseudonym, substr(data, 1, size) FROM trader CROSS JOIN cell ON cell.no = trader.cell
+         WHERE size > 0 ORDER BY trader.no LIMIT 64",
+        [],
+        |row| row.try_into(),
+    )?;
+    if oldest.iter().all(|(stored, name)| *stored == pseudonym(&key, name)) {
+        sql.run("INSERT INTO key_checksum VALUES (?)", [&Digest::of(&key).0[..]])?;
+    }
+    Ok(())
+}

@@ -1,0 +1,309 @@
+//! Finds damage, and reads what is left of a damaged store. Nothing here changes the store that it reads.
+
+use std::path::Path;
+
+use portcullis_domain::id::{Digest, Timestamp};
+use rusqlite::Row;
+
+use super::{Change, Store, read};
+use crate::cells::{self, Cell, SMALL_MAX};
+use crate::error::Error;
+use crate::record::{Lookup, Record};
+use crate::statements::Statements;
+use crate::{files, key, mentions, traders};
+
+/// A salvage ends after this many unreadable positions in a row, which is more than an inner page leads to.
+const GAP_MAX: u32 = 1 << 16;
+/// Salvaged records are stored once they have this size.
+const BATCH_BYTES: usize = 16 << 20;
+
+/// Whether the cells and their owners agree in number and in the sum of their ids. A cell without an owner is never erased.
+const CELLS_ARE_OWNED: &str = "
+    SELECT (SELECT count(*), total(no) FROM cell) = (SELECT count(*), total(cell) FROM (
+        SELECT cell FROM record WHERE size <= ?1 UNION ALL SELECT cell FROM trader UNION ALL SELECT no FROM free_cell
+    )) AND (SELECT count(*), total(no) FROM large_cell) = (SELECT count(*), total(cell) FROM record WHERE size > ?1)
+    AND NOT EXISTS (SELECT 1 FROM free_cell CROSS JOIN cell USING (no) WHERE data != zeroblob(capacity))
+    AND NOT EXISTS (SELECT 1 FROM record WHERE erased AND cell IS NOT NULL)
+    AND NOT EXISTS (SELECT 1 FROM trader WHERE NOT EXISTS (SELECT 1 FROM record WHERE record.trader = trader.no))";
+const PAIRS_ARE_MUTUAL: &str = "SELECT total(record) = total(other) FROM pair";
+
+/// A row of the table `record`.
+struct Entry {
+    no: i64,
+    id: Digest,
+    erased: bool,
+    content: Option<(u8, Cell)>,
+    trader: Option<i64>,
+}
+
+impl Entry {
+    fn after(sql: &mut Statements<'_>, position: i64) -> Result<Option<Self>, Error> {
+        let query = "SELECT no, id, erased, kind, cell, size, trader FROM record WHERE no > ? ORDER BY no LIMIT 1";
+        match sql.first(query, [position], Self::of_row)? {
+            Some(entry) if entry.no <= position => Err(Error::Damaged("its records are out of order".to_owned())),
+            entry => Ok(entry),
+        }
+    }
+
+    fn of_row(row: &Row<'_>) -> rusqlite::Result<Self> {
+        let content = match row.get(4)? {
+            Some(no) => Some((row.get(3)?, Cell { no, size: row.get(5)? })),
+            None => None,
+        };
+        Ok(Self {
+            no: row.get(0)?,
+            id: Digest(row.get(1)?),
+            erased: row.get(2)?,
+            content,
+            trader: row.get(6)?,
+        })
+    }
+
+    fn read(&self, sql: &mut Statements<'_>) -> Result<Lookup<Record>, Error> {
+        match self.content {
+            Some((kind, cell)) => Record::verified(self.id, kind, cells::read(sql, cell)?).map(Lookup::Found),
+            None if self.erased => Ok(Lookup::Erased),
+            None => Ok(Lookup::Missing),
+        }
+    }
+
+    /// Whether an erasure finds the record by its names.
+    fn is_indexed(&self, sql: &mut Statements<'_>, record: &Record) -> Result<bool, Error> {
+        match record.subject() {
+            Some(name) => Ok(self.trader.is_some() && traders::find(sql, &name)? == self.trader),
+            None => Ok(self.trader.is_none() && mentions::is_indexed(sql, self.no, record)?),
+        }
+    }
+}
+
+fn ensure(intact: bool, damage: &str) -> Result<(), Error> {
+    intact.then_some(()).ok_or_else(|| Error::Damaged(damage.to_owned()))
+}
+
+impl Store {
+    /// Reads the whole store. Returns the records that do not match their commitment, which [`Self::get`] drops.
+    ///
+    /// # Errors
+    /// [`Error::Damaged`] for a page, the pseudonym key or an index.
+    pub fn check(&self) -> Result<Vec<Digest>, Error> {
+        let snapshot = self.db.unchecked_transaction()?;
+        let sql = &mut Statements::new(&snapshot);
+        let pages: String = snapshot.query_row("PRAGMA integrity_check(1)", [], |row| row.get(0))?;
+        ensure(
+            pages == "ok",
+            &format!("integrity check failed ({})", pages.lines().last().unwrap_or_default()),
+        )?;
+        key::read(sql)?;
+        let owned = snapshot.query_row(CELLS_ARE_OWNED, [SMALL_MAX as u32], |row| row.get(0))?;
+        ensure(owned, "it holds data that belongs to no record")?;
+        let mutual = snapshot.query_row(PAIRS_ARE_MUTUAL, [], |row| row.get(0))?;
+        ensure(mutual, "the index of aliases is inconsistent")?;
+        let (mut position, mut mismatched) = (0, Vec::new());
+        while let Some(entry) = Entry::after(sql, position)? {
+            position = entry.no;
+            match entry.read(sql) {
+                Ok(Lookup::Found(record)) => {
+                    ensure(entry.is_indexed(sql, &record)?, "the index of names misses a record")?
+                }
+                Ok(Lookup::Erased | Lookup::Missing) => {}
+                Err(Error::Mismatch(id)) => mismatched.push(id),
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(mismatched)
+    }
+
+    /// [`Self::check`] for a store that this process has open. It bypasses that connection's cache, and does not delay its writes.
+    pub fn check_files(directory: &Path) -> Result<Vec<Digest>, Error> {
+        let _lock = files::lock_for_reading(directory)?;
+        let reader = Self {
+            db: files::connect(directory)?,
+            directory: None,
+        };
+        reader.check()
+    }
+
+    /// Reads a record. One that is damaged is missing.
+    pub fn peek(&self, id: Digest) -> Result<Lookup<Record>, Error> {
+        match read(&mut self.statements(), id) {
+            Err(Error::Damaged(_) | Error::Mismatch(_)) => Ok(Lookup::Missing),
+            found => found,
+        }
+    }
+
+    /// Passes every intact record and every tombstone to `each`, oldest first. Returns how many damaged places it skipped.
+    pub fn salvage(&self, mut each: impl FnMut(Digest, Lookup<Record>) -> Result<(), Error>) -> Result<u64, Error> {
+        let (sql, mut position, mut gap, mut skipped) = (&mut self.statements(), 0_i64, 0, 0);
+        while gap < GAP_MAX {
+            let entry = match Entry::after(sql, position) {
+                Ok(Some(entry)) => entry,
+                Ok(None) => break,
+                Err(Error::Damaged(_)) => {
+                    skipped += u64::from(gap == 0);
+                    (position, gap) = (position.saturating_add(1), gap + 1);
+                    continue;
+                }
+                Err(error) => return Err(error),
+            };
+            (position, gap) = (entry.no, 0);
+            match entry.read(sql) {
+                Ok(Lookup::Missing) => {}
+                Ok(found) => each(entry.id, found)?,
+                Err(Error::Damaged(_) | Error::Mismatch(_)) => skipped += 1,
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(skipped)
+    }
+
+    /// Copies what [`Self::salvage`] finds into another store.
+    pub fn salvage_into(&self, target: &mut Self) -> Result<u64, Error> {
+        let (mut batch, mut bytes, mut erased) = (Vec::new(), 0, Vec::new());
+        let skipped = self.salvage(|id, found| {
+            match found.found() {
+                Some(record) => {
+                    bytes += record.bytes().len();
+                    batch.push(record);
+                }
+                None => erased.push((Timestamp::ZERO, Change::Erased(id))),
+            }
+            if bytes >= BATCH_BYTES {
+                bytes = 0;
+                target.put(&std::mem::take(&mut batch))?;
+            }
+            Ok(())
+        })?;
+        target.apply(&erased, target.cursor()?)?;
+        target.put(&batch)?;
+        Ok(skipped)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use portcullis_domain::id::InspectionNo;
+    use portcullis_domain::manifest::PartyRole;
+    use tempfile::TempDir;
+
+    use super::*;
+    use crate::{Cursor, Kind};
+
+    /// 300 parties, of which the last is erased, then a key, a photo and a document.
+    fn filled() -> (TempDir, Store, Vec<Record>) {
+        let directory = tempfile::tempdir().unwrap();
+        let mut store = Store::open(directory.path(), [1; 32]).unwrap();
+        let party = |n| {
+            Record::new(
+                Kind::Party(PartyRole::Importer),
+                [2; 16],
+                format!("Trader {n}").as_bytes(),
+            )
+        };
+        let (mut records, document) = (
+            Vec::from_iter((0..300).map(party)),
+            Record::document(b"manifest".to_vec()),
+        );
+        records.push(Record::new(Kind::DrawKey, [3; 16], &[4; 32]));
+        records.push(Record::new(Kind::Photo, [5; 16], &[6; 9000]));
+        records.push(Record::new(Kind::Party(PartyRole::Other), [7; 16], b" "));
+        records.extend([Record::document_names(&document, ["Trader 0"]).unwrap(), document]);
+        store.put(&records).unwrap();
+        let links = records
+            .iter()
+            .map(|record| Change::Linked(InspectionNo(1), record.id()));
+        let more = [
+            Change::Paired(records[0].id(), records[1].id()),
+            Change::Erased(records[299].id()),
+        ];
+        let changes = Vec::from_iter(links.chain(more).map(|change| (Timestamp(1), change)));
+        store.apply(&changes, Cursor::default()).unwrap();
+        assert!(store.checkpoint().unwrap());
+        assert_eq!(Store::check_files(directory.path()).unwrap(), []);
+        (directory, store, records)
+    }
+
+    #[test]
+    fn a_changed_value_that_would_hide_a_name_from_an_erasure_is_damage() {
+        for (change, cause) in [
+            ("UPDATE state SET key = zeroblob(32)", "checksum"),
+            (
+                "UPDATE trader SET pseudonym = pseudonym + 1 WHERE no = 200",
+                "index of names",
+            ),
+            ("UPDATE record SET kind = 3 WHERE no = 7", "index of names"),
+            ("DELETE FROM mention", "index of names"),
+            ("DELETE FROM pair WHERE record = 1", "aliases"),
+            ("UPDATE record SET cell = cell + 1 WHERE no = 7", "no record"),
+            ("UPDATE record SET erased = 1 WHERE no = 7", "no record"),
+            (
+                "UPDATE cell SET data = x'41' WHERE no IN (SELECT no FROM free_cell)",
+                "no record",
+            ),
+        ] {
+            let (directory, store, _) = filled();
+            store.db.execute_batch(change).unwrap();
+            let found = Store::check_files(directory.path());
+            assert!(
+                matches!(&found, Err(Error::Damaged(why)) if why.contains(cause)),
+                "{change}: {found:?}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_damaged_secret_key_is_found_and_wanted_again() {
+        let (_directory, mut store, records) = filled();
+        let change = "UPDATE cell SET data = zeroblob(64) WHERE no = (SELECT cell FROM record WHERE kind = 5)";
+        store.db.execute_batch(change).unwrap();
+        assert_eq!(store.check().unwrap(), [records[300].id()]);
+        assert_eq!(store.get(records[300].id()).unwrap(), Lookup::Missing);
+        assert_eq!((store.check().unwrap().len(), store.wanted_count().unwrap()), (0, 1));
+    }
+
+    #[test]
+    fn an_older_store_gets_a_checksum_only_for_the_key_of_its_names() {
+        for (change, intact) in [("", true), ("UPDATE state SET key = zeroblob(32)", false)] {
+            let (directory, store, records) = filled();
+            store
+                .db
+                .execute_batch(&format!("DROP TABLE key_checksum; {change}"))
+                .unwrap();
+            drop(store);
+            let mut store = Store::open(directory.path(), [9; 32]).unwrap();
+            assert_eq!(
+                (store.check().is_ok(), store.about("Trader 5").is_ok()),
+                (intact, intact)
+            );
+            assert_eq!(store.get(records[5].id()).unwrap().found().as_ref(), Some(&records[5]));
+            store.put([&Record::new(Kind::Note, [8; 16], b"a tip")]).unwrap();
+        }
+    }
+
+    #[test]
+    fn every_zeroed_page_is_found_and_most_records_survive_it() {
+        let (directory, store, records) = filled();
+        drop(store);
+        let (whole, mut ruinous) = (std::fs::read(directory.path().join("records.sqlite")).unwrap(), 0);
+        for page in 0..whole.len() / 4096 {
+            let (copy, mut bytes) = (tempfile::tempdir().unwrap(), whole.clone());
+            bytes[page * 4096..][..4096].fill(0);
+            std::fs::write(copy.path().join("records.sqlite"), &bytes).unwrap();
+            let mut target = Store::in_memory([2; 32]).unwrap();
+            if let Ok(store) = Store::open(copy.path(), [9; 32]) {
+                assert!(
+                    bytes == whole || !store.check().is_ok_and(|bad| bad.is_empty()),
+                    "page {page}"
+                );
+                let skipped = store.salvage_into(&mut target).unwrap();
+                let lacking = target.lacking(&Vec::from_iter(records.iter().map(Record::id))).unwrap();
+                assert!(lacking.is_empty() || skipped > 0, "page {page}");
+            }
+            assert_eq!(target.check().unwrap(), []);
+            ruinous += usize::from(target.last_position().unwrap() < 200);
+        }
+        assert!(
+            ruinous <= 5,
+            "only the schema and the roots of two tables are needed, not {ruinous} pages"
+        );
+    }
+}
