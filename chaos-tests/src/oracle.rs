@@ -317,6 +317,7 @@ mod tests {
             applied: Some(pb::Applied {
                 command_number: entry + 10,
                 entry: Some(entry),
+                warning: None,
             }),
             ..pb::AnnounceResponse::default()
         };

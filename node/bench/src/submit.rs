@@ -182,6 +182,7 @@ mod tests {
                 applied: Some(pb::Applied {
                     command_number: 1,
                     entry: Some(0),
+                    warning: None,
                 }),
                 ..pb::AnnounceResponse::default()
             })),

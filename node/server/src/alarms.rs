@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use portcullis_consensus::Consensus;
 use portcullis_domain::command::CommandBody;
-use portcullis_domain::health_alarms::{Condition, Storage, causes, changes, storage_causes};
+use portcullis_domain::health_alarms::{Condition, Storage, causes, changes, storage_causes, store_causes};
 use portcullis_domain::id::NodeId;
 use portcullis_domain::version::Rule;
 use tokio_util::sync::CancellationToken;
@@ -32,6 +32,12 @@ async fn raise_and_clear(consensus: &Consensus, heartbeats: &Heartbeats, stop: C
         }
         let mut now = causes(&view.ledger, |node| condition(heartbeats, node));
         now.extend(storage_causes(&view.ledger, |node| storage(heartbeats, node)));
+        now.extend(store_causes(&view.ledger, |node| {
+            heartbeats
+                .latest(node)
+                .map(|heartbeat| heartbeat.health.store_faults)
+                .unwrap_or_default()
+        }));
         // A new leader only looks the first time.
         let changes = before
             .replace(now.clone())

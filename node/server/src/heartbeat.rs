@@ -37,6 +37,7 @@ use crate::clock_guard::{Shown, Stamps, Standing};
 use crate::link::HostSlot;
 use crate::neighbours::{Neighbours, PerNeighbour};
 use crate::platform::Space;
+use crate::store_health::StoreHealth;
 use crate::tasks::{Tasks, supervise};
 
 /// What the last heartbeat of a node said.
@@ -99,6 +100,7 @@ struct Inner {
     identity: Option<Identity>,
     archive: Option<Archive>,
     tasks: Tasks,
+    stores: StoreHealth,
 }
 
 /// Who this node is, for its heartbeats.
@@ -172,6 +174,7 @@ impl Heartbeats {
                 identity: me.identity,
                 archive: me.archive,
                 tasks: Tasks::current(),
+                stores: StoreHealth::default(),
             }),
         };
         let tasks = heartbeats.tasks();
@@ -223,7 +226,7 @@ impl Heartbeats {
         };
         let successors = lately.into_iter().map(|(node, heard_at)| Successor {
             may_lead: self.may_lead(node),
-            in_service: !view.ledger.carries_nothing(node),
+            in_service: !view.ledger.carries_nothing(node) && !self.is_impaired(node),
             heard_at,
             node,
         });

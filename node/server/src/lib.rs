@@ -75,6 +75,7 @@ mod rollout;
 mod search;
 mod selector;
 pub mod services;
+mod store_health;
 mod tasks;
 pub mod telemetry;
 mod vague_goods;

@@ -172,7 +172,7 @@ fn health(status: &v1::GetStatusResponse, data: &[String]) -> (Exit, Vec<String>
             exit = Exit::Degraded;
             let tasks = node.failing_tasks.join(", ");
             troubles.push(format!(
-                "node-{} has background tasks that panicked ({tasks}); see its log",
+                "node-{} has background tasks that keep failing ({tasks}); see its log",
                 node.id
             ));
         }
@@ -212,7 +212,7 @@ fn health(status: &v1::GetStatusResponse, data: &[String]) -> (Exit, Vec<String>
 
 /// What is wrong with a node that works.
 fn doubts(node: &v1::Node) -> Vec<String> {
-    let mut doubts = Vec::new();
+    let mut doubts = Vec::from_iter(node.store_faults.iter().map(|fault| fault.description.clone()));
     let clock = node.clock_error_ms.unwrap_or(0);
     if clock.unsigned_abs() > CLOCK_OFF_MS {
         doubts.push(format!(
@@ -565,7 +565,7 @@ Actors (--placements lists each fusion shard)
     fn a_task_that_panicked_degrades_it_and_is_named() {
         let mut status = status();
         status.nodes[1].failing_tasks = vec!["retention".to_owned()];
-        let said = "node-2 has background tasks that panicked (retention); see its log";
+        let said = "node-2 has background tasks that keep failing (retention); see its log";
         assert_eq!(health(&status, &[]), (Exit::Degraded, vec![said.to_owned()]));
     }
 

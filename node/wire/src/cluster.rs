@@ -6,7 +6,7 @@ use portcullis_domain::policy::Policy;
 use portcullis_proto::v1 as pb;
 
 use crate::announcement::encode_digest;
-use crate::heartbeat::{Heartbeat, NodeLoad, StandbyLag};
+use crate::heartbeat::{Heartbeat, NodeLoad, StandbyLag, encode_store_faults};
 use crate::vocabulary::encode_actor_key;
 
 /// What people are told where too few nodes answer to decide anything.
@@ -98,6 +98,7 @@ pub fn encode_node(node: NodeId, record: &NodeRecord, heartbeat: Option<&Heartbe
         not_ready: health.not_ready,
         certificate_expires_ms: health.certificate_expires_ms,
         failing_tasks: health.failing_tasks.clone(),
+        store_faults: encode_store_faults(node, &health.store_faults),
     }
 }
 

@@ -4,7 +4,9 @@ use portcullis_domain::id::{
     BootId, ClusterId, CommandNo, DeviceId, Digest, Incarnation, LABEL_MAX, NodeId, Timestamp,
 };
 use portcullis_domain::manifest::TEXT_MAX;
+use portcullis_domain::store_fault::{StoreCondition, StoreFault, StoreKind};
 use portcullis_proto::internal::v1 as pb;
+use portcullis_proto::v1;
 use prost::bytes::Bytes;
 
 use crate::announcement::encode_digest;
@@ -71,6 +73,8 @@ pub struct NodeHealth {
     pub archive_fails: bool,
     /// Background tasks that have panicked lately.
     pub failing_tasks: Vec<String>,
+    /// The worst fault of each store that has one.
+    pub store_faults: Vec<StoreFault>,
     /// Its replication lag, if it is a standby.
     pub lag: StandbyLag,
 }
@@ -165,6 +169,7 @@ pub fn decode_heartbeat(heartbeat: pb::BeatRequest) -> Result<Heartbeat, Invalid
             readings_lost: heartbeat.readings_lost,
             archive_fails: heartbeat.archive_fails,
             failing_tasks: heartbeat.failing_tasks,
+            store_faults: heartbeat.store_faults.iter().filter_map(decode_store_fault).collect(),
             lag: StandbyLag {
                 log_ms: heartbeat.log_lag_ms,
                 personal_ms: heartbeat.personal_lag_ms,
@@ -215,6 +220,7 @@ pub fn encode_heartbeat(heartbeat: &Heartbeat) -> pb::BeatRequest {
         readings_lost: heartbeat.health.readings_lost,
         archive_fails: heartbeat.health.archive_fails,
         failing_tasks: heartbeat.health.failing_tasks.clone(),
+        store_faults: encode_store_faults(heartbeat.node, &heartbeat.health.store_faults),
         log_lag_ms: heartbeat.health.lag.log_ms,
         personal_lag_ms: heartbeat.health.lag.personal_ms,
         readings_lag_ms: heartbeat.health.lag.readings_ms,
@@ -242,6 +248,35 @@ pub fn encode_heartbeat_answer(answer: &HeartbeatAnswer) -> pb::BeatResponse {
         port_time_ms: answer.port_time.0,
         unix_time_ms: answer.unix_time_ms,
     }
+}
+
+/// None for a store of a newer release, whose heartbeats must still count.
+fn decode_store_fault(fault: &v1::StoreFault) -> Option<StoreFault> {
+    let condition = match fault.condition() {
+        v1::StoreCondition::Damaged | v1::StoreCondition::Unspecified => StoreCondition::Damaged,
+        v1::StoreCondition::Unwritable => StoreCondition::Unwritable,
+        v1::StoreCondition::AlmostFull => StoreCondition::AlmostFull,
+    };
+    Some(StoreFault::new(
+        StoreKind::of_directory(&fault.store)?,
+        condition,
+        &fault.cause,
+    ))
+}
+
+pub(crate) fn encode_store_faults(node: NodeId, faults: &[StoreFault]) -> Vec<v1::StoreFault> {
+    let encode = |fault: &StoreFault| v1::StoreFault {
+        store: fault.store.directory().to_owned(),
+        condition: match fault.condition {
+            StoreCondition::Damaged => v1::StoreCondition::Damaged,
+            StoreCondition::Unwritable => v1::StoreCondition::Unwritable,
+            StoreCondition::AlmostFull => v1::StoreCondition::AlmostFull,
+        }
+        .into(),
+        cause: fault.cause.clone(),
+        description: fault.describe(node),
+    };
+    faults.iter().map(encode).collect()
 }
 
 fn decode_log_point(point: pb::LogPoint) -> Result<LogPoint, InvalidField> {

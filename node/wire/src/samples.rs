@@ -38,6 +38,7 @@ use portcullis_domain::reading::{
     TraceAlarm, Weighing,
 };
 use portcullis_domain::retention::{DeletionRule, Fate};
+use portcullis_domain::store_fault::{StoreCondition, StoreFault, StoreKind};
 
 use self::golden_events::golden_events;
 pub(crate) use self::reconciliation::reconciliation_events;
@@ -605,6 +606,11 @@ pub(crate) fn heartbeat() -> Heartbeat {
             readings_lost: 3,
             archive_fails: true,
             failing_tasks: vec!["retention".to_owned()],
+            store_faults: vec![StoreFault::new(
+                StoreKind::Personal,
+                StoreCondition::Unwritable,
+                "disk full",
+            )],
             lag: crate::heartbeat::StandbyLag {
                 log_ms: Some(40),
                 personal_ms: Some(90),

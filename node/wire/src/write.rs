@@ -196,6 +196,7 @@ pub fn encode_applied(applied: &Applied) -> pb::Applied {
     pb::Applied {
         command_number: applied.number.0,
         entry: applied.entry.map(|entry| entry.0),
+        warning: None,
     }
 }
 
@@ -450,7 +451,8 @@ mod tests {
             response.applied,
             Some(pb::Applied {
                 command_number: 12,
-                entry: Some(0)
+                entry: Some(0),
+                warning: None,
             })
         );
     }

@@ -15,6 +15,7 @@ use crate::base::id::{
     DeviceId, EntryNo, InvalidId, LaneId, ListName, NodeId, Principal, TerminalId, Timestamp, WebhookName,
 };
 use crate::base::version::Version;
+use crate::cluster::store_fault::StoreKind;
 use crate::freight::equipment::EquipmentId;
 use crate::screening::chart_key::ChartKey;
 
@@ -94,6 +95,13 @@ pub enum AlarmKey {
     Refused(TerminalId),
     /// A hold or a revoked release has not reached this terminal.
     Undelivered(TerminalId),
+    /// A store of a node is damaged, unwritable or almost full.
+    Store {
+        /// The node.
+        node: NodeId,
+        /// Its store.
+        store: StoreKind,
+    },
 }
 
 /// What happened in a rollout.
@@ -150,7 +158,8 @@ canonical!(enum AlarmKey {
     12 => List(name),
     22 => Late(equipment), 23 => Manifest(equipment), 24 => Storage(equipment), 25 => Transit(equipment),
     26 => Collector(equipment), 27 => Selection, 33 => LostPersonal(records),
-    34 => Scanner(scanner), 35 => Record(scanner), 36 => Scan(equipment), 37 => Refused(terminal), 38 => Undelivered(terminal)
+    34 => Scanner(scanner), 35 => Record(scanner), 36 => Scan(equipment), 37 => Refused(terminal), 38 => Undelivered(terminal),
+    45 => Store { node, store }
 });
 
 impl AlarmKey {
@@ -190,6 +199,7 @@ impl AlarmKey {
             Self::Scan(_) => "scan",
             Self::Refused(_) => "refused",
             Self::Undelivered(_) => "undelivered",
+            Self::Store { .. } => "store",
         }
     }
 
@@ -216,7 +226,12 @@ impl AlarmKey {
         self.is_incident()
             || matches!(
                 self,
-                Self::List(_) | Self::Algorithm(_) | Self::Witness(_) | Self::Partner(_) | Self::Fairness
+                Self::List(_)
+                    | Self::Algorithm(_)
+                    | Self::Witness(_)
+                    | Self::Partner(_)
+                    | Self::Fairness
+                    | Self::Store { .. }
             )
     }
 
@@ -233,6 +248,7 @@ impl AlarmKey {
             Self::Late(_) | Self::Manifest(_) | Self::Storage(_) => Version::V4,
             Self::Transit(_) | Self::Collector(_) | Self::Selection => Version::V4,
             Self::Scanner(_) | Self::Record(_) | Self::Scan(_) | Self::Refused(_) | Self::Undelivered(_) => Version::V5,
+            Self::Store { .. } => Version::V5,
             _ => Version::V2,
         }
     }
@@ -247,6 +263,7 @@ impl fmt::Display for AlarmKey {
             Self::Transit(equipment) | Self::Collector(equipment) | Self::Scan(equipment) => write!(f, "{equipment}"),
             Self::Scanner(scanner) | Self::Record(scanner) => write!(f, "{scanner}"),
             Self::Refused(terminal) | Self::Undelivered(terminal) => write!(f, "{terminal}"),
+            Self::Store { node, store } => write!(f, "{}:{}", node.0, store.directory()),
             Self::Selection => f.write_str("stalled"),
             Self::Drift(chart) => write!(f, "{chart}"),
             Self::Node(node) | Self::Clock(node) | Self::Disk(node) | Self::Archive(node) | Self::Algorithm(node) => {
@@ -277,7 +294,7 @@ impl FromStr for AlarmKey {
                        rollout:checkpoints, witness:<name>, partner:<name>, webhook:<name>, revocation:<id>, radiation:<container>, \
                        late:<container>, manifest:<container>, storage:<container>, transit:<container>, collector:<container>, \
                        scan:<container>, scanner:<name>, record:<scanner>, refused:<terminal>, undelivered:<terminal>, \
-                       lost-personal:<count>, selection:stalled, fairness:disparity or draw:changed";
+                       store:<id>:<directory>, lost-personal:<count>, selection:stalled, fairness:disparity or draw:changed";
             InvalidId::new("alarm", text, why)
         };
         match text.split_once(':') {
@@ -294,6 +311,13 @@ impl FromStr for AlarmKey {
             Some(("record", name)) => name.parse().map(Self::Record),
             Some(("refused", terminal)) => terminal.parse().map(Self::Refused),
             Some(("undelivered", terminal)) => terminal.parse().map(Self::Undelivered),
+            Some(("store", rest)) => {
+                let (node, store) = rest.split_once(':').ok_or_else(invalid)?;
+                Ok(Self::Store {
+                    node: node.parse()?,
+                    store: StoreKind::of_directory(store).ok_or_else(invalid)?,
+                })
+            }
             Some(("selection", "stalled")) => Ok(Self::Selection),
             Some(("drift", chart)) => chart.parse().map(Self::Drift),
             Some(("node", node)) => node.parse().map(Self::Node),
@@ -499,6 +523,7 @@ impl Alarms {
                     | AlarmKey::Archive(_)
                     | AlarmKey::Algorithm(_)
                     | AlarmKey::Revocation(_)
+                    | AlarmKey::Store { .. }
             )
         };
         self.0 = std::mem::take(&mut self.0)
@@ -604,11 +629,21 @@ mod tests {
             "transit:MSKU1234565",
             "collector:MSKU1234565",
             "revocation:2",
+            "store:2:personal",
             "selection:stalled",
         ] {
             assert_eq!(name.parse::<AlarmKey>().unwrap().to_string(), name);
         }
-        for name in ["", "exit", "exit:", "drift:x", "node:x", "fire:1"] {
+        for name in [
+            "",
+            "exit",
+            "exit:",
+            "drift:x",
+            "node:x",
+            "fire:1",
+            "store:2",
+            "store:2:x",
+        ] {
             assert!(name.parse::<AlarmKey>().is_err(), "{name}");
         }
     }

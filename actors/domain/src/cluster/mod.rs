@@ -7,3 +7,4 @@ pub mod placement;
 pub mod readiness;
 pub(crate) mod replicas;
 pub mod roster;
+pub mod store_fault;

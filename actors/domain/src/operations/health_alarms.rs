@@ -1,11 +1,12 @@
-//! Health alarms for conditions that no command reports: clock skew, full disks, archive failures, lost readings and lanes that
-//! no node runs.
+//! Health alarms for conditions that no command reports: clock skew, full disks, damaged stores, archive failures, lost readings
+//! and lanes that no node runs.
 
 use std::collections::BTreeMap;
 
 use crate::base::id::NodeId;
 use crate::cluster::alarm::AlarmKey;
 use crate::cluster::placement::ActorKey;
+use crate::cluster::store_fault::StoreFault;
 use crate::ledger::Ledger;
 use crate::log::command::ClusterCommand;
 
@@ -83,6 +84,19 @@ pub fn storage_causes(ledger: &Ledger, storage: impl Fn(NodeId) -> Storage) -> B
     causes
 }
 
+/// The current alarm conditions of the nodes' stores, each with a description. A node reports at most one fault for each store.
+pub fn store_causes(ledger: &Ledger, faults: impl Fn(NodeId) -> Vec<StoreFault>) -> BTreeMap<AlarmKey, String> {
+    let mut causes = BTreeMap::new();
+    for (node, _) in ledger.roster().filter(|(_, enrolment)| !enrolment.removed) {
+        for fault in faults(node) {
+            let store = fault.store;
+            causes.insert(AlarmKey::Store { node, store }, fault.describe(node));
+        }
+    }
+    causes.retain(|key, _| key.since().number() <= ledger.version());
+    causes
+}
+
 /// The commands that raise and clear the ledger's alarms. Debounced: two consecutive checks must agree.
 pub fn changes(
     ledger: &Ledger,
@@ -90,7 +104,7 @@ pub fn changes(
     now: &BTreeMap<AlarmKey, String>,
 ) -> Vec<ClusterCommand> {
     let lasting = now.iter().filter(|(key, _)| before.contains_key(key));
-    let new = lasting.filter(|(key, _)| !ledger.alarms().stands(key));
+    let new = lasting.filter(|(key, detail)| ledger.is_new_cause(key, detail));
     let raised = new.map(|(alarm, detail)| ClusterCommand::RaiseAlarm {
         alarm: alarm.clone(),
         detail: detail.clone(),
@@ -98,7 +112,12 @@ pub fn changes(
     let over = ledger.alarms().iter().filter(|(key, alarm)| {
         let ours = matches!(
             key,
-            AlarmKey::Clock(_) | AlarmKey::Disk(_) | AlarmKey::Lane(_) | AlarmKey::Lost(_) | AlarmKey::Archive(_)
+            AlarmKey::Clock(_)
+                | AlarmKey::Disk(_)
+                | AlarmKey::Lane(_)
+                | AlarmKey::Lost(_)
+                | AlarmKey::Archive(_)
+                | AlarmKey::Store { .. }
         );
         ours && alarm.returned_at.is_none() && !now.contains_key(key) && !before.contains_key(key)
     });

@@ -81,16 +81,25 @@ impl Heartbeats {
     }
 
     /// Hands leadership over, in a task of its own, when the cluster does not go by this node's clock or refuses its certificate.
+    /// The leader screens names, so it also yields to a node with a working personal data store.
     pub(super) fn yield_if_unfit(&self) {
         let off = matches!(*self.inner.standing.borrow(), Standing::Off(_)) || self.has_invalid_certificate();
-        if !off || !self.inner.consensus.leads() || self.inner.yielding.swap(true, Ordering::Relaxed) {
+        let unfit = off || self.is_impaired(self.inner.node);
+        if !unfit || !self.inner.consensus.leads() || self.inner.yielding.swap(true, Ordering::Relaxed) {
             return;
         }
         let heartbeats = self.clone();
         tokio::spawn(async move {
-            let to = heartbeats.freshest().filter(|node| heartbeats.may_lead(*node));
+            let to = heartbeats
+                .freshest()
+                .filter(|node| heartbeats.may_lead(*node) && (off || !heartbeats.is_impaired(*node)));
             if let Some(to) = to {
-                tracing::warn!(%to, "leadership goes to a node whose clock is right and whose certificate is valid");
+                let why = if off {
+                    "whose clock is right and whose certificate is valid"
+                } else {
+                    "whose personal data store works"
+                };
+                tracing::warn!(%to, "leadership goes to a node {why}");
                 let moved = heartbeats.inner.consensus.transfer_leader(to.0, HAND_OVER).await;
                 if let Err(error) = moved {
                     tracing::warn!(%error, "leadership transfer failed");

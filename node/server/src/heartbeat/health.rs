@@ -4,12 +4,14 @@ use std::time::UNIX_EPOCH;
 
 use portcullis_domain::id::{CommandNo, NodeId};
 use portcullis_domain::readiness::{Leader, NotReady, Vitals};
+use portcullis_domain::store_fault::StoreFault;
 use portcullis_identity::Identity;
 use portcullis_wire::heartbeat::NodeHealth;
 use tokio::time::Instant;
 
 use super::Heartbeats;
 use crate::archive::Archive;
+use crate::store_health::StoreHealth;
 use crate::tasks::Tasks;
 
 /// Measures in time how far this node is behind the leader: a count of entries would mean something else at every load.
@@ -101,6 +103,22 @@ impl Heartbeats {
         &self.inner.tasks
     }
 
+    /// The faults of this node's stores, which the heartbeats report.
+    pub(crate) fn stores(&self) -> &StoreHealth {
+        &self.inner.stores
+    }
+
+    /// Whether a node has reported that its personal data store is damaged or unwritable.
+    pub(crate) fn is_impaired(&self, node: NodeId) -> bool {
+        let impaired = |faults: &[StoreFault]| faults.iter().any(StoreFault::impairs_screening);
+        match node == self.inner.node {
+            true => impaired(&self.stores().faults()),
+            false => self
+                .heard(node)
+                .is_some_and(|heard| impaired(&heard.heartbeat.health.store_faults)),
+        }
+    }
+
     pub(super) fn has_invalid_certificate(&self) -> bool {
         self.inner.identity.as_ref().is_some_and(Identity::is_invalid)
     }
@@ -127,6 +145,7 @@ impl Heartbeats {
             readings_lost: inner.consensus.copies().lost,
             archive_fails: inner.archive.as_ref().is_some_and(Archive::is_failing),
             failing_tasks: inner.tasks.failing(),
+            store_faults: inner.stores.faults(),
             lag: self.own_lag(),
         }
     }

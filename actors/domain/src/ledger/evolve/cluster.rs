@@ -4,6 +4,7 @@ use crate::base::id::{InspectionNo, NodeId};
 use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
 use crate::cluster::placement::{ActorKey, NodeRecord, Placement};
+use crate::cluster::store_fault::StoreKind;
 use crate::ledger::{Activation, Ledger};
 use crate::log::event::{Actor, Event, events_outside};
 use crate::log::transitions::Spot;
@@ -115,6 +116,9 @@ impl Ledger {
                     AlarmKey::Revocation(node),
                 ] {
                     self.alarms.forget(&key);
+                }
+                for store in StoreKind::ALL {
+                    self.alarms.forget(&AlarmKey::Store { node, store });
                 }
             }
             Event::Restored { cluster, former, .. } => {

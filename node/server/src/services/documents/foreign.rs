@@ -84,6 +84,7 @@ mod tests {
             applied: Some(pb::Applied {
                 command_number: 7,
                 entry: Some(3),
+                warning: None,
             }),
             findings: vec![pb::Finding::default()],
             unchanged_fields: vec!["terminal".to_owned()],

@@ -214,6 +214,7 @@ pub(super) async fn erase(
     let mut applied = pb::Applied {
         command_number: view.ledger.number().0,
         entry: None,
+        warning: None,
     };
     let commands = erasures(&erased);
     let mut done = 0;
@@ -257,6 +258,7 @@ pub(super) async fn erase(
         spared_seized,
         next_step: if spared.is_empty() { "" } else { SPARED_NEXT_STEP }.to_owned(),
         forced,
+        faulty_nodes: Vec::new(),
         legacy,
     })
 }

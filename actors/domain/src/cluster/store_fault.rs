@@ -1,0 +1,181 @@
+//! Faults of the stores in a node's data directory, and their remedies.
+
+use crate::base::codec::canonical;
+use crate::base::id::NodeId;
+
+/// The longest cause, in bytes. With its remedy it fits the detail of an alarm.
+const CAUSE_MAX: usize = 200;
+
+/// A store of a node. Each can be on a volume of its own.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum StoreKind {
+    /// Names, notes, photos, watch lists and keys.
+    Personal,
+    /// The search index.
+    Search,
+    /// Raw readings.
+    Readings,
+    /// The bundles of the decision log.
+    DecisionLog,
+    /// The index of the decision log.
+    LogIndex,
+    /// The Raft log.
+    RaftLog,
+    /// Snapshots of the ledger.
+    Snapshots,
+    /// The access log.
+    AccessLog,
+}
+
+canonical!(enum StoreKind {
+    1 => Personal, 2 => Search, 3 => Readings, 4 => DecisionLog, 5 => LogIndex, 6 => RaftLog, 7 => Snapshots, 8 => AccessLog
+});
+
+impl StoreKind {
+    /// Every store.
+    pub const ALL: [Self; 8] = [
+        Self::Personal,
+        Self::Search,
+        Self::Readings,
+        Self::DecisionLog,
+        Self::LogIndex,
+        Self::RaftLog,
+        Self::Snapshots,
+        Self::AccessLog,
+    ];
+
+    /// Its directory within the data directory. Alarms, metrics and the API use this name.
+    pub fn directory(self) -> &'static str {
+        match self {
+            Self::Personal => "personal",
+            Self::Search => "search",
+            Self::Readings => "blobs",
+            Self::DecisionLog => "tlog",
+            Self::LogIndex => "sled",
+            Self::RaftLog => "raft",
+            Self::Snapshots => "snap",
+            Self::AccessLog => "looks",
+        }
+    }
+
+    /// The store with this [directory](Self::directory).
+    pub fn of_directory(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|store| store.directory() == name)
+    }
+
+    fn title(self) -> &'static str {
+        match self {
+            Self::Personal => "personal data store",
+            Self::Search => "search index",
+            Self::Readings => "store of raw readings",
+            Self::DecisionLog => "decision log",
+            Self::LogIndex => "log index",
+            Self::RaftLog => "Raft log",
+            Self::Snapshots => "newest snapshot",
+            Self::AccessLog => "access log",
+        }
+    }
+
+    fn repair(self) -> &'static str {
+        match self {
+            Self::Personal => {
+                "Stop the node, move `personal` out of its data directory, and start it: it refills from the other nodes. Without \
+                 other nodes, then run `portcullis cluster import` with the moved directory and with a backup"
+            }
+            Self::Search => "The node rebuilds it from the decision log; check the disk",
+            Self::Readings => {
+                "The node copies them from the other nodes; start those that are down, and check the disk"
+            }
+            Self::DecisionLog => {
+                "Move that file out of `tlog` and restart the node: it fetches the file from another node. Without other nodes, \
+                 copy the file from a backup"
+            }
+            Self::LogIndex => {
+                "Stop the node, move `sled` out of its data directory, and start it: it rebuilds the index"
+            }
+            Self::RaftLog => "Remove the node from the cluster, and add a new one",
+            Self::Snapshots => "The node writes a new one; do not restart it until then, and check the disk",
+            Self::AccessLog => {
+                "Move that file out of `looks` and keep it for the auditors, or replace it from a backup"
+            }
+        }
+    }
+}
+
+/// What is wrong with a store, the worst first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum StoreCondition {
+    /// Stored data is corrupt or gone.
+    Damaged,
+    /// Its volume is full, read-only or failing.
+    Unwritable,
+    /// Its own volume is almost full.
+    AlmostFull,
+}
+
+/// A fault that a node has found in one of its stores.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct StoreFault {
+    /// The store.
+    pub store: StoreKind,
+    /// What is wrong with it.
+    pub condition: StoreCondition,
+    /// The error, without personal data.
+    pub cause: String,
+}
+
+impl StoreFault {
+    /// A fault whose cause is cut to one line of 200 bytes.
+    pub fn new(store: StoreKind, condition: StoreCondition, cause: &str) -> Self {
+        let fitting = cause
+            .char_indices()
+            .take_while(|(at, c)| at + c.len_utf8() <= CAUSE_MAX);
+        let cause = fitting.map(|(_, c)| if c.is_control() { ' ' } else { c }).collect();
+        Self {
+            store,
+            condition,
+            cause,
+        }
+    }
+
+    /// Names node, store, cause and remedy.
+    pub fn describe(&self, node: NodeId) -> String {
+        let (title, directory, cause) = (self.store.title(), self.store.directory(), &self.cause);
+        let enlarge =
+            format!("Enlarge the volume of `{directory}` or free space on it, but delete none of the node's files");
+        match self.condition {
+            StoreCondition::Damaged => format!("the {title} of {node} is damaged: {cause}. {}", self.store.repair()),
+            StoreCondition::Unwritable => {
+                format!(
+                    "the {title} of {node} cannot be written: {cause}. {enlarge}. If it is not full, check permissions and disk"
+                )
+            }
+            StoreCondition::AlmostFull => format!("the {title} of {node} is running out of space: {cause}. {enlarge}"),
+        }
+    }
+
+    /// Whether the node cannot screen names, so that another one should lead.
+    pub fn impairs_screening(&self) -> bool {
+        self.store == StoreKind::Personal && self.condition != StoreCondition::AlmostFull
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::freight::manifest::TEXT_MAX;
+
+    #[test]
+    fn every_description_is_one_line_that_the_ledger_accepts_as_an_alarm() {
+        for store in StoreKind::ALL {
+            for condition in [
+                StoreCondition::Damaged,
+                StoreCondition::Unwritable,
+                StoreCondition::AlmostFull,
+            ] {
+                let text = StoreFault::new(store, condition, &"ü\n".repeat(500)).describe(NodeId(u64::MAX));
+                assert!(text.len() <= TEXT_MAX && !text.contains('\n'), "{text}");
+            }
+        }
+    }
+}
