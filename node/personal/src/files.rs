@@ -46,6 +46,21 @@ pub(crate) fn connect(directory: &Path) -> Result<Connection, Error> {
     Ok(db)
 }
 
+/// Connects without SQLite's locks, which the node holds. The shared lock of the directory keeps the files consistent instead.
+pub(crate) fn connect_read_only(directory: &Path) -> Result<Option<(Connection, File)>, Error> {
+    if !directory.join(DATABASE).try_exists()? {
+        return Ok(None);
+    }
+    let lock = File::open(directory)?;
+    lock.lock_shared()?;
+    let flags = OpenFlags::SQLITE_OPEN_READ_ONLY | OpenFlags::SQLITE_OPEN_NO_MUTEX;
+    let db = Connection::open_with_flags_and_vfs(directory.join(DATABASE), flags, "unix-none")?;
+    db.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true)?;
+    // With `writable_schema`, SQLite also reads a truncated file.
+    db.execute_batch("PRAGMA locking_mode = EXCLUSIVE; PRAGMA writable_schema = ON; PRAGMA temp_store = MEMORY;")?;
+    Ok(Some((db, lock)))
+}
+
 /// Keeps checkpoints away from an existing store until the result is dropped. They would wait for a reader, and stall writes.
 pub(crate) fn lock_for_reading(directory: &Path) -> Result<File, Error> {
     if let Some(name) = [DATABASE, WAL]

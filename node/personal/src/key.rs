@@ -46,3 +46,19 @@ pub(crate) fn add_checksum(sql: &mut Statements<'_>) -> Result<(), Error> {
     }
     Ok(())
 }
+
+/// The same in memory, for a connection that must not write.
+pub(crate) fn add_temporary_checksum(sql: &mut Statements<'_>) -> Result<(), Error> {
+    if sql
+        .first(
+            "SELECT 1 FROM sqlite_schema WHERE name = 'key_checksum'",
+            [],
+            |_| Ok(()),
+        )?
+        .is_none()
+    {
+        sql.run("CREATE TEMP TABLE key_checksum (sha256 BLOB NOT NULL)", [])?;
+        add_checksum(sql)?;
+    }
+    Ok(())
+}

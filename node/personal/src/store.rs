@@ -41,12 +41,31 @@ pub struct Store {
     pub(crate) db: Connection,
     /// None in memory.
     directory: Option<PathBuf>,
+    /// Held by a reader beside the connection that writes.
+    _lock: Option<std::fs::File>,
 }
 
 impl Store {
     /// Opens the store in `directory`, or creates it there with `key`, which must be random, as the key of its pseudonyms.
     pub fn open(directory: &Path, key: [u8; 32]) -> Result<Self, Error> {
         Self::initialize(files::connect(directory)?, Some(directory.to_owned()), key)
+    }
+
+    /// Opens the store of a running or stopped node from another process, and writes nothing. None if there is no store. Until it
+    /// is dropped, erasures on that node are not final.
+    pub fn read_only(directory: &Path) -> Result<Option<Self>, Error> {
+        let Some((db, lock)) = files::connect_read_only(directory)? else {
+            return Ok(None);
+        };
+        db.set_prepared_statement_cache_capacity(crate::statements::CACHED);
+        match key::add_temporary_checksum(&mut Statements::new(&db)) {
+            Ok(()) | Err(Error::Damaged(_)) => Ok(Some(Self {
+                db,
+                directory: None,
+                _lock: Some(lock),
+            })),
+            Err(error) => Err(error),
+        }
     }
 
     /// An empty store without files.
@@ -78,7 +97,11 @@ impl Store {
         let checksum = db.execute_batch(key::SCHEMA).map_err(Error::from);
         match checksum.and_then(|()| key::add_checksum(&mut Statements::new(&db))) {
             // A damaged store opens, so that its records can be salvaged. Every use of its key fails.
-            Ok(()) | Err(Error::Damaged(_)) => Ok(Self { db, directory }),
+            Ok(()) | Err(Error::Damaged(_)) => Ok(Self {
+                db,
+                directory,
+                _lock: None,
+            }),
             Err(error) => Err(error),
         }
     }

@@ -115,8 +115,8 @@ impl Store {
 
     /// [`Self::check`] for a store that this process has open. It bypasses that connection's cache, and does not delay its writes.
     pub fn check_files(directory: &Path) -> Result<Vec<Digest>, Error> {
-        let _lock = files::lock_for_reading(directory)?;
         let reader = Self {
+            _lock: Some(files::lock_for_reading(directory)?),
             db: files::connect(directory)?,
             directory: None,
         };
@@ -269,6 +269,10 @@ mod tests {
                 .execute_batch(&format!("DROP TABLE key_checksum; {change}"))
                 .unwrap();
             drop(store);
+            assert_eq!(
+                Store::read_only(directory.path()).unwrap().unwrap().check().is_ok(),
+                intact
+            );
             let mut store = Store::open(directory.path(), [9; 32]).unwrap();
             assert_eq!(
                 (store.check().is_ok(), store.about("Trader 5").is_ok()),
