@@ -142,6 +142,11 @@ impl Snapshots {
         Ok(newest)
     }
 
+    /// The size of a snapshot in bytes.
+    pub(crate) fn size(&self, file: &SnapshotFile) -> io::Result<u64> {
+        self.disk.len(&file.path)
+    }
+
     /// Raft index of the newest snapshot on disk that is older than this one.
     pub(crate) fn before(&self, index: u64) -> io::Result<Option<u64>> {
         let names = self.names()?;

@@ -2,6 +2,9 @@
 //!
 //! openraft would take one at once. But a snapshot costs processor time and disk for everything that is open, and it comes
 //! on all nodes at the same moment, when a log that is busy has the least of both to spare.
+//!
+//! A large snapshot also waits until the log has grown by about its size. At a fixed interval, the bytes written for each entry
+//! would grow with the ledger.
 
 use std::io;
 use std::sync::Arc;
@@ -22,6 +25,10 @@ const LOOK: Duration = Duration::from_millis(200);
 const PATIENCE: u64 = 10;
 /// ... or this many entries of the decision log: what is applied again after a restart in the worst case, some seconds.
 const ENTRIES_MOST: u64 = 500_000;
+/// About what an entry of the decision log takes on disk.
+const ENTRY_BYTES: u64 = 256;
+/// A snapshot up to this size does not wait for the log to grow.
+const SMALL_BYTES: u64 = 4 << 20;
 /// One that was asked for and has not come is asked for again after this time: openraft leaves out what is asked of it while
 /// it is about to note that the last one is done.
 const ASK_AGAIN: Duration = Duration::from_secs(5);
@@ -56,6 +63,7 @@ pub(crate) async fn run(raft: Raft, replica: Arc<Replica>, every: u64, stop: Can
     // Where the newest snapshot ends, and the size of the decision log there. Afterwards it is taken a little too large.
     let (mut snapshot, mut size_then) = (newest(), replica.origin().size());
     let mut asked: Option<Instant> = None;
+    let mut bytes = newest_bytes(&replica).await;
     loop {
         tokio::select! {
             () = tokio::time::sleep(LOOK) => {}
@@ -66,10 +74,11 @@ pub(crate) async fn run(raft: Raft, replica: Arc<Replica>, every: u64, stop: Can
         let newest = newest();
         if newest != snapshot {
             (snapshot, size_then, asked) = (newest, head.log_size, None);
+            bytes = newest_bytes(&replica).await;
         }
         let since = head.raft_index.saturating_sub(snapshot.unwrap_or(0));
         let waits = asked.is_some_and(|asked| asked.elapsed() < ASK_AGAIN);
-        if waits || !is_due(since, head.log_size.saturating_sub(size_then), every, busy) {
+        if waits || !is_due(since, head.log_size.saturating_sub(size_then), every, busy, bytes) {
             continue;
         }
         asked = Some(Instant::now());
@@ -80,10 +89,20 @@ pub(crate) async fn run(raft: Raft, replica: Arc<Replica>, every: u64, stop: Can
     }
 }
 
-/// Is a snapshot due, so many Raft entries and entries of the decision log after the last?
-fn is_due(raft_entries: u64, entries: u64, every: u64, busy: bool) -> bool {
+/// The size of the newest snapshot; 0 if it is missing or unreadable, so that the next one does not wait.
+async fn newest_bytes(replica: &Replica) -> u64 {
+    let Some((_, file)) = replica.current_snapshot() else {
+        return 0;
+    };
+    let snapshots = replica.snapshots.clone();
+    replica.blocking.run(move || snapshots.size(&file)).await.unwrap_or(0)
+}
+
+/// Is a snapshot due, so many Raft entries and entries of the decision log after the last, which has `bytes`?
+fn is_due(raft_entries: u64, entries: u64, every: u64, busy: bool, bytes: u64) -> bool {
     let late = raft_entries >= every.saturating_mul(PATIENCE) || entries >= ENTRIES_MOST;
-    raft_entries >= every && (late || !busy)
+    let amortized = bytes <= entries.saturating_mul(ENTRY_BYTES).max(SMALL_BYTES);
+    raft_entries >= every && (late || (amortized && !busy))
 }
 
 #[cfg(test)]
@@ -92,13 +111,23 @@ mod tests {
 
     #[test]
     fn a_snapshot_waits_for_a_lull_but_not_for_ever() {
-        assert!(!is_due(99, 99, 100, false));
-        assert!(is_due(100, 100, 100, false));
-        assert!(!is_due(100, 100, 100, true));
-        assert!(!is_due(999, ENTRIES_MOST - 1, 100, true));
-        assert!(is_due(1000, 1000, 100, true));
-        assert!(is_due(100, ENTRIES_MOST, 100, true));
+        assert!(!is_due(99, 99, 100, false, SMALL_BYTES));
+        assert!(is_due(100, 100, 100, false, SMALL_BYTES));
+        assert!(!is_due(100, 100, 100, true, SMALL_BYTES));
+        assert!(!is_due(999, ENTRIES_MOST - 1, 100, true, SMALL_BYTES));
+        assert!(is_due(1000, 1000, 100, true, SMALL_BYTES));
+        assert!(is_due(100, ENTRIES_MOST, 100, true, SMALL_BYTES));
         // A few Raft entries are applied again in no time, however large they are.
-        assert!(!is_due(99, ENTRIES_MOST, 100, false));
+        assert!(!is_due(99, ENTRIES_MOST, 100, false, SMALL_BYTES));
+    }
+
+    #[test]
+    fn a_large_snapshot_waits_for_as_much_log_but_the_replay_stays_bounded() {
+        let interval = |bytes| (1..).find(|entries| is_due(*entries, *entries, 10_000, false, bytes));
+        assert_eq!(
+            [0, 4_000_000, 12_800_000, 500_000_000].map(interval),
+            [10_000, 10_000, 50_000, 100_000].map(Some)
+        );
+        assert!(is_due(10_000, ENTRIES_MOST, 10_000, false, u64::MAX));
     }
 }
