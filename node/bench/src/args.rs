@@ -42,6 +42,8 @@ Examples:
     /// Soak test: run a node through weeks of port traffic in minutes, and check that memory and disk use level off.
     #[command(visible_alias = "soak")]
     Month(MonthArgs),
+    /// Measure a node as complete visits accumulate: CPU, disk writes, memory, restart, backup and restore.
+    Visits(VisitsBenchArgs),
     /// Measure this machine's raw gRPC and disk limits.
     Ceiling(CeilingArgs),
     /// Echo server; started by the benchmark itself.
@@ -355,6 +357,23 @@ pub struct ScanBenchArgs {
     /// Scans in the backlog.
     #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u32).range(2..=100_000))]
     pub(crate) scans: u32,
+}
+
+/// `portcullis bench visits`.
+#[derive(Debug, Clone, Args)]
+pub struct VisitsBenchArgs {
+    /// Numbers of visits at which to measure: ascending multiples of --batch.
+    #[arg(long, value_name = "VISITS", value_delimiter = ',', default_values_t = [5_000, 50_000], value_parser = clap::value_parser!(u32).range(1..=900_000))]
+    pub(crate) at: Vec<u32>,
+    /// Containers in each EDIFACT message.
+    #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u32).range(1..=5_000))]
+    pub(crate) batch: u32,
+    /// Measure another portcullis binary, 0.4.0 or later.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) program: Option<PathBuf>,
+    /// Directory for the node's data and backups, kept afterwards; by default a temporary one that is removed.
+    #[arg(long, value_name = "DIR")]
+    pub(crate) dir: Option<PathBuf>,
 }
 
 /// `portcullis bench restart`.

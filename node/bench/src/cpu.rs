@@ -1,4 +1,4 @@
-//! Processor time and memory of processes, as the kernel counts them.
+//! Processor time, memory and disk writes of processes, as the kernel counts them.
 
 use std::time::Duration;
 
@@ -20,10 +20,27 @@ pub(super) fn own() -> Option<Duration> {
 
 /// The most memory that a process has had in RAM so far, 10^6 bytes.
 pub(super) fn peak_resident_mb(pid: u32) -> Option<f64> {
-    let status = std::fs::read_to_string(format!("/proc/{pid}/status")).ok()?;
-    let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?;
-    let kib: f64 = line.split_ascii_whitespace().next()?.parse().ok()?;
-    Some((kib * 1024.0 / 1e5).round() / 10.0)
+    memory_mb(pid, "VmHWM:")
+}
+
+/// The memory that a process has in RAM now, 10^6 bytes.
+pub(super) fn resident_mb(pid: u32) -> Option<f64> {
+    memory_mb(pid, "VmRSS:")
+}
+
+/// The bytes that a process has sent to storage so far. Writes to a file system in memory do not count.
+pub(super) fn written_bytes(pid: u32) -> Option<f64> {
+    field(pid, "io", "write_bytes:")
+}
+
+fn memory_mb(pid: u32, name: &str) -> Option<f64> {
+    Some((field(pid, "status", name)? * 1024.0 / 1e5).round() / 10.0)
+}
+
+fn field(pid: u32, file: &str, name: &str) -> Option<f64> {
+    let text = std::fs::read_to_string(format!("/proc/{pid}/{file}")).ok()?;
+    let line = text.lines().find_map(|line| line.strip_prefix(name))?;
+    line.split_ascii_whitespace().next()?.parse().ok()
 }
 
 #[cfg(test)]

@@ -307,7 +307,7 @@ pub(super) async fn activate_selection(nodes: &Nodes) -> anyhow::Result<()> {
 }
 
 /// Imports a list of invented companies, and waits until every node has indexed it.
-async fn import_list(
+pub(super) async fn import_list(
     client: &portcullis_command::client::Cluster,
     addresses: &[String],
     entries: u32,
@@ -336,7 +336,7 @@ async fn import_list(
 }
 
 /// An invented company name. Names share syllables and trade words, so that screening has candidates to compare.
-fn company(number: u32) -> String {
+pub(super) fn company(number: u32) -> String {
     const SYLLABLES: [&str; 32] = [
         "al", "bren", "cor", "dun", "el", "fen", "gra", "hal", "is", "jor", "kes", "lo", "mar", "nor", "os", "pel",
         "quen", "rau", "sta", "tol", "ul", "varn", "wex", "yar", "zan", "vik", "holm", "dri", "mek", "sun", "tash",

@@ -15,6 +15,7 @@ mod document;
 mod etcd;
 mod failover;
 mod flow;
+mod growth;
 mod grpc;
 mod handover;
 mod harness;
@@ -75,6 +76,10 @@ pub fn run(global: &GlobalOptions, command: BenchCommand) -> anyhow::Result<Exit
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
             runtime.block_on(LocalSet::new().run_until(scan::run(global, &args)))
         }
+        BenchCommand::Visits(args) => {
+            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+            runtime.block_on(growth::run(global, &args))
+        }
         BenchCommand::Month(args) => {
             let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
             runtime.block_on(month::run(global, &args))
@@ -111,6 +116,7 @@ async fn measure(global: &GlobalOptions, command: BenchCommand) -> anyhow::Resul
         BenchCommand::Month(_)
         | BenchCommand::Document(_)
         | BenchCommand::Scan(_)
+        | BenchCommand::Visits(_)
         | BenchCommand::Report(_)
         | BenchCommand::Search(_)
         | BenchCommand::Audit(_)
@@ -159,6 +165,7 @@ async fn on(harness: &mut Harness, global: &GlobalOptions, command: &BenchComman
         BenchCommand::Month(_)
         | BenchCommand::Document(_)
         | BenchCommand::Scan(_)
+        | BenchCommand::Visits(_)
         | BenchCommand::Report(_)
         | BenchCommand::Search(_)
         | BenchCommand::Audit(_)

@@ -208,7 +208,7 @@ async fn measure(harness: &mut Harness, args: &SearchBenchArgs, catalogue: Catal
 }
 
 /// The first page, retried while the index is not ready.
-async fn search(
+pub(super) async fn search(
     channel: &Channel,
     request: &pb::SearchInspectionsRequest,
     within: Duration,

@@ -27,7 +27,7 @@ async fn bench(arguments: &[&str]) -> Value {
         .env("TMPDIR", dir.path());
     let settings = match arguments[0] {
         // These start one node, or none.
-        "audit" | "report" | "search" => &[],
+        "audit" | "report" | "search" | "visits" => &[],
         "failover" | "restart" => Timeouts::Short.settings(),
         _ => Timeouts::Long.settings(),
     };
@@ -476,6 +476,32 @@ async fn scans_are_measured_one_at_a_time_and_as_a_backlog() {
     // The gateway waits for a second before it reads a file.
     assert!(
         number(row, "single_median_s") >= 1.0 && number(row, "decode_ms") > 0.0,
+        "{report}"
+    );
+}
+
+#[tokio::test]
+#[ignore = "slow: backup"]
+async fn visits_are_measured_with_restart_backups_and_restore() {
+    let report = bench(&["visits", "--at", "200", "--batch", "100"]).await;
+    let row = &report["results"][0];
+    assert_eq!(
+        [&row["window"]["start"], &row["visits"], &row["window"]["end"]],
+        [100, 200, 300],
+        "{report}"
+    );
+    for key in [
+        "cpu_ms_per_visit",
+        "resident_mb",
+        "restart_s",
+        "incremental_mean_mb",
+        "restore_serving_s",
+    ] {
+        assert!(number(row, key) > 0.0, "{key}: {report}");
+    }
+    assert!(number(&row["disk_mb"], "personal") > 0.1, "{report}");
+    assert!(
+        number(row, "incremental_mean_mb") < number(row, "full_backup_mb"),
         "{report}"
     );
 }

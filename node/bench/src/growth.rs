@@ -1,0 +1,201 @@
+//! `bench visits`: how the costs of one node grow with its history.
+//!
+//! The node runs through all visits without a restart. At each size its data directory is copied, as a crash would leave it.
+//! Recovery is measured on those copies afterwards, so that it does not count towards the cost of a visit.
+
+mod node;
+mod recovery;
+mod traffic;
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::path::Path;
+use std::process::ExitCode;
+
+use anyhow::{Context, ensure};
+use portcullis_command::failure::Exit;
+use portcullis_command::global::{GlobalOptions, print_document};
+use portcullis_command::layout::{Column, Layout};
+use serde::Serialize;
+use serde_json::json;
+
+use self::node::Node;
+use self::recovery::Recovery;
+use self::traffic::Traffic;
+use super::cpu;
+use super::harness::Harness;
+use super::restart::size_of;
+use crate::args::VisitsBenchArgs;
+
+/// The most visits on each side of a size that count towards its costs.
+const WINDOW_MAX: u32 = 10_000;
+
+#[derive(Debug, Default, Serialize)]
+struct Row {
+    visits: u32,
+    /// The visits over which the costs are averaged.
+    window: Range<u32>,
+    cpu_ms_per_visit: f64,
+    written_kb_per_visit: f64,
+    resident_mb: f64,
+    /// By subdirectory of the data directory.
+    disk_mb: BTreeMap<String, f64>,
+    #[serde(flatten)]
+    recovery: Recovery,
+}
+
+pub(super) async fn run(global: &GlobalOptions, args: &VisitsBenchArgs) -> anyhow::Result<ExitCode> {
+    ensure!(
+        !global.endpoints_given,
+        "bench visits starts its own node: omit --endpoint"
+    );
+    ensure!(
+        args.at.is_sorted_by(|a, b| a < b) && args.at.iter().all(|at| at % args.batch == 0),
+        "--at: expected ascending multiples of --batch, which is {}",
+        args.batch
+    );
+    let measured = Harness::run(args.dir.as_deref(), async |harness| {
+        Ok((measure(harness, args).await?, harness.machine.clone()))
+    });
+    let Some((rows, machine)) = measured.await? else {
+        return Ok(Exit::Interrupted.into());
+    };
+    let ratio = |of: fn(&Row) -> f64| Some(of(rows.last()?) / of(rows.first()?)).filter(|ratio| ratio.is_finite());
+    let (cpu, written) = (ratio(|row| row.cpu_ms_per_visit), ratio(|row| row.written_kb_per_visit));
+    let times = |ratio: Option<f64>| {
+        ratio.map_or("not measurable here".to_owned(), |ratio| {
+            format!("{ratio:.2} times, last size against first")
+        })
+    };
+    let mut facts = vec![("CPU per visit", times(cpu)), ("writes per visit", times(written))];
+    facts.extend(
+        args.program
+            .iter()
+            .map(|program| ("node's binary", program.display().to_string())),
+    );
+    facts.extend(machine.facts());
+    let program = args.program.as_deref().map(Path::to_string_lossy);
+    print_document(
+        global,
+        || json!({ "results": &rows, "cpu_ratio": cpu, "written_ratio": written, "program": program, "machine": &machine }),
+        |layout| format!("{}\n\n{}", table(layout, &rows), layout.facts(&facts)),
+    )?;
+    Ok(Exit::Ok.into())
+}
+
+/// Whole batches, centred on a size. It is wide, because snapshots, checkpoints and index merges come in bursts.
+fn window(visits: u32, batch: u32) -> Range<u32> {
+    let side = ((visits * 4 / 5).min(WINDOW_MAX) / batch).max(1) * batch;
+    visits - side..visits + side
+}
+
+async fn measure(harness: &mut Harness, args: &VisitsBenchArgs) -> anyhow::Result<Vec<Row>> {
+    let mut rows = Vec::from_iter(args.at.iter().map(|&visits| Row {
+        visits,
+        window: window(visits, args.batch),
+        ..Row::default()
+    }));
+    let total = rows.last().context("--at: expected a number of visits")?.window.end;
+    harness.start_progress(u64::from(total / args.batch) + rows.len() as u64);
+    let (node, dir) = (Node::new(args.program.as_deref())?, harness.dir().to_owned());
+    let (live, copy_at) = (dir.join("live"), |visits: u32| dir.join(format!("at-{visits}")));
+    let pid = node.start(harness, &live, true).await?;
+    let mut traffic = Traffic::prepare(&node.address).await?;
+    let usage = || {
+        cpu::used(pid)
+            .zip(cpu::written_bytes(pid))
+            .context("reading the node's CPU time and disk writes from /proc")
+    };
+    let mut before = usage()?;
+    harness.set_message("visits");
+    for done in (0..total).step_by(args.batch as usize) {
+        traffic.visit(args.batch).await?;
+        let reached = done + args.batch;
+        // Background work counts towards the visits that caused it.
+        if rows
+            .iter()
+            .any(|row| [row.window.start, row.window.end].contains(&reached))
+        {
+            harness.wait_until_idle().await;
+        }
+        let after = usage()?;
+        for row in rows.iter_mut().filter(|row| row.window.contains(&done)) {
+            let visits = row.window.len() as f64;
+            row.cpu_ms_per_visit += after.0.saturating_sub(before.0).as_secs_f64() * 1e3 / visits;
+            row.written_kb_per_visit += (after.1 - before.1) / 1e3 / visits;
+        }
+        before = after;
+        if let Some(row) = rows.iter_mut().find(|row| row.visits == reached) {
+            row.resident_mb = cpu::resident_mb(pid).context("the node has exited")?;
+            node::copy_data(harness, &live, &copy_at(reached)).await?;
+            row.disk_mb = stores_mb(&copy_at(reached).join(node::DATA))?;
+        }
+        harness.step();
+    }
+    harness.set_message("restart, backup and restore");
+    for row in &mut rows {
+        row.recovery = recovery::measure(harness, &node, &mut traffic, &copy_at(row.visits), row.visits).await?;
+        harness.step();
+    }
+    Ok(rows)
+}
+
+fn stores_mb(data: &Path) -> anyhow::Result<BTreeMap<String, f64>> {
+    let mut stores = BTreeMap::new();
+    for entry in std::fs::read_dir(data)? {
+        let entry = entry?;
+        if entry.file_type()?.is_dir() {
+            stores.insert(
+                entry.file_name().to_string_lossy().into_owned(),
+                size_of(&entry.path())? as f64 / 1e6,
+            );
+        }
+    }
+    Ok(stores)
+}
+
+/// A column for each size.
+fn table(layout: Layout, rows: &[Row]) -> String {
+    let mut lines = Vec::new();
+    let mut add = |title: &str, decimals: usize, of: &dyn Fn(&Row) -> f64| {
+        let values = rows.iter().map(|row| format!("{:.decimals$}", of(row)));
+        lines.push(Vec::from_iter([title.to_owned()].into_iter().chain(values)));
+    };
+    add("CPU per visit, ms", 2, &|row| row.cpu_ms_per_visit);
+    add("disk writes per visit, kB", 1, &|row| row.written_kb_per_visit);
+    add("resident memory, MB", 0, &|row| row.resident_mb);
+    for store in rows.last().into_iter().flat_map(|row| row.disk_mb.keys()) {
+        add(&format!("disk: {store}, MB"), 1, &|row| {
+            row.disk_mb.get(store).copied().unwrap_or(0.0)
+        });
+    }
+    add("restart after a crash, s", 1, &|row| row.recovery.restart_s);
+    add("full backup, s", 1, &|row| row.recovery.full_backup_s);
+    add("full backup, MB", 1, &|row| row.recovery.full_backup_mb);
+    add("incremental backup, mean s", 1, &|row| row.recovery.incremental_mean_s);
+    add("incremental backup, mean MB", 2, &|row| {
+        row.recovery.incremental_mean_mb
+    });
+    add("incremental backup, largest MB", 2, &|row| {
+        row.recovery.incremental_max_mb
+    });
+    add("restore until serving, s", 1, &|row| row.recovery.restore_serving_s);
+    add("restore until indexed, s", 1, &|row| row.recovery.restore_indexed_s);
+    let titles = Vec::from_iter(rows.iter().map(|row| row.visits.to_string()));
+    let mut columns = vec![Column::key("VISITS")];
+    columns.extend(titles.iter().map(|title| Column::key(title).number()));
+    layout.table(&columns, lines)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn costs_are_averaged_over_as_many_visits_after_a_size_as_before_it() {
+        assert_eq!(
+            [1_000, 5_000, 50_000].map(|visits| window(visits, 1_000)),
+            [0..2_000, 1_000..9_000, 40_000..60_000]
+        );
+    }
+}

@@ -1,0 +1,107 @@
+//! Runs the binary under test: as a node, one process at a time and always at the same address, and as the command line.
+
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::{Context, ensure};
+use portcullis_client::loopback::addresses;
+use portcullis_local::process::Server;
+use tokio::process::Command;
+use tokio::time::{sleep, timeout};
+
+use crate::harness::Harness;
+use crate::restart::until;
+use crate::system::{Kind, System};
+
+/// The data directory, within a node's directory.
+pub(super) const DATA: &str = "data";
+/// The limit of any one step.
+pub(super) const TIMEOUT: Duration = Duration::from_secs(1800);
+/// Lets the system calls of a paused process finish.
+const PAUSE_DELAY: Duration = Duration::from_millis(200);
+
+pub(super) struct Node {
+    program: PathBuf,
+    pub(super) address: String,
+}
+
+impl Node {
+    pub(super) fn new(program: Option<&Path>) -> anyhow::Result<Self> {
+        let program = match program {
+            Some(path) => path
+                .canonicalize()
+                .with_context(|| format!("--program: finding {}", path.display()))?,
+            None => std::env::current_exe().context("locating the portcullis binary")?,
+        };
+        let address = addresses(1, 0)?[&1].to_string();
+        Ok(Self { program, address })
+    }
+
+    /// Starts a node in `dir`, waits until it leads, and returns its process id.
+    pub(super) async fn start(&self, harness: &mut Harness, dir: &Path, bootstrap: bool) -> anyhow::Result<u32> {
+        // Not a complete configuration, whose newer keys an older binary would refuse.
+        let (config, address) = (dir.join("node.toml"), &self.address);
+        let text =
+            format!("[cluster]\nbootstrap = {bootstrap}\n[node]\nid = 1\ndata_dir = '{DATA}'\nlisten = '{address}'\n");
+        std::fs::create_dir_all(dir)
+            .and_then(|()| std::fs::write(&config, text))
+            .with_context(|| format!("writing {}", config.display()))?;
+        let mut arguments = Vec::from(["node", "run", "--stop-with-stdin", "--config"].map(OsString::from));
+        arguments.push(config.into());
+        let mut server = Server::new(1, address.clone(), dir.join("log.txt"), self.program.clone(), arguments);
+        server.start()?;
+        let pid = server.pid().context("the node has exited")?;
+        harness.systems = vec![System::of(Kind::Portcullis, [(1, server)].into())];
+        until(&mut harness.systems[0], address, TIMEOUT, |status| {
+            status.has_quorum && status.leader.is_some()
+        })
+        .await?;
+        Ok(pid)
+    }
+
+    /// Runs a subcommand of `portcullis cluster` in `dir`, and returns its output.
+    pub(super) async fn cluster(&self, dir: &Path, arguments: &[&str]) -> anyhow::Result<serde_json::Value> {
+        let mut command = Command::new(&self.program);
+        command
+            .arg("cluster")
+            .args(arguments)
+            .args(["-o", "json"])
+            .current_dir(dir)
+            .kill_on_drop(true)
+            .env("PORTCULLIS_ENDPOINT", &self.address)
+            .env("PORTCULLIS_TIMEOUT", format!("{}s", TIMEOUT.as_secs()))
+            .env_remove("PORTCULLIS_IDENTITY");
+        let name = format!("`portcullis cluster {}`", arguments.join(" "));
+        let output = timeout(TIMEOUT, command.output())
+            .await
+            .with_context(|| format!("{name} timed out"))??;
+        ensure!(
+            output.status.success(),
+            "{name} failed: {}",
+            String::from_utf8_lossy(&output.stderr).trim()
+        );
+        serde_json::from_slice(&output.stdout).with_context(|| format!("reading the output of {name}"))
+    }
+}
+
+/// Copies the data directory of the running node, which is paused meanwhile.
+pub(super) async fn copy_data(harness: &mut Harness, from: &Path, to: &Path) -> anyhow::Result<()> {
+    let server = harness.systems[0].server(1)?;
+    server.pause();
+    sleep(PAUSE_DELAY).await;
+    let copied = copy_tree(&from.join(DATA), &to.join(DATA));
+    server.resume();
+    copied.with_context(|| format!("copying the node's data to {}", to.display()))
+}
+
+fn copy_tree(from: &Path, to: &Path) -> std::io::Result<()> {
+    if !from.is_dir() {
+        return std::fs::copy(from, to).map(drop);
+    }
+    std::fs::create_dir_all(to)?;
+    std::fs::read_dir(from)?.try_for_each(|entry| {
+        let name = entry?.file_name();
+        copy_tree(&from.join(&name), &to.join(&name))
+    })
+}

@@ -1,0 +1,93 @@
+//! Times a restart, backups to a store and a restore from it.
+
+use std::path::Path;
+
+use anyhow::Context;
+use serde::Serialize;
+use tokio::time::Instant;
+
+use super::node::{DATA, Node};
+use super::traffic::Traffic;
+use crate::harness::Harness;
+
+const INCREMENTAL_BACKUPS: u32 = 8;
+/// Five minutes of a port with 3,000 visits a day.
+const VISITS_BETWEEN_BACKUPS: u32 = 10;
+
+#[derive(Debug, Default, Serialize)]
+pub(super) struct Recovery {
+    /// From the start of the process to a linearizable read.
+    pub(super) restart_s: f64,
+    pub(super) full_backup_s: f64,
+    pub(super) full_backup_mb: f64,
+    pub(super) incremental_mean_s: f64,
+    pub(super) incremental_mean_mb: f64,
+    pub(super) incremental_max_mb: f64,
+    /// From the start of `cluster restore` to a linearizable read.
+    pub(super) restore_serving_s: f64,
+    /// Until `cluster wait` has passed too, and a search finds the last visit.
+    pub(super) restore_indexed_s: f64,
+}
+
+/// `dir` has a copy of the data after this many `visits`.
+pub(super) async fn measure(
+    harness: &mut Harness,
+    node: &Node,
+    traffic: &mut Traffic,
+    dir: &Path,
+    visits: u32,
+) -> anyhow::Result<Recovery> {
+    let mut measured = Recovery::default();
+    harness.systems[0].stop().await;
+    let started = Instant::now();
+    node.start(harness, dir, false).await?;
+    traffic.wait_until_selected().await?;
+    measured.restart_s = started.elapsed().as_secs_f64();
+    node.cluster(dir, &["wait"]).await?;
+    traffic.find(visits - 1).await?;
+    harness.wait_until_idle().await;
+
+    std::fs::create_dir(dir.join("store")).context("creating the backup store")?;
+    let store = format!("file://{}/store", dir.display());
+    let back_up = async || {
+        let started = Instant::now();
+        let backup = node
+            .cluster(dir, &["backup", "--data-dir", DATA, "--to", &store])
+            .await?;
+        let bytes = backup["uploaded_bytes"]
+            .as_f64()
+            .context("the backup does not report `uploaded_bytes`")?;
+        anyhow::Ok((started.elapsed().as_secs_f64(), bytes / 1e6))
+    };
+    (measured.full_backup_s, measured.full_backup_mb) = back_up().await?;
+    for _ in 0..INCREMENTAL_BACKUPS {
+        traffic.visit(VISITS_BETWEEN_BACKUPS).await?;
+        let (seconds, mb) = back_up().await?;
+        measured.incremental_mean_s += seconds / f64::from(INCREMENTAL_BACKUPS);
+        measured.incremental_mean_mb += mb / f64::from(INCREMENTAL_BACKUPS);
+        measured.incremental_max_mb = measured.incremental_max_mb.max(mb);
+    }
+
+    harness.systems[0].stop().await;
+    let (restored, started) = (dir.join("restored"), Instant::now());
+    std::fs::create_dir(&restored).context("creating the directory of the restored node")?;
+    let restore = [
+        "restore",
+        "--from",
+        &store,
+        "--data-dir",
+        DATA,
+        "--node-id",
+        "1",
+        "--address",
+        &node.address,
+    ];
+    node.cluster(&restored, &restore).await?;
+    node.start(harness, &restored, false).await?;
+    traffic.wait_until_selected().await?;
+    measured.restore_serving_s = started.elapsed().as_secs_f64();
+    node.cluster(&restored, &["wait"]).await?;
+    traffic.find(traffic.visits() - 1).await?;
+    measured.restore_indexed_s = started.elapsed().as_secs_f64();
+    Ok(measured)
+}
