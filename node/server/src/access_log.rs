@@ -17,6 +17,8 @@ use tokio::time::Instant;
 const DEDUP_WINDOW: Duration = Duration::from_secs(600);
 /// The maximum number of entries that one query returns.
 pub const LOOKS_MAX: usize = 10_000;
+/// File names sort by time up to here.
+const YEAR_9999_MS: u64 = 253_370_764_800_000;
 
 /// An access log entry.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,6 +44,8 @@ pub struct Wanted {
     pub inspection: u64,
     /// The earliest time, milliseconds since 1970.
     pub since_ms: u64,
+    /// The latest time; 0 for no limit.
+    pub until_ms: u64,
     /// The digests of that inspection's readings, in hex. A download by digest names no inspection.
     pub digests: Vec<String>,
 }
@@ -110,7 +114,7 @@ impl Looks {
 }
 
 /// The name of that day's file.
-fn file_name_for(at_ms: u64) -> String {
+pub(crate) fn file_name_for(at_ms: u64) -> String {
     let at = i64::try_from(at_ms).ok().and_then(DateTime::from_timestamp_millis);
     at.unwrap_or_default().format("%Y-%m-%d.jsonl").to_string()
 }
@@ -137,6 +141,7 @@ impl Inner {
             Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
             Err(error) => return Err(error),
         };
+        files.retain(|name| wanted.until_ms == 0 || *name <= file_name_for(wanted.until_ms.min(YEAR_9999_MS)));
         files.sort_unstable();
         let mut looks = Vec::new();
         for name in files.iter().rev() {
@@ -151,6 +156,7 @@ impl Inner {
                         || look.inspection == wanted.inspection
                         || wanted.digests.contains(&look.detail))
                     && look.at_ms >= wanted.since_ms
+                    && (wanted.until_ms == 0 || look.at_ms <= wanted.until_ms)
             }));
             if looks.len() >= LOOKS_MAX {
                 break;
@@ -213,7 +219,14 @@ mod tests {
             inspection,
             digests: Vec::new(),
             since_ms,
+            until_ms: 0,
         };
+        let until = |until_ms| Wanted {
+            until_ms,
+            ..Wanted::default()
+        };
+        assert_eq!(listed(until(DAY)).await, [ana(7)]);
+        assert_eq!(listed(until(u64::MAX)).await.len(), 3);
         assert_eq!(listed(of("", 7, 0)).await, [ben, ana(7)]);
         assert_eq!(listed(of("person/ana", 0, 2 * DAY)).await, [ana(8)]);
         // A line truncated by a crash is skipped.

@@ -32,6 +32,7 @@ pub(super) async fn list(cluster: &Cluster, output: &mut Output, args: &LooksArg
         name: args.name.as_ref().map(ToString::to_string).unwrap_or_default(),
         inspection: args.inspection.map_or(0, |number| number.0),
         since_ms: since.unwrap_or(0),
+        until_ms: 0,
         here: false,
     };
     let listed = cluster.ask(&request).await?;

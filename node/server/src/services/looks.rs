@@ -92,6 +92,7 @@ impl AccessLog {
             name: request.name.clone(),
             inspection: request.inspection,
             since_ms: request.since_ms,
+            until_ms: request.until_ms,
             digests: self.digests_of(InspectionNo(request.inspection)).await?,
         };
         let here = self.looks.list(wanted).await.map_err(|why| status::internal(&why))?;
