@@ -15,6 +15,8 @@ use super::LaneActor;
 pub(super) struct BarrierOrder {
     pub(super) inspection: InspectionNo,
     pub(super) sent: bool,
+    /// Only the freeze kept the barrier closed, so the order is due again once that ends.
+    pub(super) frozen: bool,
     pub(super) since: Timestamp,
     pub(super) since_real: Instant,
     /// The entry of the repeat pass that it follows, and the stage before that pass.
@@ -26,6 +28,7 @@ impl LaneActor {
         BarrierOrder {
             inspection,
             sent: false,
+            frozen: false,
             since: self.context.now(),
             since_real: Instant::now(),
             repeat: None,
@@ -46,7 +49,8 @@ impl LaneActor {
 
     /// The barrier moves for what is committed only, and never while this node may be cut off.
     pub(super) fn order_barrier(&mut self, ledger: &Ledger, lane: &Lane) {
-        let Some(order) = self.order.as_ref().filter(|order| !order.sent) else {
+        let is_due = |order: &&BarrierOrder| !order.sent || (order.frozen && !ledger.is_frozen());
+        let Some(order) = self.order.as_ref().filter(is_due) else {
             return;
         };
         let Some(case) = ledger.inspection(order.inspection) else {
@@ -91,7 +95,7 @@ impl LaneActor {
         };
         info!(inspection = %case.no, ?tier, entry = entry.0, "ordering the barrier");
         if let Some(order) = &mut self.order {
-            order.sent = true;
+            (order.sent, order.frozen) = (true, ledger.freezes(case.stage));
         }
         self.send_all(&ends, &message);
     }

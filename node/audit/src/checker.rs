@@ -177,6 +177,13 @@ impl<'a> Checker<'a> {
             Event::Restored { .. } => {
                 note("The cluster was restored from a backup; entries after that backup are lost")
             }
+            Event::RecoveryConfirmed {
+                ref accepted,
+                first: Some(_),
+                ..
+            } if !accepted.is_empty() => {
+                note("Two officers ended the freeze after a restore, and accepted open entries")
+            }
             Event::DrawKeySet { .. } => {
                 self.draw_keys += 1;
                 if self.draw_keys > 1 {

@@ -87,6 +87,8 @@ impl Audience {
             }
             E::RuleAdded { .. }
             | E::StopPlaced { .. }
+            | E::RecoveryReported { .. }
+            | E::RecoveryConfirmed { .. }
             | E::Reported { .. }
             | E::WithdrawalRequested { .. }
             | E::CauseWithdrawn { .. }
@@ -173,6 +175,9 @@ impl Audience {
             | E::NodeUndrained { .. }
             | E::NodeRemoved { .. }
             | E::Restored { .. }
+            | E::RecoveryStarted { .. }
+            | E::ReleaseSuspended { .. }
+            | E::ReleaseResumed { .. }
             | E::DriftAlarmed { .. }
             | E::ChartReset { .. }
             | E::AlarmCleared { .. }

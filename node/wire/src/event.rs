@@ -12,6 +12,7 @@ mod movement;
 mod policy;
 mod privacy;
 mod reconciliation;
+mod recovery;
 mod retention;
 mod rollout;
 mod ruling;
@@ -88,6 +89,7 @@ fn encode_details(entry: EntryNo, leaf: &Leaf, audience: Audience) -> Option<pb:
         events_in!(Visit) => visit::encode_details(event),
         events_in!(Movement) => movement::encode_details(event, audience),
         events_in!(Reconciliation) => reconciliation::encode_details(event, audience),
+        events_in!(Recovery) => recovery::encode_details(event),
         events_in!(Stop) => stop::encode_details(event),
         events_in!(Scan) => scan::encode_details(entry, leaf),
         events_in!(Scanner) => scanner::encode_details(entry, leaf),

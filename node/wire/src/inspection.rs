@@ -11,6 +11,7 @@ use portcullis_domain::evidence::{Evidence, Modality};
 use portcullis_domain::explanation::{Explanation, Headline, Sum, Term, explain, explain_verdict, why_again};
 use portcullis_domain::finding::{Exercise, Finding, FindingCode};
 use portcullis_domain::fusion::{Reason, Verdict, required_of};
+use portcullis_domain::gate::Blocker;
 use portcullis_domain::id::{Digest, EntryNo, PassNo, Timestamp};
 use portcullis_domain::inspection::{Adjudication, Conclusion, Inspection, Stage};
 use portcullis_domain::ledger::Ledger;
@@ -72,11 +73,21 @@ pub fn encode_with_policy(
         Some(digest) => ledger.policy_of(digest),
         None => ledger.policy().map(|(_, active)| active),
     };
-    pb::Inspection {
+    let mut shown = pb::Inspection {
         release_gate: gate::encode_gate(audience, &ledger.release_gate(case)),
         may_leave: Some(ledger.may_leave(case)),
-        ..encode_inspection_for(audience, case, policy.map(AsRef::as_ref), view, now)
+        ..encode_inspection_for(audience, &ledger.shown(case), policy.map(AsRef::as_ref), view, now)
+    };
+    if let Some(headline) = shown.headline.as_mut().filter(|_| ledger.freezes(case.stage)) {
+        let why = Blocker::Frozen.description().to_owned();
+        *headline = pb::Headline {
+            status: headline.status,
+            sentence: why.clone(),
+            reason: why,
+            ..Default::default()
+        };
     }
+    shown
 }
 
 /// Writes an inspection as it is `now`. `policy` is the one that its conclusion was judged by, or else the active one; without it

@@ -36,6 +36,7 @@ pub mod policy;
 pub mod reader;
 pub mod reading;
 pub mod reconciliation;
+pub mod recovery;
 pub mod report;
 pub mod report_request;
 pub mod retention;

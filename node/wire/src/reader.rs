@@ -91,7 +91,10 @@ impl Reader {
         case: &Inspection,
         view: InspectionView,
     ) -> pb::Inspection {
-        self.redact_inspection(case, encode_with_policy(ledger, now, case, view, self.audience))
+        self.redact_inspection(
+            &ledger.shown(case),
+            encode_with_policy(ledger, now, case, view, self.audience),
+        )
     }
 
     /// Reduces `shown`, which is `case` as written for its audience, to what it may know. The caller has checked [`Self::covers`].

@@ -161,6 +161,7 @@ pub fn encode_standing_permits(ledger: &Ledger, reader: &Reader) -> Vec<pb::Stan
     };
     let own = ledger
         .standing_permits()
+        .filter(|_| reader.audience() == Audience::Customs || !ledger.is_frozen())
         .filter(|((from, to), _)| reader.covers(from) || reader.covers(to));
     Vec::from_iter(own.map(|((from, to), permit)| pb::StandingPermit {
         origin: from.to_string(),

@@ -17,12 +17,13 @@ use crate::watch::decode_kinds;
 
 const SECRET_PREFIX: &str = "whsec_";
 /// The kinds of events that can release a container.
-const RELEASING_KINDS: [&str; 7] = [
+const RELEASING_KINDS: [&str; 8] = [
     "adjudicated",
     "agency_hold_removed",
     "approved",
     "cause_removed",
     "concluded",
+    "release_resumed",
     "ruled",
     "selected",
 ];

@@ -157,6 +157,13 @@ impl Exits {
                 }
                 self.forget(*inspection);
             }
+            Event::ReleaseResumed {
+                inspection, equipment, ..
+            } if !self.free.contains(inspection) && seen.all_of(*inspection) => {
+                found(format!(
+                    "it resumes the release of {equipment} ({inspection}), which has none"
+                ));
+            }
             Event::Withdrawn { inspection, .. } | Event::VisitClosed { inspection, .. } => self.forget(*inspection),
             _ => {}
         }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::Coverage;
 use crate::base::id::{Epoch, NodeId};
 use crate::cluster::placement::ActorKey;
+use crate::cluster::recovery::EPOCHS_PER_GENERATION;
 use crate::log::event::{Actor, Event, Leaf};
 
 /// An actor's latest placement.
@@ -29,7 +30,7 @@ impl Placements {
                     placement.epoch,
                     if placement.live { "live" } else { "over" }
                 )),
-                (None, Coverage::Since(first)) if epoch.0 < first.0 => {}
+                (None, Coverage::Since(first)) if epoch.0 % EPOCHS_PER_GENERATION < first.0 => {}
                 (None, _) => found(format!("{kind} is of {key}, which has no home")),
             }
         }
@@ -41,7 +42,9 @@ impl Placements {
                     live: true,
                 };
                 let before = self.0.insert(key.clone(), placement).map(|placement| placement.epoch);
-                if epoch.0 != leaf.number.0 || before.is_some_and(|before| before >= *epoch) {
+                if epoch.0 % EPOCHS_PER_GENERATION != leaf.number.0 % EPOCHS_PER_GENERATION
+                    || before.is_some_and(|before| before >= *epoch)
+                {
                     found(format!("it places {key} under {epoch}, after {before:?}"));
                 }
             }

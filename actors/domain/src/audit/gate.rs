@@ -86,6 +86,8 @@ impl Gate {
             | Event::VisitClosed { inspection, .. } => {
                 self.visits.remove(inspection);
             }
+            // The freeze leaves decisions as they are.
+            Event::ReleaseSuspended { .. } | Event::ReleaseResumed { .. } => {}
             event => {
                 let Some(no) = event.subjects().inspections.first().copied() else {
                     return;

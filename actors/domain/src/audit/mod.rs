@@ -7,6 +7,7 @@ mod approvals;
 mod draws;
 mod exits;
 mod fencing;
+mod freeze;
 mod gate;
 mod lanes;
 mod selections;
@@ -16,6 +17,7 @@ use std::collections::BTreeMap;
 use self::approvals::Approvals;
 use self::exits::Exits;
 use self::fencing::Placements;
+use self::freeze::Freeze;
 use self::gate::Gate;
 use self::lanes::Lanes;
 use self::selections::Selections;
@@ -39,7 +41,7 @@ pub enum Promise {
     LeavesFree,
     /// P15: nobody alone takes a container out of a selection, redraws it or lifts its hold.
     SelectionStands,
-    /// P19: nothing is released while the release gate has an open entry.
+    /// P19: nothing is released while the release gate has an open entry, of which the freeze after a restore is one (P23).
     ReleaseGate,
 }
 
@@ -87,6 +89,7 @@ pub struct Audit {
     placements: Placements,
     exits: Exits,
     gate: Gate,
+    freeze: Freeze,
     selections: Selections,
     approvals: Approvals,
     breaches: Vec<Breach>,
@@ -157,6 +160,8 @@ impl Audit {
         }
         self.exits
             .follow(leaf, seen, &mut |what| found(Promise::LeavesFree, what));
+        self.freeze
+            .follow(leaf, seen, &mut |what| found(Promise::ReleaseGate, what));
         self.gate.follow(leaf, &mut |what| found(Promise::ReleaseGate, what));
         let mut found = |what| found(Promise::SelectionStands, what);
         self.approvals.follow(leaf, seen, &mut found);

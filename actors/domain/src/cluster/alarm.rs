@@ -95,6 +95,8 @@ pub enum AlarmKey {
     Refused(TerminalId),
     /// A hold or a revoked release has not reached this terminal.
     Undelivered(TerminalId),
+    /// The cluster was restored.
+    Recovery(RecoveryAlarm),
     /// A store of a node is damaged, unwritable or almost full.
     Store {
         /// The node.
@@ -103,6 +105,19 @@ pub enum AlarmKey {
         store: StoreKind,
     },
 }
+
+/// What needs attention after a restore.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum RecoveryAlarm {
+    /// Releases are frozen.
+    Frozen,
+    /// A loss was reported after the confirmation.
+    LateReport,
+    /// Containers left between the backup and the restore.
+    Exits,
+}
+
+canonical!(enum RecoveryAlarm { 1 => Frozen, 2 => LateReport, 3 => Exits });
 
 /// What happened in a rollout.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -155,6 +170,7 @@ canonical!(enum AlarmKey {
     16 => Radiation(equipment),
     20 => Witness(name), 32 => Revocation(node),
     18 => Webhook(name),
+    45 => Recovery(what),
     12 => List(name),
     22 => Late(equipment), 23 => Manifest(equipment), 24 => Storage(equipment), 25 => Transit(equipment),
     26 => Collector(equipment), 27 => Selection, 33 => LostPersonal(records),
@@ -199,6 +215,7 @@ impl AlarmKey {
             Self::Scan(_) => "scan",
             Self::Refused(_) => "refused",
             Self::Undelivered(_) => "undelivered",
+            Self::Recovery(_) => "recovery",
             Self::Store { .. } => "store",
         }
     }
@@ -214,6 +231,7 @@ impl AlarmKey {
                 | Self::Collector(_)
                 | Self::Record(_)
                 | Self::Refused(_)
+                | Self::Recovery(RecoveryAlarm::LateReport | RecoveryAlarm::Exits)
                 | Self::Security(_)
                 | Self::Draw
                 | Self::Rollout(_)
@@ -249,6 +267,7 @@ impl AlarmKey {
             Self::Transit(_) | Self::Collector(_) | Self::Selection => Version::V4,
             Self::Scanner(_) | Self::Record(_) | Self::Scan(_) | Self::Refused(_) | Self::Undelivered(_) => Version::V5,
             Self::Store { .. } => Version::V5,
+            Self::Recovery(_) => Version::V5,
             _ => Version::V2,
         }
     }
@@ -264,6 +283,9 @@ impl fmt::Display for AlarmKey {
             Self::Scanner(scanner) | Self::Record(scanner) => write!(f, "{scanner}"),
             Self::Refused(terminal) | Self::Undelivered(terminal) => write!(f, "{terminal}"),
             Self::Store { node, store } => write!(f, "{}:{}", node.0, store.directory()),
+            Self::Recovery(RecoveryAlarm::Frozen) => f.write_str("frozen"),
+            Self::Recovery(RecoveryAlarm::LateReport) => f.write_str("late-report"),
+            Self::Recovery(RecoveryAlarm::Exits) => f.write_str("exits"),
             Self::Selection => f.write_str("stalled"),
             Self::Drift(chart) => write!(f, "{chart}"),
             Self::Node(node) | Self::Clock(node) | Self::Disk(node) | Self::Archive(node) | Self::Algorithm(node) => {
@@ -294,7 +316,7 @@ impl FromStr for AlarmKey {
                        rollout:checkpoints, witness:<name>, partner:<name>, webhook:<name>, revocation:<id>, radiation:<container>, \
                        late:<container>, manifest:<container>, storage:<container>, transit:<container>, collector:<container>, \
                        scan:<container>, scanner:<name>, record:<scanner>, refused:<terminal>, undelivered:<terminal>, \
-                       store:<id>:<directory>, lost-personal:<count>, selection:stalled, fairness:disparity or draw:changed";
+                       store:<id>:<directory>, lost-personal:<count>, recovery:<kind>, selection:stalled, fairness:disparity or draw:changed";
             InvalidId::new("alarm", text, why)
         };
         match text.split_once(':') {
@@ -318,6 +340,9 @@ impl FromStr for AlarmKey {
                     store: StoreKind::of_directory(store).ok_or_else(invalid)?,
                 })
             }
+            Some(("recovery", "frozen")) => Ok(Self::Recovery(RecoveryAlarm::Frozen)),
+            Some(("recovery", "late-report")) => Ok(Self::Recovery(RecoveryAlarm::LateReport)),
+            Some(("recovery", "exits")) => Ok(Self::Recovery(RecoveryAlarm::Exits)),
             Some(("selection", "stalled")) => Ok(Self::Selection),
             Some(("drift", chart)) => chart.parse().map(Self::Drift),
             Some(("node", node)) => node.parse().map(Self::Node),

@@ -5,6 +5,7 @@ pub mod drill;
 pub mod message;
 pub mod placement;
 pub mod readiness;
+pub mod recovery;
 pub(crate) mod replicas;
 pub mod roster;
 pub mod store_fault;

@@ -7,7 +7,9 @@ use crate::auth::access::{Grant, Name, NameKind, Role};
 use crate::base::id::TerminalId;
 use crate::freight::document::DocumentKind;
 use crate::freight::manifest::Announcement;
-use crate::log::command::{DocumentCommand, ExternalBody, ScanCommand, TargetingCommand, VisitCommand};
+use crate::log::command::{
+    DocumentCommand, ExternalBody, RecoveryCommand, ScanCommand, TargetingCommand, VisitCommand,
+};
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
 use crate::screening::inspection::Inspection;
@@ -135,6 +137,10 @@ impl Ledger {
             ExternalBody::Document(
                 DocumentCommand::Cancel { equipment, .. } | DocumentCommand::CancelBills { equipment, .. },
             ) => [of_container(equipment), None],
+            ExternalBody::Recovery(RecoveryCommand::Report {
+                terminal: Some(terminal),
+                ..
+            }) => [Some(terminal), None],
             ExternalBody::Document(_) => [None, None],
             ExternalBody::RecordExit { .. } | ExternalBody::Visit(VisitCommand::RecordExit { .. }) => [None, None],
             _ => return vec![Scope::Port],

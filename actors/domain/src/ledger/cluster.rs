@@ -65,6 +65,11 @@ impl Ledger {
         self.founded()?;
         match command {
             ClusterCommand::Found { .. } | ClusterCommand::Restore { .. } => unreachable!("handled above"),
+            ClusterCommand::RestoreFrozen { .. } => Err(Refusal::new(
+                RefusalReason::AlreadyFounded,
+                "cluster",
+                "it is restored already",
+            )),
             ClusterCommand::RaiseAlarm { alarm, detail } => self.raise_alarm(alarm, detail),
             ClusterCommand::ClearAlarm { alarm } => self.clear_alarm(alarm),
             ClusterCommand::Select {
@@ -256,7 +261,7 @@ impl Ledger {
                 format!("{key} has a container; hand it over between containers"),
             ));
         }
-        let epoch = Epoch(self.number.0);
+        let epoch = self.next_epoch();
         Decision::answered(
             Event::Placed {
                 key: key.clone(),

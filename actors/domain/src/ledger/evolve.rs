@@ -42,6 +42,7 @@ impl Ledger {
             events_in!(Stop) => self.evolve_agency_hold(spot, &actor, event),
             events_in!(Scan) => return self.evolve_scan(spot, actor, event),
             events_in!(Scanner) => self.evolve_scanner(spot, &actor, event),
+            events_in!(Recovery) => self.evolve_recovery(spot, &actor, event),
             events_in!(Ruling) => self.evolve_ruling(spot, actor, event),
             events_in!(Alarm) => self.evolve_alarm(spot, actor, event),
             events_in!(Retention) => self.evolve_retention(spot, actor, event),

@@ -68,12 +68,17 @@ impl Departures {
 /// Whether a container may leave. What customs has taken leaves with customs, and its number is free for another visit then. An
 /// exercise ends when it has served: there is nothing that could leave. An observed container leaves by the port's other process.
 pub(super) fn is_free(ledger: &Ledger, case: &Inspection) -> bool {
+    is_cleared(ledger, case) && (!ledger.is_frozen() || case.is_simulated() || ledger.left_before_restore(case))
+}
+
+/// The same without the freeze.
+pub(super) fn is_cleared(ledger: &Ledger, case: &Inspection) -> bool {
     mutant!(
         LeavesUnreleased,
         true,
         match case.stage {
-            Stage::Released => ledger.may_leave(case),
-            Stage::Observed => ledger.release_gate(case).is_empty() || case.is_simulated(),
+            Stage::Released => ledger.is_released(case),
+            Stage::Observed => ledger.own_entries(case).is_empty() || case.is_simulated(),
             Stage::Seized => other_agency(case).is_none(),
             Stage::UnderReview | Stage::Held => mutant!(
                 GateOverlooksDecision,
@@ -112,6 +117,7 @@ impl Ledger {
         reason: String,
     ) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
+        self.check_not_frozen()?;
         let case = self.known_inspection(no)?;
         if case.stage != Stage::Seized {
             let why = format!(
@@ -164,7 +170,11 @@ impl Ledger {
             return Err(Refusal::new(
                 RefusalReason::NotReleased,
                 "equipment_id",
-                format!("{equipment} ({}) is {} and must not leave; {next}", case.no, case.stage),
+                format!(
+                    "{equipment} ({}) is {} and must not leave; {next}",
+                    case.no,
+                    self.stage_text(case)
+                ),
             ));
         }
         Decision::event(Event::Departed {
@@ -204,7 +214,7 @@ impl Ledger {
         let state = match self.open_inspection(&equipment).filter(|case| !case.is_simulated()) {
             Some(case) if is_free(self, case) && !self.awaits_removal_order(case) => None,
             Some(case) if case.stage == Stage::UnderReview && self.release_gate(case) == [Blocker::OtherPort] => None,
-            Some(case) => Some(format!("{} is {}", case.no, case.stage)),
+            Some(case) => Some(format!("{} is {}", case.no, self.stage_text(case))),
             None => (self.hold_on(&equipment).is_some() || self.is_stopped(&equipment))
                 .then(|| "it must not leave".to_owned()),
         };

@@ -16,6 +16,13 @@ impl Ledger {
     /// What is still open before a container may leave, most important first. Before cluster version 4, only the entries
     /// that those versions enforce.
     pub fn release_gate(&self, case: &Inspection) -> Vec<Blocker> {
+        let mut open = self.own_entries(case);
+        open.extend(self.freezes(case.stage).then_some(Blocker::Frozen));
+        open
+    }
+
+    /// The release gate without the freeze.
+    pub(super) fn own_entries(&self, case: &Inspection) -> Vec<Blocker> {
         if case.stage == Stage::Released && self.reconciles() && !case.is_simulated() {
             return self.opened_since_release(case);
         }
@@ -36,7 +43,12 @@ impl Ledger {
 
     /// Whether customs lets a container go. Barriers, webhooks, CUSRES and the check at its departure all ask this.
     pub fn may_leave(&self, case: &Inspection) -> bool {
-        case.stage == Stage::Released && self.release_gate(case).is_empty()
+        self.is_released(case) && !self.is_frozen()
+    }
+
+    /// Whether a container's release stands, frozen or not.
+    pub(super) fn is_released(&self, case: &Inspection) -> bool {
+        case.stage == Stage::Released && self.own_entries(case).is_empty()
     }
 
     /// The entries that the release of a container did not close. There are none unless a revocation was missed.
@@ -71,7 +83,7 @@ impl Ledger {
     /// An inspection that has changed since a command, and is released although an entry of its gate is open.
     pub(super) fn missed_revocation(&self, since: CommandNo) -> Option<(InspectionNo, Vec<Blocker>)> {
         let mut released = self.changed_since(since).filter(|case| case.stage == Stage::Released);
-        let case = released.find(|case| !self.may_leave(case))?;
+        let case = released.find(|case| !self.is_released(case))?;
         Some((case.no, self.release_gate(case)))
     }
 

@@ -24,11 +24,13 @@ mod evolve;
 mod exits;
 mod external;
 mod four_eyes;
+mod freeze;
 mod gate;
 mod idempotency;
 mod leaves;
 mod log_keys;
 mod policies;
+mod recovery;
 mod replay;
 mod reports;
 mod retention;
@@ -54,7 +56,7 @@ use crate::base::codec::{canonical, from_bytes};
 use crate::base::id::{CommandNo, EntryNo, Epoch, Sequence, Timestamp};
 use crate::base::merkle::leaf_hash;
 use crate::base::version::Rule;
-use crate::log::command::{Command, CommandBody, ExternalBody, ExternalCommand};
+use crate::log::command::{ClusterCommand, Command, CommandBody, ExternalBody, ExternalCommand};
 use crate::log::event::{Actor, Event, LEAF_MAX, Leaf};
 use crate::log::outcome::{Answer, Applied, Outcome, Refusal, RefusalReason};
 use crate::screening::drift::DriftAlarm;
@@ -209,7 +211,8 @@ impl Ledger {
         match command.body {
             CommandBody::External(external) => {
                 let fingerprint = fingerprint.expect("every request from outside has one");
-                self.apply_external(external, fingerprint, leaves)
+                let outcome = self.apply_external(external, fingerprint, leaves);
+                self.shown_outcome(outcome)
             }
             CommandBody::Actor(actor) => {
                 let key = actor.key.clone();
@@ -226,6 +229,9 @@ impl Ledger {
                 outcome
             }
             CommandBody::Cluster(body) => {
+                if let (ClusterCommand::RestoreFrozen { cluster, until }, Some(former)) = (&body, self.former) {
+                    return self.restore_frozen(*cluster, former, *until, leaves);
+                }
                 let decision = self.decide_cluster(&body);
                 self.carry_out(Actor::Cluster, decision, leaves)
             }
@@ -393,7 +399,6 @@ impl Ledger {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::log::command::ClusterCommand;
 
     #[test]
     fn log_time_never_goes_back_but_from_far_ahead_under_the_rules_of_version_2() {

@@ -113,6 +113,8 @@ impl Ledger {
             Event::StopApplied { .. }
             | Event::StopRemoved { .. }
             | Event::RelatedFindNoted { .. }
+            | Event::ReleaseSuspended { .. }
+            | Event::ReleaseResumed { .. }
             | Event::CauseRemoved { .. } => Err(NO_CAUSE.to_owned()),
             Event::RolloutStopped { .. } if leaf.actor == Actor::Cluster => Err(NO_CAUSE.to_owned()),
             Event::Restored { former, size, root, .. } => {
@@ -120,6 +122,12 @@ impl Ledger {
                     true => Ok(()),
                     false => Err("the restore names another log than the one before it".to_owned()),
                 }
+            }
+            // It follows the restore, or the activation of the version after that.
+            Event::RecoveryStarted { size, .. }
+                if leaf.actor != Actor::Cluster || !(1..=2).contains(&self.log.size().saturating_sub(*size)) =>
+            {
+                Err(NO_CAUSE.to_owned())
             }
             Event::VersionActivated { version } if *version <= self.version => {
                 Err(format!("cluster version {version} follows version {}", self.version))

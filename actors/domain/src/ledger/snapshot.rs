@@ -140,6 +140,9 @@ impl Canonical for Ledger {
             self.reconciliation.put(out);
             self.stops.earlier_finds.put(out);
         }
+        if self.holds(Rule::RestoresFreeze) {
+            self.recovery.put(out);
+        }
     }
 
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
@@ -211,6 +214,8 @@ impl Canonical for Ledger {
             history: History::default(),
             scans: Registry::default(),
             reconciliation: Reconciliation::default(),
+            recovery: None,
+            untold: imbl::OrdSet::new(),
         };
         if version.is_some() != (ledger.version > Version::V1.number()) {
             let why = format!("a snapshot of version {} does not have this format", ledger.version);
@@ -294,6 +299,9 @@ impl Canonical for Ledger {
             ledger.cases.take_reports(from)?;
             ledger.reconciliation = Canonical::take(from)?;
             ledger.stops.earlier_finds = Canonical::take(from)?;
+        }
+        if ledger.holds(Rule::RestoresFreeze) {
+            ledger.recovery = Canonical::take(from)?;
         }
         ledger.stops.index_stems();
         ledger.restore_pinned_responses();

@@ -109,6 +109,9 @@ pub struct Ledger {
     /// Only from cluster version 5 on.
     pub(super) scans: super::scans::Registry,
     pub(super) reconciliation: super::reports::Reconciliation,
+    pub(super) recovery: Option<Arc<crate::cluster::recovery::Recovery>>,
+    /// The inspections whose release has yet to be logged as suspended or resumed. Empty between commands.
+    pub(super) untold: imbl::OrdSet<InspectionNo>,
 }
 
 impl Ledger {

@@ -23,6 +23,7 @@ use crate::base::id::{
 use crate::cluster::alarm::AlarmKey;
 use crate::cluster::drill::DrillVerdict;
 use crate::cluster::placement::ActorKey;
+use crate::cluster::recovery::Lost;
 use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::Announcement;
 use crate::freight::manifest::packed::PackedManifest;
@@ -1191,6 +1192,50 @@ events! {
             terminal: TerminalId,
             /// They reflect this many entries of the log; none if the gateway was retired.
             log_size: Option<u64>,
+        },
+    }
+
+    Recovery {
+        /// A restored cluster froze its releases.
+        163 => RecoveryStarted as "recovery_started" about [] {
+            /// The cluster that it continues.
+            former: ClusterId,
+            /// The number of restored entries.
+            size: u64,
+            /// The time of the last one.
+            until: Timestamp,
+        },
+        /// Somebody reported what the former cluster knew.
+        164 => RecoveryReported as "recovery_reported" about [] {
+            /// What was not listed yet.
+            lost: Vec<Lost>,
+            /// The terminal whose report this completes.
+            completes: Option<TerminalId>,
+        },
+        /// An officer confirmed that releases may resume.
+        165 => RecoveryConfirmed as "recovery_confirmed" about [] {
+            /// What the officer checked.
+            reason: String,
+            /// The numbers of the entries that were open, ascending.
+            accepted: Vec<u16>,
+            /// The first officer, if this is the second one, who ends the freeze.
+            first: Option<Principal>,
+        },
+        /// The freeze keeps a released or observed container.
+        166 => ReleaseSuspended as "release_suspended" about [inspection, equipment] {
+            /// The inspection.
+            inspection: InspectionNo,
+            /// The container.
+            equipment: EquipmentId,
+        },
+        /// The freeze has ended for a released or observed container.
+        167 => ReleaseResumed as { if *observed { "observed" } else { "release_resumed" } } about [inspection, equipment] {
+            /// The inspection.
+            inspection: InspectionNo,
+            /// The container.
+            equipment: EquipmentId,
+            /// It is only observed, which is no release.
+            observed: bool,
         },
     }
 

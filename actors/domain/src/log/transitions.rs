@@ -145,14 +145,7 @@ impl Inspection {
                     self.stage = Stage::UnderReview;
                 }
             }
-            Event::LeftUnreleased { gate, .. } => self.findings.push(Finding::new(
-                FindingCode::LeftUnreleased,
-                "gate",
-                match gate.as_str() {
-                    "" => format!("it was {} and left at entry {}", self.stage, spot.entry),
-                    gate => format!("it was {} and left through {gate} at entry {}", self.stage, spot.entry),
-                },
-            )),
+            Event::LeftUnreleased { gate, .. } => self.note_unreleased_exit(spot, &gate),
             Event::Profiled { evidence, queued, .. } => {
                 self.record(spot, PassNo(0), [evidence]);
                 self.targeting.stale = self.targeting.selection.is_some();
@@ -269,6 +262,19 @@ impl Inspection {
             events_in!(Reconciliation) => self.follow_reports(spot, by, event),
             other => self.follow_targeting(spot, by, other),
         }
+    }
+
+    fn note_unreleased_exit(&mut self, spot: Spot, gate: &str) {
+        // Only a freeze keeps a released container from leaving.
+        if self.stage == Stage::Released {
+            self.stage = Stage::UnderReview;
+        }
+        let detail = match gate {
+            "" => format!("it was {} and left at entry {}", self.stage, spot.entry),
+            gate => format!("it was {} and left through {gate} at entry {}", self.stage, spot.entry),
+        };
+        self.findings
+            .push(Finding::new(FindingCode::LeftUnreleased, "gate", detail));
     }
 
     /// From here on the inspection has the evidence that was judged, so that it explains and re-derives under its own policy.

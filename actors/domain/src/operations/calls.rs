@@ -25,7 +25,7 @@ pub enum Progress {
 impl Progress {
     /// The progress of an open inspection.
     pub fn of(ledger: &Ledger, case: &Inspection) -> Self {
-        match case.stage {
+        match ledger.shown_stage(case.stage) {
             Stage::Released | Stage::Observed => Self::Released,
             Stage::UnderReview | Stage::Held | Stage::Seized => Self::Held,
             _ if ledger.awaits_manifest(case) => Self::WithoutManifest,

@@ -167,6 +167,9 @@ blockers! {
     Decision "decision" Officer Closes
         "It waits for an officer's decision."
         "Review the case, then decide.";
+    Frozen "frozen" TwoOfficers Refused
+        "The cluster was restored, and all releases are frozen."
+        "Two officers have to confirm the recovery (`recovery show`, `recovery confirm`).";
 }
 
 impl Blocker {
@@ -331,8 +334,8 @@ impl Inspection {
                 let mut grounds = targeting.selection.iter().flat_map(|one| &one.grounds);
                 targeting.review_due && grounds.any(|ground| *ground == Ground::Unscreened)
             }
-            // These follow from the stage.
-            Blocker::Seizure | Blocker::Decision => false,
+            // These follow from the stage or from the ledger.
+            Blocker::Seizure | Blocker::Decision | Blocker::Frozen => false,
         }
     }
 

@@ -900,6 +900,7 @@ fn external_body(index: usize) -> Option<(&'static str, ExternalBody)> {
         ExternalBody::Targeting(_) => unreachable!("pinned in selection.rs"),
         ExternalBody::Document(_) => unreachable!("pinned in documents.rs"),
         ExternalBody::Visit(_) => unreachable!("pinned in visits.rs"),
+        ExternalBody::Recovery(_) => unreachable!("pinned in visits/recovery.rs"),
         ExternalBody::Scan(_) => unreachable!("pinned in scans.rs"),
         ExternalBody::Rollout(_) => unreachable!("pinned in rollout.rs"),
         ExternalBody::Webhook { .. } => unreachable!("pinned in webhooks.rs"),
@@ -1048,6 +1049,7 @@ fn cluster_command(index: usize) -> Option<(&'static str, ClusterCommand)> {
             unreachable!("pinned in webhooks.rs")
         }
         ClusterCommand::ReanalyseScan { .. } | ClusterCommand::LapseVisit { .. } => unreachable!("pinned in scans.rs"),
+        ClusterCommand::RestoreFrozen { .. } => unreachable!("pinned in visits/recovery.rs"),
         ClusterCommand::NoteBill { .. } => unreachable!("pinned in visits/ordinary_work.rs"),
         ClusterCommand::CompareShadow { .. }
         | ClusterCommand::RecordFairness { .. }

@@ -5,7 +5,7 @@ use portcullis_domain::access::Role::{
     PrivacyOfficer, SeniorOfficer, System, Viewer,
 };
 use portcullis_domain::command::{
-    ExternalBody, RolloutCommand, ScanCommand, TargetingCommand, VisitCommand, WebhookCommand,
+    ExternalBody, RecoveryCommand, RolloutCommand, ScanCommand, TargetingCommand, VisitCommand, WebhookCommand,
 };
 use portcullis_domain::sharing::ChangeKind;
 use portcullis_domain::targeting::Action;
@@ -230,6 +230,13 @@ pub const METHODS: &[(&str, Who)] = &[
     (
         "ReadingService/SetRetention",
         Who::Roles(&[SeniorOfficer, Administrator]),
+    ),
+    ("RecoveryService/ConfirmRecovery", Who::Roles(JUDGES)),
+    ("RecoveryService/GetRecovery", Who::Everybody),
+    ("RecoveryService/PlaceRecoveryHolds", Who::Roles(JUDGES)),
+    (
+        "RecoveryService/ReportStopped",
+        Who::Roles(&[System, Operator, Officer, SeniorOfficer]),
     ),
     // All of them read the transparency report; the service checks the roles for the others.
     (
@@ -465,6 +472,9 @@ pub fn of_command(body: &ExternalBody) -> Who {
         ExternalBody::Scan(ScanCommand::Remove(_)) => "ScanService/RemoveScanner",
         // Steps of `SubmitScan` and `IdentifyScan`, which check the role at the terminal themselves.
         ExternalBody::Scan(_) => return Who::Devices,
+        ExternalBody::Recovery(RecoveryCommand::Report { .. }) => "RecoveryService/ReportStopped",
+        ExternalBody::Recovery(RecoveryCommand::PlaceHolds(_)) => "RecoveryService/PlaceRecoveryHolds",
+        ExternalBody::Recovery(RecoveryCommand::Confirm { .. }) => "RecoveryService/ConfirmRecovery",
         ExternalBody::DefineLane(_) => "LaneService/DefineLane",
         ExternalBody::RemoveLane { .. } => "LaneService/RemoveLane",
         ExternalBody::AddModel(_) => "PolicyService/AddModel",

@@ -13,7 +13,7 @@ use crate::heartbeat::Heartbeats;
 pub(super) fn request_limit(service: &str, configured: usize) -> usize {
     match service.trim_start_matches("portcullis.v1.") {
         "AlarmService" | "ClusterService" | "DrillService" | "InspectionService" | "LaneService" | "LogService"
-        | "PolicyService" | "RolloutService" => configured,
+        | "PolicyService" | "RecoveryService" | "RolloutService" => configured,
         "DocumentService" => portcullis_wire::document::BYTES_MAX + (1 << 20),
         "ExaminationService" => portcullis_wire::photo::PHOTO_BYTES_MAX + (1 << 20),
         "ScanService" => portcullis_wire::scan::REQUEST_BYTES_MAX,

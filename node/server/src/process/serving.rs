@@ -30,6 +30,7 @@ use portcullis_proto::v1::login_service_server::LoginServiceServer;
 use portcullis_proto::v1::policy_service_server::PolicyServiceServer;
 use portcullis_proto::v1::privacy_service_server::PrivacyServiceServer;
 use portcullis_proto::v1::reading_service_server::ReadingServiceServer;
+use portcullis_proto::v1::recovery_service_server::RecoveryServiceServer;
 use portcullis_proto::v1::report_service_server::ReportServiceServer;
 use portcullis_proto::v1::rollout_service_server::RolloutServiceServer;
 use portcullis_proto::v1::scan_service_server::ScanServiceServer;
@@ -117,6 +118,7 @@ pub(super) fn serve(
         .add_service(public!(LaneServiceServer))
         .add_service(public!(LogServiceServer))
         .add_service(public!(PolicyServiceServer))
+        .add_service(public!(RecoveryServiceServer))
         .add_service(public!(ReportServiceServer))
         .add_service(public!(RolloutServiceServer))
         .add_service(public!(ScanServiceServer))
@@ -204,7 +206,7 @@ const ALONE: [&str; 7] = [
     VisitServiceServer::<Gateway>::NAME,
 ];
 /// The node as a whole, and services that are of little use without a majority.
-const TOGETHER: [&str; 18] = [
+const TOGETHER: [&str; 19] = [
     "",
     AccessServiceServer::<Gateway>::NAME,
     AlarmServiceServer::<Gateway>::NAME,
@@ -218,6 +220,7 @@ const TOGETHER: [&str; 18] = [
     LoginServiceServer::<Gateway>::NAME,
     PolicyServiceServer::<Gateway>::NAME,
     PrivacyServiceServer::<Gateway>::NAME,
+    RecoveryServiceServer::<Gateway>::NAME,
     RolloutServiceServer::<Gateway>::NAME,
     ScanServiceServer::<Gateway>::NAME,
     SharingServiceServer::<Gateway>::NAME,

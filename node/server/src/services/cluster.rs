@@ -64,7 +64,9 @@ impl ClusterService for Gateway {
         block_in_place(|| {
             let inspections = ledger.inspections_from(portcullis_domain::id::InspectionNo(0));
             for inspection in inspections.filter(|inspection| !inspection.is_known_exercise()) {
-                *stages.entry(i32::from(encode_stage(inspection.stage))).or_default() += 1;
+                *stages
+                    .entry(i32::from(encode_stage(ledger.shown_stage(inspection.stage))))
+                    .or_default() += 1;
             }
         });
         if ledger.closed_count() > 0 {
@@ -118,6 +120,7 @@ impl ClusterService for Gateway {
             port_speed_permille: speed_permille(core.port_time.rate.speed),
             read_point: Some(self.core.read_point(&view, Consistency::Local)),
             has_quorum,
+            frozen: ledger.is_frozen(),
             adrift: portcullis_wire::drift::encode_adrift(ledger),
             upgrade: Some(encode_upgrade(ledger, members.into_keys())),
             time_zone: core.config.time_zone.clone(),

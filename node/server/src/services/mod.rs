@@ -30,6 +30,7 @@ mod policies;
 mod policy_dry_run;
 mod privacy;
 mod readings;
+mod recovery;
 mod reports;
 mod request;
 mod rollout;

@@ -9,6 +9,8 @@ use crate::audience::Audience;
 pub(super) fn encode_gate(audience: Audience, blockers: &[Blocker]) -> Vec<pb::GateEntry> {
     match audience {
         Audience::Customs => blockers.iter().map(encode_entry).collect(),
+        // The freeze is no secret.
+        Audience::Logistics if blockers == [Blocker::Frozen] => vec![encode_entry(&Blocker::Frozen)],
         Audience::Logistics => Vec::from_iter(blockers.first().map(|_| pb::GateEntry {
             kind: "customs".to_owned(),
             description: "Customs has not released the container.".to_owned(),

@@ -72,7 +72,7 @@ impl Whereabouts {
         {
             self.moved = Some((entry, std::mem::replace(&mut self.terminal, to.clone())));
         }
-        self.may_leave = event.clearance().unwrap_or(self.may_leave);
+        self.may_leave = event.clearance().unwrap_or(self.may_leave) && !matches!(event, Event::LeftUnreleased { .. });
         self.closed |= event.closes().is_some();
     }
 

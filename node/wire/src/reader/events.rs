@@ -66,7 +66,9 @@ impl Reader {
                 (true, false) => without_alarm_texts(shown),
                 (true, true) => shown,
             },
-            events_in!(Cluster) | events_in!(Lane) | events_in!(LogKey) | events_in!(Visit) => shown,
+            events_in!(Cluster) | events_in!(Lane) | events_in!(LogKey) | events_in!(Visit) | events_in!(Recovery) => {
+                shown
+            }
             E::Enqueued { .. } | E::Assigned { .. } | E::PassStarted { .. } | E::Aborted { .. } => shown,
             // The audience gets only their public fields.
             E::Selected { .. } | E::Observed { .. } | E::HoldPlaced { .. } | events_in!(Movement) => shown,

@@ -51,6 +51,7 @@ impl Ledger {
                 }
                 if counts {
                     self.end_holds(&equipment);
+                    self.note_frozen_exit(spot, &equipment);
                 }
                 self.keep_documents(inspection, End::Left, None);
                 self.close(inspection, counts);
@@ -84,7 +85,7 @@ impl Ledger {
             } => {
                 let case = inspection.and_then(|no| self.cases.get(no));
                 let what = match case {
-                    Some(case) => format!("{equipment} ({}) left and is {}", case.no, case.stage),
+                    Some(case) => format!("{equipment} ({}) left and is {}", case.no, self.stage_text(case)),
                     None => format!("{equipment} left and was never announced"),
                 };
                 let detail = match gate.as_str() {

@@ -8,8 +8,8 @@ use crate::cluster::placement::ActorKey;
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::{Decision, Ledger};
 use crate::log::command::{
-    ActorBody, ActorCommand, ClusterCommand, ExternalBody, RolloutCommand, ScanCommand, Summary, TargetingCommand,
-    VisitCommand,
+    ActorBody, ActorCommand, ClusterCommand, ExternalBody, RecoveryCommand, RolloutCommand, ScanCommand, Summary,
+    TargetingCommand, VisitCommand,
 };
 use crate::log::event::{Actor, Event, Leaf};
 use crate::log::outcome::Answer;
@@ -290,6 +290,15 @@ fn external_command(event: &Event) -> Option<ExternalBody> {
             inspection: *inspection,
             equipment: equipment.clone(),
             scan: *scan,
+        }),
+        Event::RecoveryReported { lost, completes } => ExternalBody::Recovery(RecoveryCommand::Report {
+            terminal: completes.clone(),
+            lost: lost.clone(),
+            complete: true,
+        }),
+        Event::RecoveryConfirmed { reason, accepted, .. } => ExternalBody::Recovery(RecoveryCommand::Confirm {
+            reason: reason.clone(),
+            accepted: accepted.clone(),
         }),
         Event::LaneDefined { spec } => ExternalBody::DefineLane(spec.clone()),
         Event::PolicyAdded { policy } => ExternalBody::AddPolicy(Arc::clone(policy)),

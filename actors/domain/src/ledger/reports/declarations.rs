@@ -96,7 +96,7 @@ impl Ledger {
         let (report, terminal) = (Report::of(announcement), &announcement.terminal);
         let is_ahead = || {
             *terminal != open.terminal
-                && self.may_leave(open)
+                && self.is_released(open)
                 && !self.is_destination(open, terminal)
                 && self.journey(open, announcement) != Journey::Later
         };

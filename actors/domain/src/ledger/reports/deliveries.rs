@@ -32,6 +32,10 @@ pub(super) struct Pending {
 canonical!(struct Pending { entry, at, equipment });
 
 impl Ledger {
+    pub(in crate::ledger) fn terminals_with_gateway(&self) -> impl Iterator<Item = &TerminalId> {
+        self.reconciliation.deliveries.keys()
+    }
+
     /// Whether a confirmation would change anything, so that a node need not propose the others.
     pub fn awaits_delivery(&self, terminal: &TerminalId, log_size: u64) -> bool {
         let pending = self.reconciliation.deliveries.get(terminal);

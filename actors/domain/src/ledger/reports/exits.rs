@@ -308,7 +308,7 @@ impl Ledger {
         let is_early = |(left_at, judged_at): (Timestamp, Timestamp)| {
             left_at > case.announced_at && judged_at.millis_since(left_at) > SAME_MOVE_MS
         };
-        if self.may_leave(case)
+        if self.is_released(case)
             && !is_permitted
             && !case.left_unreleased()
             && case.visit.transferred.is_none()

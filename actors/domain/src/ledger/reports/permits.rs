@@ -57,6 +57,9 @@ impl Ledger {
         reason: String,
     ) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
+        if within_ms.is_some() {
+            self.check_not_frozen()?;
+        }
         let standing = &self.reconciliation.permits.standing;
         let invalid = |field, why: String| refuse(RefusalReason::InvalidArgument, field, why);
         match (within_ms, standing.contains_key(&(from.clone(), to.clone()))) {
@@ -125,6 +128,7 @@ impl Ledger {
         (sails
             && case.was_seen()
             && is_routine
+            && !self.is_frozen()
             && !case.manifest.empty
             && case.stage.lane().is_none()
             && !case.is_simulated())

@@ -173,6 +173,10 @@ impl Ledger {
         })
     }
 
+    pub(in crate::ledger) fn has_stop(&self, key: &StopKey) -> bool {
+        self.stops.records.contains_key(key)
+    }
+
     pub(in crate::ledger) fn is_stopped(&self, equipment: &EquipmentId) -> bool {
         self.stops.by_container.contains_key(equipment)
     }
@@ -316,7 +320,7 @@ impl Ledger {
             }
             self.stops.unsettled.remove(&no);
         }
-        self.permit_entry_due()
+        self.permit_entry_due().or_else(|| self.freeze_entry_due())
     }
 
     fn stop_entry_for(&self, case: &Inspection) -> Option<Event> {

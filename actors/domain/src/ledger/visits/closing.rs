@@ -3,7 +3,7 @@
 use super::End;
 use crate::base::id::InspectionNo;
 use crate::base::refusal::{Refusal, RefusalReason};
-use crate::ledger::exits::is_free;
+use crate::ledger::exits::{is_cleared, is_free};
 use crate::ledger::validation::{check_reason, refuse};
 use crate::ledger::{Decision, Ledger};
 use crate::log::event::{Actor, Event};
@@ -28,7 +28,7 @@ impl Ledger {
     }
 
     pub(in crate::ledger) fn may_be_superseded(&self, case: &Inspection) -> bool {
-        (is_free(self, case) || case.left_unreleased()) && self.obstacle_to_closing(case).is_none()
+        (is_cleared(self, case) || case.left_unreleased()) && self.obstacle_to_closing(case).is_none()
     }
 
     pub(in crate::ledger) fn superseded(&self, case: &Inspection) -> Event {

@@ -178,6 +178,7 @@ impl Ledger {
         reason: String,
     ) -> Result<Decision, Refusal> {
         check_reason(&reason)?;
+        self.check_not_frozen()?;
         let case = self.known_inspection(no)?;
         let wrong_stage = |why: &str| refuse(RefusalReason::WrongStage, "inspection", format!("{no} {why}"));
         if destination == case.terminal {
@@ -227,7 +228,7 @@ impl Ledger {
         let permit = case
             .visit
             .valid_permit(self.now)
-            .filter(|_| case.stage != Stage::Seized)?;
+            .filter(|permit| case.stage != Stage::Seized && (permit.left_at.is_some() || !self.is_frozen()))?;
         Some(Decision {
             event: permit.left_at.is_none().then(|| Event::MoveStarted {
                 inspection: case.no,

@@ -232,6 +232,13 @@ pub enum ClusterCommand {
         /// The bill.
         bill: crate::freight::routing::BillNo,
     },
+    /// Like [`Self::Restore`], which logs before 0.5.0 have, but also freezes releases, for which it activates cluster version 5.
+    RestoreFrozen {
+        /// The new cluster.
+        cluster: ClusterId,
+        /// The time of the last restored entry.
+        until: crate::base::id::Timestamp,
+    },
 }
 
 canonical!(enum ClusterCommand {
@@ -249,5 +256,5 @@ canonical!(enum ClusterCommand {
     22 => ChargeShare { share, secret, rotations, identifiers },
     16 => CompareShadow { run, comparisons }, 17 => AssessCanary { run, inspection, pass, evidence },
     27 => ReanalyseScan { inspection, scan, analysis }, 28 => LapseVisit { inspection },
-    29 => NoteBill { inspection, bill }
+    29 => NoteBill { inspection, bill }, 35 => RestoreFrozen { cluster, until }
 });

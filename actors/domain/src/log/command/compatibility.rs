@@ -91,6 +91,11 @@ impl CommandBody {
                 | C::Enrol { .. }
                 | C::Restore { .. },
             ) => Version::V1,
+            // Its proposer is the only member.
+            Self::Cluster(C::RestoreFrozen { .. }) => Version::V1,
+            Self::External(ExternalCommand {
+                body: E::Recovery(_), ..
+            }) => Version::V5,
             Self::Actor(ActorCommand {
                 body: A::LookAgain { .. },
                 ..

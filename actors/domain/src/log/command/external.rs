@@ -353,6 +353,8 @@ pub enum ExternalBody {
     Visit(VisitCommand),
     /// A command about a scanner or a scan.
     Scan(super::ScanCommand),
+    /// A command about a disaster recovery.
+    Recovery(super::RecoveryCommand),
     /// A command about a webhook.
     Webhook {
         /// Its name.
@@ -382,5 +384,5 @@ canonical!(enum ExternalBody {
     49 => RetireLogKey { lost, reason },
     58 => AddStandby { wanted, above, incarnation, address },
     41 => Targeting(command), 42 => Rollout(command), 45 => Document(command), 50 => Visit(command),
-    51 => Scan(command)
+    51 => Scan(command), 52 => Recovery(command)
 });

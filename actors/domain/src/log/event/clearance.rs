@@ -7,6 +7,23 @@ use crate::screening::policy::Tier;
 use crate::screening::visit::Closure;
 
 impl Event {
+    /// Whether it tells a terminal in any way that a container may go through a gate.
+    pub fn permits_exit(&self) -> bool {
+        self.clearance() == Some(true)
+            || matches!(
+                self,
+                Self::Observed { .. }
+                    | Self::Selected {
+                        stage: Stage::Observed,
+                        ..
+                    }
+                    | Self::ReleaseResumed { .. }
+                    | Self::MovePermitted { .. }
+                    | Self::StandingPermitSet { within_ms: Some(_), .. }
+                    | Self::RemovalAuthorized { .. }
+            )
+    }
+
     /// Whether the event's container may leave from now on; none if the event does not change that. A seized container is never
     /// cleared, and a clearance ends with the visit.
     pub fn clearance(&self) -> Option<bool> {
@@ -50,6 +67,8 @@ impl Event {
             | Self::Departed { .. } => Some(false),
             Self::Reported { selects_again, .. } => selects_again.then_some(false),
             Self::CauseRemoved { stage, .. } => stage.map(|stage| stage == Stage::Released),
+            Self::ReleaseSuspended { .. } => Some(false),
+            Self::ReleaseResumed { observed, .. } => (!observed).then_some(true),
             // No wildcard: a new event about containers does not compile until it is classified.
             Self::DocumentStored(_)
             | Self::AnnouncedAgain { .. }
@@ -92,6 +111,9 @@ impl Event {
             | Self::WithdrawalRequested { .. }
             | Self::CauseWithdrawn { .. }
             | Self::DeliveryConfirmed { .. }
+            | Self::RecoveryStarted { .. }
+            | Self::RecoveryReported { .. }
+            | Self::RecoveryConfirmed { .. }
             | events_in!(Cluster)
             | events_in!(Lane)
             | events_in!(Policy)

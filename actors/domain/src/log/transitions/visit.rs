@@ -18,6 +18,8 @@ pub(super) fn is_routine(event: &Event) -> bool {
         Event::MovePermitted { .. }
         | Event::PermitCancelled { .. }
         | Event::MoveStarted { .. }
+        | Event::ReleaseSuspended { .. }
+        | Event::ReleaseResumed { .. }
         | Event::Collected { .. } => true,
         _ => false,
     }

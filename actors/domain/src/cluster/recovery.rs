@@ -1,0 +1,121 @@
+//! The state of a disaster recovery: the release freeze, and what the restore may have lost.
+
+use imbl::Vector;
+
+use crate::base::codec::canonical;
+use crate::base::id::{EntryNo, Principal, TerminalId, Timestamp};
+use crate::freight::equipment::EquipmentId;
+use crate::freight::manifest::TEXT_MAX;
+use crate::screening::visit::{Agency, StopKey, StopTarget};
+
+/// The most entries that reports can add to a recovery.
+pub const ENTRIES_MAX: usize = 20_000;
+/// The most containers in one report.
+pub const REPORT_MAX: usize = 1000;
+
+/// What the former cluster knew and this one may lack.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Lost {
+    /// A hold on a container or bill, or a seizure.
+    Hold(StopKey),
+    /// A container awaited an officer.
+    Review(EquipmentId),
+    /// Whatever this terminal's gateway has not reported yet.
+    Gateway(TerminalId),
+    /// Another change, which a person has to repeat.
+    Change(String),
+}
+
+canonical!(enum Lost { 1 => Hold(key), 2 => Review(equipment), 3 => Gateway(terminal), 4 => Change(what) });
+
+impl Lost {
+    /// Customs' hold on a container.
+    pub fn hold(equipment: EquipmentId) -> Self {
+        Self::Hold(StopKey {
+            target: StopTarget::Container(equipment),
+            agency: Agency::Customs,
+        })
+    }
+
+    /// A change, with its description cut to the length that the log allows.
+    pub fn change(mut what: String) -> Self {
+        while what.len() > TEXT_MAX {
+            what.pop();
+        }
+        Self::Change(what)
+    }
+
+    /// What a hold for it applies to; none if no hold can replace it.
+    pub fn target(&self) -> Option<StopTarget> {
+        match self {
+            Self::Hold(key) => Some(key.target.clone()),
+            Self::Review(equipment) => Some(StopTarget::Container(equipment.clone())),
+            Self::Gateway(_) | Self::Change(_) => None,
+        }
+    }
+}
+
+/// One entry of the list of what may be lost.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Entry {
+    /// What it is.
+    pub lost: Lost,
+    /// Who reported it; none for the ledger's own entries.
+    pub by: Option<Principal>,
+}
+
+canonical!(struct Entry { lost, by });
+
+/// Whether an entry still needs attention.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum EntryState {
+    /// It blocks the confirmation, unless both officers accept it.
+    Open,
+    /// This cluster has stopped its container or bill too, or the gateway has reported.
+    Resolved,
+    /// Both officers accepted it as it was.
+    Accepted,
+}
+
+/// An officer's confirmation that releases may resume.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Confirmation {
+    /// The officer.
+    pub by: Principal,
+    /// When.
+    pub at: Timestamp,
+    /// What the officer checked.
+    pub reason: String,
+    /// The numbers of the entries that were open, ascending.
+    pub accepted: Vec<u16>,
+}
+
+canonical!(struct Confirmation { by, at, reason, accepted });
+
+/// The latest recovery of a cluster.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Recovery {
+    /// The first log entry of the new cluster.
+    pub since: EntryNo,
+    /// When the new cluster took over.
+    pub at: Timestamp,
+    /// The time of the last entry that was restored.
+    pub restored_until: Timestamp,
+    /// The log entry that ended the freeze.
+    pub ended: Option<EntryNo>,
+    /// Who has sent a report.
+    pub reporters: Vector<Principal>,
+    /// Numbered from 1.
+    pub(crate) entries: Vector<Entry>,
+    /// The terminals whose report is complete.
+    pub(crate) reported: Vector<TerminalId>,
+    /// The latest first one, which may have lapsed, and the second.
+    pub(crate) confirmations: Vector<Confirmation>,
+    /// The leading digits of this cluster's epochs: the minute of the restore.
+    pub(crate) generation: u64,
+}
+
+canonical!(struct Recovery { since, at, restored_until, ended, reporters, entries, reported, confirmations, generation });
+
+/// An epoch is its command number plus this many for each generation.
+pub(crate) const EPOCHS_PER_GENERATION: u64 = 10_000_000_000;

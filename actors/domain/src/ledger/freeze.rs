@@ -1,0 +1,231 @@
+//! The release freeze of a restored cluster (P23).
+//!
+//! Decisions go on as usual, so nothing has to be decided again afterwards. The freeze is one more entry of the release gate, and
+//! clients see a cleared container as under review, because those of 0.4.0 act on the stage.
+
+use std::borrow::Cow;
+use std::sync::Arc;
+
+use imbl::Vector;
+
+use super::validation::refuse;
+use super::{Decision, Leaves, Ledger};
+use crate::auth::webhook::{Restore, Suspension, WebhookChange};
+use crate::base::id::{ClusterId, EntryNo, Epoch, InspectionNo, Timestamp};
+use crate::base::version::Rule;
+use crate::cluster::alarm::{AlarmKey, RecoveryAlarm};
+use crate::cluster::recovery::{EPOCHS_PER_GENERATION, Entry, Lost, Recovery};
+use crate::freight::equipment::EquipmentId;
+use crate::log::command::ClusterCommand;
+use crate::log::event::{Actor, Event};
+use crate::log::outcome::{Answer, Outcome, Refusal, RefusalReason};
+use crate::log::transitions::Spot;
+use crate::screening::gate::Blocker;
+use crate::screening::inspection::{Inspection, Stage};
+use crate::screening::visit::StopTarget;
+
+impl Ledger {
+    /// Whether no container may leave: from the moment that a restored state is loaded until two officers have confirmed.
+    pub fn is_frozen(&self) -> bool {
+        self.former.is_some() || self.recovery().is_some_and(|one| one.ended.is_none())
+    }
+
+    /// Whether a log entry lets no container leave, whatever it says: releases are frozen, or it was written during the last freeze.
+    pub fn is_frozen_at(&self, entry: EntryNo) -> bool {
+        self.is_frozen()
+            || self
+                .recovery()
+                .is_some_and(|one| one.since <= entry && Some(entry) < one.ended)
+    }
+
+    /// Whether only the freeze keeps a container at this stage from leaving.
+    pub fn freezes(&self, stage: Stage) -> bool {
+        matches!(stage, Stage::Released | Stage::Observed) && self.is_frozen()
+    }
+
+    /// The stage that clients are told.
+    pub fn shown_stage(&self, stage: Stage) -> Stage {
+        if self.freezes(stage) { Stage::UnderReview } else { stage }
+    }
+
+    /// An inspection as clients are told it: during a freeze, without its clearance and without an unused permit.
+    pub fn shown<'a>(&self, case: &'a Inspection) -> Cow<'a, Inspection> {
+        let mut shown = Cow::Borrowed(case);
+        if self.freezes(case.stage) {
+            shown.to_mut().stage = self.shown_stage(case.stage);
+        }
+        if self.is_frozen() && has_unused_permit(case) {
+            shown.to_mut().visit.permit = None;
+        }
+        shown
+    }
+
+    /// The same for a response, which may be one that the former cluster has cached.
+    pub(super) fn shown_outcome(&self, mut outcome: Outcome) -> Outcome {
+        if let Outcome::Applied(applied) = &mut outcome
+            && let Answer::Announced { stage, .. } | Answer::Amended { stage, .. } = &mut applied.answer
+        {
+            *stage = self.shown_stage(*stage);
+        }
+        outcome
+    }
+
+    /// A container's stage in refusals and alarms.
+    pub(super) fn stage_text(&self, case: &Inspection) -> String {
+        match self.freezes(case.stage) {
+            true => "frozen after a restore".to_owned(),
+            false => case.stage.to_string(),
+        }
+    }
+
+    pub(super) fn check_not_frozen(&self) -> Result<(), Refusal> {
+        if !self.is_frozen() {
+            return Ok(());
+        }
+        let why = format!("{} {}", Blocker::Frozen.description(), Blocker::Frozen.next_step());
+        refuse(RefusalReason::ControlOutstanding, "", why)
+    }
+
+    /// Whether a container's last report is a resent exit from the former cluster's time, and nobody has listed it as stopped.
+    pub(super) fn left_before_restore(&self, case: &Inspection) -> bool {
+        let target = Some(StopTarget::Container(case.equipment.clone()));
+        self.recovery()
+            .zip(case.reports.last())
+            .is_some_and(|(recovery, last)| {
+                last.report.kind.is_exit()
+                    && last.at == self.now
+                    && last.report.moved_at().is_some_and(|at| at < recovery.at)
+                    && recovery.entries.iter().all(|entry| entry.lost.target() != target)
+            })
+    }
+
+    /// One alarm for all such exits: there may be a day's worth of them.
+    pub(super) fn note_frozen_exit(&mut self, spot: Spot, equipment: &EquipmentId) {
+        if self.is_frozen() {
+            let detail = format!("{equipment} left before the restore; check that it was not stopped after the backup");
+            self.raise(AlarmKey::Recovery(RecoveryAlarm::Exits), spot.entry, spot.at, detail);
+        }
+    }
+
+    /// The epoch of a new placement. It outranks those of former clusters, whose command numbers went further, so that barriers
+    /// obey this cluster and no longer them.
+    pub(super) fn next_epoch(&self) -> Epoch {
+        let generation = self.recovery().map_or(0, |one| one.generation);
+        Epoch(
+            generation
+                .saturating_mul(EPOCHS_PER_GENERATION)
+                .saturating_add(self.number.0),
+        )
+    }
+
+    /// The clusters that this one continues, oldest first: each with the number of its entries that were kept, and when it was
+    /// replaced.
+    pub fn former_clusters(&self) -> impl Iterator<Item = (ClusterId, u64, Timestamp)> {
+        self.webhooks
+            .restores
+            .iter()
+            .map(|one| (one.former, one.entry.0, one.at))
+    }
+
+    /// One command, so that no reader sees the new cluster without its freeze.
+    pub(super) fn restore_frozen(
+        &mut self,
+        cluster: ClusterId,
+        former: ClusterId,
+        until: Timestamp,
+        leaves: &mut Leaves,
+    ) -> Outcome {
+        let (size, root) = (self.log.size(), self.log.root());
+        let restored = self.decide_cluster(&ClusterCommand::Restore {
+            cluster,
+            former,
+            size,
+            root,
+        });
+        let outcome = self.carry_out(Actor::Cluster, restored, leaves);
+        if outcome.refusal().is_none() {
+            let upgrade = self.finish_upgrade(Rule::RestoresFreeze.since());
+            for decision in [upgrade, Decision::event(Event::RecoveryStarted { former, size, until })] {
+                self.take_number();
+                self.carry_out(Actor::Cluster, decision, leaves);
+            }
+        }
+        outcome
+    }
+
+    pub(super) fn freeze(&mut self, spot: Spot, former: ClusterId, since: EntryNo, restored_until: Timestamp) {
+        // Before cluster version 3, the restore itself is not remembered.
+        if self.webhooks.restores.back().is_none_or(|last| last.entry != since) {
+            self.webhooks.restores.push_back(Restore {
+                entry: since,
+                at: spot.at,
+                former,
+            });
+        }
+        let mut own = Vec::from_iter(self.terminals_with_gateway().cloned().map(Lost::Gateway));
+        let permitted = self.cases.from(InspectionNo(0)).filter(|case| has_unused_permit(case));
+        for case in Vec::from_iter(permitted.cloned()) {
+            self.overtake_permit(case.no);
+            let what = format!(
+                "the permit to move {} is cancelled; issue it again after the confirmation",
+                case.equipment
+            );
+            own.push(Lost::Change(what));
+        }
+        let earlier = self.recovery.take();
+        let unconfirmed = earlier.as_ref().filter(|one| one.ended.is_none());
+        let mut entries = unconfirmed.map(|one| one.entries.clone()).unwrap_or_default();
+        own.retain(|lost| entries.iter().all(|entry| entry.lost != *lost));
+        entries.extend(own.into_iter().map(|lost| Entry { lost, by: None }));
+        self.recovery = Some(Arc::new(Recovery {
+            since,
+            at: spot.at,
+            restored_until,
+            ended: None,
+            reporters: Vector::new(),
+            entries,
+            reported: Vector::new(),
+            confirmations: Vector::new(),
+            generation: (spot.at.0 / 60_000).max(earlier.map_or(0, |one| one.generation) + 1),
+        }));
+        let detail = "the cluster was restored, and releases nothing until two officers confirm; see `recovery show`";
+        let alarm = AlarmKey::Recovery(RecoveryAlarm::Frozen);
+        self.alarms.forget(&alarm);
+        self.raise(alarm, spot.entry, spot.at, detail.to_owned());
+        self.tell_cleared();
+    }
+
+    pub(super) fn thaw(&mut self, spot: Spot) {
+        self.alarms.forget(&AlarmKey::Recovery(RecoveryAlarm::Frozen));
+        for (name, webhook) in self.webhooks.by_name.clone() {
+            if webhook.suspended == Some(Suspension::Restored) {
+                self.evolve_webhook(spot, name, WebhookChange::Replayed { from: webhook.cursor });
+            }
+        }
+        self.tell_cleared();
+    }
+
+    /// Queues an entry for each cleared container, so that clients which follow events need not know about the freeze.
+    fn tell_cleared(&mut self) {
+        let all = self.cases.from(InspectionNo(0));
+        let cleared = all.filter(|case| case.stage == Stage::Observed || self.is_released(case));
+        self.untold = cleared.map(|case| case.no).collect();
+    }
+
+    pub(super) fn freeze_entry_due(&self) -> Option<Event> {
+        let case = self.cases.get(*self.untold.get_min()?)?;
+        let (inspection, equipment, observed) = (case.no, case.equipment.clone(), case.stage == Stage::Observed);
+        Some(match self.is_frozen() {
+            true => Event::ReleaseSuspended { inspection, equipment },
+            false => Event::ReleaseResumed {
+                inspection,
+                equipment,
+                observed,
+            },
+        })
+    }
+}
+
+fn has_unused_permit(case: &Inspection) -> bool {
+    case.visit.permit.is_some() && !case.visit.is_in_transit()
+}

@@ -1,0 +1,314 @@
+//! The list of what a restore may have lost: reports add to it, holds resolve it, and two officers confirm it.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use super::reports::Request;
+use super::validation::{check_reason, refuse};
+use super::{Decision, Ledger};
+use crate::base::id::{Digest, EntryNo, Principal, TerminalId};
+use crate::cluster::alarm::{AlarmKey, RecoveryAlarm};
+use crate::cluster::recovery::{Confirmation, ENTRIES_MAX, Entry, EntryState, Lost, Recovery};
+use crate::log::command::{ExternalBody, RecoveryCommand, VisitCommand};
+use crate::log::event::{Actor, Event, events_outside};
+use crate::log::outcome::{Answer, Outcome, Refusal, RefusalReason};
+use crate::log::transitions::Spot;
+use crate::screening::inspection::Stage;
+use crate::screening::ruling::WAITS_MS;
+use crate::screening::visit::{Agency, StopKey, StopTarget};
+
+/// The most reporters that are remembered.
+const REPORTERS_MAX: usize = 1000;
+/// The most entries that a refusal or an alarm names.
+const NAMED_MAX: usize = 10;
+
+impl Ledger {
+    /// The latest recovery, if the cluster was ever frozen.
+    pub fn recovery(&self) -> Option<&Recovery> {
+        self.recovery.as_deref()
+    }
+
+    /// What may be lost, with numbers and states.
+    pub fn recovery_entries(&self) -> impl Iterator<Item = (u16, &Entry, EntryState)> {
+        self.recovery().into_iter().flat_map(move |recovery| {
+            (1..=u16::MAX).zip(&recovery.entries).map(move |(number, entry)| {
+                let state = match recovery.ended.and(recovery.confirmations.back()) {
+                    Some(second) if second.accepted.binary_search(&number).is_ok() => EntryState::Accepted,
+                    // Its hold was in force at the confirmation, or was placed with its late report.
+                    Some(_) if entry.lost.target().is_some() => EntryState::Resolved,
+                    _ if self.has_made_good(&entry.lost) => EntryState::Resolved,
+                    _ => EntryState::Open,
+                };
+                (number, entry, state)
+            })
+        })
+    }
+
+    /// The confirmations that count. A first one lapses with time, and when an entry opens that it has not accepted.
+    pub fn recovery_confirmations(&self) -> impl Iterator<Item = &Confirmation> {
+        let all = self.recovery().into_iter().flat_map(|one| &one.confirmations);
+        all.filter(|one| {
+            let accepts = |number| one.accepted.binary_search(&number).is_ok();
+            !self.is_frozen() || (self.now < one.at.plus_millis(WAITS_MS) && self.open_entries().all(accepts))
+        })
+    }
+
+    fn open_entries(&self) -> impl Iterator<Item = u16> {
+        self.recovery_entries()
+            .filter_map(|(number, _, state)| (state == EntryState::Open).then_some(number))
+    }
+
+    fn has_made_good(&self, lost: &Lost) -> bool {
+        let stage = |equipment| {
+            self.open_inspection(equipment)
+                .filter(|case| !case.is_simulated())
+                .map(|case| case.stage)
+        };
+        let detains = |equipment| self.hold_on(equipment).is_some() || stage(equipment) == Some(Stage::Seized);
+        match lost {
+            Lost::Hold(key) => match &key.target {
+                StopTarget::Container(equipment) => detains(equipment) || self.has_stop(key),
+                StopTarget::Bill(_) => self.has_stop(key) || self.has_stop(&of_customs(key.target.clone())),
+            },
+            Lost::Review(equipment) => {
+                detains(equipment) || matches!(stage(equipment), Some(Stage::UnderReview | Stage::Held))
+            }
+            Lost::Gateway(terminal) => self.recovery().is_some_and(|one| one.reported.contains(terminal)),
+            Lost::Change(_) => false,
+        }
+    }
+
+    pub(super) fn decide_recovery(&self, by: &Principal, command: RecoveryCommand) -> Result<Decision, Refusal> {
+        let Some(recovery) = self.recovery() else {
+            return refuse(
+                RefusalReason::WrongStage,
+                "",
+                "this cluster was never frozen by a restore; to stop a container, use `hold place`",
+            );
+        };
+        match command {
+            RecoveryCommand::Report {
+                terminal,
+                lost,
+                complete,
+            } => report(recovery, by, terminal.filter(|_| complete), lost),
+            _ if recovery.ended.is_some() => refuse(
+                RefusalReason::WrongStage,
+                "",
+                "two officers have confirmed the recovery already; see `recovery show`",
+            ),
+            RecoveryCommand::PlaceHolds(numbers) => {
+                for number in numbers {
+                    if known_entry(recovery, "entries", number)?.lost.target().is_none() {
+                        let why = format!("entry {number} is about no container or bill, so no hold resolves it");
+                        return refuse(RefusalReason::InvalidArgument, "entries", why);
+                    }
+                }
+                Decision::nothing_new(Answer::Done)
+            }
+            RecoveryCommand::Confirm { reason, accepted } => {
+                for number in &accepted {
+                    known_entry(recovery, "accepted", *number)?;
+                }
+                self.confirm_recovery(by, reason, &BTreeSet::from_iter(accepted))
+            }
+        }
+    }
+
+    fn confirm_recovery(&self, by: &Principal, reason: String, named: &BTreeSet<u16>) -> Result<Decision, Refusal> {
+        check_reason(&reason)?;
+        let (accepted, open): (Vec<u16>, Vec<u16>) = self.open_entries().partition(|number| named.contains(number));
+        if !open.is_empty() {
+            let why = format!(
+                "entries of `recovery show` are still open ({}); place their holds with `recovery hold`, or accept each by its number",
+                some_of(open.iter().map(u16::to_string))
+            );
+            return refuse(RefusalReason::ControlOutstanding, "accepted", why);
+        }
+        let first = self.recovery_confirmations().next().map(|one| one.by.clone());
+        if let Some(origin) = first.as_ref().and_then(|first| self.shared_origin(first, by)) {
+            let why = format!("{origin} has confirmed the recovery already; another officer has to confirm it too");
+            return refuse(RefusalReason::OwnRuling, "context.principal", why);
+        }
+        let answer = if first.is_some() {
+            Answer::Done
+        } else {
+            Answer::AwaitsOfficer
+        };
+        Decision::answered(
+            Event::RecoveryConfirmed {
+                reason,
+                accepted,
+                first,
+            },
+            answer,
+        )
+    }
+
+    /// Applies a command with all the holds that it places, or nothing. They are customs' holds, whichever agency's was lost.
+    pub(super) fn apply_recovery(&mut self, request: &mut Request<'_>, command: RecoveryCommand) -> Outcome {
+        let mut wanted = Vec::new();
+        if let RecoveryCommand::PlaceHolds(numbers) = &command {
+            let numbers = BTreeSet::from_iter(numbers);
+            let named = self
+                .recovery_entries()
+                .filter(|(number, ..)| numbers.is_empty() || numbers.contains(number));
+            wanted.extend(named.map(|(_, entry, _)| entry.lost.clone()));
+        }
+        let decision = self.decide_recovery(request.principal, command);
+        if let Ok(Decision {
+            event: Some(Event::RecoveryReported { lost, .. }),
+            ..
+        }) = &decision
+            && !self.is_frozen()
+        {
+            wanted.clone_from(lost);
+        }
+        let (before, next) = (self.clone(), request.leaves.next());
+        let mut applied = match self.carry_out(request.by.clone(), decision, request.leaves) {
+            Outcome::Applied(applied) => applied,
+            refused @ Outcome::Refused(_) => return refused,
+        };
+        // A hold on a bill may resolve the entries of its containers.
+        wanted.sort_by_key(|lost| !matches!(lost.target(), Some(StopTarget::Bill(_))));
+        for lost in wanted {
+            let Some(target) = lost.target().filter(|_| !self.has_made_good(&lost)) else {
+                continue;
+            };
+            self.take_number();
+            let hold = VisitCommand::PlaceStop {
+                key: of_customs(target),
+                note: Digest([0; 32]),
+            };
+            match self.apply_request(request, ExternalBody::Visit(hold)) {
+                Outcome::Applied(placed) => applied.entry = applied.entry.or(placed.entry),
+                refused @ Outcome::Refused(_) => {
+                    *self = before;
+                    request.leaves.truncate(next);
+                    return refused;
+                }
+            }
+        }
+        Outcome::Applied(applied)
+    }
+
+    pub(super) fn evolve_recovery(&mut self, spot: Spot, actor: &Actor, event: Event) {
+        let by = match actor {
+            Actor::External { principal, .. } => Some(principal.clone()),
+            Actor::Placed { .. } | Actor::Cluster => None,
+        };
+        match (event, self.recovery.as_mut().map(Arc::make_mut).zip(by)) {
+            (Event::RecoveryStarted { former, size, until }, _) => self.freeze(spot, former, EntryNo(size), until),
+            (Event::RecoveryReported { lost, completes }, Some((recovery, by))) => {
+                recovery.reported.extend(completes);
+                if is_new_reporter(recovery, &by) {
+                    recovery.reporters.push_back(by.clone());
+                }
+                let before = recovery.entries.len();
+                recovery.entries.extend(lost.iter().map(|lost| Entry {
+                    lost: lost.clone(),
+                    by: Some(by.clone()),
+                }));
+                let is_late = recovery.ended.is_some();
+                let missed = (before + 1..)
+                    .zip(&lost)
+                    .filter(|(_, lost)| is_late && !self.has_made_good(lost));
+                let missed = some_of(missed.map(|(number, _)| number.to_string()));
+                if !missed.is_empty() {
+                    let detail = format!(
+                        "{by} reported losses after the confirmation: entries {missed} of `recovery show`. Their containers are on hold now; check that they have not left"
+                    );
+                    self.raise(
+                        AlarmKey::Recovery(RecoveryAlarm::LateReport),
+                        spot.entry,
+                        spot.at,
+                        detail,
+                    );
+                }
+            }
+            (
+                Event::RecoveryConfirmed {
+                    reason,
+                    accepted,
+                    first,
+                },
+                Some((recovery, by)),
+            ) => {
+                if first.is_none() {
+                    recovery.confirmations.clear();
+                }
+                recovery.confirmations.push_back(Confirmation {
+                    by,
+                    at: spot.at,
+                    reason,
+                    accepted,
+                });
+                if first.is_some() {
+                    recovery.ended = Some(spot.entry);
+                    self.thaw(spot);
+                }
+            }
+            (event @ (Event::ReleaseSuspended { inspection, .. } | Event::ReleaseResumed { inspection, .. }), _) => {
+                self.untold.remove(&inspection);
+                self.follow(spot, inspection, actor, event);
+            }
+            // Only a request to a restored cluster produces these.
+            (Event::RecoveryReported { .. } | Event::RecoveryConfirmed { .. }, None)
+            | (events_outside!(Recovery), _) => {}
+        }
+    }
+}
+
+/// Logs only what is new, so a repeated report cannot bring back a hold that was lifted.
+fn report(
+    recovery: &Recovery,
+    by: &Principal,
+    terminal: Option<TerminalId>,
+    mut lost: Vec<Lost>,
+) -> Result<Decision, Refusal> {
+    let mut known = BTreeSet::from_iter(recovery.entries.iter().map(|entry| entry.lost.clone()));
+    lost.retain(|one| known.insert(one.clone()));
+    if !lost.is_empty() && known.len() > ENTRIES_MAX {
+        let why = format!("a recovery lists at most {ENTRIES_MAX} entries; stop further containers with `hold place`");
+        return refuse(RefusalReason::TooMany, "containers", why);
+    }
+    let completes =
+        terminal.filter(|one| known.contains(&Lost::Gateway(one.clone())) && !recovery.reported.contains(one));
+    match lost.is_empty() && completes.is_none() && !is_new_reporter(recovery, by) {
+        true => Decision::nothing_new(Answer::Done),
+        false => Decision::event(Event::RecoveryReported { lost, completes }),
+    }
+}
+
+fn is_new_reporter(recovery: &Recovery, by: &Principal) -> bool {
+    recovery.reporters.len() < REPORTERS_MAX && !recovery.reporters.contains(by)
+}
+
+fn known_entry<'a>(recovery: &'a Recovery, field: &str, number: u16) -> Result<&'a Entry, Refusal> {
+    match usize::from(number)
+        .checked_sub(1)
+        .and_then(|at| recovery.entries.get(at))
+    {
+        Some(entry) => Ok(entry),
+        None => refuse(
+            RefusalReason::InvalidArgument,
+            field,
+            format!("there is no entry {number}; see `recovery show`"),
+        ),
+    }
+}
+
+fn of_customs(target: StopTarget) -> StopKey {
+    StopKey {
+        target,
+        agency: Agency::Customs,
+    }
+}
+
+fn some_of(mut all: impl Iterator<Item = String>) -> String {
+    let named = Vec::from_iter(all.by_ref().take(NAMED_MAX)).join(", ");
+    match all.count() {
+        0 => named,
+        more => format!("{named} and {more} more"),
+    }
+}

@@ -1,0 +1,74 @@
+//! Disaster recovery: the release freeze, and what a restore may have lost.
+
+use portcullis_domain::outcome::{Answer, RefusalReason};
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::recovery_service_server::RecoveryService;
+use portcullis_wire::recovery::{decode_confirm, decode_place_holds, decode_report_stopped, encode_recovery};
+use portcullis_wire::status;
+use portcullis_wire::write::encode_applied;
+use tonic::{Request, Response, Status};
+
+use super::targeting::invalid;
+use super::{AGAIN_AFTER, Asked, Gateway, Viewed};
+
+#[tonic::async_trait]
+impl RecoveryService for Gateway {
+    async fn get_recovery(
+        &self,
+        request: Request<pb::GetRecoveryRequest>,
+    ) -> Result<Response<pb::GetRecoveryResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let request = request.into_inner();
+        let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
+        // Until then, the lineage would be incomplete.
+        let cluster = view.ledger.cluster().ok_or_else(|| {
+            status::unavailable(
+                RefusalReason::NotFounded.as_str(),
+                "the cluster is still starting",
+                AGAIN_AFTER,
+            )
+        })?;
+        let audience = self.core.reader(&asked.caller).audience();
+        Ok(Response::new(pb::GetRecoveryResponse {
+            read_point: Some(read_point),
+            ..encode_recovery(cluster, &view.ledger, audience, request.with_entries)
+        }))
+    }
+
+    async fn report_stopped(
+        &self,
+        request: Request<pb::ReportStoppedRequest>,
+    ) -> Result<Response<pb::ReportStoppedResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let command = decode_report_stopped(request.into_inner()).map_err(invalid)?;
+        let applied = self.core.write(command, &asked).await?;
+        Ok(Response::new(pb::ReportStoppedResponse {
+            applied: Some(encode_applied(&applied)),
+        }))
+    }
+
+    async fn place_recovery_holds(
+        &self,
+        request: Request<pb::PlaceRecoveryHoldsRequest>,
+    ) -> Result<Response<pb::PlaceRecoveryHoldsResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let command = decode_place_holds(request.into_inner()).map_err(invalid)?;
+        let applied = self.core.write(command, &asked).await?;
+        Ok(Response::new(pb::PlaceRecoveryHoldsResponse {
+            applied: Some(encode_applied(&applied)),
+        }))
+    }
+
+    async fn confirm_recovery(
+        &self,
+        request: Request<pb::ConfirmRecoveryRequest>,
+    ) -> Result<Response<pb::ConfirmRecoveryResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let command = decode_confirm(request.into_inner()).map_err(invalid)?;
+        let applied = self.core.write(command, &asked).await?;
+        Ok(Response::new(pb::ConfirmRecoveryResponse {
+            applied: Some(encode_applied(&applied)),
+            frozen: applied.answer == Answer::AwaitsOfficer,
+        }))
+    }
+}

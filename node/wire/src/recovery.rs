@@ -1,0 +1,191 @@
+//! Disaster recovery: its requests and state, and events as clients see them during the freeze.
+
+use portcullis_domain::command::{ExternalBody, ExternalCommand, RecoveryCommand};
+use portcullis_domain::event::Event;
+use portcullis_domain::id::{ClusterId, EntryNo};
+use portcullis_domain::ledger::Ledger;
+use portcullis_domain::manifest::TEXT_MAX;
+use portcullis_domain::recovery::{Confirmation, Entry, EntryState, Lost, REPORT_MAX};
+use portcullis_domain::visit::{Agency, StopTarget};
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::recovery_entry::{Kind, State};
+
+use crate::announcement::decode_equipment;
+use crate::audience::{Audience, CLEARANCE_CHANGED, WITHHELD};
+use crate::context::decode_context;
+use crate::invalid::{self, InvalidField};
+
+/// Reads a report of stopped containers.
+///
+/// # Errors
+/// Names the first invalid field.
+pub fn decode_report_stopped(request: pb::ReportStoppedRequest) -> Result<ExternalCommand, InvalidField> {
+    let context = decode_context(request.context)?;
+    let terminal = (!request.terminal.is_empty())
+        .then(|| invalid::parse("terminal", &request.terminal))
+        .transpose()?;
+    let mut lost = invalid::list("containers", request.containers, REPORT_MAX, |one| {
+        let equipment = decode_equipment("equipment_id", &one.equipment_id)?;
+        Ok(if one.review_only {
+            Lost::Review(equipment)
+        } else {
+            Lost::hold(equipment)
+        })
+    })?;
+    if !request.lost.is_empty() {
+        lost.push(Lost::Change(invalid::text("lost", request.lost, TEXT_MAX)?));
+    }
+    let complete = !request.more;
+    Ok(context.command(ExternalBody::Recovery(RecoveryCommand::Report {
+        terminal,
+        lost,
+        complete,
+    })))
+}
+
+/// Reads the order to place holds again.
+///
+/// # Errors
+/// Names the first invalid field.
+pub fn decode_place_holds(request: pb::PlaceRecoveryHoldsRequest) -> Result<ExternalCommand, InvalidField> {
+    let context = decode_context(request.context)?;
+    let entries = decode_numbers("entries", request.entries)?;
+    Ok(context.command(ExternalBody::Recovery(RecoveryCommand::PlaceHolds(entries))))
+}
+
+/// Reads an officer's confirmation.
+///
+/// # Errors
+/// Names the first invalid field.
+pub fn decode_confirm(request: pb::ConfirmRecoveryRequest) -> Result<ExternalCommand, InvalidField> {
+    let context = decode_context(request.context)?;
+    Ok(context.command(ExternalBody::Recovery(RecoveryCommand::Confirm {
+        reason: invalid::reason(request.reason)?,
+        accepted: decode_numbers("accepted", request.accepted)?,
+    })))
+}
+
+fn decode_numbers(field: &str, numbers: Vec<u32>) -> Result<Vec<u16>, InvalidField> {
+    let decode = |number: u32| {
+        u16::try_from(number).map_err(|_| InvalidField::new(field, format!("there is no entry {number}")))
+    };
+    numbers.into_iter().map(decode).collect()
+}
+
+/// Writes as much of the recovery state as an audience may know, without a read point.
+pub fn encode_recovery(
+    cluster: ClusterId,
+    ledger: &Ledger,
+    audience: Audience,
+    with_entries: bool,
+) -> pb::GetRecoveryResponse {
+    let (restored_log_size, restored_at_ms) = ledger
+        .former_clusters()
+        .last()
+        .map_or((0, 0), |(_, size, at)| (size, at.0));
+    let mut shown = pb::GetRecoveryResponse {
+        cluster_id: cluster.to_string(),
+        former_cluster_ids: ledger.former_clusters().map(|(id, ..)| id.to_string()).collect(),
+        former_log_sizes: ledger.former_clusters().map(|(_, size, _)| size).collect(),
+        restored_at_ms,
+        restored_log_size,
+        restored_until_ms: ledger.recovery().map_or(0, |one| one.restored_until.0),
+        frozen: ledger.is_frozen(),
+        redacted: audience != Audience::Customs,
+        ..Default::default()
+    };
+    if let Some(recovery) = ledger.recovery().filter(|_| !shown.redacted) {
+        shown.reporters = recovery.reporters.iter().map(ToString::to_string).collect();
+        shown.confirmations = ledger.recovery_confirmations().map(encode_confirmation).collect();
+        for (number, entry, state) in ledger.recovery_entries() {
+            shown.open_entries += u32::from(state == EntryState::Open);
+            shown
+                .entries
+                .extend(with_entries.then(|| encode_entry(ledger, number, entry, state)));
+        }
+    }
+    shown
+}
+
+fn encode_confirmation(one: &Confirmation) -> pb::RecoveryConfirmation {
+    pb::RecoveryConfirmation {
+        by: one.by.to_string(),
+        at_ms: one.at.0,
+        reason: one.reason.clone(),
+        accepted: one.accepted.iter().copied().map(u32::from).collect(),
+    }
+}
+
+fn encode_entry(ledger: &Ledger, number: u16, entry: &Entry, state: EntryState) -> pb::RecoveryEntry {
+    let state = match state {
+        EntryState::Open => State::Open,
+        EntryState::Resolved => State::Resolved,
+        EntryState::Accepted => State::Accepted,
+    };
+    let stage = match entry.lost.target() {
+        Some(StopTarget::Container(equipment)) => ledger.open_inspection(&equipment).map(|case| case.stage),
+        _ => None,
+    };
+    let stage = stage.map_or("", |stage| {
+        if ledger.freezes(stage) {
+            "frozen"
+        } else {
+            stage.as_str()
+        }
+    });
+    pb::RecoveryEntry {
+        number: number.into(),
+        source: entry.by.as_ref().map_or("restore", |by| by.as_str()).to_owned(),
+        state: state.into(),
+        stage: stage.to_owned(),
+        ..encode_lost(&entry.lost)
+    }
+}
+
+pub(crate) fn encode_lost(lost: &Lost) -> pb::RecoveryEntry {
+    let (kind, subject, detail) = match lost {
+        Lost::Hold(key) => match (&key.target, key.agency) {
+            (StopTarget::Container(one), Agency::Customs) => {
+                (Kind::Container, one.to_string(), "was held or seized".to_owned())
+            }
+            (StopTarget::Container(one), agency) => (Kind::Container, one.to_string(), format!("had a {agency} hold")),
+            (StopTarget::Bill(one), agency) => (Kind::Bill, one.to_string(), format!("the bill had a {agency} hold")),
+        },
+        Lost::Review(one) => (
+            Kind::Container,
+            one.to_string(),
+            "awaited an officer or a control".to_owned(),
+        ),
+        Lost::Gateway(one) => (
+            Kind::Gateway,
+            one.to_string(),
+            "the report of this terminal's gateway".to_owned(),
+        ),
+        Lost::Change(what) => (Kind::Change, String::new(), what.clone()),
+    };
+    pb::RecoveryEntry {
+        kind: kind.into(),
+        subject,
+        detail,
+        ..Default::default()
+    }
+}
+
+/// Takes the clearance out of an event that the freeze overrides. Its details stay, as a record of what was decided.
+pub fn freeze_clearance(ledger: &Ledger, shown: &mut pb::Event) {
+    if shown.may_leave == Some(true) && ledger.is_frozen_at(EntryNo(shown.entry)) {
+        shown.may_leave = Some(false);
+    }
+}
+
+/// The same for streams and webhooks, whose receivers may act on the kind or the details: during the freeze, an event that would
+/// let a container go says only that it may not leave. `shown` is `event` as written for its reader.
+pub fn freeze_event(ledger: &Ledger, event: &Event, shown: &mut pb::Event) {
+    freeze_clearance(ledger, shown);
+    if ledger.is_frozen() && event.permits_exit() {
+        let names_container = !shown.inspections.is_empty();
+        let kind = if names_container { CLEARANCE_CHANGED } else { WITHHELD };
+        (shown.kind, shown.may_leave) = (kind.to_owned(), names_container.then_some(false));
+        (shown.actor, shown.details, shown.detail_json, shown.redacted) = (None, None, "{}".to_owned(), Some(true));
+    }
+}
