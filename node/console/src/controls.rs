@@ -193,6 +193,14 @@ pub(crate) fn done(page: &str, what: &str) -> Response {
     Redirect::to(&format!("{page}?done={what}#top")).into_response()
 }
 
+/// The outcome of a write for the address of the next page, with the warning that every page shows if the write went without its text.
+pub(crate) fn warned(outcome: &str, applied: Option<portcullis_proto::v1::Applied>) -> String {
+    match applied.filter(|applied| applied.warning.is_some()) {
+        Some(applied) => format!("{outcome}&warning={}", applied.warning().as_str_name()),
+        None => outcome.to_owned(),
+    }
+}
+
 /// A page with only a form, which needs no call.
 pub(crate) fn form_page(frame: &Frame, view: View, title: &str, form: &Markup) -> Response {
     let content = html! { h1 { (title) } div.out.gap { (form) } };

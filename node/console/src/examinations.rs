@@ -20,7 +20,7 @@ use tonic::{Code, Status};
 
 use crate::Backend;
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, FRESH, Problem, done, forbidden, form_page, notice, reason_form};
+use crate::controls::{Draft, FRESH, Problem, done, forbidden, form_page, notice, reason_form, warned};
 use crate::form::Fields;
 use crate::frame::{Frame, View, failed, refused, said};
 use crate::language::say;
@@ -100,14 +100,14 @@ async fn record(
     let mut draft = Draft::new(sent);
     if !result::wants_another_find(&draft) {
         match write(&api, &frame, inspection, &draft).await {
-            Ok(()) => return done(&format!("/examinations/{inspection}"), "recorded"),
+            Ok(applied) => return done(&format!("/examinations/{inspection}"), &warned("recorded", applied)),
             Err(problem) => draft.problem = Some(problem),
         }
     }
     draft.respond(show(&api, &frame, inspection, "", Some(&draft)).await)
 }
 
-async fn write(api: &ApiClient, frame: &Frame, inspection: u64, draft: &Draft) -> Result<(), Problem> {
+async fn write(api: &ApiClient, frame: &Frame, inspection: u64, draft: &Draft) -> Result<Option<pb::Applied>, Problem> {
     let (result, correction) = result::read(draft)?;
     let request = pb::RecordExaminationRequest {
         context: draft.context(frame),
@@ -115,10 +115,12 @@ async fn write(api: &ApiClient, frame: &Frame, inspection: u64, draft: &Draft) -
         result: Some(result),
         correction,
     };
-    ExaminationServiceClient::new(api.clone())
+    Ok(api
+        .examinations()
         .record_examination(request)
-        .await?;
-    Ok(())
+        .await?
+        .into_inner()
+        .applied)
 }
 
 async fn refer(
@@ -135,7 +137,7 @@ async fn refer(
         reason: draft.get("reason").to_owned(),
     };
     match ExaminationServiceClient::new(api).refer_inspection(request).await {
-        Ok(_) => done(&back, "referred"),
+        Ok(referred) => done(&back, &warned("referred", referred.get_ref().applied)),
         Err(status) => refused(&status, &back),
     }
 }

@@ -224,6 +224,7 @@ impl Frame {
             }
             (banners::lost(self))
             (banners::trouble(self))
+            (banners::omission(self))
             main id="main" { (content) }
             footer.foot {
                 @if self.may(STATUS) { span { (say!("answered-by", node = self.status.answering_node)) } }

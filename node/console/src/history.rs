@@ -107,7 +107,9 @@ pub(crate) fn timeline(found: &pb::GetInspectionResponse) -> Markup {
                     }
                 }
             }
-            @if found.timeline_truncated { p.s { (say!("timeline-truncated")) } }
+            @if found.timeline_truncated {
+                p.s { @if found.timeline.is_empty() { (say!("timeline-pending")) } @else { (say!("timeline-truncated")) } }
+            }
             @if !found.trace_id.is_empty() { p.s.m { (say!("trace")) " " code { (found.trace_id) } } }
         }
     }

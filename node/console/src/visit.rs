@@ -9,7 +9,9 @@ use portcullis_proto::v1 as pb;
 
 use crate::Backend;
 use crate::api_client::ApiClient;
-use crate::controls::{CALL, Draft, Problem, REASON_MAX, address, bill_link, call_search, done, forbidden, form_page};
+use crate::controls::{
+    CALL, Draft, Problem, REASON_MAX, address, bill_link, call_search, done, forbidden, form_page, warned,
+};
 use crate::frame::{Frame, View};
 use crate::language::{phrase, say};
 use crate::selection::role;
@@ -89,7 +91,7 @@ async fn submit(api: ApiClient, frame: Frame, inspection: u64, act: Act, mut dra
     }
     let case = format!("/case/{inspection}");
     match write(&api, &frame, inspection, act, &draft).await {
-        Ok(()) => return done(&case, act.keyword()),
+        Ok(applied) => return done(&case, &warned(act.keyword(), applied)),
         Err(problem) => draft.problem = Some(problem),
     }
     let content =
@@ -97,9 +99,15 @@ async fn submit(api: ApiClient, frame: Frame, inspection: u64, act: Act, mut dra
     draft.respond(form_page(&frame, View::Queue, &act.label(), &content))
 }
 
-async fn write(api: &ApiClient, frame: &Frame, inspection: u64, act: Act, draft: &Draft) -> Result<(), Problem> {
+async fn write(
+    api: &ApiClient,
+    frame: &Frame,
+    inspection: u64,
+    act: Act,
+    draft: &Draft,
+) -> Result<Option<pb::Applied>, Problem> {
     let (context, reason, mut visits) = (draft.context(frame), draft.get("reason").to_owned(), api.visits());
-    match act {
+    Ok(match act {
         Act::Permit => {
             let request = pb::PermitMoveRequest {
                 context,
@@ -109,7 +117,7 @@ async fn write(api: &ApiClient, frame: &Frame, inspection: u64, act: Act, draft:
                 returns: !draft.get("returns").is_empty(),
                 reason,
             };
-            visits.permit_move(request).await?;
+            visits.permit_move(request).await?.into_inner().applied
         }
         Act::CancelPermit => {
             let request = pb::CancelPermitRequest {
@@ -117,7 +125,7 @@ async fn write(api: &ApiClient, frame: &Frame, inspection: u64, act: Act, draft:
                 inspection,
                 reason,
             };
-            visits.cancel_permit(request).await?;
+            visits.cancel_permit(request).await?.into_inner().applied
         }
         Act::Close => {
             let request = pb::CloseVisitRequest {
@@ -125,10 +133,9 @@ async fn write(api: &ApiClient, frame: &Frame, inspection: u64, act: Act, draft:
                 inspection,
                 reason,
             };
-            visits.close_visit(request).await?;
+            visits.close_visit(request).await?.into_inner().applied
         }
-    }
-    Ok(())
+    })
 }
 
 fn transit_ms(draft: &Draft) -> Result<u64, Problem> {

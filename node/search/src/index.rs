@@ -107,6 +107,21 @@ impl Index {
         })
     }
 
+    /// Reads every page. A damaged index is discarded.
+    ///
+    /// # Errors
+    /// [`Error::Damaged`] names the first fault.
+    pub fn check(&self) -> Result<(), Error> {
+        self.read(|reader| {
+            let found: String = reader.0.query_row("PRAGMA quick_check(1)", [], |row| row.get(0))?;
+            if found == "ok" {
+                Ok(())
+            } else {
+                Err(Error::Damaged(found))
+            }
+        })
+    }
+
     /// Refuses to work on a database that is lost, and remembers damage that `work` finds.
     fn watched<T>(&self, work: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
         let result = self.intact().and_then(|()| work());

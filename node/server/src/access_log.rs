@@ -3,6 +3,7 @@
 
 use std::collections::HashMap;
 use std::io::{ErrorKind, Write as _};
+use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -102,6 +103,13 @@ impl Looks {
         Ok(())
     }
 
+    /// Reads every file, and describes the first damaged line.
+    pub(crate) async fn damage(&self) -> Option<String> {
+        let inner = Arc::clone(&self.0);
+        let found = self.0.blocking.run(move || inner.first_damage()).await;
+        found.unwrap_or_else(|error| Some(format!("a file cannot be read ({error})")))
+    }
+
     /// The newest matching entries, newest first.
     ///
     /// # Errors
@@ -126,13 +134,24 @@ impl Inner {
         let _guard = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
         std::fs::create_dir_all(&self.folder)?;
         let path = self.folder.join(file_name_for(look.at_ms));
-        let mut file = std::fs::File::options().create(true).append(true).open(path)?;
+        let mut file = std::fs::File::options()
+            .create(true)
+            .read(true)
+            .append(true)
+            .open(path)?;
+        // A crash or a full disk may have truncated the last line, which must not swallow this one.
+        let mut last = *b"\n";
+        file.read_at(&mut last, file.metadata()?.len().saturating_sub(1))?;
+        if last != *b"\n" {
+            line.insert(0, b'\n');
+        }
         // A single write, so that a crash can truncate only the last line.
         file.write_all(&line)
     }
 
-    fn read(&self, wanted: &Wanted) -> std::io::Result<Vec<Look>> {
-        let first = file_name_for(wanted.since_ms);
+    /// The names of the files from that day on, oldest first.
+    fn files(&self, since_ms: u64) -> std::io::Result<Vec<String>> {
+        let first = file_name_for(since_ms);
         let mut files: Vec<String> = match std::fs::read_dir(&self.folder) {
             Ok(entries) => entries
                 .filter_map(|entry| entry.ok()?.file_name().into_string().ok())
@@ -143,9 +162,26 @@ impl Inner {
         };
         files.retain(|name| wanted.until_ms == 0 || *name <= file_name_for(wanted.until_ms.min(YEAR_9999_MS)));
         files.sort_unstable();
+        Ok(files)
+    }
+
+    fn first_damage(&self) -> std::io::Result<Option<String>> {
+        // A truncated line is a write that failed, for which nothing was shown.
+        let is_damaged = |line: &[u8]| serde_json::from_slice::<Look>(line).is_err_and(|error| !error.is_eof());
+        for name in self.files(0)? {
+            let bytes = std::fs::read(self.folder.join(&name))?;
+            if let Some(line) = bytes.split(|byte| *byte == b'\n').position(is_damaged) {
+                return Ok(Some(format!("line {} of {name} is not an entry", line + 1)));
+            }
+        }
+        Ok(None)
+    }
+
+    fn read(&self, wanted: &Wanted) -> std::io::Result<Vec<Look>> {
         let mut looks = Vec::new();
-        for name in files.iter().rev() {
-            let text = std::fs::read_to_string(self.folder.join(name))?;
+        for name in self.files(wanted.since_ms)?.iter().rev() {
+            let bytes = std::fs::read(self.folder.join(name))?;
+            let text = String::from_utf8_lossy(&bytes);
             let entries = text
                 .lines()
                 .rev()
@@ -232,6 +268,22 @@ mod tests {
         // A line truncated by a crash is skipped.
         std::fs::write(folder.path().join("looks/1970-01-05.jsonl"), "{\"at_ms\":3").unwrap();
         assert_eq!(listed(of("person/ana", 7, 0)).await, [ana(7)]);
+    }
+
+    #[tokio::test]
+    async fn a_truncated_or_damaged_line_hides_no_other_and_only_damage_is_reported() {
+        for (line, damage) in [
+            (&b"{\"at_ms\":3"[..], None),
+            (b"\xff\0\n", Some("line 1 of 1970-01-01.jsonl is not an entry")),
+        ] {
+            let folder = tempfile::tempdir().unwrap();
+            std::fs::create_dir(folder.path().join("looks")).unwrap();
+            std::fs::write(folder.path().join("looks/1970-01-01.jsonl"), line).unwrap();
+            let looks = Looks::new(folder.path(), Blocking::Threads);
+            record(&looks, look(5, "person/ana", 7)).await;
+            assert_eq!(looks.list(Wanted::default()).await.unwrap(), [look(5, "person/ana", 7)]);
+            assert_eq!(looks.damage().await.as_deref(), damage);
+        }
     }
 
     #[tokio::test]

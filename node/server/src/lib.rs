@@ -19,6 +19,7 @@
 //! | [`closed`] | closed inspections, which are only in the decision log |
 //! | `tasks`, `projection` | supervised background tasks; consumers of the decision log |
 //! | `search` | the search index, one of those consumers |
+//! | `scrub`, `store_health` | finds damaged and full stores; the faults that heartbeats report |
 //! | `personal` | the replicated, erasable personal data store |
 //! | `selector` | computes the inputs of each selection on the leader |
 //! | `rollout` | runs a candidate policy in shadow or as a canary, on the leader |
@@ -72,6 +73,7 @@ pub mod process;
 mod projection;
 pub mod retention;
 mod rollout;
+mod scrub;
 mod search;
 mod selector;
 pub mod services;

@@ -6,6 +6,7 @@
 
 mod commitments;
 mod expiry;
+mod fallback;
 mod follow;
 mod parties;
 mod peers;
@@ -14,6 +15,7 @@ mod purge;
 mod refill;
 mod replica;
 mod replica_status;
+mod scrub;
 mod sealing;
 mod serve;
 mod writes;
@@ -48,6 +50,7 @@ use self::replica::Replica;
 pub(crate) use self::sealing::Target;
 pub(crate) use self::serve::ReplicaService;
 use crate::heartbeat::Heartbeats;
+use crate::store_health::StoreHealth;
 use crate::tasks::supervise;
 
 /// The reason of an error after which the call can be retried.
@@ -90,6 +93,9 @@ struct Shared {
     hurry: Notify,
     shortfall: Mutex<Shortfall>,
     writes: writes::Queue,
+    health: StoreHealth,
+    scrubs: scrub::Scrubs,
+    backlog: fallback::Backlog,
 }
 
 impl fmt::Debug for PersonalData {
@@ -111,7 +117,7 @@ impl PersonalData {
     ) -> Self {
         let personal = Self(Arc::new(Shared {
             consensus: consensus.clone(),
-            replica: Replica::new(disk, &config.node.data_dir),
+            replica: Replica::new(disk, &config.node.data_dir, heartbeats.stores().clone()),
             peers: Peers::new(cluster, consensus.clone(), Arc::clone(connector), heartbeats.clone()),
             call: config.limits.call,
             pins: Mutex::default(),
@@ -127,6 +133,9 @@ impl PersonalData {
             hurry: Notify::new(),
             shortfall: Mutex::default(),
             writes: writes::Queue::default(),
+            health: heartbeats.stores().clone(),
+            scrubs: scrub::Scrubs::default(),
+            backlog: fallback::Backlog::default(),
         }));
         let tasks = heartbeats.tasks();
         supervise!(tasks, "personal-data", stop, [personal], personal.follow(stop));
@@ -144,6 +153,14 @@ impl PersonalData {
             [personal],
             personal.report_loss(stop)
         );
+        supervise!(tasks, "personal-data-backlog", stop, [personal], async move {
+            stop.run_until_cancelled(personal.store_backlog()).await;
+        });
+        if personal.0.replica.has_files() {
+            supervise!(tasks, "personal-data-scrub", stop, [personal], async move {
+                stop.run_until_cancelled(personal.keep_scrubbed()).await;
+            });
+        }
         personal
     }
 
@@ -206,12 +223,18 @@ impl PersonalData {
 
     /// A note, for display.
     pub(crate) async fn text(&self, id: Option<Digest>) -> Result<String, Status> {
-        let (mut found, _) = self.records(Vec::from_iter(id)).await?;
-        Ok(match found.pop() {
-            None => String::new(),
-            Some(Lookup::Found(note)) => String::from_utf8_lossy(note.content()).into_owned(),
-            Some(Lookup::Erased) => "(erased)".to_owned(),
-            Some(Lookup::Missing) => "(unavailable)".to_owned(),
+        let Some(id) = id else { return Ok(String::new()) };
+        let text = |note: &Record| String::from_utf8_lossy(note.content()).into_owned();
+        Ok(match self.records(vec![id]).await.map(|(mut found, _)| found.pop()) {
+            Ok(Some(Lookup::Found(note))) => text(&note),
+            Ok(Some(Lookup::Erased)) => "(erased)".to_owned(),
+            Err(status) if self.fault().is_none() => return Err(status),
+            // Officers must see their holds while the store waits for its repair.
+            _ => self
+                .0
+                .backlog
+                .note(id)
+                .map_or_else(|| "(unavailable)".to_owned(), |note| text(&note)),
         })
     }
 
@@ -220,8 +243,12 @@ impl PersonalData {
         if ids.is_empty() {
             return Ok((Vec::new(), true));
         }
-        let here = move |store: &mut Store| ids.into_iter().map(|id| Ok((id, store.get(id)?))).collect();
-        let mut found: Vec<(Digest, Lookup<Record>)> = self.0.replica.with_unboxed(here).await.map_err(unavailable)?;
+        let wanted = ids.clone();
+        let here = move |store: &mut Store| wanted.into_iter().map(|id| Ok((id, store.get(id)?))).collect();
+        let (mut found, failure): (Vec<(Digest, Lookup<Record>)>, _) = match self.0.replica.with_unboxed(here).await {
+            Ok(found) => (found, None),
+            Err(error) => (ids.into_iter().map(|id| (id, Lookup::Missing)).collect(), Some(error)),
+        };
         let missing = found.iter().filter(|(_, record)| *record == Lookup::Missing);
         let missing: Vec<Digest> = missing.map(|(id, _)| *id).collect();
         let mut responded = true;
@@ -234,6 +261,9 @@ impl PersonalData {
                     *record = fetched.clone();
                 }
             }
+        }
+        if let Some(error) = failure.filter(|_| found.iter().any(|(_, record)| *record == Lookup::Missing)) {
+            return Err(unavailable(error));
         }
         Ok((found.into_iter().map(|(_, record)| record).collect(), responded))
     }
@@ -250,6 +280,7 @@ impl PersonalData {
     pub(crate) async fn caught_up(&self, log_size: u64) -> Result<(), Status> {
         timeout(CATCH_UP_WITHIN, self.consumed(log_size)).await.map_err(|_| {
             let consumed = *self.0.consumed.borrow();
+            if let Some(fault) = self.fault() { return unavailable(fault); }
             unavailable(format!(
                 "the personal data store of this node is catching up with the decision log ({consumed} of {log_size} entries); \
                  retry, or use another node"

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use portcullis_consensus::{Blocking, Consensus, Consistency, LogLoad};
 use portcullis_domain::id::Digest;
+use portcullis_domain::store_fault::{StoreCondition, StoreKind};
 use portcullis_reports::source::{self, Source};
 use portcullis_search::{Cursor, Error, Index, Reader};
 use tokio::sync::{Notify, Semaphore, watch};
@@ -14,6 +15,7 @@ use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
 use crate::projection::{self, Batch, Consumer};
+use crate::store_health::StoreHealth;
 use crate::tasks;
 
 /// Within the data directory.
@@ -55,6 +57,7 @@ pub(crate) struct SearchIndex(Arc<Shared>);
 #[derive(Debug)]
 struct Shared {
     index: Index,
+    health: StoreHealth,
     /// How many entries it holds; 0 until it is known to be of this log.
     indexed: watch::Sender<u64>,
     /// The largest log size that a query has waited for.
@@ -64,10 +67,21 @@ struct Shared {
     reports: Arc<Semaphore>,
 }
 
+impl Shared {
+    fn report(&self, error: &Error) {
+        match error {
+            Error::Damaged(cause) => self.health.report(StoreKind::Search, StoreCondition::Damaged, cause),
+            Error::Storage(cause) => self.health.report(StoreKind::Search, StoreCondition::Unwritable, cause),
+            Error::Entry { .. } | Error::Cancelled => {}
+        }
+    }
+}
+
 impl SearchIndex {
-    pub(crate) fn new(data_dir: &Path) -> Self {
+    pub(crate) fn new(data_dir: &Path, health: StoreHealth) -> Self {
         Self(Arc::new(Shared {
             index: Index::new(&data_dir.join(DIRECTORY)),
+            health,
             indexed: watch::Sender::new(0),
             wanted: watch::Sender::new(0),
             lost: Notify::new(),
@@ -84,6 +98,16 @@ impl SearchIndex {
             consensus: consensus.clone(),
         };
         projection::follow(indexer, &consensus, 0, &stop).await;
+    }
+
+    /// Reads every page of the index, once it is open. A damaged one is rebuilt.
+    pub(crate) async fn scrub(&self) {
+        let _ = self.0.indexed.subscribe().wait_for(|indexed| *indexed > 0).await;
+        let shared = Arc::clone(&self.0);
+        if let Ok(Err(error @ Error::Damaged(_))) = tasks::detached(move || shared.index.check()).await {
+            self.0.report(&error);
+            self.0.lost.notify_one();
+        }
     }
 
     /// Runs `query` on a blocking thread, once the index holds at least `size` entries.
@@ -115,7 +139,8 @@ impl SearchIndex {
             })
         })
         .await;
-        if matches!(result, Err(Error::Damaged(_))) {
+        if let Err(error @ Error::Damaged(_)) = &result {
+            shared.report(error);
             shared.lost.notify_one();
         }
         result?
@@ -175,7 +200,8 @@ impl Indexer {
 
 impl Consumer for Indexer {
     async fn resume(&mut self, _: u64) -> anyhow::Result<u64> {
-        let mut cursor = blocking(&self.shared, Index::open).await?;
+        let opened = blocking(&self.shared, Index::open).await;
+        let mut cursor = opened.inspect_err(|error| self.shared.report(error))?;
         if let Some(stored) = cursor
             && !self.is_of_this_log(stored).await?
         {
@@ -193,11 +219,15 @@ impl Consumer for Indexer {
             return Ok(());
         };
         let begun = Instant::now();
-        blocking(&self.shared, move |index| index.append(&batch)).await?;
+        let appended = blocking(&self.shared, move |index| index.append(&batch)).await;
+        appended.inspect_err(|error| self.shared.report(error))?;
         self.shared.indexed.send_replace(next);
         // Before the pause, which is not lag.
         tasks::set_cursor(next);
         let size = *self.consensus.changes().borrow();
+        if size <= next + FAR_BEHIND {
+            self.shared.health.set(StoreKind::Search, StoreCondition::Damaged, None);
+        }
         let pause = match self.load.busy(size) {
             true => (begun.elapsed() * BUSY_PAUSE).clamp(PAUSE, PAUSE_MAX),
             false if size > next + FAR_BEHIND => return Ok(()),

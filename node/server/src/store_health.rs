@@ -66,6 +66,14 @@ impl StoreHealth {
     }
 }
 
+/// A node has been up this long before it scrubs, so that its start comes first.
+pub(crate) const FIRST_SCRUB_AFTER: Duration = Duration::from_secs(5);
+
+/// The pause after a scrub that `took` so long: a thousand times that, between a minute and a day.
+pub(crate) fn scrub_interval(took: Duration) -> Duration {
+    (took * 1000).clamp(Duration::from_secs(60), Duration::from_secs(24 * 3600))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

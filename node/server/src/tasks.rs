@@ -111,6 +111,13 @@ pub(crate) async fn survives(work: impl Future<Output = ()>) -> bool {
     survived
 }
 
+/// Runs a long read on a thread of its own. Unlike the runtime's blocking threads, it does not delay a shutdown.
+pub(crate) async fn detached<T: Send + 'static>(read: impl FnOnce() -> T + Send + 'static) -> std::io::Result<T> {
+    let (done, result) = tokio::sync::oneshot::channel();
+    std::thread::Builder::new().spawn(move || drop(done.send(read())))?;
+    result.await.map_err(std::io::Error::other)
+}
+
 /// Publishes the next log entry that the current task needs.
 pub(crate) fn set_cursor(next: u64) {
     update(|_, record| record.cursor = Some(next));

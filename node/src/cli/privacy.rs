@@ -182,6 +182,9 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Privacy
                 json
             };
             output.document(json, |layout| text::erasure(&done, layout))?;
+            if !done.faulty_nodes.is_empty() {
+                return Ok(Exit::Degraded);
+            }
             let still_shown = done
                 .legacy
                 .as_ref()

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::layout::Layout;
-use crate::output::Output;
+use crate::output::{Output, remark};
 
 /// The sender and the idempotency key of a write.
 #[derive(Debug, Clone, Args)]
@@ -54,14 +54,42 @@ pub(super) fn encode(context: &Context) -> Option<v1::RequestContext> {
 /// What became of a write, with what it takes to ask again.
 pub(super) fn receipt(applied: Option<v1::Applied>, context: &Context) -> Value {
     let applied = applied.unwrap_or_default();
-    json!({
-        "write": "applied",
-        "command_number": applied.command_number,
-        "entry": applied.entry,
-        "request_id": context.request.as_str(),
-        "source": context.source.as_str(),
-        "principal": context.principal.as_str(),
-    })
+    let mut json = json!({
+            "write": "applied",
+            "command_number": applied.command_number,
+            "entry": applied.entry,
+            "request_id": context.request.as_str(),
+            "source": context.source.as_str(),
+            "principal": context.principal.as_str(),
+    });
+    if let Some((code, _)) = warning(applied) {
+        json["warning"] = json!(code);
+    }
+    json
+}
+
+/// What a write went without: a code and a sentence.
+fn warning(applied: v1::Applied) -> Option<(&'static str, &'static str)> {
+    match applied.warning() {
+        v1::WriteWarning::Unspecified => None,
+        v1::WriteWarning::NoteNotStored => Some((
+            "note_not_stored",
+            "its note is not stored yet, and a restart of the node may lose it. Keep a copy",
+        )),
+        v1::WriteWarning::TextWithheld => Some((
+            "text_withheld",
+            "without its text, which could not be checked for names. Add the text as a note after the repair",
+        )),
+    }
+}
+
+/// Warns on stderr if a write went without its text.
+pub(super) fn warn_of_omission(applied: Option<v1::Applied>) {
+    if let Some((_, what)) = applied.and_then(warning) {
+        remark(format!(
+            "warning: this is in effect, but {what}; `portcullis cluster status` shows the cause"
+        ));
+    }
 }
 
 /// The same for people, in a few words.
@@ -92,6 +120,7 @@ pub(super) fn report_with(
     done: &str,
     details: impl FnOnce(Layout) -> String,
 ) -> Result<Exit, Failure> {
+    warn_of_omission(applied);
     output.document(
         || {
             let mut json = receipt(applied, context);

@@ -79,6 +79,15 @@ pub fn encode_success(kind: Kind, applied: &Applied) -> pb::SubmitResult {
     pb::SubmitResult { result: Some(result) }
 }
 
+/// [`encode_success`] for a write that may have gone without its text, which in a stream only a ruling can.
+pub fn encode_warned_success(kind: Kind, applied: &Applied, warning: Option<pb::WriteWarning>) -> pb::SubmitResult {
+    let mut encoded = encode_success(kind, applied);
+    if let Some(Reply::Adjudicated(ruled)) = &mut encoded.result {
+        ruled.applied = Some(write::encode_warned(applied, warning));
+    }
+    encoded
+}
+
 /// Writes the result of a write that failed, or whose outcome is unknown.
 pub fn encode_failure(status: &Status) -> pb::SubmitResult {
     let failure = pb::Failure {

@@ -256,6 +256,14 @@ fn stage_and_findings(answer: &Answer) -> (i32, Vec<pb::Finding>) {
     }
 }
 
+/// [`encode_applied`] for a write that may have gone without its text.
+pub fn encode_warned(applied: &Applied, warning: Option<pb::WriteWarning>) -> pb::Applied {
+    pb::Applied {
+        warning: warning.map(Into::into),
+        ..encode_applied(applied)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use portcullis_domain::id::{CommandNo, EntryNo};

@@ -13,10 +13,12 @@
 //! | `compression` | lossless compression of images |
 //! | `table` | where the blobs of a full pack are |
 //! | `removing` | deleting some |
+//! | `scrub` | finding damaged blobs |
 
 mod compression;
 pub(crate) mod pack;
 mod removing;
+mod scrub;
 mod table;
 #[cfg(test)]
 mod tests;
@@ -61,6 +63,8 @@ struct Inner {
     packs: Mutex<Vec<Pack>>,
     /// Held by whoever reads, so that no pack goes meanwhile.
     removing: RwLock<()>,
+    /// Blobs that failed their check, each with its pack. They count as absent, so that they are copied again.
+    damaged: Mutex<HashSet<(u64, Digest)>>,
 }
 
 #[derive(Default)]
@@ -134,6 +138,7 @@ impl Blobs {
             next: AtomicU64::default(),
             packs: Mutex::default(),
             removing: RwLock::default(),
+            damaged: Mutex::default(),
         };
         inner.load()?;
         Ok(Blobs(Arc::new(inner)))
@@ -414,6 +419,7 @@ impl Inner {
         let mut packs = locked(&self.packs);
         let known = packs.iter_mut().rev().find(|known| known.number == pack.number);
         if let Some(contents) = known.and_then(|known| known.contents.as_mut()) {
+            locked(&self.damaged).retain(|(number, digest)| *number != pack.number || !fresh.contains_key(digest));
             contents.extents.extend(fresh);
         }
         Ok(())
@@ -495,7 +501,7 @@ impl Inner {
             sealed(&packs)
         };
         for number in sealed {
-            if self.look_up(number, digest)?.is_some() {
+            if self.look_up(number, digest)?.is_some() && !self.is_damaged(number, digest) {
                 return Ok(true);
             }
         }
@@ -514,7 +520,12 @@ impl Inner {
         for number in sealed {
             // A table that is damaged is made again when something is looked up in it.
             if let Ok(extents) = table::extents(&*self.disk, &self.path(&table::file_name(number)), number) {
-                halves.extend(extents.keys().map(half));
+                halves.extend(
+                    extents
+                        .keys()
+                        .filter(|digest| !self.is_damaged(number, **digest))
+                        .map(half),
+                );
             }
         }
         halves.sort_unstable();
@@ -546,6 +557,9 @@ impl Inner {
             Err(error) if error.kind() == io::ErrorKind::NotFound => "gone with its pack",
             Err(error) => return Err(Self::failed("read", &path, &error)),
         };
+        if !locked(&self.damaged).insert((number, digest)) {
+            return Ok(None);
+        }
         tracing::error!(
             path = %path.display(),
             at = extent.offset,

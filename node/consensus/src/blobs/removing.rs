@@ -75,7 +75,7 @@ impl Inner {
     }
 
     /// Where the blobs of a pack are.
-    fn extents(&self, number: u64) -> io::Result<Extents> {
+    pub(super) fn extents(&self, number: u64) -> io::Result<Extents> {
         let packs = locked(&self.packs);
         let known = packs.iter().find(|pack| pack.number == number);
         if let Some(contents) = known.and_then(|pack| pack.contents.as_ref()) {

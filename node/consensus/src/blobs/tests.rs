@@ -317,3 +317,26 @@ async fn deleted_blobs_free_the_disk_and_the_others_stay() {
     put(&blobs, 0..3).await.unwrap();
     assert_eq!(missing(&on(&disk), 0..4), [3]);
 }
+
+#[tokio::test]
+async fn a_scrub_makes_damaged_blobs_absent_until_they_are_copied_again() {
+    let disk = ModelDisk::default();
+    let blobs = on(&disk);
+    put(&blobs, 0..60).await.unwrap();
+    let packs = blobs.pack_numbers();
+    for number in &packs {
+        let path = Path::new(FOLDER).join(pack::file_name(*number));
+        let mut bytes = disk.read(&path).unwrap();
+        *bytes.last_mut().unwrap() ^= 1;
+        disk.open(&path).unwrap().write_at(0, &bytes).unwrap();
+        blobs.scrub(*number).unwrap();
+    }
+    let absent = || Vec::from_iter((0..60).filter(|number| !blobs.has(blob(*number).0).unwrap()));
+    assert_eq!(absent().len(), packs.len());
+    for number in absent() {
+        assert!(!blobs.inventory().unwrap().has(blob(number).0));
+        put(&blobs, number..number + 1).await.unwrap();
+    }
+    put(&blobs, 60..120).await.unwrap();
+    assert_eq!((absent(), missing(&blobs, 0..120)), (Vec::new(), Vec::new()));
+}

@@ -8,6 +8,7 @@
 //! | `entries`, `lookup` | the decision log: by number, and by inspection, container and time |
 //! | `readings` | raw readings: kept on two nodes, and given back |
 //! | `membership`, `holding` | members and leadership; would the decision log survive without one |
+//! | `scrub` | finding damage in bundles, readings and the newest snapshot |
 //! | `status` | how the node is doing |
 //! | `server`, `copies_server` | what other nodes ask of it |
 
@@ -20,6 +21,7 @@ mod open;
 pub(crate) mod proof;
 pub(crate) mod read;
 mod readings;
+mod scrub;
 pub(crate) mod server;
 pub(crate) mod status;
 

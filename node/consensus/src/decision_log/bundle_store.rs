@@ -3,7 +3,7 @@
 //! The roots of all full bundles are kept in memory, 32 bytes for 4096 leaves. They come from the snapshot and from apply,
 //! never from the files, so that a file is believed only when it has the root that this replica's own ledger vouches for.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -36,6 +36,8 @@ struct Inventory {
     present: BTreeSet<u64>,
     /// All bundles below are present; where the search for a missing one begins.
     whole: u64,
+    /// What is wrong with each bundle whose last read failed.
+    faults: BTreeMap<u64, String>,
 }
 
 impl BundleStore {
@@ -228,6 +230,21 @@ impl BundleStore {
         Bundle::checked(number, wanted, file).map_err(|error| self.damaged(number, &error))
     }
 
+    /// Records what is wrong with a bundle, or that it is intact.
+    pub(crate) fn set_fault(&self, number: u64, fault: Option<String>) {
+        match fault {
+            Some(fault) => self.inventory().faults.insert(number, fault),
+            None => self.inventory().faults.remove(&number),
+        };
+    }
+
+    /// The first bundle that is known to be damaged or gone, and a description with its file name.
+    pub(crate) fn first_fault(&self) -> Option<(u64, String)> {
+        let inventory = self.inventory();
+        let (number, fault) = inventory.faults.first_key_value()?;
+        Some((*number, format!("{} {fault}", Bundle::file_name(*number))))
+    }
+
     fn head(&self, number: u64) -> io::Result<BundleHeader> {
         let path = self.path(number);
         let bytes = self
@@ -242,6 +259,7 @@ impl BundleStore {
     }
 
     fn damaged(&self, number: u64, error: &io::Error) -> io::Error {
+        self.set_fault(number, Some("fails its checksum".to_owned()));
         invalid(format!(
             "the decision-log bundle {} is damaged: {error}; move the file away and restart: the node then fetches it \
              from another node (all nodes have the same file; a single-node cluster needs it from a backup)",

@@ -103,6 +103,7 @@ impl Readings {
                     }
                 };
             }
+            self.queue_repairs(&mut progress);
             let looked = self.look_on(&mut progress, &mut inventory).await;
             if standby && progress.missing.is_empty() && lost_retried.0.elapsed() >= STANDBY_RETRY_LOST {
                 let page = self.lost_page(lost_retried.1).into_iter().take(BATCH);
@@ -141,7 +142,7 @@ impl Readings {
     }
 
     /// Everything that is here, to look much up in.
-    async fn inventory(&self) -> Option<Inventory> {
+    pub(super) async fn inventory(&self) -> Option<Inventory> {
         let blobs = self.0.blobs.clone();
         let taken = self.0.fetcher.replica.blocking.run(move || blobs.inventory()).await;
         taken
@@ -150,7 +151,7 @@ impl Readings {
     }
 
     /// Looks through the next entries. False if there are none, or too much is missing already.
-    async fn look_on(&self, progress: &mut Progress, inventory: &mut Option<Inventory>) -> bool {
+    pub(super) async fn look_on(&self, progress: &mut Progress, inventory: &mut Option<Inventory>) -> bool {
         if progress.missing.len() >= MISSING_MAX {
             return false;
         }

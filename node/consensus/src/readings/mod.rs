@@ -12,12 +12,14 @@
 //! | `deleting` | what the port's rules no longer keep |
 //! | `lost` | what no node has, until it is imported |
 //! | `progress` | how far copying is, across restarts |
+//! | `repair` | readings that were here and are damaged or gone |
 
 mod copying;
 mod deleting;
 mod keep;
 mod lost;
 mod progress;
+mod repair;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -73,6 +75,7 @@ struct Inner {
     copies: watch::Sender<Copies>,
     /// The lost readings that this node counts, as far as they are remembered.
     lost: Mutex<BTreeMap<Digest, InspectionNo>>,
+    repairs: Mutex<repair::Repairs>,
 }
 
 impl Readings {
@@ -96,6 +99,7 @@ impl Readings {
             tasks,
             copies: watch::channel(Copies::default()).0,
             lost: Mutex::default(),
+            repairs: Mutex::default(),
         }))
     }
 

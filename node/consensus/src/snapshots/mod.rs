@@ -17,7 +17,7 @@ use std::sync::Arc;
 use portcullis_domain::id::ClusterId;
 
 use crate::raft_log::types::LogId;
-use crate::snapshots::chunks::ChunkWriter;
+use crate::snapshots::chunks::{ChunkReader, ChunkWriter};
 use crate::snapshots::content::{Flaw, SnapshotContent};
 use crate::storage::disk::{Disk, TEMPORARY, temporary_name};
 use crate::storage::remedy::remedy;
@@ -168,6 +168,13 @@ impl Snapshots {
                 self.disk.rename(path, Path::new(&aside))?;
             }
         }
+        Ok(())
+    }
+
+    /// Checks the checksums of a snapshot file, without building its ledger in memory.
+    pub(crate) fn verify(&self, path: &Path) -> io::Result<()> {
+        let mut chunks = ChunkReader::new(Arc::clone(&self.disk), path);
+        while chunks.next()?.is_some() {}
         Ok(())
     }
 

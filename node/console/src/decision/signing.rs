@@ -9,6 +9,7 @@ use tonic::Status;
 use super::actions::{Action, has_find, reasons};
 use super::{reason, reason_contradiction};
 use crate::api_client::ApiClient;
+use crate::controls::warned;
 use crate::form::Fields;
 use crate::frame::{Frame, View, refused};
 use crate::gate;
@@ -77,13 +78,13 @@ pub(crate) async fn decide(
     }
     // Each call needs a request id of its own, and the same one if the form is sent again.
     let context = |step: &str| frame.context(&format!("{}{step}", sent.get("request")), sent.get("officer"));
-    let awaits = match rule(&api, context(""), inspection, &decision).await {
-        Ok(awaits) => awaits,
+    let (awaits, mut applied) = match rule(&api, context(""), inspection, &decision).await {
+        Ok(ruled) => (ruled.awaits_officer, ruled.applied),
         Err(status) => return refused(&status, &back),
     };
     let outcome = match awaits {
         true => Ok(true),
-        false => control(&api, context("-control"), inspection, &decision).await,
+        false => control(&api, context("-control"), inspection, &decision, &mut applied).await,
     };
     let signed = match outcome {
         Ok(true) => "awaits",
@@ -98,7 +99,7 @@ pub(crate) async fn decide(
         // The case is now somebody else's work. If this fails, the reservation expires.
         let _ = set_reservation(&api, context("-back"), inspection, 0).await;
     }
-    Redirect::to(&format!("{back}?signed={signed}")).into_response()
+    Redirect::to(&format!("{back}?signed={}", warned(signed, applied))).into_response()
 }
 
 /// Refuses a reason that contradicts the ruling or the case. Returns what the decision overrides in an emergency.
@@ -117,15 +118,15 @@ async fn check(api: &ApiClient, inspection: u64, decision: &Decision) -> Result<
     }
 }
 
-/// Records the action's ruling, if it has one. True if that awaits another officer.
+/// Records the action's ruling, if it has one.
 async fn rule(
     api: &ApiClient,
     context: Option<pb::RequestContext>,
     inspection: u64,
     decision: &Decision,
-) -> Result<bool, Status> {
+) -> Result<pb::AdjudicateResponse, Status> {
     let Some(ruling) = decision.action.ruling() else {
-        return Ok(false);
+        return Ok(pb::AdjudicateResponse::default());
     };
     let request = pb::AdjudicateRequest {
         context,
@@ -135,15 +136,17 @@ async fn rule(
         facts: decision.facts,
         alone: decision.alone,
     };
-    Ok(api.inspections().adjudicate(request).await?.into_inner().awaits_officer)
+    Ok(api.inspections().adjudicate(request).await?.into_inner())
 }
 
-/// Makes the action's change to the controls of a case, if it has one. True if that awaits another officer.
+/// Makes the action's change to the controls of a case, if it has one. True if that awaits another officer. A referral
+/// replaces `applied`.
 async fn control(
     api: &ApiClient,
     context: Option<pb::RequestContext>,
     inspection: u64,
     decision: &Decision,
+    applied: &mut Option<pb::Applied>,
 ) -> Result<bool, Status> {
     let reason = decision.reason.clone();
     match decision.action {
@@ -159,7 +162,8 @@ async fn control(
                 channel: channel.into(),
                 reason,
             };
-            api.examinations().refer_inspection(request).await.map(|_| false)
+            *applied = api.examinations().refer_inspection(request).await?.into_inner().applied;
+            Ok(false)
         }
         Action::LiftHold => {
             let request = pb::GetInspectionRequest {

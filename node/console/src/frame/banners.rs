@@ -43,6 +43,16 @@ pub(super) fn trouble(frame: &Frame) -> Markup {
     }
 }
 
+/// What the write that led to this page went without.
+pub(super) fn omission(frame: &Frame) -> Markup {
+    let text = match pb::WriteWarning::from_str_name(frame.parameter("warning")) {
+        Some(pb::WriteWarning::NoteNotStored) => say!("note-not-stored"),
+        Some(pb::WriteWarning::TextWithheld) => say!("text-withheld"),
+        Some(pb::WriteWarning::Unspecified) | None => return html! {},
+    };
+    html! { div.banner role="alert" { b { (text) } } }
+}
+
 /// Notices that `live.js` reveals. They come with the page, because by then its node cannot send them.
 pub(super) fn lost(frame: &Frame) -> Markup {
     html! {
@@ -146,6 +156,7 @@ pub(crate) fn remedy(alarm: &pb::Alarm) -> String {
         "node" => say!("remedy-node"),
         "clock" => say!("remedy-clock"),
         "disk" => say!("remedy-disk"),
+        "store" => say!("remedy-store"),
         "lane" => say!("remedy-lane"),
         "alone" => say!("remedy-alone"),
         "lost" | "lost-personal" => say!("remedy-lost"),

@@ -8,7 +8,7 @@ use tonic::Status;
 
 use super::{HOLDS, approvals, budget, client, tab};
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, FRESH, Problem, address, done, forbidden, form_page};
+use crate::controls::{Draft, FRESH, Problem, address, done, forbidden, form_page, warned};
 use crate::frame::{Frame, View, failed};
 use crate::language::say;
 use crate::words::{agency, person, stage, time};
@@ -32,9 +32,12 @@ pub(super) async fn place(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(St
         Ok::<_, Problem>(client(&api).place_hold(request).await?.into_inner())
     };
     match placed.await {
-        Ok(_) if !draft.get("bill").is_empty() => done(&approvals::page_of(&frame, draft.get("bill")), "bill-held"),
-        Ok(placed) if placed.inspection.is_some() => done(HOLDS, "held"),
-        Ok(_) => done(HOLDS, "tip-off"),
+        Ok(placed) if !draft.get("bill").is_empty() => done(
+            &approvals::page_of(&frame, draft.get("bill")),
+            &warned("bill-held", placed.applied),
+        ),
+        Ok(placed) if placed.inspection.is_some() => done(HOLDS, &warned("held", placed.applied)),
+        Ok(placed) => done(HOLDS, &warned("tip-off", placed.applied)),
         Err(problem) => {
             draft.problem = Some(problem);
             draft.respond(show(&api, &frame, &draft).await)

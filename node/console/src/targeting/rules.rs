@@ -9,7 +9,7 @@ use tonic::Status;
 use super::backtest::Backtest;
 use super::{RULES, builder, client, tab, traders};
 use crate::api_client::ApiClient;
-use crate::controls::{Draft, FRESH, Problem, done, forbidden, form_page, reason_form};
+use crate::controls::{Draft, FRESH, Problem, done, forbidden, form_page, reason_form, warned};
 use crate::frame::{Frame, View, failed, refused};
 use crate::language::say;
 use crate::typed::short_date;
@@ -62,7 +62,10 @@ pub(super) async fn submit(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(S
     }
     // A condition that the analyst has not seen yet is tested, not added.
     let outcome = match builder::apply(&mut draft) {
-        Ok(false) if adds => add(&api, &frame, &draft).await.map(|()| None),
+        Ok(false) if adds => match add(&api, &frame, &draft).await {
+            Ok(applied) => return done(RULES, &warned("added", applied)),
+            Err(problem) => Err(problem),
+        },
         Ok(_) => Backtest::run(&api, &draft).await.map(Some),
         Err(problem) => Err(problem),
     };
@@ -70,7 +73,6 @@ pub(super) async fn submit(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(S
         draft.problem = Some(Problem::Input(say!("builder-check-first")));
     }
     match outcome {
-        Ok(None) => done(RULES, "added"),
         Ok(tested) => show(&api, &frame, &draft, tested).await,
         Err(problem) => {
             draft.problem = Some(problem);
@@ -79,13 +81,12 @@ pub(super) async fn submit(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(S
     }
 }
 
-async fn add(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<(), Problem> {
+async fn add(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Option<pb::Applied>, Problem> {
     let request = pb::AddRuleRequest {
         context: draft.context(frame),
         definition: Some(definition(draft)?),
     };
-    client(api).add_rule(request).await?;
-    Ok(())
+    Ok(client(api).add_rule(request).await?.into_inner().applied)
 }
 
 fn definition(draft: &Draft) -> Result<pb::RuleDefinition, Problem> {

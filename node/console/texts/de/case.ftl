@@ -498,6 +498,9 @@ record-policy = Ergebnis und Richtlinie
 record-printed = Gedruckt
 what-happened = Verlauf
 trace = Trace-ID
+note-not-stored = Die Maßnahme gilt, aber ihre Notiz ist noch nicht gespeichert und kann verloren gehen. Bewahren Sie eine Kopie auf.
+text-withheld = Die Maßnahme gilt, aber ohne ihren Text, der nicht auf Namen geprüft werden konnte. Tragen Sie ihn später als Notiz nach.
+timeline-pending = Der Verlauf ist erst verfügbar, wenn dieser Knoten seinen Index aufgebaut hat.
 timeline-truncated = Der Verlauf ist zu lang für diese Seite. Der Rest steht im Entscheidungsprotokoll.
 
 ## Übung

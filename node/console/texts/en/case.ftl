@@ -492,6 +492,9 @@ record-policy = Conclusion and policy
 record-printed = Printed
 what-happened = Timeline
 trace = Trace ID
+note-not-stored = This is in effect, but its note is not stored yet and may be lost. Keep a copy.
+text-withheld = This is in effect, but without its text, which could not be checked for names. Add the text as a note later.
+timeline-pending = The timeline is not available until this node has built its index.
 timeline-truncated = The timeline is too long to show in full. The decision log has the rest.
 
 ## Practice

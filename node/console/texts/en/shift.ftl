@@ -211,6 +211,7 @@ remedy-selection = Have an operator check the leader and the watch lists. Waitin
 remedy-drift = Have the detector checked or the policy retrained.
 remedy-node = Restart or replace the node.
 remedy-clock = Synchronise the node's clock.
+remedy-store = Tell the administrator.
 remedy-disk = Free disk space.
 remedy-lane = Check the node that should run the lane.
 remedy-lost = Have an operator import them from a backup or from the disk of a removed node.

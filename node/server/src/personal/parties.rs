@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::PoisonError;
 use std::time::Duration;
 
+use portcullis_domain::codec;
+use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::manifest::{Party, PartyDetails, PartyRole, Personal};
@@ -13,11 +15,14 @@ use tokio::time::Instant;
 use tonic::Status;
 
 use super::{Kind, KnownHit, Lookup, PersonalData, not_applied, not_stored, unavailable};
+use crate::closed;
 
 /// A history may miss what was logged this recently, so that a run of selections does not wait for the replica each time.
 const HISTORY_LAG: Duration = Duration::from_millis(50);
 /// Selections do not wait for a replica that is this many entries behind: it is being rebuilt.
 const FAR_BEHIND: u64 = 100_000;
+/// A case is shown without names while the replica is this many entries behind.
+const REBUILDING: u64 = 10_000;
 
 /// A party of a manifest.
 #[derive(Clone)]
@@ -40,32 +45,30 @@ impl PersonalData {
         self.find_parties(case, true).await.map(|(parties, _)| parties)
     }
 
+    /// The same after the erasures of the first `log_size` entries. While the store is faulty or being rebuilt, the names may be
+    /// missing, so that officers can still open the case.
+    pub(crate) async fn parties_to_show(&self, case: &Inspection, log_size: u64) -> Result<Vec<NamedParty>, Status> {
+        let named = async {
+            self.caught_up(log_size).await?;
+            self.parties_and_collectors(case).await
+        };
+        let named = named.await;
+        if named.is_ok() || (self.fault().is_none() && log_size < *self.0.consumed.borrow() + REBUILDING) {
+            return named;
+        }
+        Ok(distinct(&parties_in(case, true), &[]))
+    }
+
     /// Also returns whether every node that was asked has responded.
     async fn find_parties(&self, case: &Inspection, with_collectors: bool) -> Result<(Vec<NamedParty>, bool), Status> {
         // Names from before cluster version 3 are in the ledger while their inspection is open.
         let old = self.0.consensus.peek(|ledger| ledger.personal(case.no).to_vec());
-        let collectors = case.visit.collectors.iter().filter(|_| with_collectors);
-        let mut all = Vec::from_iter(case.documents().flat_map(|one| &one.parties).cloned());
-        all.extend(collectors.flat_map(|one| &one.parties).cloned());
-        self.look_up(&all, &old).await
+        self.look_up(&parties_in(case, with_collectors), &old).await
     }
 
     /// The same for any parties. `old` has the names that are not in the store.
     pub(crate) async fn look_up(&self, all: &[Party], old: &[Party]) -> Result<(Vec<NamedParty>, bool), Status> {
-        let (mut parties, mut responded, mut seen) = (Vec::new(), true, BTreeSet::new());
-        for party in all {
-            let sealed = party.identity.sealed();
-            let Personal::Sealed(id) = sealed else { continue };
-            if !seen.insert((party.role, id)) {
-                continue;
-            }
-            let name = old.iter().find_map(|old| match &old.identity {
-                Personal::Open { value, .. } if old.identity.sealed() == sealed => Some(value.clone().into_bytes()),
-                _ => None,
-            });
-            let (role, name) = (party.role, name.map_or(Lookup::Missing, Lookup::Found));
-            parties.push(NamedParty { role, id, name });
-        }
+        let (mut parties, mut responded) = (distinct(all, old), true);
         if self.0.consensus.peek(super::is_enabled) {
             let unnamed: Vec<_> = parties
                 .iter_mut()
@@ -92,13 +95,30 @@ impl PersonalData {
         }
         let no = case.no;
         let stored = self.0.replica.with_unboxed(move |store| store.parties_of(no)).await;
-        for record in stored.map_err(unavailable).map_err(not_applied)? {
+        let stored = match stored {
+            Ok(stored) => stored,
+            Err(_) => Box::pin(self.logged_records(no)).await?,
+        };
+        for record in stored {
             if let Kind::Party(role) = record.kind() {
                 let (id, name) = (record.id(), Lookup::Found(record.into_content()));
                 parties.push(NamedParty { role, id, name });
             }
         }
         Ok(parties)
+    }
+
+    /// The records that an inspection's events refer to, without documents and examination photos. It needs no local store.
+    async fn logged_records(&self, no: InspectionNo) -> Result<Vec<Record>, Status> {
+        let mut ids = Vec::new();
+        for (_, bytes) in closed::course(&self.0.consensus, no).await.map_err(not_stored)? {
+            let event = codec::from_bytes::<Leaf>(&bytes).map_err(not_stored)?.event;
+            if !matches!(event, Event::DocumentStored(_) | Event::PhotoAdded { .. }) {
+                ids.extend(event.personal_records().into_iter().map(|(_, id)| id));
+            }
+        }
+        let (found, _) = self.records(ids).await.map_err(not_applied)?;
+        Ok(found.into_iter().filter_map(Lookup::found).collect())
     }
 
     /// Replaces the names of an inspection's parties by their roles, such as `[importer]`.
@@ -152,6 +172,32 @@ impl PersonalData {
         let consumed = *self.0.consumed.borrow();
         log_size < consumed + FAR_BEHIND && self.caught_up(log_size).await.is_ok()
     }
+}
+
+fn parties_in(case: &Inspection, with_collectors: bool) -> Vec<Party> {
+    let collectors = case.visit.collectors.iter().filter(|_| with_collectors);
+    let mut all = Vec::from_iter(case.documents().flat_map(|one| &one.parties).cloned());
+    all.extend(collectors.flat_map(|one| &one.parties).cloned());
+    all
+}
+
+/// Each party once, with its name if `old` has it.
+fn distinct(all: &[Party], old: &[Party]) -> Vec<NamedParty> {
+    let (mut parties, mut seen) = (Vec::new(), BTreeSet::new());
+    for party in all {
+        let sealed = party.identity.sealed();
+        let Personal::Sealed(id) = sealed else { continue };
+        if !seen.insert((party.role, id)) {
+            continue;
+        }
+        let name = old.iter().find_map(|old| match &old.identity {
+            Personal::Open { value, .. } if old.identity.sealed() == sealed => Some(value.clone().into_bytes()),
+            _ => None,
+        });
+        let (role, name) = (party.role, name.map_or(Lookup::Missing, Lookup::Found));
+        parties.push(NamedParty { role, id, name });
+    }
+    parties
 }
 
 pub(super) fn redacted(parties: &[NamedParty], text: &str) -> String {

@@ -142,6 +142,14 @@ impl Peers {
         self.consensus.peek(|ledger| ledger.is_standby(node))
     }
 
+    /// Whether any member, this one included, has a damaged or unwritable store.
+    pub(super) fn any_impaired(&self) -> bool {
+        self.consensus
+            .members()
+            .into_keys()
+            .any(|node| self.heartbeats.is_impaired(NodeId(node)))
+    }
+
     pub(super) fn is_up(&self, node: NodeId) -> bool {
         self.heartbeats.is_up(node)
     }
@@ -233,13 +241,18 @@ impl Peers {
         (found, responded)
     }
 
-    /// The other members that do not confirm in time that they have carried out all erasures up to `log_size`.
-    pub(super) async fn unconfirmed(&self, log_size: u64, within: Duration) -> Vec<NodeId> {
+    /// The other members that do not confirm in time that they have carried out all erasures up to `log_size`, each with whether
+    /// its store is faulty.
+    pub(super) async fn unconfirmed(&self, log_size: u64, within: Duration) -> Vec<(NodeId, bool)> {
         let asked = self.all().into_iter().map(|mut peer| async move {
             let call = peer
                 .client
                 .confirm_erasure(request(self.cluster, pb::ConfirmErasureRequest { log_size }));
-            (!matches!(timeout(within, call).await, Ok(Ok(_)))).then_some(peer.node)
+            match timeout(within, call).await {
+                Ok(Ok(_)) => None,
+                Ok(Err(status)) => Some((peer.node, status.code() == tonic::Code::DataLoss)),
+                Err(_) => Some((peer.node, false)),
+            }
         });
         join_all(asked).await.into_iter().flatten().collect()
     }

@@ -96,20 +96,37 @@ impl PersonalData {
         ids.iter().any(|id| pins.contains_key(id))
     }
 
-    /// Resolves when this node's files hold nothing that the first `log_size` entries have erased.
-    pub(super) async fn purged(&self, log_size: u64) {
-        self.consumed(log_size).await;
-        let erased = Some(*self.0.erasures.borrow());
-        let _ = self.0.purged.subscribe().wait_for(|purged| *purged >= erased).await;
+    /// Resolves when this node's files hold nothing that the first `log_size` entries have erased. Fails if its store is faulty.
+    pub(super) async fn purged(&self, log_size: u64) -> Result<(), String> {
+        let confirmed = async {
+            self.consumed(log_size).await;
+            self.verified().await?;
+            let erased = Some(*self.0.erasures.borrow());
+            let _ = self.0.purged.subscribe().wait_for(|purged| *purged >= erased).await;
+            match self.0.backlog.has_notes() {
+                true => Err("this node has notes that it could not store yet".to_owned()),
+                false => Ok(()),
+            }
+        };
+        let mut confirmed = std::pin::pin!(confirmed);
+        loop {
+            self.fault().map_or(Ok(()), Err)?;
+            if let Ok(result) = timeout(RETRY, &mut confirmed).await {
+                return result;
+            }
+        }
     }
 
-    /// The members that do not confirm in time that their files hold nothing that the first `log_size` entries have erased.
-    pub(crate) async fn unconfirmed(&self, log_size: u64, within: Duration) -> Vec<NodeId> {
+    /// The members that do not confirm in time that their files hold nothing that the first `log_size` entries have erased, each
+    /// with whether its store is faulty.
+    pub(crate) async fn unconfirmed(&self, log_size: u64, within: Duration) -> Vec<(NodeId, bool)> {
         let (own, mut nodes) = futures::join!(
             timeout(within, self.purged(log_size)),
             self.0.peers.unconfirmed(log_size, within)
         );
-        nodes.extend(own.is_err().then(|| NodeId(self.0.consensus.node())));
+        if own != Ok(Ok(())) {
+            nodes.push((NodeId(self.0.consensus.node()), own.is_ok()));
+        }
         nodes.sort();
         nodes
     }

@@ -7,8 +7,12 @@ use std::sync::{Arc, Mutex, PoisonError};
 use portcullis_consensus::{Blocking, Disk};
 use portcullis_domain::codec::{self, Canonical as _, Reader};
 use portcullis_domain::id::Digest;
+use portcullis_domain::store_fault::{StoreCondition, StoreKind};
 use portcullis_personal::{DIRECTORY, Error, Record, Store};
 use tokio::sync::{OwnedMutexGuard, oneshot};
+
+use crate::store_health::StoreHealth;
+use crate::tasks;
 
 type Pending = (Vec<Arc<Record>>, oneshot::Sender<Result<(), Error>>);
 
@@ -24,15 +28,20 @@ pub(super) struct Replica {
 struct Medium {
     disk: Arc<dyn Disk>,
     directory: PathBuf,
+    health: StoreHealth,
 }
 
 type BoxedWork = Box<dyn FnOnce(&mut Store) -> Result<Box<dyn Any + Send>, Error> + Send>;
 
 impl Replica {
-    pub(super) fn new(disk: Arc<dyn Disk>, data_dir: &Path) -> Self {
+    pub(super) fn new(disk: Arc<dyn Disk>, data_dir: &Path, health: StoreHealth) -> Self {
         let directory = data_dir.join(DIRECTORY);
         Self {
-            medium: Arc::new(Medium { disk, directory }),
+            medium: Arc::new(Medium {
+                disk,
+                directory,
+                health,
+            }),
             store: Arc::default(),
             pending: Arc::default(),
         }
@@ -70,7 +79,32 @@ impl Replica {
             Some(store) => work(store),
             closed => work(closed.insert(medium.open()?)),
         };
-        blocking.run(move || Ok(open_and_work())).await?
+        let result = blocking.run(move || Ok(open_and_work())).await?;
+        result.inspect_err(|error| self.medium.report(error))
+    }
+
+    pub(super) fn has_files(&self) -> bool {
+        self.medium.disk.is_real()
+    }
+
+    /// Checks the files, and drops the records that fail their commitment. Returns whether there were any.
+    pub(super) async fn scrub(&self) -> Result<bool, Error> {
+        // The first use creates or migrates the files.
+        self.with(|_| Ok(())).await?;
+        let directory = self.medium.directory.clone();
+        let mismatched = tasks::detached(move || Store::check_files(&directory)).await??;
+        if mismatched.is_empty() {
+            return Ok(false);
+        }
+        tracing::error!(
+            records = mismatched.len(),
+            "personal records are damaged; fetching them from the other nodes"
+        );
+        // The connection's cache may still have the intact pages.
+        *self.store.lock().await = None;
+        self.with(move |store| mismatched.into_iter().try_for_each(|id| store.get(id).map(drop)))
+            .await?;
+        Ok(true)
     }
 
     /// Locks the store and deletes its files if `check` passes. It then stays locked, so that no further write is acknowledged.
@@ -115,6 +149,7 @@ impl Replica {
                     .map(AsRef::as_ref)
                     .collect();
                 let stored = medium.journal(&records).and_then(|()| store.put(records));
+                let stored = stored.inspect_err(|error| medium.report(error));
                 for (_, done) in batch {
                     let _ = done.send(stored.clone());
                 }
@@ -127,6 +162,18 @@ impl Replica {
 }
 
 impl Medium {
+    fn report(&self, error: &Error) {
+        match error {
+            // Nothing probes a simulated disk, so its fault would never end.
+            _ if !self.disk.is_real() => {}
+            Error::Damaged(cause) => self.health.report(StoreKind::Personal, StoreCondition::Damaged, cause),
+            Error::Storage(cause) => self
+                .health
+                .report(StoreKind::Personal, StoreCondition::Unwritable, cause),
+            Error::Mismatch(_) => {}
+        }
+    }
+
     fn open(&self) -> Result<Store, Error> {
         if self.disk.is_real() {
             return Store::open(&self.directory, rand::random());

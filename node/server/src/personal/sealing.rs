@@ -10,15 +10,16 @@ use portcullis_domain::command::{
 };
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::{Digest, InspectionNo};
-use portcullis_domain::inspection::Inspection;
+use portcullis_domain::inspection::{Inspection, Ruling};
 use portcullis_domain::manifest::{Party, PartyDetails, Personal};
 use portcullis_domain::outcome::{Refusal, RefusalReason};
 use portcullis_domain::packed::PackedManifest;
 use portcullis_domain::version::Rule;
 use portcullis_domain::visit::Collector;
 use portcullis_personal::{Kind, Record};
+use portcullis_proto::v1::WriteWarning;
 use portcullis_wire::status;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout, timeout_at};
 use tonic::Status;
 
 use super::commitments::{Known, simplify};
@@ -38,6 +39,8 @@ pub(crate) struct Sealed<'a> {
     failure: Option<(Status, Vec<usize>)>,
     /// The records of the names that stayed in the commands, because the cluster version had no store.
     unsealed: Vec<Arc<Record>>,
+    /// The positions of the commands that stop a container, each with what it goes without.
+    stops: BTreeMap<usize, Option<WriteWarning>>,
 }
 
 impl Sealed<'_> {
@@ -45,6 +48,11 @@ impl Sealed<'_> {
     pub(crate) fn refusal(&self, at: usize) -> Option<Status> {
         let (status, affected) = self.failure.as_ref()?;
         affected.binary_search(&at).is_ok().then(|| status.clone())
+    }
+
+    /// What the command at this position goes without.
+    pub(crate) fn warning(&self, at: usize) -> Option<WriteWarning> {
+        self.stops.get(&at).copied().flatten()
     }
 
     /// Call this after the proposal and before the response. If the upgrade to cluster version 3 overtook the commands, the ledger
@@ -174,6 +182,38 @@ fn only_part(body: &mut ExternalBody, ended: Vec<Party>) -> Option<Sensitive<'_>
     })
 }
 
+/// The inspection and the reason of a command that stops a container.
+fn stop_of(body: &mut ExternalBody) -> Option<(InspectionNo, &mut String)> {
+    match body {
+        ExternalBody::Adjudicate {
+            inspection,
+            ruling,
+            reason,
+        }
+        | ExternalBody::Decide {
+            inspection,
+            ruling,
+            reason,
+            ..
+        } => (*ruling != Ruling::Release).then_some((*inspection, reason)),
+        ExternalBody::Visit(VisitCommand::CancelPermit { inspection, reason }) => Some((*inspection, reason)),
+        _ => None,
+    }
+}
+
+/// The container whose parties or collector a command names.
+fn container_of(body: &ExternalBody) -> Option<&EquipmentId> {
+    match body {
+        ExternalBody::Announce(announcement)
+        | ExternalBody::Document(DocumentCommand::Declare { announcement, .. }) => Some(&announcement.equipment),
+        ExternalBody::Amend { equipment, .. }
+        | ExternalBody::Visit(VisitCommand::RecordExit { equipment, .. })
+        | ExternalBody::Document(DocumentCommand::GateOut { equipment, .. }) => Some(equipment),
+        ExternalBody::Document(DocumentCommand::Report(report)) => Some(&report.equipment),
+        _ => None,
+    }
+}
+
 /// The record that matches the ledger's commitment to a name that was not sealed.
 fn record_of_open(party: &Party) -> Option<Arc<Record>> {
     match &party.identity {
@@ -191,7 +231,22 @@ impl PersonalData {
                 crate::vague_goods::note(&self.0.vague_goods, &mut command.body);
             }
         }
-        let found = commands.iter_mut().enumerate();
+        let (deadline, mut stops) = (Instant::now() + within, BTreeMap::new());
+        for (at, command) in commands.iter_mut().enumerate() {
+            if let Some((no, reason)) = stop_of(&mut command.body)
+                && let Some(case) = self
+                    .0
+                    .consensus
+                    .peek(|ledger| ledger.inspection(no).filter(|_| is_enabled(ledger)).cloned())
+            {
+                let left = deadline.saturating_duration_since(Instant::now());
+                stops.insert(at, self.redact_or_withhold(&case, vec![reason], left).await);
+            }
+        }
+        let found = commands
+            .iter_mut()
+            .enumerate()
+            .filter(|(at, _)| !stops.contains_key(at));
         let found = found.flat_map(|(at, command)| {
             let ended = self
                 .0
@@ -209,11 +264,21 @@ impl PersonalData {
             containers: Vec::new(),
             failure: None,
             unsealed: Vec::new(),
+            stops,
         };
-        if !parts.is_empty() {
-            let result = timeout(within, Box::pin(self.seal_parts(parts, &mut sealed))).await;
-            let result = result.unwrap_or_else(|_| Err(no_quorum("the personal data was not stored in time")));
-            sealed.failure = result.err().map(|status| (status, affected));
+        if parts.is_empty() {
+            return sealed;
+        }
+        let result = timeout_at(deadline, Box::pin(self.seal_parts(parts, &mut sealed))).await;
+        let result = result.unwrap_or_else(|_| Err(no_quorum("the personal data was not stored in time")));
+        if let Err(status) = result {
+            let containers = Vec::from_iter(
+                affected
+                    .iter()
+                    .filter_map(|at| container_of(&commands[*at].body).cloned()),
+            );
+            Box::pin(self.report_refused(&containers)).await;
+            sealed.failure = Some((status, affected));
         }
         sealed
     }

@@ -88,7 +88,10 @@ impl PersonalRecords for ReplicaService {
         request: Request<pb::ConfirmErasureRequest>,
     ) -> Result<Response<pb::ConfirmErasureResponse>, Status> {
         self.check_cluster(&request)?;
-        self.0.purged(request.into_inner().log_size).await;
+        self.0
+            .purged(request.into_inner().log_size)
+            .await
+            .map_err(Status::data_loss)?;
         Ok(Response::new(pb::ConfirmErasureResponse {}))
     }
 

@@ -225,7 +225,13 @@ async fn read_and_apply(
         is_readable: true,
         stored: false,
     };
-    attempt.apply(&mut document.messages).await?;
+    if let Err(status) = attempt.apply(&mut document.messages).await {
+        let items = document.messages.iter().flat_map(|message| &message.items);
+        let open = items.filter(|item| item.result.applied.is_none());
+        let containers = Vec::from_iter(open.filter_map(|item| item.result.equipment_id.parse().ok()));
+        Box::pin(core.personal.report_refused(&containers)).await;
+        return Err(status);
+    }
     foreign::conceal(core, asked, &mut document.messages).await?;
     let messages = document.messages.into_iter().map(|message| pb::DocumentMessage {
         containers: message.items.into_iter().map(|item| item.result).collect(),

@@ -23,7 +23,7 @@ use portcullis_wire::photo::photo_format;
 use portcullis_wire::search::encode_outcome;
 use portcullis_wire::selection::decode_channel;
 use portcullis_wire::visit::decode_report_nqr;
-use portcullis_wire::write::encode_applied;
+use portcullis_wire::write::{encode_applied, encode_warned};
 use portcullis_wire::{InvalidField, status};
 use tonic::{Code, Request, Response, Status};
 
@@ -44,12 +44,14 @@ impl ExaminationService for Gateway {
         let mut request = request.into_inner();
         let channel = decode_channel("channel", request.channel).map_err(|invalid| status::invalid(&invalid))?;
         let change = Change::begin(&self.core, asked, &mut request.context, request.inspection).await?;
+        check_reason("reason", &request.reason)?;
+        let warning = change.redact_or_withhold(vec![&mut request.reason]).await;
         let command = TargetingCommand::Refer {
             inspection: change.case.no,
             channel,
-            reason: change.reason("reason", &request.reason).await?,
+            reason: request.reason,
         };
-        let applied = Some(encode_applied(&change.commit(command).await?));
+        let applied = Some(encode_warned(&change.commit(command).await?, warning));
         Ok(Response::new(pb::ReferInspectionResponse { applied }))
     }
 
@@ -69,10 +71,10 @@ impl ExaminationService for Gateway {
         let asked = Asked::of(&self.core, &request);
         let mut request = request.into_inner();
         let change = Change::begin(&self.core, asked, &mut request.context, request.inspection).await?;
-        let correction = match &request.correction {
-            Some(reason) => Some(change.reason("correction", reason).await?),
-            None => None,
-        };
+        let mut correction = request.correction;
+        if let Some(reason) = &correction {
+            check_reason("correction", reason)?;
+        }
         let corrected = change
             .case
             .targeting
@@ -82,17 +84,14 @@ impl ExaminationService for Gateway {
         let (mut examination, notes) =
             decode_result(request.result, corrected.map(AsRef::as_ref)).map_err(|invalid| status::invalid(&invalid))?;
         examination.check().map_err(|refusal| status::refused(&refusal))?;
-        change.redact(&mut examination).await?;
-        if !notes.trim().is_empty() {
-            examination.notes = Some(self.core.personal.put(Kind::Note, notes.into_bytes()).await?);
-        }
+        let warning = change.seal(&mut examination, correction.as_mut(), notes).await?;
         let command = TargetingCommand::RecordExamination {
             inspection: change.case.no,
             examination,
             correction,
             closed: change.closed(),
         };
-        let applied = Some(encode_applied(&change.commit(command).await?));
+        let applied = Some(encode_warned(&change.commit(command).await?, warning));
         Ok(Response::new(pb::RecordExaminationResponse { applied }))
     }
 
@@ -232,6 +231,14 @@ pub(super) async fn find(core: &Core, view: &View, number: u64) -> Result<Arc<In
     }
 }
 
+fn check_reason(field: &str, text: &str) -> Result<(), Status> {
+    if text.trim().is_empty() || text.len() > TEXT_MAX {
+        let why = format!("give a reason of 1 to {TEXT_MAX} bytes");
+        return Err(status::invalid(&InvalidField::new(field, why)));
+    }
+    Ok(())
+}
+
 /// An officer's write to one inspection, open or closed.
 struct Change<'a> {
     core: &'a Core,
@@ -277,26 +284,48 @@ impl<'a> Change<'a> {
 
     /// A required reason, without the names of parties.
     async fn reason(&self, field: &str, text: &str) -> Result<String, Status> {
-        if text.trim().is_empty() || text.len() > TEXT_MAX {
-            let why = format!("give a reason of 1 to {TEXT_MAX} bytes");
-            return Err(status::invalid(&InvalidField::new(field, why)));
-        }
+        check_reason(field, text)?;
         self.core.personal.redact(&self.case, text).await
     }
 
-    /// Takes the names of parties out of every text that enters the log.
-    async fn redact(&self, examination: &mut Examination) -> Result<(), Status> {
+    async fn redact_or_withhold(&self, texts: Vec<&mut String>) -> Option<pb::WriteWarning> {
+        self.core
+            .personal
+            .redact_or_withhold(&self.case, texts, self.asked.within)
+            .await
+    }
+
+    /// Takes the names of parties out of every text that enters the log, and stores the notes. A find does not depend on the store.
+    async fn seal(
+        &self,
+        examination: &mut Examination,
+        correction: Option<&mut String>,
+        notes: String,
+    ) -> Result<Option<pb::WriteWarning>, Status> {
+        let (personal, stops) = (&self.core.personal, !examination.finds.is_empty());
+        let notes = (!notes.trim().is_empty()).then(|| notes.into_bytes());
         let mut texts = vec![&mut examination.new_seal];
+        texts.extend(correction);
         for find in &mut examination.finds {
             texts.extend([&mut find.goods, &mut find.hiding_place]);
             texts.extend(find.quantity.as_mut().map(|quantity| &mut quantity.unit));
         }
+        if stops {
+            let withheld = self.redact_or_withhold(texts).await;
+            let Some(notes) = notes else { return Ok(withheld) };
+            let (id, deferred) = personal.put_or_defer(notes, self.asked.within).await?;
+            examination.notes = Some(id);
+            return Ok(withheld.or(deferred));
+        }
         for text in texts {
             if !text.is_empty() {
-                *text = self.core.personal.redact(&self.case, text).await?;
+                *text = personal.redact(&self.case, text).await?;
             }
         }
-        Ok(())
+        if let Some(notes) = notes {
+            examination.notes = Some(personal.put(Kind::Note, notes).await?);
+        }
+        Ok(None)
     }
 
     async fn commit(self, command: TargetingCommand) -> Result<Applied, Status> {

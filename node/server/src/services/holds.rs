@@ -17,14 +17,14 @@ use portcullis_wire::stop::{
     decode_agency, decode_bill, decode_position, decode_stop_key, encode_position, encode_stop_record,
 };
 use portcullis_wire::targeting::{check_note, encode_hold, encode_pending_approvals};
-use portcullis_wire::write::encode_applied;
+use portcullis_wire::write::{encode_applied, encode_warned};
 use tonic::Status;
 
 use super::targeting::{PAGE, invalid};
 use super::{Asked, Core, Viewed};
 use crate::access::Caller;
 use crate::access::methods::{CUSTOMS, roles_of};
-use crate::personal::{Kind, Target};
+use crate::personal::Target;
 
 /// Customs' hold on a container orders an examination. Every other hold is a stop, which only prevents the release.
 enum AnyHold<'a> {
@@ -50,7 +50,10 @@ impl Core {
             }
             _ => None,
         };
-        let note = self.personal.put(Kind::Note, request.reason.into_bytes()).await?;
+        let (note, warning) = self
+            .personal
+            .put_or_defer(request.reason.into_bytes(), asked.within)
+            .await?;
         let body = match key {
             StopKey {
                 target: StopTarget::Container(equipment),
@@ -60,7 +63,7 @@ impl Core {
         };
         let applied = self.write(context.command(body), asked).await?;
         Ok(pb::PlaceHoldResponse {
-            applied: Some(encode_applied(&applied)),
+            applied: Some(encode_warned(&applied, warning)),
             inspection: match applied.answer {
                 Answer::OnHold { inspection } => Some(inspection.0),
                 _ => seen,

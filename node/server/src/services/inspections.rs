@@ -6,6 +6,7 @@ use std::sync::Arc;
 use futures::future::ready;
 use futures::{FutureExt as _, Stream, StreamExt as _, stream};
 use portcullis_actors::block_in_place;
+use portcullis_consensus::ReadError;
 use portcullis_domain::id::{InspectionNo, Principal};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::outcome::RefusalReason;
@@ -17,7 +18,7 @@ use tonic::{Request, Response, Status};
 
 use super::{Asked, Gateway, Viewed};
 use crate::access::Caller;
-use crate::closed::Course;
+use crate::closed::{self, Course, CourseError};
 
 /// The most bytes of inspections in one answer. Clients of gRPC take 4 MiB unless they are told otherwise.
 const PAGE_BYTES: usize = 3 << 20;
@@ -89,7 +90,11 @@ impl InspectionService for Gateway {
             .await?;
         let (inspection, course) = match (found, detail) {
             (Found::Open(inspection), InspectionView::Full) => {
-                let course = self.core.course(inspection.no).await?;
+                let course = match closed::course(&self.core.consensus, inspection.no).await {
+                    // The ledger has everything else of an open inspection.
+                    Err(CourseError::Read(ReadError::IndexBehind { .. })) => Course::new(),
+                    course => course.map_err(|error| super::closed::unreadable(&error))?,
+                };
                 (inspection, course)
             }
             (Found::Open(inspection), InspectionView::Basic) => (inspection, Course::new()),
@@ -101,7 +106,7 @@ impl InspectionService for Gateway {
             inspection: Some(reader.encode_inspection(ledger, self.core.now(ledger), &inspection, detail)),
             read_point: Some(read_point),
             timeline,
-            timeline_truncated,
+            timeline_truncated: timeline_truncated || (detail == InspectionView::Full && course.is_empty()),
             trace_id: self.core.trace_of(&inspection),
         }))
     }
@@ -189,8 +194,11 @@ impl InspectionService for Gateway {
         let asked = Asked::of(&self.core, &request);
         let command = portcullis_wire::write::decode_adjudicate(request.into_inner(), self.core.ruling_salt())
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
-        let applied = self.core.write(command, &asked).await?;
-        Ok(Response::new(portcullis_wire::write::encode_adjudicate(&applied)))
+        let (applied, warning) = self.core.write_warned(command, &asked).await?;
+        Ok(Response::new(pb::AdjudicateResponse {
+            applied: Some(portcullis_wire::write::encode_warned(&applied, warning)),
+            ..portcullis_wire::write::encode_adjudicate(&applied)
+        }))
     }
 
     async fn reserve_inspection(

@@ -7,6 +7,7 @@ use futures::future::join_all;
 use portcullis_domain::access::NameKind;
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::inspection::Inspection;
+use portcullis_domain::store_fault::{StoreCondition, StoreKind};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::access_service_client::AccessServiceClient;
 use portcullis_wire::status;
@@ -61,6 +62,10 @@ impl AccessLog {
         };
         self.looks.record(name, look).await.map_err(|why| {
             tracing::error!(why, "cannot write the access log, so the read is refused");
+            self.core
+                .heartbeats
+                .stores()
+                .report(StoreKind::AccessLog, StoreCondition::Unwritable, &why);
             let why = "this node cannot write the access log, so it refuses the read; try another node";
             status::unavailable("LOOK_NOT_RECORDED", why, AGAIN_AFTER)
         })

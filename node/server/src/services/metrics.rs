@@ -11,6 +11,7 @@ use portcullis_domain::inspection::Stage;
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::placement::ActorKey;
 use portcullis_domain::readiness::NotReady;
+use portcullis_domain::store_fault::StoreKind;
 use portcullis_identity::Identity;
 use portcullis_identity::Validity;
 
@@ -163,6 +164,17 @@ impl Metrics {
                 "Personal records that are on no node any more. Every node counts them all.",
             )
             .is(personal_lost),
+            Figure::gauge(
+                "portcullis_store_faulty",
+                "1 if this store of the node is damaged, unwritable or almost full.",
+            )
+            .with(StoreKind::ALL.map(|store| {
+                let faulty = own.health.store_faults.iter().any(|fault| fault.store == store);
+                (
+                    vec![("store", store.directory().to_owned())],
+                    f64::from(u8::from(faulty)),
+                )
+            })),
         ];
         if let Some((_, collector)) = core.traced.get() {
             let figure = Figure::counter(

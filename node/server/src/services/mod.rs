@@ -204,7 +204,7 @@ impl Gateway {
             stop,
             ..
         } = &*shared;
-        let index = SearchIndex::new(&config.node.data_dir);
+        let index = SearchIndex::new(&config.node.data_dir, heartbeats.stores().clone());
         if parts.disk.is_real() {
             supervise!(
                 heartbeats.tasks(),
@@ -213,6 +213,14 @@ impl Gateway {
                 [index, consensus],
                 index.follow(consensus, stop)
             );
+            let scrubber = crate::scrub::Scrubber {
+                data_dir: config.node.data_dir.clone(),
+                consensus: consensus.clone(),
+                search: index.clone(),
+                access_log: parts.looks.clone(),
+                health: heartbeats.stores().clone(),
+            };
+            supervise!(heartbeats.tasks(), "scrub", stop, [scrubber], scrubber.run(stop));
             let port_time = &shared.port_time;
             supervise!(
                 heartbeats.tasks(),

@@ -43,8 +43,7 @@ impl PrivacyService for Gateway {
         let request = request.into_inner();
         let Viewed { view, read_point } = core.view(request.consistency, &asked).await?;
         let case = open_or_closed(core, &view, InspectionNo(request.inspection)).await?;
-        core.personal.caught_up(view.log_size).await?;
-        let parties = core.personal.parties_and_collectors(&case).await?;
+        let parties = core.personal.parties_to_show(&case, view.log_size).await?;
         let equipment_id = case.equipment.to_string();
         self.access_log
             .record_look(&asked.caller, "parties", case.no.0, equipment_id.clone())

@@ -3,6 +3,7 @@
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use futures::TryFutureExt as _;
 use portcullis_config::NodeConfig;
 use portcullis_consensus::{Connector, Consensus, Consistency, ProposeError, ReadError, Reason, View};
 use portcullis_domain::command::{CommandBody, ExternalCommand};
@@ -46,12 +47,26 @@ pub(super) struct Core {
 
 impl Core {
     /// Proposes a command from outside and waits for its outcome. Names of parties are taken out of it first.
-    pub(super) async fn write(&self, mut command: ExternalCommand, asked: &Asked) -> Result<Applied, Status> {
+    pub(super) fn write(
+        &self,
+        command: ExternalCommand,
+        asked: &Asked,
+    ) -> impl Future<Output = Result<Applied, Status>> {
+        self.write_warned(command, asked).map_ok(|(applied, _)| applied)
+    }
+
+    /// The same for a command that stops a container, and so may take effect without its reason.
+    pub(super) async fn write_warned(
+        &self,
+        mut command: ExternalCommand,
+        asked: &Asked,
+    ) -> Result<(Applied, Option<pb::WriteWarning>), Status> {
         self.access.sign(&asked.caller, &mut command)?;
         let since = self.port_time.unix_ms();
         let started = tokio::time::Instant::now();
         let mut sealed = self.personal.seal(&mut [&mut command], asked.within).await;
         sealed.refusal(0).map_or(Ok(()), Err)?;
+        let warning = sealed.warning(0);
         let left = asked.within.saturating_sub(started.elapsed());
         let applied = self.propose_within(CommandBody::External(command), asked, left).await;
         sealed.store_if_overtaken().await;
@@ -64,7 +79,7 @@ impl Core {
         let mut applied = applied?;
         self.conceal_foreign_exit(&asked.caller, &mut applied).await;
         self.trace_announcement(&asked.traceparent, since, &applied);
-        Ok(applied)
+        Ok((applied, warning))
     }
 
     /// Takes the inspection out of the response to an exit report, unless it is known to be at a terminal of the caller.

@@ -15,7 +15,7 @@ use portcullis_wire::context::decode_context;
 use portcullis_wire::search::{decode_search, encode_outcome, encode_search_result};
 use portcullis_wire::targeting::{decode_rule, encode_rule};
 use portcullis_wire::token::encode_page_token;
-use portcullis_wire::write::encode_applied;
+use portcullis_wire::write::{encode_applied, encode_warned};
 use portcullis_wire::{InvalidField, status};
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
@@ -24,7 +24,6 @@ use tonic::Status;
 use super::search::{Queries, unanswered};
 use super::targeting::{PAGE, invalid};
 use super::{Asked, Core, Viewed, absent};
-use crate::personal::Kind;
 
 /// A page of a back-test ends after so many inspections, or after this time: a rule can be slow on large manifests.
 const TESTED_MAX: usize = 10_000;
@@ -56,11 +55,12 @@ impl Core {
             instructions: definition.instructions,
         };
         let note = serde_json::to_vec(&note).map_err(|error| status::internal(&error.to_string()))?;
-        spec.note = self.personal.put(Kind::Note, note).await?;
+        let warning;
+        (spec.note, warning) = self.personal.put_or_defer(note, asked.within).await?;
         let body = ExternalBody::Targeting(TargetingCommand::AddRule(Arc::new(spec)));
         let applied = self.write(context.command(body), asked).await?;
         Ok(pb::AddRuleResponse {
-            applied: Some(encode_applied(&applied)),
+            applied: Some(encode_warned(&applied, warning)),
             rule: applied.number.0,
         })
     }

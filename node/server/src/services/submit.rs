@@ -9,7 +9,7 @@ use portcullis_domain::command::{CommandBody, ExternalCommand};
 use portcullis_domain::outcome::Outcome;
 use portcullis_proto::v1 as pb;
 use portcullis_wire::InvalidField;
-use portcullis_wire::submit::{Kind, decode_submission, encode_failure, encode_success};
+use portcullis_wire::submit::{Kind, decode_submission, encode_failure, encode_warned_success};
 use prost::Message;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
@@ -167,6 +167,7 @@ impl Core {
             .personal
             .seal(&mut Vec::from_iter(&mut commands), asked.within)
             .await;
+        let mut warnings = Vec::from_iter((0..commands.len()).map(|at| sealed.warning(at))).into_iter();
         let refusals: Vec<Option<Status>> = (0..commands.len()).map(|at| sealed.refusal(at)).collect();
         let commands = commands
             .into_iter()
@@ -196,9 +197,10 @@ impl Core {
         let (mut outcomes, mut refusals) = (outcomes.into_iter(), refusals.into_iter());
         for (batch, kinds, permit) in group {
             let encode = |kind: Result<Kind, Status>| {
+                let warning = kind.as_ref().ok().and_then(|_| warnings.next().flatten());
                 let kind = kind.and_then(|kind| refusals.next().flatten().map_or(Ok(kind), Err));
                 let result = kind.and_then(|kind| match outcomes.next() {
-                    Some(Ok(Outcome::Applied(applied))) => Ok(encode_success(kind, &applied)),
+                    Some(Ok(Outcome::Applied(applied))) => Ok(encode_warned_success(kind, &applied, warning)),
                     Some(Ok(Outcome::Refused(refusal))) => Err(portcullis_wire::status::refused(&refusal)),
                     Some(Err(error)) => Err(super::failed_write(&error)),
                     None => Err(portcullis_wire::status::unknown("the node is stopping")),

@@ -17,7 +17,7 @@ use portcullis_wire::reader::Reader;
 use portcullis_wire::stop::decode_bill;
 use portcullis_wire::token::encode_page_token;
 use portcullis_wire::visit::{decode_cancel_permit, decode_close_visit, decode_permit_move, decode_record_arrival};
-use portcullis_wire::write::encode_applied;
+use portcullis_wire::write::{encode_applied, encode_warned};
 use portcullis_wire::{InvalidField, reconciliation, status};
 use tonic::{Request, Response, Status};
 
@@ -56,8 +56,10 @@ impl VisitService for Gateway {
         &self,
         request: Request<pb::CancelPermitRequest>,
     ) -> Result<Response<pb::CancelPermitResponse>, Status> {
-        let applied = self.core.write_request(request, decode_cancel_permit).await?;
-        let applied = Some(encode_applied(&applied));
+        let asked = Asked::of(&self.core, &request);
+        let command = decode_cancel_permit(request.into_inner()).map_err(invalid)?;
+        let (applied, warning) = self.core.write_warned(command, &asked).await?;
+        let applied = Some(encode_warned(&applied, warning));
         Ok(Response::new(pb::CancelPermitResponse { applied }))
     }
 

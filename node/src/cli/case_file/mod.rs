@@ -40,7 +40,12 @@ pub(super) fn text(answer: &v1::GetInspectionResponse, parties: &[v1::NamedParty
         layout.section("Findings about container, document and handling", |layout| {
             findings(&inspection.findings, layout)
         }),
-        layout.section("Timeline", |layout| timeline(&answer.timeline, layout)),
+        layout.section("Timeline", |layout| {
+            match answer.timeline_truncated && answer.timeline.is_empty() {
+                true => layout.paragraph("Not available until this node has built its index.") + "\n",
+                false => timeline(&answer.timeline, layout),
+            }
+        }),
         layout.section("Evidence", |layout| evidence(&inspection.evidence, layout)),
         layout.section(of_evidence, |layout| evidence_findings(&inspection.evidence, layout)),
         layout.section("Scores in dB: the sum of what each source adds", |layout| {

@@ -112,6 +112,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, args: &ExamineAr
             photo: photo.into(),
         };
         cluster.ask(&request).await.map_err(|failure| {
+            crate::cli::request::warn_of_omission(applied);
             let what = format!(
                 "the record is saved ({}), with {at} of {photo_count} photos: {}",
                 entry_text(applied),

@@ -229,6 +229,9 @@ pub(super) fn erasure(done: &v1::ErasePersonalDataResponse, layout: Layout) -> S
             list(nodes.iter().map(|node| format!("node {node}")))
         ),
     });
+    if !done.faulty_nodes.is_empty() {
+        lines.push(format!("A damaged or full store may keep the data on {}. Repair it as `portcullis cluster status` says, then run this command again.", list(done.faulty_nodes.iter().map(|node| format!("node {node}")))));
+    }
     if !done.watch_lists.is_empty() {
         lines.push(format!(
             "Watch lists stay as they are, even if they have the name: {}.",

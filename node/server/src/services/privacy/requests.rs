@@ -31,6 +31,7 @@ const SPARED_NEXT_STEP: &str = "Repeat the erasure once the open inspections are
 
 /// The records about a name as of `view`, and the number of records that this node could not examine.
 async fn about(core: &Core, view: &View, name: &str) -> Result<(Vec<Linked>, u64), Status> {
+    core.personal.check_working()?;
     let unavailable = core.personal.completed(view.log_size).await?;
     let name = name.to_owned();
     Ok((core.personal.read(move |store| store.about(&name)).await?, unavailable))
@@ -158,6 +159,7 @@ pub(super) async fn erase(
     check_text("reason", &request.reason)?;
     let view = newest_view(core, asked).await.map_err(not_applied)?;
     check_enabled(&view.ledger)?;
+    core.personal.check_before_erasure(asked.within / 3).await?;
     let (records, unavailable_records) = about(core, &view, &request.name).await.map_err(not_applied)?;
     let legacy = legacy::about(core, &view, &request.name).await;
     let name = request.name.clone();
@@ -251,14 +253,17 @@ pub(super) async fn erase(
         kept: Some(count(&kept)),
         legal_holds: holds.map(|no| no.0).collect::<BTreeSet<_>>().into_iter().collect(),
         watch_lists: view.ledger.watch_lists().map(|one| one.list.name.to_string()).collect(),
-        unconfirmed_nodes: unconfirmed.into_iter().map(|node| node.0).collect(),
+        unconfirmed_nodes: unconfirmed.iter().map(|(node, _)| node.0).collect(),
         unavailable_records,
         spared: Some(count(&spared)),
         spared_open,
         spared_seized,
         next_step: if spared.is_empty() { "" } else { SPARED_NEXT_STEP }.to_owned(),
         forced,
-        faulty_nodes: Vec::new(),
+        faulty_nodes: unconfirmed
+            .iter()
+            .filter_map(|(node, faulty)| faulty.then_some(node.0))
+            .collect(),
         legacy,
     })
 }

@@ -109,8 +109,10 @@ impl Scans {
                 |ledger: &Ledger| ledger.scan_target((scan.id, scan.revision), position, number, scan.captured_at);
             if !matches!(target(&ledger), ScanTarget::Recorded(..))
                 && let Some(records) = personal.take()
+                && let Err(status) = self.core.personal.store(records).await
             {
-                self.core.personal.store(records).await?;
+                Box::pin(self.core.personal.report_refused(&named)).await;
+                return Err(status);
             }
             let neighbour = named.iter().find(|other| *other != number);
             parts.push(intake.record(&scan, neighbour, &target).await?);

@@ -1,0 +1,55 @@
+//! Finds damaged blobs. Their bytes stay in the pack, because they may be all that is left of a reading.
+
+use std::io;
+use std::sync::PoisonError;
+
+use portcullis_domain::id::Digest;
+
+use super::{Blobs, Inner, locked, pack};
+
+impl Blobs {
+    /// The numbers of all packs.
+    pub(crate) fn pack_numbers(&self) -> Vec<u64> {
+        locked(&self.0.packs).iter().map(|pack| pack.number).collect()
+    }
+
+    /// How many damaged blobs reads and scrubs have met.
+    pub(crate) fn damaged_count(&self) -> usize {
+        locked(&self.0.damaged).len()
+    }
+
+    /// Checks every blob of a pack against its digest. Those that fail count as absent from then on. Blocks.
+    pub(crate) fn scrub(&self, number: u64) -> io::Result<()> {
+        let inner = &*self.0;
+        let path = inner.path(&pack::file_name(number));
+        // Retention may remove the pack between two blobs.
+        let kept = || {
+            let stay = inner.removing.read().unwrap_or_else(PoisonError::into_inner);
+            locked(&inner.packs)
+                .iter()
+                .any(|pack| pack.number == number)
+                .then_some(stay)
+        };
+        let Some(extents) = kept().map(|_stay| inner.extents(number)) else {
+            return Ok(());
+        };
+        if !inner.disk.exists(&path) {
+            locked(&inner.writing).take_if(|current| current.number == number);
+        }
+        for (digest, extent) in extents? {
+            let Some(_stay) = kept() else { break };
+            let read = inner.disk.read_at(&path, extent.offset.into(), extent.length as usize);
+            if !matches!(inner.whole(number, extent, digest, read), Ok(Some(_))) {
+                locked(&inner.damaged).insert((number, digest));
+                inner.forget(number, digest, extent);
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Inner {
+    pub(super) fn is_damaged(&self, pack: u64, digest: Digest) -> bool {
+        locked(&self.damaged).contains(&(pack, digest))
+    }
+}

@@ -1,0 +1,114 @@
+//! Reads stored files again, to find damage before they are needed. The caller decides when.
+
+use std::io::{self, ErrorKind};
+use std::sync::Arc;
+
+use futures::future::BoxFuture;
+use tokio::time::{Instant, sleep};
+
+use crate::consensus::Consensus;
+
+/// After each file, a scrub pauses this many times as long as the file took.
+const PAUSE: u32 = 19;
+
+impl Consensus {
+    /// Checks every bundle of the decision log. [`Self::log_damage`] has the result.
+    pub fn scrub_log(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async {
+            for number in 0..self.holding().bundles {
+                let began = Instant::now();
+                self.check_bundle(number).await;
+                sleep(began.elapsed() * PAUSE).await;
+            }
+        })
+    }
+
+    /// The first bundle that a read or a scrub found damaged or gone, and that still is.
+    pub fn log_damage(&self) -> BoxFuture<'_, Option<String>> {
+        Box::pin(async {
+            loop {
+                let (number, fault) = self.replica().decision_log.bundles.first_fault()?;
+                if !self.check_bundle(number).await {
+                    return Some(fault);
+                }
+            }
+        })
+    }
+
+    /// Records and returns whether a bundle is intact. One that is not here yet is fetched.
+    async fn check_bundle(&self, number: u64) -> bool {
+        let (replica, log) = (self.replica(), Arc::clone(&self.replica().decision_log));
+        let bundles = &replica.decision_log.bundles;
+        let fault = match bundles.root(number) {
+            None => None,
+            Some(root) if bundles.holds(number) => {
+                let verified = replica.blocking.run(move || log.bundles.verify(number, root).map(drop));
+                verified.await.err().map(|error| describe(&error))
+            }
+            Some(_) => {
+                let fetched = self.fetcher().bundles(number..number + 1).await;
+                (fetched.is_err() && !bundles.holds(number))
+                    .then(|| "is missing, and no other node has sent it".to_owned())
+            }
+        };
+        let intact = fault.is_none();
+        bundles.set_fault(number, fault);
+        intact
+    }
+
+    /// Checks every raw reading, from pack `start` (modulo their number) on, so that restarts do not leave the same packs unchecked.
+    pub fn scrub_readings(&self, start: usize) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let mut packs = self.readings().blobs().pack_numbers();
+            let first = start.checked_rem(packs.len()).unwrap_or(0);
+            packs.rotate_left(first);
+            for number in packs {
+                let (began, blobs) = (Instant::now(), self.readings().blobs().clone());
+                if let Err(error) = self.replica().blocking.run(move || blobs.scrub(number)).await {
+                    tracing::error!(%error, "a pack of raw readings cannot be checked");
+                }
+                sleep(began.elapsed() * PAUSE).await;
+            }
+        })
+    }
+
+    /// How many damaged readings this process has met. When it changes, [`Self::repair_readings`] has work.
+    pub fn damaged_readings(&self) -> usize {
+        self.readings().blobs().damaged_count()
+    }
+
+    /// Has the readings that are known to be damaged, or whose pack is gone, copied again or counted as lost.
+    pub fn repair_readings(&self) -> BoxFuture<'_, ()> {
+        Box::pin(self.readings().find_absent(PAUSE))
+    }
+
+    /// Whether such a reading waits for its copy.
+    pub fn readings_await_repair(&self) -> bool {
+        self.readings().awaits_repair()
+    }
+
+    /// Checks the newest snapshot, and says what is wrong with it.
+    pub fn snapshot_damage(&self) -> BoxFuture<'_, Option<String>> {
+        Box::pin(async {
+            let newest = || self.replica().current_snapshot().map(|(_, file)| file.path);
+            let path = newest()?;
+            let (snapshots, file) = (self.replica().snapshots.clone(), path.clone());
+            let error = self
+                .replica()
+                .blocking
+                .run(move || snapshots.verify(&file))
+                .await
+                .err()?;
+            let name = path.file_name()?.to_string_lossy();
+            (newest()? == path).then(|| format!("{name} {}", describe(&error)))
+        })
+    }
+}
+
+fn describe(error: &io::Error) -> String {
+    match error.kind() {
+        ErrorKind::InvalidData => "fails its checksum".to_owned(),
+        ErrorKind::NotFound => "is missing".to_owned(),
+        kind => format!("cannot be read ({kind})"),
+    }
+}

@@ -1,0 +1,157 @@
+//! What happens when the store cannot be used. A write that stops a container takes effect without its text. Any other write is
+//! refused, and an alarm names the open containers that it was about.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use portcullis_domain::alarm::AlarmKey;
+use portcullis_domain::command::{ClusterCommand, CommandBody};
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::id::{Digest, InspectionNo, TerminalId};
+use portcullis_domain::inspection::Inspection;
+use portcullis_personal::{Kind, Record};
+use portcullis_proto::v1::WriteWarning;
+use tokio::sync::Notify;
+use tokio::time::{sleep, timeout};
+use tonic::Status;
+
+use super::parties::redacted;
+use super::{PersonalData, check_enabled};
+use crate::actor_ports::unstamped;
+
+/// Stands in the log for a text that could not be checked for names.
+const WITHHELD: &str = "[withheld: the personal data store was unavailable]";
+/// The most notes that wait in memory. Further ones count as lost records.
+const NOTES_MAX: usize = 1024;
+const RETRY: Duration = Duration::from_secs(3);
+/// The containers in one entry of an alarm.
+const NAMED_MAX: usize = 16;
+/// A write that stops a container gives each use of the store this fraction of its time.
+const TIME_SHARE: u32 = 4;
+
+/// What the store could not take.
+#[derive(Default)]
+pub(super) struct Backlog {
+    notes: Mutex<BTreeMap<Digest, Arc<Record>>>,
+    added: Notify,
+    /// The open inspections that an alarm has named, so that a sender's retries do not renew it.
+    reported: Mutex<BTreeSet<InspectionNo>>,
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl Backlog {
+    pub(super) fn note(&self, id: Digest) -> Option<Arc<Record>> {
+        lock(&self.notes).get(&id).cloned()
+    }
+
+    pub(super) fn has_notes(&self) -> bool {
+        !lock(&self.notes).is_empty()
+    }
+}
+
+impl PersonalData {
+    /// Stores the note of a write that stops containers, now or else later, and returns its commitment.
+    pub(crate) async fn put_or_defer(
+        &self,
+        text: Vec<u8>,
+        within: Duration,
+    ) -> Result<(Digest, Option<WriteWarning>), Status> {
+        self.learn_version().await?;
+        self.0.consensus.peek(check_enabled)?;
+        let note = Arc::new(Record::new(Kind::Note, rand::random(), &text));
+        let id = note.id();
+        if let Ok(Ok(())) = timeout(within / TIME_SHARE, self.store(vec![Arc::clone(&note)])).await {
+            return Ok((id, None));
+        }
+        let mut notes = lock(&self.0.backlog.notes);
+        if notes.len() < NOTES_MAX {
+            notes.insert(id, note);
+            self.0.backlog.added.notify_one();
+        }
+        Ok((id, Some(WriteWarning::NoteNotStored)))
+    }
+
+    /// Retries deferred notes for as long as the node runs.
+    pub(super) async fn store_backlog(&self) {
+        let backlog = &self.0.backlog;
+        loop {
+            if !backlog.has_notes() {
+                backlog.added.notified().await;
+            }
+            sleep(RETRY).await;
+            let notes = lock(&backlog.notes).clone();
+            if self.store(notes.values().cloned().collect()).await.is_ok() {
+                lock(&backlog.notes).retain(|id, _| !notes.contains_key(id));
+                self.0.hurry.notify_one();
+            }
+        }
+    }
+
+    /// Redacts the texts of a write that stops a container, or withholds them if its parties cannot be read.
+    pub(crate) async fn redact_or_withhold(
+        &self,
+        case: &Inspection,
+        mut texts: Vec<&mut String>,
+        within: Duration,
+    ) -> Option<WriteWarning> {
+        texts.retain(|text| !text.trim().is_empty());
+        if texts.is_empty() {
+            return None;
+        }
+        let names = timeout(within / TIME_SHARE, Box::pin(self.names_to_redact(case))).await;
+        let names = names.ok().and_then(Result::ok);
+        for text in texts {
+            *text = names
+                .as_ref()
+                .map_or_else(|| WITHHELD.to_owned(), |names| redacted(names, text));
+        }
+        names.is_none().then_some(WriteWarning::TextWithheld)
+    }
+
+    /// Tells customs that a faulty store has refused news of these containers: it might have stopped them.
+    pub(crate) async fn report_refused(&self, containers: &[EquipmentId]) {
+        let (shared, view) = (&*self.0, self.0.consensus.view());
+        if !shared.peers.any_impaired() {
+            return;
+        }
+        let mut terminals: BTreeMap<&TerminalId, BTreeMap<InspectionNo, &str>> = BTreeMap::new();
+        {
+            let mut reported = lock(&shared.backlog.reported);
+            reported.retain(|no| view.ledger.inspection(*no).is_some());
+            for case in containers.iter().filter_map(|one| view.ledger.open_inspection(one)) {
+                if !reported.contains(&case.no) {
+                    terminals
+                        .entry(&case.terminal)
+                        .or_default()
+                        .insert(case.no, case.equipment.as_str());
+                }
+            }
+        }
+        for (terminal, cases) in terminals {
+            let alarm = AlarmKey::Refused(terminal.clone());
+            if alarm.since().number() > view.ledger.version() {
+                return;
+            }
+            let mut commands = Vec::new();
+            for named in Vec::from_iter(cases.values().copied()).chunks(NAMED_MAX) {
+                let detail = format!(
+                    "a message about {} was refused because a personal data store is damaged or full; unless a retry has \
+                     succeeded, it is not screened",
+                    named.join(", ")
+                );
+                let alarm = alarm.clone();
+                commands.push(unstamped(
+                    CommandBody::Cluster(ClusterCommand::RaiseAlarm { alarm, detail }),
+                    String::new(),
+                ));
+            }
+            if shared.consensus.propose(commands).await.iter().all(Result::is_ok) {
+                lock(&shared.backlog.reported).extend(cases.keys());
+            }
+        }
+    }
+}

@@ -1,0 +1,126 @@
+//! Checks this node's replica at intervals, and whenever an erasure relies on it.
+
+use std::time::Duration;
+
+use futures::FutureExt as _;
+use portcullis_consensus::Consistency;
+use portcullis_domain::id::NodeId;
+use portcullis_domain::store_fault::{StoreCondition, StoreFault, StoreKind};
+use portcullis_personal::Error;
+use tokio::sync::{Notify, watch};
+use tokio::time::{Instant, timeout};
+use tonic::Status;
+
+use super::{CATCH_UP_WITHIN, PersonalData, is_enabled, not_stored, unavailable};
+use crate::store_health::{FIRST_SCRUB_AFTER, scrub_interval};
+
+/// A scrub that takes longer does not fit into a request, so its result holds for [`VALID_FOR`].
+const QUICK: Duration = Duration::from_secs(1);
+const VALID_FOR: Duration = Duration::from_secs(3600);
+
+#[derive(Default)]
+pub(super) struct Scrubs {
+    latest: watch::Sender<Option<Scrub>>,
+    wanted: Notify,
+}
+
+struct Scrub {
+    began: Instant,
+    took: Duration,
+    result: Result<(), Error>,
+}
+
+impl Scrub {
+    fn holds_at(&self, time: Instant) -> bool {
+        self.began >= time || (self.took > QUICK && time < self.began + self.took + VALID_FOR)
+    }
+}
+
+impl PersonalData {
+    /// The description of the store's fault, if it is known to be damaged or unwritable.
+    pub(crate) fn fault(&self) -> Option<String> {
+        let fault = self.0.health.faults().into_iter().find(StoreFault::impairs_screening)?;
+        Some(fault.describe(NodeId(self.0.consensus.node())))
+    }
+
+    /// Refuses a lookup by name, which a faulty store would answer incompletely.
+    pub(crate) fn check_working(&self) -> Result<(), Status> {
+        self.fault().map(unavailable).map_or(Ok(()), Err)
+    }
+
+    pub(super) async fn keep_scrubbed(&self) {
+        let (scrubs, health, mut pause) = (&self.0.scrubs, &self.0.health, FIRST_SCRUB_AFTER);
+        loop {
+            let _ = timeout(pause, scrubs.wanted.notified()).await;
+            let cursor = self.check_cursor().await;
+            let began = Instant::now();
+            let result = cursor.and(self.scrub().await);
+            let took = began.elapsed();
+            match &result {
+                Ok(()) => health.clear(StoreKind::Personal, StoreCondition::Damaged, took),
+                Err(Error::Damaged(cause)) => health.report(StoreKind::Personal, StoreCondition::Damaged, cause),
+                Err(error) => health.report(StoreKind::Personal, StoreCondition::Unwritable, &error.to_string()),
+            }
+            if took > QUICK {
+                // This result serves those who asked meanwhile.
+                let _ = scrubs.wanted.notified().now_or_never();
+            }
+            pause = scrub_interval(took);
+            scrubs.latest.send_replace(Some(Scrub { began, took, result }));
+        }
+    }
+
+    async fn scrub(&self) -> Result<(), Error> {
+        if self.0.replica.scrub().await? {
+            self.0.lacking.notify_one();
+            // The dropped records may hold a name that is about to be erased.
+            self.0.erasures.send_modify(|count| *count += 1);
+        }
+        Ok(())
+    }
+
+    /// A store that is wrong about its position in the log would skip erasures.
+    async fn check_cursor(&self) -> Result<(), Error> {
+        let shared = &*self.0;
+        let (before, consumed) = (shared.consensus.view(), *shared.consumed.borrow());
+        let cursor = shared.replica.with(|store| store.cursor()).await?;
+        let mut wrong = is_enabled(&before.ledger) && consumed >= before.log_size && !cursor.linking;
+        if cursor.next > before.log_size {
+            let newest = shared.consensus.read_within(Consistency::Quorum, CATCH_UP_WITHIN).await;
+            wrong |= newest.is_ok_and(|view| cursor.next > view.log_size);
+        }
+        match wrong {
+            true => Err(Error::Damaged(
+                "its position does not match the decision log".to_owned(),
+            )),
+            false => Ok(()),
+        }
+    }
+
+    /// Resolves once a scrub has shown whether lookups by name are complete, and whether erased bytes are gone.
+    pub(super) async fn verified(&self) -> Result<(), String> {
+        self.fault().map_or(Ok(()), Err)?;
+        if !self.0.replica.has_files() {
+            return Ok(());
+        }
+        let (now, mut latest) = (Instant::now(), self.0.scrubs.latest.subscribe());
+        let holds = |scrub: &Option<Scrub>| scrub.as_ref().is_some_and(|scrub| scrub.holds_at(now));
+        let failure = |scrub: &Option<Scrub>| scrub.as_ref().and_then(|scrub| scrub.result.clone().err());
+        if !holds(&latest.borrow()) || failure(&latest.borrow()).is_some() {
+            self.0.scrubs.wanted.notify_one();
+        }
+        let failure = failure(&*latest.wait_for(holds).await.map_err(|error| error.to_string())?);
+        self.fault()
+            .or(failure.map(|error| error.to_string()))
+            .map_or(Ok(()), Err)
+    }
+
+    /// Refuses an erasure unless this replica can be trusted to find every record of a name.
+    pub(crate) async fn check_before_erasure(&self, within: Duration) -> Result<(), Status> {
+        let running = "this node is checking its personal data store before the erasure; retry, which for a large store may take minutes";
+        timeout(within, self.verified())
+            .await
+            .map_err(|_| not_stored(running))?
+            .map_err(not_stored)
+    }
+}

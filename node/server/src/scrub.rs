@@ -1,0 +1,145 @@
+//! Finds damaged and full stores before a request meets them. The personal data store has its own scrub, which erasures wait for.
+
+use std::io::{self, ErrorKind, Write as _};
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use portcullis_consensus::{Blocking, Consensus, Disk as _, StdDisk};
+use portcullis_domain::health_alarms::is_running_full;
+use portcullis_domain::store_fault::{StoreCondition, StoreKind};
+use tokio::time::{Instant, sleep};
+use tokio_util::sync::CancellationToken;
+
+use crate::access_log::Looks;
+use crate::search::SearchIndex;
+use crate::store_health::{FIRST_SCRUB_AFTER, StoreHealth, scrub_interval};
+
+/// Between two probes of the volumes, and two checks of known damage.
+const PROBE_INTERVAL: Duration = Duration::from_secs(5);
+/// A store is writable again once no write has failed for this long, which is more than any task waits before a retry.
+const WRITABLE_AFTER: Duration = Duration::from_secs(12);
+
+/// The stores of a node on a real file system.
+#[derive(Clone)]
+pub(crate) struct Scrubber {
+    pub(crate) data_dir: PathBuf,
+    pub(crate) consensus: Consensus,
+    pub(crate) search: SearchIndex,
+    pub(crate) access_log: Looks,
+    pub(crate) health: StoreHealth,
+}
+
+impl Scrubber {
+    pub(crate) async fn run(self, stop: CancellationToken) {
+        let all = async {
+            sleep(FIRST_SCRUB_AFTER).await;
+            futures::join!(
+                self.watch_volumes(),
+                self.watch_known_damage(),
+                self.repair_readings(),
+                repeat(|| self.consensus.scrub_log()),
+                repeat(|| self.consensus.scrub_readings(rand::random::<u32>() as usize)),
+                repeat(|| self.search.scrub()),
+                self.watch(StoreKind::Snapshots, || self.replace_damaged_snapshot()),
+                self.watch(StoreKind::AccessLog, || self.access_log.damage()),
+            )
+        };
+        stop.run_until_cancelled(Box::pin(all)).await;
+    }
+
+    /// Checks a store at intervals. A damaged one is checked sooner, to notice its repair.
+    async fn watch<F: Future<Output = Option<String>>>(&self, store: StoreKind, check: impl Fn() -> F) {
+        loop {
+            let (began, damage) = (Instant::now(), check().await);
+            self.health.set(store, StoreCondition::Damaged, damage.as_deref());
+            sleep(scrub_interval(began.elapsed()) / if damage.is_some() { 12 } else { 1 }).await;
+        }
+    }
+
+    async fn replace_damaged_snapshot(&self) -> Option<String> {
+        let damage = self.consensus.snapshot_damage().await?;
+        self.health
+            .report(StoreKind::Snapshots, StoreCondition::Damaged, &damage);
+        if let Err(error) = self.consensus.snapshot().await {
+            tracing::warn!(%error, "cannot replace the damaged snapshot; will retry");
+        }
+        self.consensus.snapshot_damage().await
+    }
+
+    /// Looks for absent readings at intervals, and as soon as a damaged one was met.
+    async fn repair_readings(&self) {
+        let (mut known, mut due) = (0, Instant::now());
+        loop {
+            let (began, damaged) = (Instant::now(), self.consensus.damaged_readings());
+            if damaged != known || began >= due {
+                self.consensus.repair_readings().await;
+                (known, due) = (damaged, Instant::now() + scrub_interval(began.elapsed()));
+            }
+            sleep(PROBE_INTERVAL).await;
+        }
+    }
+
+    async fn watch_known_damage(&self) {
+        loop {
+            let readings = self
+                .consensus
+                .readings_await_repair()
+                .then_some("readings fail their checksum or are gone");
+            self.health.set(StoreKind::Readings, StoreCondition::Damaged, readings);
+            let log = self.consensus.log_damage().await;
+            self.health
+                .set(StoreKind::DecisionLog, StoreCondition::Damaged, log.as_deref());
+            sleep(PROBE_INTERVAL).await;
+        }
+    }
+
+    async fn watch_volumes(&self) {
+        loop {
+            let scrubber = self.clone();
+            let probed = Blocking::Threads.run(move || {
+                StoreKind::ALL.into_iter().for_each(|store| scrubber.probe(store));
+                Ok(())
+            });
+            crate::tasks::attempted(probed.await.is_ok());
+            sleep(PROBE_INTERVAL).await;
+        }
+    }
+
+    fn probe(&self, store: StoreKind) {
+        let directory = self.data_dir.join(store.directory());
+        match try_write(&directory) {
+            // Some stores create their directory with the first write.
+            Err(error) if error.kind() != ErrorKind::NotFound => {
+                self.health
+                    .report(store, StoreCondition::Unwritable, &error.to_string());
+            }
+            _ => self.health.clear(store, StoreCondition::Unwritable, WRITABLE_AFTER),
+        }
+        // The volume of the data directory has the alarm `disk:ID`.
+        let volume = |path: &Path| path.metadata().ok().map(|metadata| metadata.dev());
+        let space = StdDisk
+            .space(&directory)
+            .ok()
+            .filter(|_| volume(&directory) != volume(&self.data_dir));
+        let is_low = space.is_some_and(|(free, total)| is_running_full(free, total));
+        self.health.set(
+            store,
+            StoreCondition::AlmostFull,
+            is_low.then_some("less than 10 % of its volume is free"),
+        );
+    }
+}
+
+/// Writes a block to a file without a name, which is gone before it reaches the disk.
+fn try_write(directory: &Path) -> io::Result<()> {
+    tempfile::tempfile_in(directory)?.write_all(&[1; 4096])
+}
+
+async fn repeat<F: Future<Output = ()>>(scrub: impl Fn() -> F) {
+    loop {
+        let began = Instant::now();
+        scrub().await;
+        sleep(scrub_interval(began.elapsed())).await;
+    }
+}
