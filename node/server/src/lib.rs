@@ -61,6 +61,7 @@ pub mod last_hour;
 pub mod link;
 pub mod log_throttle;
 pub mod login;
+pub mod losses;
 pub mod members;
 mod memory;
 pub mod neighbours;

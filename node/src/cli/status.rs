@@ -155,6 +155,11 @@ fn word(health: Exit) -> &'static str {
 fn health(status: &v1::GetStatusResponse, data: &[String]) -> (Exit, Vec<String>) {
     let mut exit = if data.is_empty() { Exit::Ok } else { Exit::Degraded };
     let mut troubles = data.to_vec();
+    if status.frozen {
+        exit = Exit::Degraded;
+        troubles
+            .push("releases are frozen after a restore, until two officers confirm: see `recovery show`".to_owned());
+    }
     for node in &status.nodes {
         if node.leaving {
             // It is on its way out, up or not.

@@ -3,8 +3,10 @@
 use std::time::Duration;
 
 use portcullis_consensus::{Consensus, Consistency};
+use portcullis_domain::codec::from_bytes;
 use portcullis_domain::command::{ClusterCommand, Command, CommandBody, ExternalBody};
-use portcullis_domain::id::{ClusterId, NodeId};
+use portcullis_domain::event::Leaf;
+use portcullis_domain::id::{ClusterId, NodeId, Timestamp};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::Outcome;
 use portcullis_domain::policy::Policy;
@@ -29,6 +31,9 @@ pub async fn found(cluster: ClusterId, consensus: Consensus, heartbeats: Heartbe
             // A node may lead before it has applied its own log, and would mistake an existing cluster for a new one.
             let view = consensus.read_within(Consistency::Quorum, QUORUM_READ_TIMEOUT).await;
             let commands = match &view {
+                Ok(view) if view.ledger.former().is_some() => {
+                    vec![restore_command(cluster, &consensus, &view.ledger).await]
+                }
                 Ok(view) => bootstrap_commands(cluster, &view.ledger, common_version(&consensus, &heartbeats)),
                 Err(_) => Vec::new(),
             };
@@ -62,17 +67,20 @@ fn common_version(consensus: &Consensus, heartbeats: &Heartbeats) -> Version {
     oldest.and_then(Version::of).unwrap_or(Version::NEWEST)
 }
 
+/// The command that continues a restored log as a new, frozen cluster.
+async fn restore_command(cluster: ClusterId, consensus: &Consensus, ledger: &Ledger) -> Command {
+    // Not the ledger's time, which commands that were refused since the start have advanced.
+    let last = consensus.entries(ledger.log().size().saturating_sub(1), 1).await;
+    let last = last.ok().and_then(|leaves| from_bytes::<Leaf>(&leaves.first()?.1).ok());
+    let until = last.map_or(Timestamp::ZERO, |leaf| leaf.at);
+    unstamped(
+        CommandBody::Cluster(ClusterCommand::RestoreFrozen { cluster, until }),
+        String::new(),
+    )
+}
+
 /// The commands that bootstrap a cluster; none if that is already done.
 fn bootstrap_commands(cluster: ClusterId, ledger: &Ledger, version: Version) -> Vec<Command> {
-    if let Some(former) = ledger.former() {
-        let restore = ClusterCommand::Restore {
-            cluster,
-            former,
-            size: ledger.log().size(),
-            root: ledger.log().root(),
-        };
-        return vec![unstamped(CommandBody::Cluster(restore), String::new())];
-    }
     if ledger.cluster().is_some() {
         return Vec::new();
     }

@@ -12,7 +12,7 @@ use super::startup::{Peers, Startup};
 use crate::access::grant_first_administrator;
 use crate::personal::PersonalData;
 use crate::tasks::{Tasks, supervise};
-use crate::{alarms, members, overdue, retention};
+use crate::{alarms, losses, members, overdue, retention};
 
 /// Starts the tasks and returns the node's readiness. The order matters: see `Process::start`.
 pub(super) fn start(
@@ -58,6 +58,16 @@ fn start_registration(startup: &Startup, peers: &Peers, configs: &watch::Receive
         [consensus, heartbeats],
         members::found(cluster, consensus, heartbeats, stop)
     );
+    let lost = &losses::path(&config.node.data_dir);
+    if platform.disk.exists(lost) {
+        supervise!(
+            tasks,
+            "losses",
+            stop,
+            [lost, platform, consensus],
+            losses::report(lost, platform, consensus, stop)
+        );
+    }
     supervise!(
         tasks,
         "configured-lanes",

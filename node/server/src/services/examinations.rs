@@ -129,7 +129,7 @@ impl ExaminationService for Gateway {
         Ok(Response::new(pb::GetExaminationResponse {
             inspection: case.no.0,
             equipment_id: case.equipment.to_string(),
-            outcome: encode_outcome(&case).into(),
+            outcome: encode_outcome(&view.ledger.shown(&case)).into(),
             examination_due: case.targeting.examination_due,
             records,
             photos: photos.map(|photo| photo.0.to_vec().into()).collect(),

@@ -13,6 +13,7 @@ use portcullis_domain::outcome::RefusalReason;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::inspection_service_server::InspectionService;
 use portcullis_wire::inspection::{InspectionView, decode_view};
+use portcullis_wire::recovery::freeze_clearance;
 use prost::Message;
 use tonic::{Request, Response, Status};
 
@@ -101,7 +102,8 @@ impl InspectionService for Gateway {
             (Found::Closed(inspection, course), InspectionView::Full) => (inspection, course),
             (Found::Closed(inspection, _), InspectionView::Basic) => (inspection, Course::new()),
         };
-        let (timeline, timeline_truncated) = super::log::timeline(&course, inspection.no, &reader)?;
+        let (mut timeline, timeline_truncated) = super::log::timeline(&course, inspection.no, &reader)?;
+        timeline.iter_mut().for_each(|event| freeze_clearance(ledger, event));
         Ok(Response::new(pb::GetInspectionResponse {
             inspection: Some(reader.encode_inspection(ledger, self.core.now(ledger), &inspection, detail)),
             read_point: Some(read_point),
@@ -136,7 +138,9 @@ impl InspectionService for Gateway {
             block_in_place(|| {
                 let mut found: Vec<_> = ledger
                     .inspections_from(first)
-                    .filter(|inspection| query.matches(inspection) && reader.covers(&inspection.terminal))
+                    .filter(|inspection| {
+                        query.matches(&ledger.shown(inspection)) && reader.covers(&inspection.terminal)
+                    })
                     .take(query.page_size + 1)
                     .collect();
                 let more = found.len() > query.page_size;

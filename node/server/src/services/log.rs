@@ -9,6 +9,7 @@ use portcullis_wire::audience::WITHHELD;
 use portcullis_wire::event::encode_entry;
 use portcullis_wire::log_key::decode_rotate_log_key;
 use portcullis_wire::reader::{Custody, Reader};
+use portcullis_wire::recovery::freeze_clearance;
 use portcullis_wire::write::encode_applied;
 use portcullis_wire::{InvalidField, status};
 use tonic::{Code, Request, Response, Status};
@@ -230,7 +231,9 @@ impl Core {
     pub(super) async fn event_for(&self, reader: &Reader, entry: u64, leaf: &Leaf) -> Result<pb::Event, Status> {
         let mut tracker = CustodyTracker::new(&self.consensus);
         let event = tracker.encode(reader, EntryNo(entry), leaf).await;
-        event.map_err(|error| super::closed::unreadable(&error))
+        let mut event = event.map_err(|error| super::closed::unreadable(&error))?;
+        self.consensus.peek(|ledger| freeze_clearance(ledger, &mut event));
+        Ok(event)
     }
 
     /// When an entry was written, on the port's clock.

@@ -365,6 +365,7 @@ impl Metrics {
             )
             .with(by("state", lanes)),
             Figure::gauge("portcullis_alarms", "Active alarms, by subject.").with(by("about", alarms)),
+Figure::gauge("portcullis_releases_frozen", "1 while releases are frozen after a restore, until two officers confirm.").is(u64::from(ledger.is_frozen())),
             Figure::gauge("portcullis_drill", "1 for the running drill.").with(drill),
             Figure::counter(
                 "portcullis_fenced",

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use portcullis_consensus::View;
 use portcullis_domain::inspection::{Conclusion, Inspection};
+use portcullis_domain::search::Disposition;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::search_service_server::SearchService;
 use portcullis_wire::audience::Audience;
@@ -58,6 +59,11 @@ impl Queries {
         let page = self.index.read(view.log_size, move |reader| {
             let (mut results, mut numbers) = (Vec::new(), Vec::new());
             let visit = |case: Inspection| {
+                // The index does not know about the freeze.
+                let (case, wanted) = (view.ledger.shown(&case), &search.query.dispositions);
+                if !wanted.is_empty() && !wanted.contains(&Disposition::of(&case)) {
+                    return true;
+                }
                 let mut result = encode_search_result(&case, &search.query, now);
                 result.inspection = result.inspection.map(|all| caller.redact_inspection(&case, all));
                 results.push(result);

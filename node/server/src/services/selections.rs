@@ -64,7 +64,7 @@ impl Core {
         Ok(pb::GetSelectionResponse {
             inspection: no.0,
             equipment_id,
-            stage: encode_stage(case.stage).into(),
+            stage: encode_stage(ledger.shown_stage(case.stage)).into(),
             pending: open && (case.stage == Stage::Announced || ledger.awaits_selection(&case)),
             selection,
             hold,

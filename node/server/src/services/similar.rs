@@ -101,6 +101,7 @@ impl Queries {
                     if case.is_simulated() {
                         return;
                     }
+                    let case = &*shared_view.ledger.shown(case);
                     response.containers += 1;
                     scans.offer(case, now);
                     if case.no == no || conclusion.verdict.tier == Tier::Release || case.adjudications.is_empty() {

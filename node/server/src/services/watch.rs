@@ -11,6 +11,7 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::{EntryNo, InspectionNo};
 use portcullis_proto::v1 as pb;
+use portcullis_wire::recovery::freeze_event;
 use portcullis_wire::token::{Conditions, encode_resume_token};
 use portcullis_wire::watch::{WatchFilter, WatchFrom};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -180,7 +181,10 @@ impl Watcher {
             return Ok(None);
         }
         let event = self.custody.encode(&reader, entry, leaf).await;
-        let event = event.map_err(|error| super::closed::unreadable(&error))?;
+        let mut event = event.map_err(|error| super::closed::unreadable(&error))?;
+        self.core
+            .consensus
+            .peek(|ledger| freeze_event(ledger, &leaf.event, &mut event));
         Ok(self.filter.matches_encoded(&event, container).then_some(event))
     }
 }

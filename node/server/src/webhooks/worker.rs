@@ -10,6 +10,7 @@ use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::{EntryNo, InspectionNo, WebhookName};
 use portcullis_domain::webhook::Webhook;
 use portcullis_wire::audience::{Audience, Disclosure, WITHHELD};
+use portcullis_wire::recovery::freeze_event;
 use portcullis_wire::watch::WatchFilter;
 use tokio::time::{Instant, sleep};
 
@@ -170,6 +171,9 @@ impl Worker {
         drop(view);
         let event = self.custody.encode(&reader, entry, leaf).await;
         let mut event = event.map_err(|error| format!("the terminal of entry {entry} cannot be read: {error}"))?;
+        shared
+            .consensus
+            .peek(|ledger| freeze_event(ledger, &leaf.event, &mut event));
         let matches = event.kind != WITHHELD && self.filter.matches_encoded(&event, |_| None);
         if !matches && !matches!(leaf.event, Event::Restored { .. }) {
             return Ok(false);

@@ -1,5 +1,6 @@
 //! What a restore may have undone: the changes in a newer backup, and the period that no backup covers.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -8,15 +9,18 @@ use portcullis_consensus::{HistoryReader, StdDisk};
 use portcullis_domain::codec::from_bytes;
 use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::{ClusterId, InspectionNo};
-use portcullis_domain::inspection::{Ruling, Stage};
+use portcullis_domain::inspection::{Inspection, Ruling, Stage};
 use portcullis_domain::ledger::Ledger;
+use portcullis_domain::recovery::Lost;
 use portcullis_domain::webhook::WebhookChange;
 use portcullis_server::backup::store::Store;
+use portcullis_server::losses;
 use serde::Serialize;
 
 use crate::cli::backup::work_directory;
 use crate::failure::plain;
 use crate::layout::Layout;
+use crate::ownership::Owner;
 use crate::time::with_day;
 
 /// The `undone` object of the JSON output.
@@ -34,6 +38,9 @@ pub(super) struct Undone {
     changes: Vec<Change>,
     containers: Vec<Stopped>,
     suspended_webhooks: Vec<String>,
+    /// What the new cluster lists for its officers.
+    #[serde(skip)]
+    lost: Vec<Lost>,
 }
 
 /// An entry of the former cluster's log that the new cluster lacks.
@@ -56,6 +63,7 @@ struct Stopped {
 impl Undone {
     /// Reads a restored data directory of the cluster `former`, and compares it with the backups in `store`, using `scratch` for
     /// downloads. An unreadable newer backup is only reported: it may be the reason for restoring an older one.
+    /// The result is stored in the data directory for the new cluster.
     pub(super) async fn find(
         data_dir: &Path,
         former: ClusterId,
@@ -79,6 +87,14 @@ impl Undone {
             let compared = undone.compare(&restored, former, url, scratch).await;
             undone.comparison_error = compared.err().map(|error| format!("{error:#}"));
         }
+        let mut lost = std::mem::take(&mut undone.lost);
+        let unread = undone.comparison_error.iter();
+        lost.extend(unread.map(|why| Lost::change(format!("a newer backup could not be compared: {why}"))));
+        losses::store(data_dir, lost)
+            .with_context(|| format!("storing the list of losses in {}", data_dir.display()))?;
+        Owner::of(data_dir)
+            .map(|owner| owner.take_over(&data_dir.join("meta")))
+            .transpose()?;
         Ok(undone)
     }
 
@@ -94,16 +110,33 @@ impl Undone {
             return Ok(());
         };
         self.newer_backup = Some(id);
-        self.containers = stopped(restored.ledger(), newer.ledger());
+        self.lost = lost_holds(restored.ledger(), newer.ledger());
+        for (case, before) in stopped(restored.ledger(), newer.ledger()) {
+            self.lost.push(match case.stage {
+                Stage::Held | Stage::Seized => Lost::hold(case.equipment.clone()),
+                _ => Lost::Review(case.equipment.clone()),
+            });
+            self.containers.push(Stopped {
+                equipment_id: case.equipment.to_string(),
+                stage: case.stage.as_str(),
+                restored_stage: before.map(Stage::as_str),
+            });
+        }
         for leaf in newer.leaves(restored.head().0) {
             let (entry, bytes) = leaf?;
             let leaf: Leaf = from_bytes(&bytes).with_context(|| format!("decoding entry {entry}"))?;
-            self.changes.extend(describe(&leaf.event).map(|detail| Change {
+            let Some(detail) = describe(&leaf.event) else { continue };
+            // The holds that were still in force are listed already.
+            if !matches!(leaf.event, Event::HoldPlaced { .. } | Event::StopPlaced { .. }) {
+                self.lost
+                    .push(Lost::change(format!("{}: {detail}", with_day(leaf.at.0))));
+            }
+            self.changes.push(Change {
                 entry,
                 at_ms: leaf.at.0,
                 kind: leaf.event.kind(),
                 detail,
-            }));
+            });
         }
         self.unknown_after_ms = newer.ledger().now().0;
         Ok(())
@@ -115,23 +148,19 @@ impl Undone {
         if let Some(why) = &self.comparison_error {
             steps.push(format!("Newer backups could not be checked for undone changes: {why}."));
         }
-        if !self.changes.is_empty() || !self.containers.is_empty() {
-            steps.push(
-                "Before the gates open, repeat the undone changes that still apply, and hold the listed containers."
-                    .to_owned(),
-            );
-        }
         let since = with_day(self.unknown_after_ms);
         steps.push(format!(
-            "Holds, referrals and seizures after {since} are lost, and those containers may be released again. Before the gates \
-             open, get them from the customs system and other agencies, and repeat them: `portcullis hold place`."
+            "Releases are frozen. Holds, referrals and seizures after {since} are lost. EDI gateways report the containers that \
+             they had stopped; add those that customs and other agencies know of: `portcullis recovery report`."
         ));
+        steps.push("List what may be lost with `portcullis recovery show`, and place the holds with `portcullis recovery hold`.".to_owned());
         steps.push(format!(
             "Repeat every `portcullis privacy erase`, legal hold, rule, watch-list import and webhook change after {since}."
         ));
+        steps.push("Two officers end the freeze: `portcullis recovery confirm --reason REASON`.".to_owned());
         steps.extend(self.suspended_webhooks.iter().map(|name| {
             format!(
-                "Webhook {name} is suspended. Resume it once the holds are back: `portcullis webhook replay {name}`."
+                "Webhook {name} is suspended until then. To deliver holds earlier: `portcullis webhook replay {name}`."
             )
         }));
         steps
@@ -154,17 +183,25 @@ impl Undone {
 }
 
 /// Compares stages, which also finds the stops that no person ordered, such as conclusions and watch-list hits.
-fn stopped(restored: &Ledger, newer: &Ledger) -> Vec<Stopped> {
+fn stopped<'a>(restored: &Ledger, newer: &'a Ledger) -> Vec<(&'a Inspection, Option<Stage>)> {
     let changed = newer.inspections_from(InspectionNo(0)).filter_map(|case| {
         let before = restored.open_inspection(&case.equipment).map(|before| before.stage);
         let stopped = matches!(case.stage, Stage::UnderReview | Stage::Held | Stage::Seized);
-        (before != Some(case.stage) && (stopped || before == Some(Stage::Released))).then(|| Stopped {
-            equipment_id: case.equipment.to_string(),
-            stage: case.stage.as_str(),
-            restored_stage: before.map(Stage::as_str),
-        })
+        (before != Some(case.stage) && (stopped || before == Some(Stage::Released)) && !case.is_simulated())
+            .then_some((&**case, before))
     });
     changed.collect()
+}
+
+/// The holds that are in force only in the newer backup, also on containers and bills that are not announced.
+fn lost_holds(restored: &Ledger, newer: &Ledger) -> Vec<Lost> {
+    let holds = |ledger: &Ledger| {
+        let customs = ledger
+            .container_holds()
+            .map(|(equipment, _)| Lost::hold(equipment.clone()));
+        BTreeSet::from_iter(customs.chain(ledger.stops().map(|one| Lost::Hold(one.stop.key.clone()))))
+    };
+    holds(newer).difference(&holds(restored)).cloned().collect()
 }
 
 /// Describes an event whose loss releases a container, exposes or deletes personal data, or misdirects events.
