@@ -76,6 +76,7 @@ fn nodes(frame: &Frame) -> Markup {
                 html! {
                     @if !node.up { b.late { (say!("does-not-answer")) } }
                     @else if status.leader == Some(node.id) { b { (say!("leader")) } }
+                    @else if node.standby.is_some() { (say!("standby")) }
                     @else if node.drained { b.soon { (say!("out-of-service")) } }
                     @else { (say!("follower")) }
                     " " span.m { (say!("term", number = node.term)) }
@@ -191,6 +192,6 @@ fn actions(status: &pb::GetStatusResponse, node: &pb::Node) -> Markup {
     };
     html! {
         (form(drain, &word)) " "
-        @if node.up && !node.drained && status.leader != Some(node.id) { (form("lead", &say!("make-leader"))) }
+        @if node.up && node.voter && !node.drained && status.leader != Some(node.id) { (form("lead", &say!("make-leader"))) }
     }
 }

@@ -478,6 +478,7 @@ role = Rolle
 does-not-answer = Antwortet nicht
 leader = Leader
 follower = Follower
+standby = Standby
 out-of-service = Außer Dienst
 term = Term { $number }
 last-heard = Letztes Lebenszeichen

@@ -420,6 +420,7 @@ role = Role
 does-not-answer = Not responding
 leader = Leader
 follower = Follower
+standby = Standby
 out-of-service = Out of service
 term = term { $number }
 last-heard = Last heartbeat
