@@ -555,3 +555,37 @@ tests:
               summary: "The background task search-index is failing: a"
               description: "It has panicked, keeps failing, or cannot keep up with the decision log."
               runbook_url: docs/runbook.md#portcullistaskfailing
+  - interval: 1m
+    input_series:
+      - series: 'portcullis_standby_lag_seconds{instance="a",standby="4",data="readings"}'
+        values: '1x10 61+60x10'
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: PortcullisStandbyLagging
+        exp_alerts: []
+      - eval_time: 18m
+        alertname: PortcullisStandbyLagging
+        exp_alerts:
+          - exp_labels: { severity: warning, standby: "4" }
+            exp_annotations:
+              summary: "The standby node-4 is lagging or down"
+              description: "Losing the main site now would lose more than 30 seconds of data."
+              runbook_url: docs/runbook.md#portcullisstandbylagging
+  - interval: 5m
+    input_series:
+      - series: 'portcullis_backup_off_site_timestamp_seconds{instance="a"}'
+        values: '0x400'
+      - series: 'portcullis_standby_off_site{instance="a",standby="4"}'
+        values: '1x340 0x60'
+    alert_rule_test:
+      - eval_time: 28h
+        alertname: PortcullisNoOffSiteCopy
+        exp_alerts: []
+      - eval_time: 30h
+        alertname: PortcullisNoOffSiteCopy
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "No copy of the data is off site"
+              description: "There is no standby in a zone of its own, and no off-site backup from the last 26 hours."
+              runbook_url: docs/runbook.md#portcullisnooffsitecopy

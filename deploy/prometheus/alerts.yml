@@ -398,6 +398,24 @@ groups:
           summary: "There is no recent backup"
           description: "No node has completed a successful backup in the last 26 hours."
           runbook_url: docs/runbook.md#portcullisbackupold
+      - alert: PortcullisStandbyLagging
+        expr: max by (standby) (portcullis_standby_lag_seconds) > 30
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The standby node-{{ $labels.standby }} is lagging or down"
+          description: "Losing the main site now would lose more than 30 seconds of data."
+          runbook_url: docs/runbook.md#portcullisstandbylagging
+      - alert: PortcullisNoOffSiteCopy
+        expr: time() - max(portcullis_backup_off_site_timestamp_seconds) > 26 * 3600 unless on() max(portcullis_standby_off_site) == 1
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "No copy of the data is off site"
+          description: "There is no standby in a zone of its own, and no off-site backup from the last 26 hours."
+          runbook_url: docs/runbook.md#portcullisnooffsitecopy
       - alert: PortcullisArchiveFailing
         expr: max(portcullis_archive_failing) > 0
         for: 10m
