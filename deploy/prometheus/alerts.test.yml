@@ -167,6 +167,26 @@ tests:
   - interval: 1m
     input_series:
       - { series: 'portcullis_raft_has_leader{instance="a:7401",job="portcullis"}', values: '1x400' }
+      - { series: 'portcullis_alarms{about="recovery",instance="a:7401",job="portcullis"}', values: '1x400' }
+      - { series: 'portcullis_releases_frozen{instance="a:7401",job="portcullis"}', values: '1x400' }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 2m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="PortcullisReleasesFrozen",alertstate="firing",severity="critical"}', value: 1 }
+  - interval: 1m
+    input_series:
+      - { series: 'portcullis_raft_has_leader{instance="a:7401",job="portcullis"}', values: '1x400' }
+      - { series: 'portcullis_alarms{about="recovery",instance="a:7401",job="portcullis"}', values: '1x400' }
+      - { series: 'portcullis_releases_frozen{instance="a:7401",job="portcullis"}', values: '0x400' }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 2m
+        exp_samples:
+          - { labels: 'ALERTS{alertname="PortcullisRecoveryUnchecked",alertstate="firing",severity="critical"}', value: 1 }
+  - interval: 1m
+    input_series:
+      - { series: 'portcullis_raft_has_leader{instance="a:7401",job="portcullis"}', values: '1x400' }
       - { series: 'portcullis_alarms{about="selection",instance="a:7401",job="portcullis"}', values: '1x400' }
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}

@@ -146,6 +146,24 @@ groups:
           summary: "A scanner's record cannot be read in full"
           description: "Scanners with such records: {{ $value }}."
           runbook_url: docs/runbook.md#portcullisscanunreadable
+      - alert: PortcullisReleasesFrozen
+        expr: max(portcullis_releases_frozen) > 0
+        for: 0m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Releases are frozen after a restore"
+          description: "No container may leave until two officers confirm."
+          runbook_url: docs/runbook.md#portcullisreleasesfrozen
+      - alert: PortcullisRecoveryUnchecked
+        expr: max(portcullis_alarms{about="recovery"}) > max(portcullis_releases_frozen)
+        for: 0m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A stopped container may have left around a restore"
+          description: "A loss was reported late, or containers left between the backup and the restore."
+          runbook_url: docs/runbook.md#portcullisrecoveryunchecked
       - alert: PortcullisHoldUndelivered
         expr: max(portcullis_alarms{about="undelivered"}) > 0
         for: 0m

@@ -13,6 +13,7 @@ use portcullis_test_support::{Missing, take_cluster_slot};
 const INSTALLING: &str = include_str!("../../../docs/first-cluster.md");
 const CERTIFICATES: &str = include_str!("../../../docs/certificates.md");
 const BACKUP: &str = include_str!("../../../docs/backup.md");
+const RECOVERY: &str = include_str!("../../../docs/recovery.md");
 
 /// Each with the end of its address.
 const MACHINES: [(&str, u8); 5] = [
@@ -280,7 +281,7 @@ fn the_pages_install_a_cluster_revoke_back_up_and_recover_from_the_last_node() {
     let held = site.on("office", &last).unwrap();
     site.lose("node-1");
     site.lose("node-2");
-    assert_eq!(site.follow(BACKUP, Some("survivor")).len(), 1);
+    assert_eq!(site.follow(RECOVERY, Some("survivor")).len(), 1);
     assert_eq!(site.on("office", &last).unwrap(), held);
     let after = "export PORTCULLIS_ENDPOINT=10.0.0.3:7401; portcullis cluster wait; portcullis announce --equipment TCLU1234568 --goods tea --terminal T1; portcullis access ls";
     assert!(!site.on("office", after).unwrap().contains("person/ben"));
