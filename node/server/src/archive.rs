@@ -5,6 +5,8 @@
 //! log is of. So whoever has the archive can check it without Portcullis, and the store's own rules can say how long each kind
 //! is kept.
 
+pub(crate) mod transfer;
+
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -18,14 +20,16 @@ use portcullis_config::ArchiveSection;
 use portcullis_domain::id::Digest;
 use portcullis_domain::retention::Fate;
 use tokio::sync::OnceCell;
-use tokio::time::{Instant, timeout};
-use url::Url;
+use tokio::time::Instant;
+use url::{Host, Url};
+
+use self::transfer::{download, timed, upload};
 
 /// Opens the store that a configuration names.
 pub type OpenArchive = Arc<dyn Fn(&ArchiveSection) -> Result<Arc<dyn ObjectStore>, String> + Send + Sync>;
 
-/// How long one object may take, with everything that the store's client tries again by itself.
-const PATIENCE: Duration = Duration::from_secs(60);
+/// The client's limit on any request. Its default of 30 s is too short for a slow link; [`transfer`] sets the usual timeouts.
+const REQUEST_TIMEOUT: &str = "1h";
 /// A failed write counts for so long. Writes are retried sooner while anything waits for the archive.
 const FAILURE_COUNTS: Duration = Duration::from_secs(150);
 /// Written to see whether writing works. In a folder it also tells the archive from an empty mount point.
@@ -99,26 +103,24 @@ impl Archive {
         let mut denied = None;
         for fate in Fate::ALL {
             let place = place(fate, digest);
-            let read = async { store.get(&place).await?.bytes().await };
-            match timeout(PATIENCE, read).await {
-                Ok(Ok(content)) if Digest::of(&content) == digest => return Ok(Some(content)),
-                Ok(Ok(_)) => return Err(self.failed(&format!("the object at {place} has unexpected content"))),
-                Ok(Err(Error::NotFound { .. })) => {}
-                Ok(Err(error)) if error.to_string().contains("InvalidObjectState") => {
+            match download(&**store, &place).await {
+                Ok(content) if Digest::of(&content) == digest => return Ok(Some(content)),
+                Ok(_) => return Err(self.failed(&format!("the object at {place} has unexpected content"))),
+                Err(Error::NotFound { .. }) => {}
+                Err(error) if error.to_string().contains("InvalidObjectState") => {
                     return Err(self.failed(&format!(
                         "{place} is in cold storage; restore that object with the store's tools, then retry"
                     )));
                 }
                 // Without the permission to list a bucket, S3 answers so for a key that is not there.
-                Ok(Err(error @ Error::PermissionDenied { .. })) => denied = Some(error),
-                Ok(Err(error)) => return Err(self.failed(&error)),
-                Err(_) => return Err(self.silent()),
+                Err(error @ Error::PermissionDenied { .. }) => denied = Some(error),
+                Err(error) => return Err(self.failed(&error)),
             }
         }
         if let Some(error) = denied {
             // If the marker can be read, so could the readings have been.
-            let marker = timeout(PATIENCE, store.head(&Path::from(TRIAL))).await;
-            if !matches!(marker, Ok(Ok(_))) {
+            let marker = timed(store.head(&Path::from(TRIAL))).await;
+            if marker.is_err() {
                 return Err(self.failed(&error));
             }
         }
@@ -130,13 +132,12 @@ impl Archive {
         if !Url::parse(self.url()).is_ok_and(|url| url.scheme() == "file") {
             return Ok(());
         }
-        match timeout(PATIENCE, self.store().await?.head(&Path::from(TRIAL))).await {
-            Ok(Ok(_)) => Ok(()),
-            Ok(Err(Error::NotFound { .. })) => Err(self.failed(&format!(
+        match timed(self.store().await?.head(&Path::from(TRIAL))).await {
+            Ok(_) => Ok(()),
+            Err(Error::NotFound { .. }) => Err(self.failed(&format!(
                 "its marker file {TRIAL} is missing; mount its disk, or create that file if the directory is new"
             ))),
-            Ok(Err(error)) => Err(self.failed(&error)),
-            Err(_) => Err(self.silent()),
+            Err(error) => Err(self.failed(&error)),
         }
     }
 
@@ -149,21 +150,18 @@ impl Archive {
         let place = Path::from(TRIAL);
         self.write(place.clone(), content.clone()).await?;
         let store = self.store().await?;
-        let read = async { store.get(&place).await?.bytes().await };
-        match timeout(PATIENCE, read).await {
-            Ok(Ok(read)) if read == content => Ok(()),
-            Ok(Ok(_)) => Err(self.failed(&"the data read back differs from the data written")),
-            Ok(Err(error)) => Err(self.failed(&error)),
-            Err(_) => Err(self.silent()),
+        match download(&**store, &place).await {
+            Ok(read) if read == content => Ok(()),
+            Ok(_) => Err(self.failed(&"the data read back differs from the data written")),
+            Err(error) => Err(self.failed(&error)),
         }
     }
 
     async fn write(&self, place: Path, content: Bytes) -> Result<(), String> {
         let store = self.store().await?;
-        match timeout(PATIENCE, store.put(&place, content.into())).await {
-            Ok(Ok(_)) => Ok(()),
-            Ok(Err(error)) => Err(self.failed(&error)),
-            Err(_) => Err(self.silent()),
+        match upload(&**store, &place, content).await {
+            Ok(_) => Ok(()),
+            Err(error) => Err(self.failed(&error)),
         }
     }
 
@@ -178,10 +176,6 @@ impl Archive {
 
     fn failed(&self, why: &dyn std::fmt::Display) -> String {
         format!("the archive {}: {why}", self.url())
-    }
-
-    fn silent(&self) -> String {
-        self.failed(&format!("no response within {} s", PATIENCE.as_secs()))
     }
 }
 
@@ -208,6 +202,25 @@ pub fn open(section: &ArchiveSection) -> Result<Arc<dyn ObjectStore>, String> {
     Ok(Arc::new(PrefixStore::new(Arc::<dyn ObjectStore>::from(store), prefix)))
 }
 
+/// Whether a store is on another machine: neither a directory, nor behind a loopback endpoint.
+pub(crate) fn is_remote(section: &ArchiveSection, environment: impl Iterator<Item = (String, String)>) -> bool {
+    let is_loopback = |url: Url| match url.host() {
+        Some(Host::Ipv4(address)) => address.is_loopback() || address.is_unspecified(),
+        Some(Host::Ipv6(address)) => address.is_loopback() || address.is_unspecified(),
+        host => host == Some(Host::Domain("localhost")),
+    };
+    let options = options(section, environment).unwrap_or_default();
+    let names = [
+        "aws_endpoint",
+        "aws_endpoint_url_s3",
+        "azure_endpoint",
+        "azure_storage_endpoint",
+        "google_base_url",
+    ];
+    let mut endpoints = names.iter().filter_map(|name| Url::parse(options.get(*name)?).ok());
+    Url::parse(&section.url).is_ok_and(|url| url.scheme() != "file") && !endpoints.any(is_loopback)
+}
+
 /// The options of a store in the cloud, from a configuration and the environment.
 fn options(
     section: &ArchiveSection,
@@ -230,6 +243,16 @@ fn options(
             .entry("azure_storage_account_name".to_owned())
             .or_insert(account);
     }
+    let vendor = match section.url.get(..2) {
+        Some("s3") => "aws",
+        Some("gs") => "google",
+        _ => "azure",
+    };
+    let timeout = options.remove(&format!("{vendor}_timeout"));
+    options.insert(
+        "timeout".to_owned(),
+        timeout.unwrap_or_else(|| REQUEST_TIMEOUT.to_owned()),
+    );
     // A bucket with Object Lock refuses writes without a checksum.
     options
         .entry("aws_checksum_algorithm".to_owned())
@@ -348,6 +371,31 @@ mod tests {
         assert_eq!(with("AWS_ENDPOINT_URL").unwrap()["aws_allow_http"], "true");
         assert_eq!(with("HOME").unwrap()["aws_checksum_algorithm"], "sha256");
         assert!(with("AWS_PROFILE").unwrap_err().contains("AWS_ACCESS_KEY_ID"));
+        assert_eq!(with("HOME").unwrap()["timeout"], REQUEST_TIMEOUT);
+        assert_eq!(with("AWS_TIMEOUT").unwrap()["timeout"], "http://x");
+    }
+
+    #[test]
+    fn directories_and_loopback_endpoints_are_not_remote() {
+        for (url, endpoint, remote) in [
+            ("file:///srv/backups", None, false),
+            ("s3://backups", Some("http://127.0.0.1:9000"), false),
+            ("s3://backups", Some("http://localhost:9000"), false),
+            ("s3://backups", Some("https://objects.port.example"), true),
+            ("gs://backups", None, true),
+        ] {
+            let section = ArchiveSection {
+                url: url.to_owned(),
+                endpoint: None,
+                region: None,
+            };
+            let environment = endpoint.map(|endpoint| ("AWS_ENDPOINT_URL".to_owned(), endpoint.to_owned()));
+            assert_eq!(
+                is_remote(&section, environment.into_iter()),
+                remote,
+                "{url} {endpoint:?}"
+            );
+        }
     }
 
     /// Answers like S3 for a caller without `ListBucket`: 403 for every key that is not there.

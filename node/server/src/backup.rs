@@ -1,7 +1,7 @@
 //! Backing a node's data folder up, and restoring it as the first node of a new cluster.
 //!
-//! A backup is a folder: the newest snapshot, all bundles of the decision log, the raw readings, the personal data store, and a
-//! `manifest` with size and SHA-256 of each file and with size and Merkle root of the decision log. It is checked leaf by leaf
+//! A backup is a folder: the newest snapshot, all bundles of the decision log, the raw readings, the personal data store, the
+//! access log, and a `manifest` with size and SHA-256 of each file and with size and Merkle root of the decision log. It is checked leaf by leaf
 //! when it is made and again before it is restored.
 //!
 //! The node may run: what is copied is never changed again, only added to, and the node is asked to write its state down first.
@@ -9,8 +9,12 @@
 //!
 //! [`store`] keeps incremental backups in an object store, and [`recover`] goes on from the folder of the last node.
 
+mod access_log;
 mod personal;
+mod readings;
 mod recovery;
+mod salvage;
+mod status;
 pub mod store;
 
 use std::collections::BTreeMap;
@@ -29,15 +33,19 @@ use portcullis_consensus::{
 };
 use portcullis_domain::id::{ClusterId, CommandNo, Digest, NodeId, Timestamp};
 use portcullis_domain::ledger::Ledger;
+use portcullis_domain::version::Rule;
 use tonic::transport::Endpoint;
 
 pub use self::personal::{PersonalGap, PersonalRecords};
 pub use self::recovery::recover;
+pub use self::status::{last_made_ms, last_off_site_ms, note_made, note_off_site, note_restore_test};
+pub(crate) use self::status::{last_restore_test_ms, restore_test_failed};
+use crate::access_log::Look;
 
 /// The file that makes a folder a backup. Written last.
 pub const MANIFEST: &str = "manifest";
-/// In a data folder: when it was last backed up without error, milliseconds since 1970.
-const LAST_MADE: &str = "meta/backup";
+/// In a data directory: what makes the next backup incremental. It can be deleted.
+const CACHE: &str = "backup-cache";
 /// Version of the layout of a backup.
 const FORMAT: u32 = 2;
 /// How long bringing the snapshot up to the log's end may take.
@@ -138,6 +146,14 @@ pub trait RunningNodes: Sync {
     fn missing_personal_records(&self, _node: NodeId) -> BoxFuture<'_, Option<u64>> {
         Box::pin(std::future::ready(None))
     }
+    /// The members whose access log can be read now.
+    fn responding(&self) -> BoxFuture<'_, Vec<NodeId>> {
+        Box::pin(std::future::ready(Vec::new()))
+    }
+    /// A member's access log from a time on, in milliseconds since 1970. Empty unless all of that could be read.
+    fn access_log(&self, _node: NodeId, _since_ms: u64) -> BoxFuture<'_, Vec<Look>> {
+        Box::pin(std::future::ready(Vec::new()))
+    }
 }
 
 /// A backup that was made or restored.
@@ -151,6 +167,8 @@ pub struct Backup {
     pub unasked: Option<String>,
     /// The personal records that it lacks; none if they could not be counted.
     pub personal: Option<PersonalGap>,
+    /// The damage that was found outside the log and the state, and skipped.
+    pub damage: Vec<String>,
 }
 
 /// Backs the data folder of a node up into a new folder: everything that the node knows to be committed, and, if wanted, the
@@ -169,10 +187,20 @@ pub async fn make(data_dir: &Path, to: &Path, with_readings: bool, nodes: &dyn R
     let made = async {
         make_private(to)?;
         copy_state(data_dir, to, runs).await?;
-        let personal = personal::gap_of_node(data_dir, &open(to)?, runs.then_some((node, nodes))).await;
+        let reader = open(to)?;
+        if runs {
+            gather(data_dir, &reader, node, nodes).await?;
+        }
+        let (gap, damage) = personal::survey(data_dir, &reader, |_, _| Ok(()))?;
+        drop(reader);
         personal::back_up(data_dir, to)?;
+        access_log::copy(data_dir, node, to)?;
         let backup = take(data_dir, to, cluster, node, with_readings.then_some(nodes)).await?;
-        anyhow::Ok(Backup { personal, ..backup })
+        anyhow::Ok(Backup {
+            personal: Some(gap),
+            damage,
+            ..backup
+        })
     };
     let made = made.await;
     if made.is_err() {
@@ -216,26 +244,13 @@ fn make_private(folder: &Path) -> anyhow::Result<()> {
     made.with_context(|| format!("creating {}", folder.display()))
 }
 
-/// Notes in a data folder that it was backed up, for the node's metrics.
-///
-/// # Errors
-/// When it cannot be written.
-pub fn note_made(data_dir: &Path, at_ms: u64) -> anyhow::Result<()> {
-    let path = data_dir.join(LAST_MADE);
-    let noted = StdDisk.publish(&path, format!("{at_ms}\n").as_bytes());
-    // The node has to read it also if root made the backup.
-    let noted =
-        noted.and_then(|()| std::fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o644)));
-    noted.with_context(|| format!("writing {}", path.display()))
-}
-
-/// When a data folder was last backed up, milliseconds since 1970.
-pub fn last_made_ms(disk: &dyn Disk, data_dir: &Path) -> Option<u64> {
-    std::str::from_utf8(&disk.read(&data_dir.join(LAST_MADE)).ok()?)
-        .ok()?
-        .trim()
-        .parse()
-        .ok()
+/// Waits for a running node to fetch the personal records that it lacks, and mirrors the access logs of the others.
+async fn gather(data_dir: &Path, reader: &HistoryReader, node: NodeId, nodes: &dyn RunningNodes) -> anyhow::Result<()> {
+    if reader.ledger().holds(Rule::PersonalDataIsErasable) {
+        // The node's own count misses damage that it has not found yet, so the backup counts what it reads.
+        nodes.missing_personal_records(node).await;
+    }
+    access_log::mirror(data_dir, node, nodes).await
 }
 
 /// Whether the folder of a node is in use, so that the node runs.
@@ -293,7 +308,7 @@ async fn take(
     }
     let reader = open(to)?;
     let (readings, unasked) = match nodes {
-        Some(nodes) => complete(&reader, nodes).await?,
+        Some(nodes) => readings::complete(to, &reader, nodes).await?,
         None => (reader.readings()?, None),
     };
     Ok(Backup {
@@ -301,6 +316,7 @@ async fn take(
         readings,
         unasked,
         personal: None,
+        damage: Vec::new(),
     })
 }
 
@@ -308,7 +324,14 @@ async fn take(
 fn write_manifest(to: &Path, reader: &HistoryReader, cluster: ClusterId, node: NodeId) -> anyhow::Result<Manifest> {
     let (size, root) = reader.head();
     let mut files = BTreeMap::new();
-    for folder in ["meta", "snap", "tlog", "blobs", portcullis_personal::DIRECTORY] {
+    for folder in [
+        "meta",
+        "snap",
+        "tlog",
+        "blobs",
+        access_log::DIRECTORY,
+        portcullis_personal::DIRECTORY,
+    ] {
         for name in names(&to.join(folder))? {
             let path = format!("{folder}/{name}");
             files.insert(path.clone(), entry_of(&to.join(&path))?);
@@ -334,42 +357,22 @@ fn is_gone(error: &anyhow::Error) -> bool {
     cause.is_some_and(|error| error.kind() == io::ErrorKind::NotFound)
 }
 
-/// Gets the readings that are named and not in the backup. Returns what is still missing then, and why nobody could be asked.
-async fn complete(reader: &HistoryReader, nodes: &dyn RunningNodes) -> anyhow::Result<(NamedReadings, Option<String>)> {
-    let mut readings = reader.readings().context("looking for raw readings")?;
-    let mut wanted = std::mem::take(&mut readings.missing).into_iter();
-    let (mut found, mut bytes) = (Vec::new(), 0);
-    let mut unasked = None;
-    for digest in wanted.by_ref() {
-        match nodes.readings(digest).await {
-            Ok(Some(content)) => {
-                bytes += content.len();
-                found.push((digest, content));
-            }
-            Ok(None) => readings.missing.push(digest),
-            Err(error) => {
-                readings.missing.push(digest);
-                unasked = Some(format!("{error:#}"));
-                break;
-            }
-        }
-        if bytes > BATCH_BYTES {
-            bytes = 0;
-            reader.add_readings(std::mem::take(&mut found))?;
-        }
-    }
-    if !found.is_empty() {
-        reader.add_readings(found)?;
-    }
-    readings.missing.extend(wanted);
-    Ok((readings, unasked))
-}
-
 /// Checks a backup to its last byte: every file against the manifest, every leaf against the Merkle root.
 ///
 /// # Errors
 /// The first file that is missing or damaged.
 pub fn verify(from: &Path) -> anyhow::Result<Manifest> {
+    let (manifest, damage) = verify_restorable(from)?;
+    ensure!(
+        damage.is_empty(),
+        "{}. Its log and state can be restored",
+        damage.join("; ")
+    );
+    Ok(manifest)
+}
+
+/// Like [`verify`], but returns the damage to personal data and the access log, which does not prevent a restore.
+fn verify_restorable(from: &Path) -> anyhow::Result<(Manifest, Vec<String>)> {
     let path = from.join(MANIFEST);
     let text = std::fs::read_to_string(&path).with_context(|| format!("--from: reading {}", path.display()))?;
     let manifest = Manifest::parse(&text).with_context(|| {
@@ -378,8 +381,15 @@ pub fn verify(from: &Path) -> anyhow::Result<Manifest> {
             path.display()
         )
     })?;
+    let mut damage = Vec::new();
     for (name, expected) in &manifest.files {
         let path = from.join(name);
+        if let Some((portcullis_personal::DIRECTORY | access_log::DIRECTORY, _)) = name.split_once('/') {
+            if Digest::of(&read_or_empty(&path)?) != expected.sha256 {
+                damage.push(format!("{} is damaged or missing", path.display()));
+            }
+            continue;
+        }
         let found = entry_of(&path)?;
         ensure!(
             found == *expected,
@@ -398,7 +408,7 @@ pub fn verify(from: &Path) -> anyhow::Result<Manifest> {
         path.display()
     );
     reader.verify().context("checking the decision log of the backup")?;
-    Ok(manifest)
+    Ok((manifest, damage))
 }
 
 /// Checks a backup like [`verify`], and counts its readings and personal records. Copies the latter to the temporary directory.
@@ -407,11 +417,13 @@ pub fn verify(from: &Path) -> anyhow::Result<Manifest> {
 /// As [`verify`].
 pub fn check(from: &Path) -> anyhow::Result<Backup> {
     let (manifest, reader) = (verify(from)?, open(from)?);
+    let (gap, damage) = personal::survey_backup(from, &reader).context("checking the personal data")?;
     Ok(Backup {
         manifest,
-        readings: reader.readings().context("looking for raw readings")?,
+        readings: readings::verified(from, &reader)?,
         unasked: None,
-        personal: Some(personal::gap_of_backup(from, &reader).context("checking the personal data")?),
+        personal: Some(gap),
+        damage,
     })
 }
 
@@ -430,7 +442,7 @@ pub fn is_damage(error: &anyhow::Error) -> bool {
 /// Writes the data folder of the first node of a new cluster, which goes on where the backup ends.
 ///
 /// # Errors
-/// When the backup is damaged or the folder is not empty.
+/// When the log, the state or a file of readings is damaged, or the folder is not empty.
 pub fn restore(
     from: &Path,
     data_dir: &Path,
@@ -438,7 +450,7 @@ pub fn restore(
     node: NodeId,
     address: &str,
 ) -> anyhow::Result<Backup> {
-    let manifest = verify(from)?;
+    let (manifest, mut damage) = verify_restorable(from)?;
     ensure!(
         cluster != manifest.cluster,
         "--cluster-id: a restored cluster needs a new id, different from that of the backed-up cluster"
@@ -451,7 +463,10 @@ pub fn restore(
     let reader = open(from)?;
     let readings = reader.readings().context("looking for raw readings")?;
     let written = write(from, data_dir, &manifest, &reader, cluster, node, address);
-    let written = written.and_then(|()| personal::gap_of_restored(data_dir, &reader));
+    let written = written.and_then(|salvaged| {
+        damage.extend(salvaged);
+        personal::gap_of_restored(data_dir, &reader)
+    });
     if written.is_err() {
         // Half a folder would look like a node that lost its data.
         let _ = std::fs::remove_dir_all(data_dir);
@@ -461,9 +476,11 @@ pub fn restore(
         readings,
         unasked: None,
         personal: Some(personal),
+        damage,
     })
 }
 
+/// Returns what had to be salvaged.
 fn write(
     from: &Path,
     data_dir: &Path,
@@ -472,7 +489,7 @@ fn write(
     cluster: ClusterId,
     node: NodeId,
     address: &str,
-) -> anyhow::Result<()> {
+) -> anyhow::Result<Option<String>> {
     let mut writer = HistoryWriter::create(&settings(data_dir, cluster, node))?;
     for leaf in reader.leaves(0) {
         writer.push(leaf?.1)?;
@@ -480,10 +497,11 @@ fn write(
     for name in manifest.files.keys().filter(|name| name.starts_with("blobs/")) {
         copy(&from.join(name), data_dir, name)?;
     }
-    personal::restore(from, manifest, data_dir)?;
+    let salvaged = personal::restore(from, manifest, data_dir)?;
+    access_log::copy(from, manifest.node, data_dir)?;
     let members = BTreeMap::from([(node.0, Member::new(address))]);
     writer.finish(&reader.ledger().detached(), members)?;
-    Ok(())
+    Ok(salvaged)
 }
 
 /// Writes the data folder of the first node of a new, empty cluster. Unlike `cluster.bootstrap`, this cannot happen a second time when
@@ -566,6 +584,14 @@ fn newest_snapshot(data_dir: &Path) -> anyhow::Result<String> {
         .max();
     let (_, name) = newest.with_context(|| format!("there is no snapshot in {}", folder.display()))?;
     Ok(name)
+}
+
+/// The content of a file; nothing if it does not exist.
+fn read_or_empty(path: &Path) -> anyhow::Result<Vec<u8>> {
+    match std::fs::read(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
+        read => read.with_context(|| format!("reading {}", path.display())),
+    }
 }
 
 /// Length and digest of a file.

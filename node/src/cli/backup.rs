@@ -1,32 +1,29 @@
 //! `portcullis cluster backup`, `list-backups` and `check-backup`.
 
+mod nodes;
+mod restore_test;
+
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::Context as _;
-use futures::FutureExt as _;
-use futures::future::BoxFuture;
-use portcullis_client::nodes::Nodes;
 use portcullis_consensus::NamedReadings;
-use portcullis_domain::id::{Digest, NodeId};
-use portcullis_proto::v1;
-use portcullis_server::backup::store::{Made, Store, Stored};
-use portcullis_server::backup::{self, Backup, PersonalGap, RunningNodes, SNAPSHOT_WITHIN};
+use portcullis_server::backup::store::{Catalog, Made, Store, Stored};
+use portcullis_server::backup::{self, Backup, PersonalGap};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::GlobalOptions;
-use super::{readings, this_node};
+use self::nodes::RemoteNodes;
+pub use self::restore_test::TestRestoreArgs;
+pub(super) use self::restore_test::test_restore;
+use super::{GlobalOptions, this_node};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout};
 use crate::output::{Output, remark};
 use crate::ownership::Owner;
-use crate::personal_copies;
 
 const KEEP_DAYS: u32 = 14;
-/// Between two counts of a node that is still fetching personal records.
-const COUNT_EVERY: Duration = Duration::from_millis(250);
 
 /// `portcullis cluster backup`.
 #[derive(Debug, Clone, clap::Args)]
@@ -47,6 +44,9 @@ pub struct BackupArgs {
     /// 14].
     #[arg(long, value_name = "DAYS")]
     keep_days: Option<u32>,
+    /// Whether the destination is at another site, for monitoring [default: true for an object store on another machine].
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    off_site: Option<bool>,
 }
 
 /// `portcullis cluster check-backup`.
@@ -73,6 +73,8 @@ pub(super) struct Fetched {
     pub(super) directory: PathBuf,
     /// It was made with readings.
     with_readings: bool,
+    /// What the download found damaged or missing.
+    pub(super) damage: Vec<String>,
     _downloaded: Option<TempDir>,
 }
 
@@ -119,6 +121,7 @@ impl SourceArgs {
                     .join("blobs")
                     .read_dir()
                     .is_ok_and(|mut packs| packs.next().is_some()),
+                damage: Vec::new(),
                 _downloaded: None,
             });
         };
@@ -128,11 +131,12 @@ impl SourceArgs {
             Ok((store, stored, work_directory(scratch)?))
         };
         let (store, stored, work) = found.await.map_err(|error| failed(&error))?;
-        let fetched = store.fetch(&stored, work.path()).await;
-        fetched.map_err(|error| unreadable(&error))?;
+        let fetched = Box::pin(store.download(&stored, work.path(), true)).await;
+        let damage = fetched.map_err(|error| unreadable(&error))?;
         Ok(Fetched {
             directory: work.path().to_owned(),
             with_readings: stored.readings_through == stored.log_size,
+            damage,
             _downloaded: Some(work),
         })
     }
@@ -155,63 +159,30 @@ pub(super) fn write_privately() {
     rustix::process::umask(rustix::fs::Mode::from_raw_mode(0o077));
 }
 
-/// The cluster's nodes, reached through the API.
-struct RemoteNodes<'a>(&'a Cluster);
-
-impl RunningNodes for RemoteNodes<'_> {
-    fn readings(&self, digest: Digest) -> BoxFuture<'_, anyhow::Result<Option<bytes::Bytes>>> {
-        readings::from_elsewhere(self.0, digest).boxed()
-    }
-
-    fn write_state(&self, node: NodeId) -> BoxFuture<'_, anyhow::Result<()>> {
-        async move {
-            let only = only(self.0, node, SNAPSHOT_WITHIN).await?;
-            let until = Instant::now() + SNAPSHOT_WITHIN;
-            let mut position = 0;
-            while Instant::now() < until {
-                let answer = only.ask(&v1::WriteStateRequest { node: node.0, position }).await;
-                let answer = answer.map_err(|unanswered| anyhow::anyhow!("{node}: {}", unanswered.status.message()))?;
-                if answer.written {
-                    return Ok(());
-                }
-                position = answer.position;
-            }
-            anyhow::bail!(
-                "{node} has not written its state within {} s; check its disk",
-                SNAPSHOT_WITHIN.as_secs()
-            )
-        }
-        .boxed()
-    }
-
-    fn missing_personal_records(&self, node: NodeId) -> BoxFuture<'_, Option<u64>> {
-        async move {
-            let (only, until) = (
-                only(self.0, node, self.0.timeout()).await.ok()?,
-                Instant::now() + self.0.timeout(),
-            );
-            loop {
-                let copies = only.ask(&v1::GetPersonalDataCopiesRequest {}).await.ok()?;
-                let counted =
-                    |one: &&v1::NodeCopies| one.node == node.0 && one.answered && one.checked >= copies.log_size;
-                let missing = copies.nodes.iter().find(counted).map(|own| own.missing);
-                if missing == Some(0) || Instant::now() >= until {
-                    return missing.map(|missing| missing + copies.lost);
-                }
-                tokio::time::sleep(COUNT_EVERY).await;
-            }
-        }
-        .boxed()
-    }
+fn now_ms() -> u64 {
+    SystemTime::now()
+        .duration_since(UNIX_EPOCH)
+        .unwrap_or_default()
+        .as_millis() as u64
 }
 
-/// A client of one member.
-async fn only(cluster: &Cluster, node: NodeId, timeout: Duration) -> anyhow::Result<Nodes> {
-    let status = cluster.status().await;
-    let status = status.map_err(|failure| anyhow::anyhow!("{}", failure.what))?;
-    let found = status.nodes.iter().find(|known| known.id == node.0);
-    let found = found.with_context(|| format!("{node} is not a member of the cluster at this endpoint"))?;
-    Ok(Nodes::new([found.address.as_str()], timeout)?)
+/// Gives the files that root has written in a data directory to the node's user.
+fn hand_back(data_dir: &Path) -> Result<(), Failure> {
+    let owner = Owner::of(data_dir).filter(|_| data_dir.join("meta/node").exists());
+    owner
+        .map_or(Ok(()), |owner| owner.take_over(data_dir))
+        .map_err(|error| failed(&error))
+}
+
+/// Prints the first findings; JSON output has them all.
+pub(super) fn report_damage(damage: &[String]) {
+    const SHOWN: usize = 10;
+    for finding in damage.iter().take(SHOWN) {
+        remark(format!("Damage: {finding}."));
+    }
+    if damage.len() > SHOWN {
+        remark(format!("There are {} more findings.", damage.len() - SHOWN));
+    }
 }
 
 pub(super) async fn make(global: &GlobalOptions, output: &mut Output, args: &BackupArgs) -> Result<Exit, Failure> {
@@ -229,55 +200,60 @@ pub(super) async fn make(global: &GlobalOptions, output: &mut Output, args: &Bac
         .or_else(|| args.data_dir.clone())
         .unwrap_or_default();
     write_privately();
-    let now_ms = SystemTime::now()
-        .duration_since(UNIX_EPOCH)
-        .unwrap_or_default()
-        .as_millis() as u64;
-    let exit = match url {
-        Some(url) => into_store(&cluster, output, (&data_dir, url), args, now_ms).await,
+    let now_ms = now_ms();
+    let store = url.map(Store::open).transpose().map_err(|error| failed(&error))?;
+    let off_site = args.off_site.unwrap_or(store.as_ref().is_some_and(Store::is_remote));
+    let exit = match &store {
+        Some(store) => into_store(&cluster, output, (&data_dir, store), args, now_ms, off_site).await,
         None => into_directory(&cluster, output, &data_dir, &args.to, !args.without_readings).await,
     };
+    let note_off_site = |()| {
+        if off_site {
+            backup::note_off_site(&data_dir, now_ms)
+        } else {
+            Ok(())
+        }
+    };
     if matches!(exit, Ok(Exit::Ok))
-        && let Err(error) = backup::note_made(&data_dir, now_ms)
+        && let Err(error) = backup::note_made(&data_dir, now_ms).and_then(note_off_site)
     {
         remark(format!(
             "The backup is complete, but could not be recorded in the node's metrics: {error:#}"
         ));
     }
-    // Backing a stopped node up writes a snapshot there.
-    if let Some(owner) = Owner::of(&data_dir).filter(|_| data_dir.join("meta/node").exists()) {
-        owner.take_over(&data_dir).map_err(|error| failed(&error))?;
-    }
+    hand_back(&data_dir)?;
     exit
 }
 
 async fn into_store(
     cluster: &Cluster,
     output: &mut Output,
-    (data_dir, url): (&Path, &str),
+    (data_dir, store): (&Path, &Store),
     args: &BackupArgs,
     now_ms: u64,
+    off_site: bool,
 ) -> Result<Exit, Failure> {
     let (with_readings, days) = (!args.without_readings, args.keep_days.unwrap_or(KEEP_DAYS));
-    let made = async {
-        Store::open(url)?
-            .make(data_dir, with_readings, days, now_ms, &RemoteNodes(cluster))
-            .await
-    };
+    let made = Box::pin(store.make(data_dir, with_readings, days, now_ms, &RemoteNodes(cluster))).await;
     let Made {
         stored,
         uploaded,
         pruned,
-    } = made.await.map_err(|error| failed(&error))?;
+        lost_objects,
+        damage,
+    } = made.map_err(|error| failed(&error))?;
     output.document(
         || {
             let mut told = told_of_stored(&stored);
             (told["uploaded_bytes"], told["pruned"]) = (uploaded.into(), pruned.into());
+            (told["lost_objects"], told["damage"]) = (json!(lost_objects), json!(damage));
+            told["off_site"] = off_site.into();
             told
         },
         |layout| {
             layout.facts(&[
-                ("backup", format!("{} in {url}", stored.id)),
+                ("backup", format!("{} in {}", stored.id, args.to.display())),
+                ("off site", if off_site { "yes" } else { "no" }.to_owned()),
                 ("cluster", stored.cluster.clone()),
                 ("log", format!("{} entries", stored.log_size)),
                 ("raw readings", readings_of(&stored)),
@@ -287,7 +263,13 @@ async fn into_store(
             ])
         },
     )?;
-    let exit = judge_personal(cluster, stored.personal_gap).await;
+    if let Some(first) = lost_objects.first() {
+        remark(format!(
+            "The store had lost or damaged {} of its objects, such as {first}. This backup does not rely on them, but older ones may. Check the store's disks and expiry rules.",
+            lost_objects.len()
+        ));
+    }
+    let exit = judge_personal(stored.personal_gap, &damage);
     if with_readings && !stored.missing.is_empty() && !loss_is_acknowledged(cluster, stored.missing.len()).await {
         remark(format!(
             "The backup lacks {} raw readings that no node supplied; the next backup retries them. See `portcullis cluster status`.",
@@ -298,19 +280,18 @@ async fn into_store(
     Ok(exit)
 }
 
-/// Reports a backup that is not known to have its personal records.
-async fn judge_personal(cluster: &Cluster, gap: Option<PersonalGap>) -> Exit {
-    match gap {
-        Some(gap) if gap.is_complete() => return Exit::Ok,
+/// Reports a backup whose node lacks personal records or has a damaged store.
+fn judge_personal(gap: Option<PersonalGap>, damage: &[String]) -> Exit {
+    report_damage(damage);
+    match gap.filter(|gap| !gap.is_complete()) {
+        _ if !damage.is_empty() => remark(
+            "The backup has the log and the readable personal records, and no older backup was deleted. Back up another node. To repair this one, stop it and move `personal` out of its data directory: it refills from the other nodes, or with `portcullis cluster import`.",
+        ),
         Some(gap) => remark(format!(
             "The backup lacks {} personal records, because its node does. Repeat it once `portcullis cluster wait` passes.",
             gap.missing
         )),
-        None if matches!(personal_copies::of(cluster).await, Ok(None)) => {
-            remark("Nodes before 0.4.0 do not count their personal records; run `portcullis cluster check-backup`.");
-            return Exit::Ok;
-        }
-        None => remark("The personal records of the backup could not be counted. See `portcullis cluster status`."),
+        None => return Exit::Ok,
     }
     Exit::Error
 }
@@ -357,11 +338,11 @@ pub(super) async fn list(output: &mut Output, url: &str) -> Result<Exit, Failure
         Column::main("PERSONAL DATA"),
         Column::extra("CLUSTER"),
     ];
-    let backups = async { Store::open(url)?.list().await }
+    let Catalog { backups, damaged } = async { Store::open(url)?.full_catalog().await }
         .await
         .map_err(|error| failed(&error))?;
     output.document(
-        || json!({ "backups": backups.iter().map(told_of_stored).collect::<Vec<_>>() }),
+        || json!({ "backups": backups.iter().map(told_of_stored).collect::<Vec<_>>(), "damaged": damaged }),
         |layout| {
             let row = |one: &Stored| {
                 vec![
@@ -379,7 +360,12 @@ pub(super) async fn list(output: &mut Output, url: &str) -> Result<Exit, Failure
             }
         },
     )?;
-    Ok(Exit::Ok)
+    for key in &damaged {
+        remark(format!(
+            "{key} is damaged, so that backup cannot be restored. The next backup deletes it."
+        ));
+    }
+    Ok(if damaged.is_empty() { Exit::Ok } else { Exit::Error })
 }
 
 async fn into_directory(
@@ -389,7 +375,7 @@ async fn into_directory(
     to: &Path,
     with_readings: bool,
 ) -> Result<Exit, Failure> {
-    let made = backup::make(data_dir, to, with_readings, &RemoteNodes(cluster)).await;
+    let made = Box::pin(backup::make(data_dir, to, with_readings, &RemoteNodes(cluster))).await;
     let made = made.map_err(|error| failed(&error))?;
     let readings = &made.readings;
     let counted = if with_readings {
@@ -398,7 +384,7 @@ async fn into_directory(
         "omitted".to_owned()
     };
     output.document(|| told(&made), |layout| facts(&made, to, layout, counted))?;
-    let exit = judge_personal(cluster, made.personal).await;
+    let exit = judge_personal(made.personal, &made.damage);
     if with_readings && !readings.missing.is_empty() {
         let why = made
             .unasked
@@ -416,17 +402,21 @@ async fn into_directory(
     Ok(exit)
 }
 
-/// Reads a backup to its last byte.
-pub(super) async fn check(output: &mut Output, args: &CheckBackupArgs) -> Result<Exit, Failure> {
-    let unreadable = |error: &anyhow::Error| match backup::is_damage(error) {
+fn unreadable(error: &anyhow::Error) -> Failure {
+    match backup::is_damage(error) {
         true => Failure::new(Exit::VerificationFailed, failed(error).what),
         false => failed(error),
-    };
+    }
+}
+
+/// Reads a backup to its last byte.
+pub(super) async fn check(output: &mut Output, args: &CheckBackupArgs) -> Result<Exit, Failure> {
     write_privately();
     let fetched = args.source.fetch(&std::env::temp_dir(), unreadable).await?;
     let is_backup = fetched.directory.join(backup::MANIFEST).exists();
     let checked = backup::check(&fetched.directory);
-    let checked = checked.map_err(|error| if is_backup { unreadable(&error) } else { failed(&error) })?;
+    let mut checked = checked.map_err(|error| if is_backup { unreadable(&error) } else { failed(&error) })?;
+    checked.damage.extend_from_slice(&fetched.damage);
     let readings = &checked.readings;
     let left_out = !fetched.with_readings && !readings.missing.is_empty();
     let counted = match left_out {
@@ -443,8 +433,13 @@ pub(super) async fn check(output: &mut Output, args: &CheckBackupArgs) -> Result
     }
     let gap = checked.personal.filter(|gap| !gap.is_complete());
     lacks.extend(gap.map(|gap| format!("{} personal records", gap.missing)));
+    report_damage(&checked.damage);
     if lacks.is_empty() {
-        return Ok(Exit::Ok);
+        return Ok(if checked.damage.is_empty() {
+            Exit::Ok
+        } else {
+            Exit::VerificationFailed
+        });
     }
     remark(format!(
         "The backup lacks {}. Its log and state can be restored.",
@@ -460,7 +455,7 @@ fn told(backup: &Backup) -> Value {
         "log_root": manifest.root.to_string(), "command_number": manifest.command.0,
         "files": manifest.files.len(), "bytes": manifest.bytes(),
         "readings": readings.count, "readings_missing": readings.missing.len(),
-        "personal_records_missing": backup.personal.map(|gap| gap.missing),
+        "personal_records_missing": backup.personal.map(|gap| gap.missing), "damage": backup.damage,
     })
 }
 

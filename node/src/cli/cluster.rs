@@ -10,7 +10,7 @@ use portcullis_wire::context::Context;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
-use super::backup::{BackupArgs, CheckBackupArgs};
+use super::backup::{BackupArgs, CheckBackupArgs, TestRestoreArgs};
 use super::json::to_json;
 use super::node::NodeRunArgs;
 use super::request::{RequestOptions, context, encode, report};
@@ -120,10 +120,10 @@ Example:
         #[command(flatten)]
         options: RequestOptions,
     },
-    /// Back up a node on this machine: state, decision log, raw readings and personal data.
+    /// Back up a node on this machine: state, decision log, raw readings, personal data and access log.
     ///
     /// The node can keep running. A backup to a directory is full. A backup to a store (URL) is incremental and prunes
-    /// old backups. The exit code is 1 if readings or personal records are missing.
+    /// old backups. The exit code is 1 if readings or personal records are damaged or missing.
     #[command(after_help = "\
 Examples:
   portcullis cluster backup --config /etc/portcullis/node.toml --to s3://backups/north
@@ -139,6 +139,13 @@ Examples:
     ///
     /// The exit code is 12 if it is damaged, or if readings or personal records are missing.
     CheckBackup(CheckBackupArgs),
+    /// Restore the newest backup of a store into a temporary directory (TMPDIR), open it, and delete it.
+    ///
+    /// The exit code is 12 if the backup is damaged or incomplete.
+    #[command(after_help = "\
+Example:
+  portcullis cluster test-restore --config /etc/portcullis/node.toml --from s3://backups/north")]
+    TestRestore(TestRestoreArgs),
     /// Verify a backup and create a new cluster from it.
     ///
     /// Writes the data directory of the new cluster's first node. Other nodes join it with empty directories and new
@@ -211,6 +218,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Cluster
         | ClusterCommand::Backup(_)
         | ClusterCommand::ListBackups { .. }
         | ClusterCommand::CheckBackup(_)
+        | ClusterCommand::TestRestore(_)
         | ClusterCommand::Restore(_)
         | ClusterCommand::Recover(_) => Ok(Exit::Ok),
     }

@@ -94,7 +94,7 @@ pub use amend::AmendArgs;
 pub use announce::AnnounceArgs;
 pub use args::{Cli, ClientCommand, Command};
 pub use audit::{AuditCommand, AuditExportArgs, AuditVerifyArgs};
-pub use backup::{BackupArgs, CheckBackupArgs};
+pub use backup::{BackupArgs, CheckBackupArgs, TestRestoreArgs};
 pub use bill::BillCommand;
 pub use casework::CaseworkCommand;
 pub use cluster::ClusterCommand;
@@ -233,6 +233,7 @@ async fn run(global: &GlobalOptions, command: ClientCommand, flags: Flags) -> Re
         }
         ClientCommand::Cluster(ClusterCommand::ListBackups { from }) => return backup::list(output, from).await,
         ClientCommand::Cluster(ClusterCommand::CheckBackup(args)) => return backup::check(output, args).await,
+        ClientCommand::Cluster(ClusterCommand::TestRestore(args)) => return backup::test_restore(output, args).await,
         ClientCommand::Cluster(ClusterCommand::Restore(args)) => return restore::restore(output, args).await,
         ClientCommand::Cluster(ClusterCommand::Recover(args)) => return restore::recover(output, args).await,
         ClientCommand::Cluster(ClusterCommand::Wait(args)) => return wait::wait(global, output, args).await,

@@ -12,7 +12,9 @@ use portcullis_server::backup::{self, Backup};
 use serde_json::json;
 
 use self::undone::Undone;
-use super::backup::{SourceArgs, counted, failed, personal_of, store_url, work_directory, write_privately};
+use super::backup::{
+    SourceArgs, counted, failed, personal_of, report_damage, store_url, work_directory, write_privately,
+};
 use super::this_node;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
@@ -96,6 +98,7 @@ pub(super) async fn restore(output: &mut Output, args: &RestoreArgs) -> Result<E
     let fetched = args.source.fetch(&scratch, failed).await?;
     let restored = backup::restore(&fetched.directory, &data_dir, cluster, node, &address);
     let mut backup = restored.map_err(|error| failed(&error))?;
+    backup.damage.extend_from_slice(&fetched.damage);
     drop(fetched);
     let mut supplements = Vec::new();
     if let Some(url) = store {
@@ -215,12 +218,14 @@ fn start_with(config: &NodeConfig, cluster: ClusterId) -> Vec<String> {
 
 fn report(output: &mut Output, restored: Restored) -> Result<Exit, Failure> {
     let Restored {
-        backup: Backup {
-            manifest,
-            readings,
-            personal,
-            ..
-        },
+        backup:
+            Backup {
+                manifest,
+                readings,
+                personal,
+                damage,
+                ..
+            },
         cluster,
         node,
         data_dir,
@@ -229,6 +234,7 @@ fn report(output: &mut Output, restored: Restored) -> Result<Exit, Failure> {
         mut next,
         settings,
     } = restored;
+    report_damage(&damage);
     next.extend(undone.steps());
     next.push(
         "Add nodes with IDs that the old cluster never used: `portcullis pki invite`, or without TLS `cluster join`."
@@ -249,6 +255,7 @@ fn report(output: &mut Output, restored: Restored) -> Result<Exit, Failure> {
                 "log_size": manifest.size, "log_root": manifest.root.to_string(),
                 "readings": readings.count, "readings_missing": readings.missing.len(), "next": next,
                 "undone": undone, "personal_records_missing": personal.map(|gap| gap.missing), "personal_data_sources": supplements,
+                "damage": damage,
             })
         },
         |layout| {

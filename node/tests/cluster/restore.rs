@@ -216,7 +216,10 @@ async fn a_restore_lists_the_holds_erasures_and_webhooks_that_it_undoes() {
 
     // A damaged newer backup does not prevent the restore.
     let (cluster, id) = (newer["cluster_id"].as_str().unwrap(), newer["id"].as_str().unwrap());
-    std::fs::write(path(&format!("store/{cluster}/state/{id}")), "damaged").unwrap();
+    let record = std::fs::read(path(&format!("store/{cluster}/backups/{id}.json"))).unwrap();
+    let deltas = serde_json::from_slice::<Value>(&record).unwrap()["state"]["deltas"].take();
+    let last = deltas.as_array().unwrap().last().unwrap()[0].as_str().unwrap();
+    std::fs::write(path(&format!("store/{cluster}/state/1/{last}")), "damaged").unwrap();
     let undone = restore(&older, "d", "json").await.good()["undone"].take();
     assert!(undone["comparison_error"].is_string(), "{undone}");
     assert_eq!(undone["unknown_after_ms"], undone["restored_until_ms"]);

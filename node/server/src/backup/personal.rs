@@ -8,17 +8,19 @@ use portcullis_consensus::{Disk as _, HistoryReader, StdDisk};
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::codec;
 use portcullis_domain::event::{Event, Leaf};
-use portcullis_domain::id::{Digest, NodeId};
+use portcullis_domain::id::Digest;
 use portcullis_domain::version::Rule;
-use portcullis_personal::{Change, DIRECTORY, Parts, Store};
+use portcullis_personal::{Change, DIRECTORY, Parts, Record, Store};
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 
-use super::{Manifest, RunningNodes, make_private, names, open};
+use super::{Manifest, make_private, names, open, read_or_empty, salvage};
 use crate::personal::changes_of;
 
 /// References that are looked up together.
 const LOOKUPS: usize = 4096;
+/// The size of a full part. A damaged one is padded to it, so that the pages after it keep their places.
+pub(super) const PART_BYTES: usize = 4 << 20;
 
 /// The personal records that the log of a backup refers to and the backup lacks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -49,6 +51,8 @@ impl PersonalGap {
 #[derive(Debug)]
 pub struct PersonalRecords {
     store: Store,
+    /// Why its records had to be salvaged.
+    damage: Option<String>,
     _scratch: TempDir,
 }
 
@@ -57,14 +61,14 @@ impl PersonalRecords {
     /// None if `from` has no store.
     ///
     /// # Errors
-    /// When it cannot be copied or is damaged.
+    /// When it cannot be copied, or is too damaged to yield any record.
     pub fn open(from: &Path, scratch: &Path) -> anyhow::Result<Option<Self>> {
         let inner = from.join(DIRECTORY);
         let directory = if inner.is_dir() { &inner } else { from };
         let (copy, mut found) = (scratch_in(scratch)?, false);
         let mut append = |name: &str, part: &[u8]| {
             found = true;
-            let written = Parts::restore(copy.path(), name, part);
+            let written = Parts::restore(&copy.path().join(DIRECTORY), name, part);
             written.with_context(|| format!("copying {} to {}", directory.display(), copy.path().display()))
         };
         let what = || format!("reading {}", directory.display());
@@ -79,8 +83,15 @@ impl PersonalRecords {
     }
 
     pub(super) fn of_copy(copy: TempDir) -> anyhow::Result<Self> {
+        let directory = copy.path().join(DIRECTORY);
+        let damage = salvage::repair(&directory)?;
+        let store = Store::open(&directory, rand::random())?;
+        if let Some(damage) = &damage {
+            ensure!(store.last_position()? > 0, "{damage}");
+        }
         Ok(Self {
-            store: Store::open(copy.path(), rand::random())?,
+            store,
+            damage,
             _scratch: copy,
         })
     }
@@ -106,10 +117,19 @@ pub(super) fn scratch_in(directory: &Path) -> anyhow::Result<TempDir> {
 
 /// The records that a log refers to, has not erased, and a store lacks. The store's own view of the log does not matter.
 fn missing(store: Option<&Store>, reader: &HistoryReader) -> anyhow::Result<BTreeSet<Digest>> {
+    missing_by(reader, |ids| {
+        Ok(store.map_or_else(|| Ok(ids.to_vec()), |store| store.lacking(ids))?)
+    })
+}
+
+fn missing_by(
+    reader: &HistoryReader,
+    lacking: impl Fn(&[Digest]) -> anyhow::Result<Vec<Digest>>,
+) -> anyhow::Result<BTreeSet<Digest>> {
     let (mut missing, mut erased, mut referred, mut linking) = (BTreeSet::new(), BTreeSet::new(), Vec::new(), false);
     let mut look_up = |referred: &mut Vec<Digest>| {
         let ids = std::mem::take(referred);
-        missing.extend(store.map_or_else(|| Ok(ids.clone()), |store| store.lacking(&ids))?);
+        missing.extend(lacking(&ids)?);
         anyhow::Ok(())
     };
     for leaf in reader.leaves(0) {
@@ -122,7 +142,7 @@ fn missing(store: Option<&Store>, reader: &HistoryReader) -> anyhow::Result<BTre
             match change {
                 Change::Linked(_, id) | Change::Standing { id, .. } => referred.push(id),
                 // A store that has the record or its tombstone never counts it as missing.
-                Change::Erased(id) => erased.extend(store.map_or(Ok(vec![id]), |store| store.lacking(&[id]))?),
+                Change::Erased(id) => erased.extend(lacking(&[id])?),
                 _ => {}
             }
         }
@@ -143,39 +163,42 @@ fn store_of(data_dir: &Path) -> anyhow::Result<Option<Store>> {
         .with_context(|| format!("opening {}", directory.display()))
 }
 
-/// What a copy of a node's store will lack, if that can be counted. Call it before the copy, and after the log was read: until
-/// they are erased, records only arrive.
-pub(super) async fn gap_of_node(
+/// Verifies the store of a running or stopped node, and passes every readable record and tombstone to `take`. Returns what the log
+/// refers to beyond these, and what is damaged. Call it after the log was read: until they are erased, records only arrive.
+pub(super) fn survey(
     data_dir: &Path,
     reader: &HistoryReader,
-    running: Option<(NodeId, &dyn RunningNodes)>,
-) -> Option<PersonalGap> {
-    let counted = match running {
-        _ if !reader.ledger().holds(Rule::PersonalDataIsErasable) => Some(0),
-        Some((node, nodes)) => nodes.missing_personal_records(node).await,
-        None => {
-            let missing = store_of(data_dir).and_then(|store| missing(store.as_ref(), reader));
-            missing.ok().map(|missing| missing.len() as u64)
-        }
-    };
-    counted.map(|missing| PersonalGap::new(missing, reader))
+    mut take: impl FnMut(Digest, Option<Record>) -> anyhow::Result<()>,
+) -> anyhow::Result<(PersonalGap, Vec<String>)> {
+    // A prefix, because there are tens of millions after some years.
+    let short = |id: &Digest| bytes::Buf::get_u64(&mut &id.0[..]);
+    let (directory, mut present) = (data_dir.join(DIRECTORY), Vec::new());
+    let unreadable = salvage::read(&directory, |id, record| {
+        present.push(short(&id));
+        take(id, record)
+    })?;
+    present.sort_unstable();
+    let is_absent = |id: &Digest| present.binary_search(&short(id)).is_err();
+    let missing = missing_by(reader, |ids| Ok(ids.iter().copied().filter(is_absent).collect()))?;
+    let damage = unreadable.or_else(|| salvage::damage_of(&directory));
+    let damage = damage.map(|why| format!("the personal data store {} is damaged ({why})", directory.display()));
+    Ok((PersonalGap::new(missing.len() as u64, reader), Vec::from_iter(damage)))
 }
 
-/// Checks every record of a backup directory against its commitment, and counts those that its log refers to in vain.
-pub(super) fn gap_of_backup(backup: &Path, reader: &HistoryReader) -> anyhow::Result<PersonalGap> {
-    let mut records = PersonalRecords::open(backup, &std::env::temp_dir())?;
-    gap_of(records.as_mut().map(|records| &mut records.store), reader)
+/// The same for a backup directory.
+pub(super) fn survey_backup(backup: &Path, reader: &HistoryReader) -> anyhow::Result<(PersonalGap, Vec<String>)> {
+    let records = PersonalRecords::open(backup, &std::env::temp_dir())?;
+    let gap = gap_of(records.as_ref().map(|records| &records.store), reader)?;
+    Ok((gap, Vec::from_iter(records.and_then(|records| records.damage))))
 }
 
-/// The same for a data directory that was just restored.
+/// What a data directory lacks that was just restored.
 pub(super) fn gap_of_restored(data_dir: &Path, reader: &HistoryReader) -> anyhow::Result<PersonalGap> {
-    gap_of(store_of(data_dir)?.as_mut(), reader)
+    gap_of(store_of(data_dir)?.as_ref(), reader)
 }
 
-fn gap_of(mut store: Option<&mut Store>, reader: &HistoryReader) -> anyhow::Result<PersonalGap> {
-    store.as_mut().map(|store| store.scrub()).transpose()?;
-    let missing = missing(store.as_deref(), reader)?;
-    Ok(PersonalGap::new(missing.len() as u64, reader))
+fn gap_of(store: Option<&Store>, reader: &HistoryReader) -> anyhow::Result<PersonalGap> {
+    Ok(PersonalGap::new(missing(store, reader)?.len() as u64, reader))
 }
 
 /// A data directory that was just restored, and the records that it lacks.
@@ -223,7 +246,7 @@ pub(super) fn parts(
 }
 
 /// Writes a part into the directory of a backup.
-pub(super) fn add_part(backup: &Path, name: &str, part: &[u8]) -> anyhow::Result<()> {
+fn add_part(backup: &Path, name: &str, part: &[u8]) -> anyhow::Result<()> {
     let directory = backup.join(DIRECTORY);
     make_private(&directory)?;
     let path = directory.join(name);
@@ -236,19 +259,21 @@ pub(super) fn back_up(data_dir: &Path, backup: &Path) -> anyhow::Result<()> {
     parts(data_dir)?.try_for_each(|part| part.and_then(|(name, part)| add_part(backup, &name, &part)))
 }
 
-/// Joins the parts of a verified backup. The store may be ahead of the backed-up log, so the new node links its records anew.
-pub(super) fn restore(backup: &Path, manifest: &Manifest, data_dir: &Path) -> anyhow::Result<()> {
+/// Joins the parts of a backup, and returns what had to be salvaged. The store may be ahead of the backed-up log, so the new node
+/// links its records anew.
+pub(super) fn restore(backup: &Path, manifest: &Manifest, data_dir: &Path) -> anyhow::Result<Option<String>> {
     let directory = data_dir.join(DIRECTORY);
-    let mut restored = false;
-    for path in manifest.files.keys() {
+    for (path, file) in &manifest.files {
         if let Some((DIRECTORY, name)) = path.split_once('/') {
-            let copied = std::fs::read(backup.join(path)).and_then(|part| Parts::restore(&directory, name, &part));
-            copied.with_context(|| format!("restoring {path} to {}", directory.display()))?;
-            restored = true;
+            let mut part = read_or_empty(&backup.join(path))?;
+            part.resize(PART_BYTES.min(file.bytes as usize), 0);
+            Parts::restore(&directory, name, &part)
+                .with_context(|| format!("restoring {path} to {}", directory.display()))?;
         }
     }
-    if restored {
-        Store::open(&directory, rand::random())?.forget_log()?;
+    let damage = salvage::repair(&directory)?;
+    if let Some(mut store) = store_of(data_dir)? {
+        store.forget_log()?;
     }
-    Ok(())
+    Ok(damage)
 }

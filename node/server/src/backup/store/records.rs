@@ -1,55 +1,80 @@
 //! The personal records in a store's backups, as a source for those that a restore or a cluster lacks.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use anyhow::Context as _;
-use portcullis_domain::id::Digest;
-use portcullis_personal::Parts;
+use portcullis_personal::{DIRECTORY, Parts};
+use tempfile::TempDir;
 
-use super::{Store, Stored};
-use crate::backup::personal::{Incomplete, scratch_in};
+use super::stored::matches_key;
+use super::{Store, Stored, segments};
+use crate::backup::personal::{Incomplete, PART_BYTES, scratch_in};
+use crate::backup::salvage::Builder;
 use crate::backup::{Backup, PersonalRecords};
 
 impl Store {
-    /// Downloads the verified parts of a backup's personal data store, in order.
-    pub(super) async fn each_personal_part(
+    /// Writes a backup's personal data store into a new directory in `scratch`. Also returns which objects are damaged or missing.
+    pub(super) async fn download_personal(
         &self,
         stored: &Stored,
-        mut take: impl FnMut(&str, &[u8]) -> anyhow::Result<()>,
-    ) -> anyhow::Result<()> {
+        scratch: &Path,
+    ) -> anyhow::Result<(TempDir, Vec<String>)> {
+        let (copy, mut damaged) = (scratch_in(scratch)?, Vec::new());
+        let directory = copy.path().join(DIRECTORY);
         for (name, digest) in &stored.personal {
             let key = stored.personal_key(digest);
-            let part = self.get(&key).await?;
-            let part = part.filter(|part| Digest::of(part).to_string() == *digest);
-            let part =
-                part.with_context(|| format!("{key} is missing or damaged in {}; use another backup", self.url))?;
-            take(name, &part)?;
+            let mut part = Vec::from(self.get(&key).await?.unwrap_or_default());
+            if !matches_key(&key, &part) {
+                part.resize(PART_BYTES, 0);
+                damaged.push(key);
+            }
+            Parts::restore(&directory, name, &part).with_context(|| format!("writing to {}", directory.display()))?;
         }
-        Ok(())
+        if !stored.segments.is_empty() {
+            let mut builder = Builder::create(&directory)?;
+            for digest in &stored.segments {
+                let key = stored.personal_key(digest);
+                let segment = self.get(&key).await?.unwrap_or_default();
+                let intact = matches_key(&key, &segment);
+                for (id, record) in segments::unpack(&segment).filter(|(_, record)| intact || record.is_some()) {
+                    builder.add(id, record)?;
+                }
+                damaged.extend((!intact).then_some(key));
+            }
+            builder.finish()?;
+        }
+        let damage = damaged
+            .iter()
+            .map(|key| format!("{key} is missing or damaged in {}", self.url));
+        Ok((copy, damage.collect()))
     }
 
-    /// Downloads the personal records of a backup into `scratch`.
+    /// Downloads the readable personal records of a backup into `scratch`.
     ///
     /// # Errors
-    /// When they are damaged, or cannot be downloaded.
+    /// When they cannot be downloaded.
     pub async fn personal_records(&self, stored: &Stored, scratch: &Path) -> anyhow::Result<PersonalRecords> {
-        let copy = scratch_in(scratch)?;
-        let append = |name: &str, part: &[u8]| {
-            Parts::restore(copy.path(), name, part).with_context(|| format!("writing to {}", copy.path().display()))
-        };
-        self.each_personal_part(stored, append).await?;
-        PersonalRecords::of_copy(copy)
+        PersonalRecords::of_copy(self.download_personal(stored, scratch).await?.0)
     }
 
-    /// The backups in which to look for personal records, newest first.
+    /// The backups in which to look for personal records, newest first. Each is reduced to what the newer ones lack, and is only
+    /// for [`personal_records`](Self::personal_records).
     ///
     /// # Errors
     /// When the store cannot be read.
     pub async fn personal_sources(&self) -> anyhow::Result<Vec<Stored>> {
         let mut backups = self.list().await?;
-        backups.retain(|stored| !stored.personal.is_empty());
-        backups.dedup_by(|one, other| one.personal == other.personal);
         backups.reverse();
+        let mut seen = BTreeSet::new();
+        backups.retain_mut(|stored| {
+            let new: BTreeSet<String> = stored.personal_keys().filter(|key| seen.insert(key.clone())).collect();
+            let segments = std::mem::take(&mut stored.segments).into_iter();
+            stored.segments = segments
+                .filter(|digest| new.contains(&stored.personal_key(digest)))
+                .collect();
+            !new.is_empty()
+        });
         Ok(backups)
     }
 

@@ -1,0 +1,69 @@
+//! Uploads and downloads whose timeouts suit a slow link.
+
+use std::io;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::TryStreamExt as _;
+use object_store::path::Path;
+use object_store::{Error, ObjectStore, ObjectStoreExt as _, PutResult, Result};
+
+/// The timeout of a request without content, and of a pause in a download. It includes the client's own retries.
+const TIMEOUT: Duration = Duration::from_secs(60);
+/// The slowest upload that succeeds, bytes per second. Up to eight uploads share a link.
+const SLOWEST: u64 = 2_000;
+
+async fn within<T>(timeout: Duration, request: impl Future<Output = Result<T>>) -> Result<T> {
+    tokio::time::timeout(timeout, request).await.map_err(|_| {
+        let why = format!("no response within {} s", timeout.as_secs());
+        Error::Generic {
+            store: "timeout",
+            source: Box::new(io::Error::new(io::ErrorKind::TimedOut, why)),
+        }
+    })?
+}
+
+/// Limits a request without content, or the wait for the next item of a stream.
+pub(crate) async fn timed<T>(request: impl Future<Output = Result<T>>) -> Result<T> {
+    within(TIMEOUT, request).await
+}
+
+/// The client does not report the progress of an upload, so the timeout grows with the size.
+pub(crate) async fn upload(store: &dyn ObjectStore, key: &Path, content: Bytes) -> Result<PutResult> {
+    let timeout = TIMEOUT + Duration::from_secs(content.len() as u64 / SLOWEST);
+    within(timeout, store.put(key, content.into())).await
+}
+
+/// Continues for as long as data arrives.
+pub(crate) async fn download(store: &dyn ObjectStore, key: &Path) -> Result<Bytes> {
+    let response = timed(store.get(key)).await?;
+    let object_store::GetResultPayload::Stream(mut stream) = response.payload else {
+        return timed(response.bytes()).await;
+    };
+    let mut content = Vec::new();
+    while let Some(chunk) = timed(stream.try_next()).await? {
+        content.extend_from_slice(&chunk);
+    }
+    Ok(content.into())
+}
+
+#[cfg(test)]
+mod tests {
+    use object_store::memory::InMemory;
+    use object_store::throttle::{ThrottleConfig, ThrottledStore};
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_large_upload_may_take_minutes_and_a_small_one_may_not() {
+        let slow = ThrottleConfig {
+            wait_put_per_call: Duration::from_secs(400),
+            ..ThrottleConfig::default()
+        };
+        let (store, key) = (ThrottledStore::new(InMemory::new(), slow), Path::from("part"));
+        upload(&store, &key, vec![7; 4 << 20].into()).await.unwrap();
+        assert_eq!(download(&store, &key).await.unwrap().len(), 4 << 20);
+        let error = upload(&store, &key, vec![7; 100].into()).await.unwrap_err();
+        assert!(error.to_string().contains("no response within 60 s"), "{error}");
+    }
+}

@@ -1,0 +1,110 @@
+//! The access log in backups. Each node has its own, and only one node may be backed up, so that node mirrors those of the others.
+//! A restore merges them all into one.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+use anyhow::Context as _;
+use portcullis_consensus::{Disk as _, StdDisk};
+use portcullis_domain::id::NodeId;
+
+use super::{CACHE, RunningNodes, make_private, names, read_or_empty};
+use crate::access_log::{Look, file_name_for};
+
+/// Within a data directory, a backup directory and the cache.
+pub(super) const DIRECTORY: &str = "looks";
+/// A mirror requests this much again, in case entries were written out of order.
+const OVERLAP_MS: u64 = 3_600_000;
+
+/// One day of one node's access log.
+pub(super) struct DayFile {
+    pub(super) node: NodeId,
+    pub(super) name: String,
+    pub(super) path: PathBuf,
+}
+
+/// Whether this is the name of a day's file. Such a name is safe in a path.
+pub(super) fn is_day(name: &str) -> bool {
+    chrono::NaiveDate::parse_from_str(name, "%Y-%m-%d.jsonl").is_ok()
+}
+
+fn days(directory: &Path) -> anyhow::Result<Vec<String>> {
+    Ok(names(directory)?.into_iter().filter(|name| is_day(name)).collect())
+}
+
+fn time_of(line: &str) -> Option<u64> {
+    serde_json::from_str::<Look>(line).ok().map(|look| look.at_ms)
+}
+
+/// The node's own files, and its mirrors.
+pub(super) fn files(data_dir: &Path, own: NodeId) -> anyhow::Result<Vec<DayFile>> {
+    let mirrors = data_dir.join(CACHE).join(DIRECTORY);
+    let others = names(&mirrors)?
+        .into_iter()
+        .filter_map(|node| Some((NodeId(node.parse().ok()?), mirrors.join(node))));
+    let mut files = Vec::new();
+    for (node, directory) in others.chain([(own, data_dir.join(DIRECTORY))]) {
+        files.extend(days(&directory)?.into_iter().map(|name| DayFile {
+            node,
+            path: directory.join(&name),
+            name,
+        }));
+    }
+    Ok(files)
+}
+
+/// Adds lines to a day's file, in order of time and without duplicates.
+pub(super) fn merge(directory: &Path, day: &str, lines: &[u8]) -> anyhow::Result<()> {
+    make_private(directory)?;
+    let path = directory.join(day);
+    let before = read_or_empty(&path)?;
+    let (old, new) = (String::from_utf8_lossy(&before), String::from_utf8_lossy(lines));
+    let lines = old.lines().chain(new.lines()).filter(|line| !line.is_empty());
+    let sorted: BTreeSet<_> = lines.map(|line| (time_of(line), line)).collect();
+    let merged: String = sorted.into_iter().flat_map(|(_, line)| [line, "\n"]).collect();
+    if merged.as_bytes() == before {
+        return Ok(());
+    }
+    StdDisk
+        .publish(&path, merged.as_bytes())
+        .with_context(|| format!("writing {}", path.display()))
+}
+
+/// Merges all access logs of a data directory or a backup directory into that of another.
+pub(super) fn copy(from: &Path, own: NodeId, to: &Path) -> anyhow::Result<()> {
+    let directory = to.join(DIRECTORY);
+    files(from, own)?
+        .iter()
+        .try_for_each(|file| merge(&directory, &file.name, &read_or_empty(&file.path)?))
+}
+
+/// Updates the mirrors of the members that respond.
+pub(super) async fn mirror(data_dir: &Path, own: NodeId, nodes: &dyn RunningNodes) -> anyhow::Result<()> {
+    let now_ms = u64::try_from(jiff::Timestamp::now().as_millisecond()).unwrap_or(0);
+    for node in nodes.responding().await.into_iter().filter(|node| *node != own) {
+        let directory = data_dir.join(CACHE).join(DIRECTORY).join(node.0.to_string());
+        // Entries from a clock that was ahead must not hide later ones.
+        let last_day = days(&directory)?.into_iter().rfind(|day| *day <= file_name_for(now_ms));
+        let last_day = last_day
+            .map(|day| read_or_empty(&directory.join(day)))
+            .transpose()?
+            .unwrap_or_default();
+        let last_ms = String::from_utf8_lossy(&last_day)
+            .lines()
+            .filter_map(time_of)
+            .rfind(|at| *at <= now_ms);
+        let mut by_day = BTreeMap::<String, Vec<u8>>::new();
+        for look in nodes
+            .access_log(node, last_ms.unwrap_or(0).saturating_sub(OVERLAP_MS))
+            .await
+        {
+            let lines = by_day.entry(file_name_for(look.at_ms)).or_default();
+            serde_json::to_writer(&mut *lines, &look)?;
+            lines.push(b'\n');
+        }
+        by_day
+            .iter()
+            .try_for_each(|(day, lines)| merge(&directory, day, lines))?;
+    }
+    Ok(())
+}

@@ -1,0 +1,71 @@
+//! The results of backups and test restores, kept in the data directory for the node's metrics. Times are milliseconds since 1970.
+
+use std::fs::Permissions;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::Path;
+
+use anyhow::Context as _;
+use portcullis_consensus::{Disk, StdDisk};
+
+const MADE: &str = "meta/backup";
+const OFF_SITE: &str = "meta/backup-off-site";
+const TEST_PASSED: &str = "meta/restore-test";
+/// 1 if the latest test restore failed.
+const TEST_FAILED: &str = "meta/restore-test-failed";
+
+fn write(path: &Path, value: u64) -> anyhow::Result<()> {
+    let written = StdDisk.publish(path, format!("{value}\n").as_bytes());
+    // The node has to read it also if root made the backup.
+    let written = written.and_then(|()| std::fs::set_permissions(path, Permissions::from_mode(0o644)));
+    written.with_context(|| format!("writing {}", path.display()))
+}
+
+fn read(disk: &dyn Disk, path: &Path) -> Option<u64> {
+    std::str::from_utf8(&disk.read(path).ok()?).ok()?.trim().parse().ok()
+}
+
+/// Records a successful backup.
+///
+/// # Errors
+/// When the data directory cannot be written.
+pub fn note_made(data_dir: &Path, at_ms: u64) -> anyhow::Result<()> {
+    write(&data_dir.join(MADE), at_ms)
+}
+
+/// Records that a successful backup went to another site.
+///
+/// # Errors
+/// When the data directory cannot be written.
+pub fn note_off_site(data_dir: &Path, at_ms: u64) -> anyhow::Result<()> {
+    write(&data_dir.join(OFF_SITE), at_ms)
+}
+
+/// Records the result of a test restore.
+///
+/// # Errors
+/// When the data directory cannot be written.
+pub fn note_restore_test(data_dir: &Path, at_ms: u64, passed: bool) -> anyhow::Result<()> {
+    if passed {
+        write(&data_dir.join(TEST_PASSED), at_ms)?;
+    }
+    write(&data_dir.join(TEST_FAILED), u64::from(!passed))
+}
+
+/// The time of the last successful backup.
+pub fn last_made_ms(disk: &dyn Disk, data_dir: &Path) -> Option<u64> {
+    read(disk, &data_dir.join(MADE))
+}
+
+/// The time of the last successful backup to another site.
+pub fn last_off_site_ms(disk: &dyn Disk, data_dir: &Path) -> Option<u64> {
+    read(disk, &data_dir.join(OFF_SITE))
+}
+
+/// The time of the last test restore that passed.
+pub(crate) fn last_restore_test_ms(disk: &dyn Disk, data_dir: &Path) -> Option<u64> {
+    read(disk, &data_dir.join(TEST_PASSED))
+}
+
+pub(crate) fn restore_test_failed(disk: &dyn Disk, data_dir: &Path) -> bool {
+    read(disk, &data_dir.join(TEST_FAILED)) == Some(1)
+}

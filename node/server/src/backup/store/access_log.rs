@@ -1,0 +1,112 @@
+//! The access log in a store. It belongs to no single backup: restoring an older one must not hide who read what since, and pruning
+//! must not delete entries that the nodes have lost.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use bytes::Bytes;
+use portcullis_domain::id::{Digest, NodeId};
+
+use super::inventory::Inventory;
+use super::stored::matches_key;
+use super::{Store, Stored};
+use crate::backup::access_log::{DIRECTORY, files, is_day, merge};
+use crate::backup::read_or_empty;
+
+/// A piece ends with the line that reaches this size.
+const PIECE_BYTES: usize = 64 << 10;
+
+fn prefix(stored: &Stored) -> String {
+    format!("{}/{DIRECTORY}/{}/", stored.cluster, stored.node)
+}
+
+/// Leaves out an unfinished last line.
+fn pieces(file: &[u8]) -> impl Iterator<Item = &[u8]> {
+    let mut rest = &file[..file.iter().rposition(|byte| *byte == b'\n').map_or(0, |at| at + 1)];
+    std::iter::from_fn(move || {
+        let end = rest.iter().skip(PIECE_BYTES).position(|byte| *byte == b'\n');
+        let end = end.map_or(rest.len(), |at| PIECE_BYTES + at + 1);
+        rest.split_off(..end).filter(|piece| !piece.is_empty())
+    })
+}
+
+/// Uploads the pieces that the store lacks, and returns the size of all.
+pub(super) async fn upload(inventory: &Inventory<'_>, stored: &Stored, data_dir: &Path) -> anyhow::Result<u64> {
+    let mut bytes = 0;
+    for file in files(data_dir, NodeId(stored.node))? {
+        let content = Bytes::from(read_or_empty(&file.path)?);
+        for (number, piece) in Vec::from_iter(pieces(&content).enumerate()) {
+            let place = format!("{}{}/{}-{number}-", prefix(stored), file.name, file.node.0);
+            let key = format!("{place}{}-{}", piece.len(), Digest::of(piece));
+            inventory.ensure(&key, content.slice_ref(piece)).await?;
+            bytes += piece.len() as u64;
+            for (other, _) in Vec::from_iter(inventory.under(place)) {
+                // An earlier version is deleted only if this one starts with it.
+                let start = other
+                    .rsplit('-')
+                    .nth(1)
+                    .and_then(|length| piece.get(..length.parse::<usize>().ok()?));
+                if *other != key && start.is_some_and(|start| matches_key(other, start)) {
+                    inventory.store.delete(other).await?;
+                }
+            }
+        }
+    }
+    Ok(bytes)
+}
+
+impl Store {
+    /// Merges all that the cluster's nodes have uploaded into a backup directory. Returns what is damaged or missing.
+    pub(super) async fn download_access_log(&self, stored: &Stored, to: &Path) -> anyhow::Result<Vec<String>> {
+        // For each piece that was read, its size and whether it is intact.
+        let mut read = BTreeMap::new();
+        let mut replaced = true;
+        while std::mem::take(&mut replaced) {
+            for key in self
+                .objects_under(&format!("{}/{DIRECTORY}", stored.cluster))
+                .await?
+                .into_keys()
+            {
+                let day = key
+                    .rsplit('/')
+                    .nth(1)
+                    .filter(|day| is_day(day) && !read.contains_key(&key));
+                let Some(day) = day else { continue };
+                let piece = self.get(&key).await?;
+                match &piece {
+                    Some(piece) => merge(&to.join(DIRECTORY), day, piece)?,
+                    // By a running backup, with a longer version.
+                    None => replaced = true,
+                }
+                let found = piece.map_or((0, true), |piece| (piece.len() as u64, matches_key(&key, &piece)));
+                read.insert(key, found);
+            }
+        }
+        let damaged = read.iter().filter(|(_, (_, intact))| !intact);
+        let mut damage: Vec<_> = damaged
+            .map(|(key, _)| format!("{key} is damaged in {}", self.url))
+            .collect();
+        let own = read.iter().filter(|(key, _)| key.starts_with(&prefix(stored)));
+        let missing = stored
+            .access_log_bytes
+            .saturating_sub(own.map(|(_, (bytes, _))| bytes).sum());
+        if missing > 0 {
+            damage.push(format!("{missing} bytes of the access log are missing in {}", self.url));
+        }
+        Ok(damage)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pieces_hold_whole_lines_and_only_the_last_grows() {
+        let file = "123456789\n".repeat(15_000).into_bytes();
+        let lengths = |bytes: usize| Vec::from_iter(pieces(&file[..bytes]).map(<[u8]>::len));
+        assert_eq!(lengths(70_005), [65_540, 4_460]);
+        assert_eq!(lengths(150_000), [65_540, 65_540, 18_920]);
+        assert!(lengths(5).is_empty());
+    }
+}

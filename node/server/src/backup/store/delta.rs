@@ -1,0 +1,109 @@
+//! Binary deltas between two versions of a file.
+//!
+//! A delta is a sequence of steps. Each has three big-endian u64, `literal`, `offset` and `copied`, and then `literal` bytes. It
+//! appends those bytes, and then `copied` bytes of the old version from `offset`.
+
+use std::collections::HashMap;
+
+use bytes::{Buf as _, BufMut as _};
+
+/// The old version is indexed in blocks of this size.
+const BLOCK: usize = 128;
+/// Of the polynomial rolling hash.
+const FACTOR: u64 = 0x9e37_79b9_7f4a_7c15;
+/// The weight of the byte that has just left the window.
+const LEAVING: u64 = FACTOR.wrapping_pow(BLOCK as u32);
+
+fn roll(hash: u64, byte: &u8) -> u64 {
+    hash.wrapping_mul(FACTOR).wrapping_add(u64::from(*byte))
+}
+
+/// The first window of `new` that is a block of `old`, as its offsets in `old` and `new`.
+fn next_match(blocks: &HashMap<u64, usize>, old: &[u8], new: &[u8]) -> Option<(usize, usize)> {
+    let (mut hash, mut at) = (new.get(..BLOCK)?.iter().fold(0, roll), 0);
+    while !blocks.is_empty() {
+        if let Some(&offset) = blocks.get(&hash)
+            && old[offset..offset + BLOCK] == new[at..at + BLOCK]
+        {
+            return Some((offset, at));
+        }
+        hash = roll(hash, new.get(at + BLOCK)?).wrapping_sub(LEAVING.wrapping_mul(u64::from(new[at])));
+        at += 1;
+    }
+    None
+}
+
+fn common<T: PartialEq>(one: impl Iterator<Item = T>, other: impl Iterator<Item = T>) -> usize {
+    one.zip(other).take_while(|(one, other)| one == other).count()
+}
+
+pub(super) fn between(old: &[u8], mut new: &[u8]) -> Vec<u8> {
+    let hashes = old
+        .as_chunks::<BLOCK>()
+        .0
+        .iter()
+        .map(|block| block.iter().fold(0, roll));
+    // Of equal blocks the first wins, so that a run of them is copied in one step.
+    let blocks = hashes
+        .enumerate()
+        .rev()
+        .map(|(number, hash)| (hash, number * BLOCK))
+        .collect();
+    let mut delta = Vec::new();
+    while !new.is_empty() {
+        let (offset, at) = next_match(&blocks, old, new).unwrap_or((old.len(), new.len()));
+        let before = common(old[..offset].iter().rev(), new[..at].iter().rev());
+        let after = common(old[offset..].iter(), new[at..].iter());
+        for number in [at - before, offset - before, before + after] {
+            delta.put_u64(number as u64);
+        }
+        delta.put_slice(&new[..at - before]);
+        new = &new[at + after..];
+    }
+    delta
+}
+
+/// None if the delta is malformed, or does not fit `old` or the memory.
+pub(super) fn apply(old: &[u8], mut delta: &[u8]) -> Option<Vec<u8>> {
+    let mut new = Vec::with_capacity(old.len() + delta.len());
+    while !delta.is_empty() {
+        let mut number = || usize::try_from(delta.try_get_u64().ok()?).ok();
+        let (literal, offset, copied) = (number()?, number()?, number()?);
+        for bytes in [delta.split_off(..literal)?, old.get(offset..)?.get(..copied)?] {
+            new.try_reserve(bytes.len()).ok()?;
+            new.extend_from_slice(bytes);
+        }
+    }
+    Some(new)
+}
+
+#[cfg(test)]
+mod tests {
+    use rand::prelude::*;
+
+    use super::*;
+
+    #[test]
+    fn a_delta_is_as_large_as_the_edits_and_a_damaged_one_does_not_panic() {
+        let mut random = StdRng::seed_from_u64(1);
+        for round in 0..200 {
+            let mut old = vec![0_u8; round * 100];
+            random.fill_bytes(&mut old);
+            let (mut new, edits) = (old.clone(), round % 5);
+            for _ in 0..edits {
+                let at = random.random_range(0..=new.len());
+                let end = new.len().min(at + random.random_range(0..300));
+                new.splice(at..end, vec![7; random.random_range(0..40)]);
+            }
+            let mut delta = between(&old, &new);
+            assert_eq!(apply(&old, &delta).as_ref(), Some(&new), "{round}");
+            assert!(delta.len() <= 24 + edits * 3 * BLOCK, "{round}: {}", delta.len());
+            assert_eq!(apply(&[], &between(&[], &new)).as_ref(), Some(&new));
+            if let Some((_, truncated)) = delta.split_last() {
+                assert_eq!(apply(&old, truncated), None);
+                *delta.choose_mut(&mut random).unwrap() = random.random();
+                apply(&old, &delta);
+            }
+        }
+    }
+}

@@ -1,0 +1,145 @@
+//! Downloads a backup from a store into a backup directory.
+
+use std::path::Path;
+
+use anyhow::{Context as _, ensure};
+use bytes::Bytes;
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use portcullis_consensus::{Disk as _, HistoryReader, NamedReadings, StdDisk};
+use portcullis_domain::id::{ClusterId, Digest, InspectionNo, NodeId};
+
+use super::stored::bundle_path;
+use super::{AT_ONCE, Store, Stored};
+use crate::backup::readings::named;
+use crate::backup::{BATCH_BYTES, make_private, open, personal, write_manifest};
+
+impl Store {
+    /// Readings of a backup's cluster, if the store has them whole.
+    ///
+    /// # Errors
+    /// When the store cannot be read.
+    pub async fn reading(
+        &self,
+        stored: &Stored,
+        inspection: InspectionNo,
+        digest: Digest,
+    ) -> anyhow::Result<Option<Bytes>> {
+        let content = self.get(&stored.reading_key(inspection, digest)).await?;
+        Ok(content.filter(|content| Digest::of(content) == digest))
+    }
+
+    /// Like [`download`](Self::download), but tolerates no damage.
+    ///
+    /// # Errors
+    /// When anything but a reading is missing or damaged.
+    pub async fn fetch(&self, stored: &Stored, to: &Path) -> anyhow::Result<()> {
+        let damage = self.download(stored, to, true).await?;
+        ensure!(damage.is_empty(), "{}; use another backup", damage.join("; "));
+        Ok(())
+    }
+
+    /// Downloads a backup into a new directory, in the form that [`make`](crate::backup::make) writes. Returns what is damaged or
+    /// missing of the personal data and the access log.
+    ///
+    /// # Errors
+    /// When a part of the log or the state is missing or damaged. Readings that are missing are counted later.
+    pub async fn download(&self, stored: &Stored, to: &Path, with_readings: bool) -> anyhow::Result<Vec<String>> {
+        make_private(to)?;
+        // First, because pruning removes these objects soonest.
+        let (copy, mut damage) = self.download_personal(stored, to).await?;
+        personal::back_up(copy.path(), to)?;
+        drop(copy);
+        let reader = self.download_log(stored, 0, to).await?;
+        damage.extend(self.download_access_log(stored, to).await?);
+        if with_readings {
+            self.each_reading(stored, &reader, |batch| Ok(reader.add_readings(batch)?))
+                .await?;
+        }
+        write_manifest(to, &reader, stored.cluster.parse()?, NodeId(stored.node))?;
+        Ok(damage)
+    }
+
+    /// Downloads the state, and the log from a bundle on.
+    async fn download_log(&self, stored: &Stored, first_bundle: u64, to: &Path) -> anyhow::Result<HistoryReader> {
+        for folder in ["meta", "snap", "tlog"] {
+            make_private(&to.join(folder))?;
+        }
+        let write = |path: &str, content: &[u8]| {
+            let path = to.join(path);
+            StdDisk
+                .publish(&path, content)
+                .with_context(|| format!("writing {}", path.display()))
+        };
+        write("meta/node", stored.owner.as_bytes())?;
+        write(&stored.snapshot, &self.snapshot(stored).await?)?;
+        let bundle =
+            |number| async move { write(&bundle_path(number), &self.require(&stored.bundle_key(number)).await?) };
+        stream::iter(first_bundle..stored.bundles)
+            .map(bundle)
+            .buffered(AT_ONCE)
+            .try_collect::<()>()
+            .await?;
+        let reader = open(to)?;
+        let (size, root) = reader.head();
+        ensure!(
+            size == stored.log_size && root.to_string() == stored.log_root,
+            "the state in backup {} belongs to a different backup; use another backup",
+            stored.id
+        );
+        Ok(reader)
+    }
+
+    /// Downloads and verifies the readings that a log names, and passes them on in batches.
+    pub(super) async fn each_reading(
+        &self,
+        stored: &Stored,
+        reader: &HistoryReader,
+        mut take: impl FnMut(Vec<(Digest, Bytes)>) -> anyhow::Result<()>,
+    ) -> anyhow::Result<NamedReadings> {
+        let download = |(no, digest)| async move { anyhow::Ok((digest, self.reading(stored, no, digest).await?)) };
+        let mut downloads = stream::iter(named(reader, 0)?).map(download).buffered(AT_ONCE);
+        let (mut readings, mut batch, mut bytes) = (NamedReadings::default(), Vec::new(), 0);
+        while let Some((digest, content)) = downloads.try_next().await? {
+            readings.count += 1;
+            let Some(content) = content else {
+                readings.missing.push(digest);
+                continue;
+            };
+            bytes += content.len();
+            batch.push((digest, content));
+            if bytes > BATCH_BYTES {
+                bytes = 0;
+                take(std::mem::take(&mut batch))?;
+            }
+        }
+        if !batch.is_empty() {
+            take(batch)?;
+        }
+        Ok(readings)
+    }
+
+    /// Downloads the state of the cluster's longest backup into `work`, with the bundles that `restored` lacks. Returns its id and
+    /// a reader of the entries after `restored`; none if no backup is longer.
+    ///
+    /// # Errors
+    /// When the store cannot be read, or that backup is damaged.
+    pub async fn log_after(
+        &self,
+        cluster: ClusterId,
+        restored: &HistoryReader,
+        work: &Path,
+    ) -> anyhow::Result<Option<(String, HistoryReader)>> {
+        let catalog = self.catalog(&cluster.to_string()).await?;
+        let Some(stored) = catalog
+            .backups
+            .last()
+            .filter(|stored| stored.log_size > restored.head().0)
+        else {
+            return catalog.check_newest(&self.url).map(|()| None);
+        };
+        Ok(Some((
+            stored.id.clone(),
+            self.download_log(stored, restored.bundles(), work).await?,
+        )))
+    }
+}

@@ -1,0 +1,180 @@
+//! The objects of a store during one backup: which are intact, and uploads of the others.
+//!
+//! Downloading everything for every backup would defeat a slow link. So the cache remembers the size and ETag with which each object
+//! was verified, and an object that is still listed with these is read only as part of a random sample. A directory has no
+//! checksums of its own, so there this applies to readings alone.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use anyhow::ensure;
+use bytes::Bytes;
+use object_store::ObjectMeta;
+use portcullis_consensus::{Disk as _, StdDisk};
+use portcullis_domain::id::Digest;
+
+use super::Store;
+
+/// In the cache: the fingerprints of the verified objects.
+const VERIFIED: &str = "verified";
+/// In the cache: a test restore has found damage, so the next backup reads every object.
+pub(super) const SUSPECT: &str = "suspect";
+/// The mean size of the sample, bytes.
+const SAMPLE_OF_DIRECTORY: f64 = 256e6;
+const SAMPLE_OF_BUCKET: f64 = 2e6;
+
+pub(super) struct Inventory<'a> {
+    pub(super) store: &'a Store,
+    pub(super) cache: PathBuf,
+    /// The cluster's objects before this backup.
+    listed: BTreeMap<String, ObjectMeta>,
+    /// The probability that a verified object is read again.
+    sample: f64,
+    progress: Mutex<Progress>,
+}
+
+#[derive(Default)]
+pub(super) struct Progress {
+    verified: BTreeSet<Digest>,
+    /// Bytes.
+    pub(super) uploaded: u64,
+    /// The objects that the store had lost or damaged.
+    pub(super) lost: BTreeSet<String>,
+}
+
+fn fingerprint(key: &str, size: u64, etag: Option<&str>) -> Option<Digest> {
+    Some(Digest::of(
+        format!("{key} {size} {}", etag?.trim_matches('"')).as_bytes(),
+    ))
+}
+
+fn fingerprint_of(object: &ObjectMeta) -> Option<Digest> {
+    fingerprint(object.location.as_ref(), object.size, object.e_tag.as_deref())
+}
+
+fn is_reading(key: &str) -> bool {
+    key.contains("/readings/")
+}
+
+impl<'a> Inventory<'a> {
+    pub(super) async fn take(store: &'a Store, cluster: &str, cache: &Path) -> anyhow::Result<Self> {
+        let listed = store.objects_under(cluster).await?;
+        // The marker is empty, like a cache that knows nothing. Usually there is none.
+        let _ = std::fs::rename(cache.join(SUSPECT), cache.join(VERIFIED));
+        let known = std::fs::read(cache.join(VERIFIED)).unwrap_or_default();
+        let known: BTreeSet<Digest> = known.as_chunks().0.iter().copied().map(Digest).collect();
+        let verified = listed
+            .values()
+            .filter_map(fingerprint_of)
+            .filter(|one| known.contains(one))
+            .collect();
+        let bytes: f64 = listed.values().map(|object| object.size as f64).sum();
+        let sample = if store.is_directory() {
+            SAMPLE_OF_DIRECTORY
+        } else {
+            SAMPLE_OF_BUCKET
+        };
+        Ok(Self {
+            store,
+            cache: cache.to_owned(),
+            listed,
+            sample: sample / bytes.max(sample),
+            progress: Mutex::new(Progress {
+                verified,
+                ..Progress::default()
+            }),
+        })
+    }
+
+    pub(super) fn progress(&self) -> MutexGuard<'_, Progress> {
+        self.progress.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The objects that had this prefix before the backup.
+    pub(super) fn under(&self, prefix: String) -> impl Iterator<Item = (&String, &ObjectMeta)> {
+        self.listed
+            .range(prefix.clone()..)
+            .take_while(move |(key, _)| key.starts_with(&prefix))
+    }
+
+    /// Notes that an earlier backup has uploaded an object, so that its absence is reported.
+    pub(super) fn expect(&self, key: &str) {
+        if !self.listed.contains_key(key) {
+            self.progress().lost.insert(key.to_owned());
+        }
+    }
+
+    /// Whether the store has an object with this SHA-256.
+    pub(super) async fn has(&self, key: &str, sha256: Digest) -> anyhow::Result<bool> {
+        let Some(object) = self.listed.get(key) else {
+            return Ok(false);
+        };
+        let fingerprint = fingerprint_of(object);
+        let verified = fingerprint.is_some_and(|one| self.progress().verified.contains(&one));
+        if verified && (is_reading(key) || !self.store.is_directory()) && rand::random::<f64>() >= self.sample {
+            return Ok(true);
+        }
+        let intact = self
+            .store
+            .get(key)
+            .await?
+            .is_some_and(|content| Digest::of(&content) == sha256);
+        let mut progress = self.progress();
+        if intact {
+            progress.verified.extend(fingerprint);
+        } else {
+            progress.lost.insert(key.to_owned());
+            if let Some(fingerprint) = fingerprint {
+                progress.verified.remove(&fingerprint);
+            }
+        }
+        Ok(intact)
+    }
+
+    /// The same for an object of an earlier backup whose key ends with its SHA-256.
+    pub(super) async fn still_has(&self, key: &str) -> anyhow::Result<bool> {
+        self.expect(key);
+        match key.rsplit('/').next().and_then(|digest| digest.parse().ok()) {
+            Some(sha256) => self.has(key, sha256).await,
+            None => Ok(false),
+        }
+    }
+
+    /// Uploads an object and reads it back.
+    pub(super) async fn put(&self, key: &str, content: Bytes) -> anyhow::Result<()> {
+        let etag = self.store.put(key, content.clone()).await?;
+        ensure!(
+            self.store.get(key).await?.as_ref() == Some(&content),
+            "{key} in {} differs from what was just written; check the store",
+            self.store.url
+        );
+        let mut progress = self.progress();
+        progress.uploaded += content.len() as u64;
+        progress
+            .verified
+            .extend(fingerprint(key, content.len() as u64, etag.as_deref()));
+        Ok(())
+    }
+
+    /// Uploads an object unless the store has it intact.
+    pub(super) async fn ensure(&self, key: &str, content: Bytes) -> anyhow::Result<()> {
+        if self.has(key, Digest::of(&content)).await? {
+            Ok(())
+        } else {
+            self.put(key, content).await
+        }
+    }
+}
+
+/// Also after a failure, so that the next backup resumes.
+impl Drop for Inventory<'_> {
+    fn drop(&mut self) {
+        let verified: Vec<u8> = self.progress().verified.iter().flat_map(|one| one.0).collect();
+        let path = self.cache.join(VERIFIED);
+        if StdDisk.publish(&path, &verified).is_err() {
+            // Without the file, the next backup reads every object.
+            let _ = std::fs::remove_file(path);
+        }
+    }
+}

@@ -1,0 +1,122 @@
+//! The snapshot in a store: a delta against that of the node's previous backup, which the cache keeps, and occasionally a new base.
+
+use std::io::Read as _;
+use std::path::Path;
+
+use anyhow::{Context as _, ensure};
+use bytes::Bytes;
+use flate2::Compression;
+use flate2::read::{GzDecoder, GzEncoder};
+use portcullis_domain::id::Digest;
+
+use super::inventory::Inventory;
+use super::stored::{Chain, matches_key};
+use super::{DAY_MS, Store, Stored, delta};
+
+/// In the cache.
+const PREVIOUS: &str = "snapshot";
+/// Limits the work of a restore: a day of backups every five minutes.
+const DELTAS_MAX: usize = 288;
+/// Limits the backups that depend on one base.
+const BASE_AGE_MAX_MS: u64 = 7 * DAY_MS;
+const PART_BYTES: usize = 4 << 20;
+
+/// The chain of the previous backup and its snapshot, if it is intact and worth extending.
+async fn extendable(
+    inventory: &Inventory<'_>,
+    previous: Option<&Stored>,
+    now_ms: u64,
+) -> anyhow::Result<Option<(Chain, Vec<u8>)>> {
+    let Some(previous @ Stored { state: Some(chain), .. }) = previous else {
+        return Ok(None);
+    };
+    for digest in chain.deltas.iter().flatten() {
+        if !inventory.still_has(&previous.delta_key(digest)).await? {
+            return Ok(None);
+        }
+    }
+    if chain.deltas.len() >= DELTAS_MAX
+        || chain.delta_bytes > chain.base_bytes
+        || now_ms.abs_diff(chain.base_ms) > BASE_AGE_MAX_MS
+    {
+        return Ok(None);
+    }
+    let snapshot = std::fs::read(inventory.cache.join(PREVIOUS)).unwrap_or_default();
+    Ok((Digest::of(&snapshot).to_string() == chain.sha256).then(|| (chain.clone(), snapshot)))
+}
+
+fn apply(old: &[u8], compressed: &[u8]) -> Option<Vec<u8>> {
+    let mut steps = Vec::new();
+    GzDecoder::new(compressed).read_to_end(&mut steps).ok()?;
+    delta::apply(old, &steps)
+}
+
+pub(super) async fn upload(
+    inventory: &Inventory<'_>,
+    stored: &Stored,
+    previous: Option<&Stored>,
+    snapshot: &[u8],
+) -> anyhow::Result<Chain> {
+    let (mut chain, old) = extendable(inventory, previous, stored.made_ms)
+        .await?
+        .unwrap_or_default();
+    if old == snapshot {
+        return Ok(chain);
+    }
+    let mut compressed = Vec::new();
+    GzEncoder::new(&delta::between(&old, snapshot)[..], Compression::new(3)).read_to_end(&mut compressed)?;
+    ensure!(
+        apply(&old, &compressed).as_deref() == Some(snapshot),
+        "the delta does not reproduce the snapshot; back up to a directory, and report this as a bug"
+    );
+    if chain.deltas.is_empty() {
+        (chain.base_ms, chain.base_bytes) = (stored.made_ms, compressed.len() as u64);
+    } else {
+        chain.delta_bytes += compressed.len() as u64;
+    }
+    let mut parts = Vec::new();
+    for part in compressed.chunks(PART_BYTES) {
+        let digest = Digest::of(part).to_string();
+        inventory
+            .ensure(&stored.delta_key(&digest), Bytes::copy_from_slice(part))
+            .await?;
+        parts.push(digest);
+    }
+    chain.deltas.push(parts);
+    chain.sha256 = Digest::of(snapshot).to_string();
+    Ok(chain)
+}
+
+/// Keeps the snapshot of a finished backup in the cache. If that fails, the next backup uploads a new base.
+pub(super) fn remember(cache: &Path, file: &Path, snapshot: &[u8]) {
+    let path = cache.join(PREVIOUS);
+    // It may be a link to one of the node's snapshots, and must never be overwritten in place.
+    if (std::fs::remove_file(&path).is_ok() || !path.exists()) && std::fs::hard_link(file, &path).is_err() {
+        let _ = std::fs::write(path, snapshot);
+    }
+}
+
+impl Store {
+    /// Downloads the snapshot of a backup.
+    pub(super) async fn snapshot(&self, stored: &Stored) -> anyhow::Result<Bytes> {
+        let Some(chain) = &stored.state else {
+            return self.require(&stored.state_key()).await;
+        };
+        let mut snapshot = Vec::new();
+        for parts in &chain.deltas {
+            let mut compressed = Vec::new();
+            for key in parts.iter().map(|digest| stored.delta_key(digest)) {
+                let part = self.require(&key).await?;
+                ensure!(
+                    matches_key(&key, &part),
+                    "{key} is damaged in {}; use another backup",
+                    self.url
+                );
+                compressed.extend_from_slice(&part);
+            }
+            snapshot = apply(&snapshot, &compressed)
+                .with_context(|| format!("the state of backup {} is damaged; use another backup", stored.id))?;
+        }
+        Ok(snapshot.into())
+    }
+}

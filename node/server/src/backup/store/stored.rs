@@ -1,0 +1,190 @@
+//! The record of one backup, and the keys of its objects.
+
+use std::collections::BTreeMap;
+
+use portcullis_domain::id::{Digest, InspectionNo};
+use portcullis_personal::Parts;
+use serde::{Deserialize, Serialize};
+
+use crate::backup::PersonalGap;
+
+/// The whole snapshot, and the files of the personal data store. Written while a rollback to 0.4.0 is possible.
+pub(super) const FILES: u32 = 1;
+/// Deltas of the snapshot, and segments of personal records.
+pub(super) const DELTAS: u32 = 2;
+/// A record starts with a field that holds the SHA-256 of the text after it. Those of 0.4.0 and earlier do not.
+const CHECKSUM: &str = "{\"sha256\":\"";
+
+/// One backup in a store.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Stored {
+    pub(super) format: u32,
+    /// Names it: entries of the decision log, time and node. Later backups of a cluster sort last.
+    pub id: String,
+    /// The cluster that was backed up.
+    pub cluster: String,
+    /// The node whose folder it was.
+    pub node: u64,
+    /// When it was made, milliseconds since 1970.
+    pub made_ms: u64,
+    /// Entries of the decision log.
+    pub log_size: u64,
+    /// Merkle root over them.
+    pub log_root: String,
+    /// The file that says whose folder it is.
+    pub(super) owner: String,
+    /// Path of the snapshot in a data folder.
+    pub(super) snapshot: String,
+    /// Paths of the full bundles are numbered from 0 up to this.
+    pub(super) bundles: u64,
+    /// The readings of so many entries were looked for. Fewer than `log_size` if the backup left readings out.
+    pub readings_through: u64,
+    /// Those that nobody had, as inspection and digest. The next backup asks again.
+    pub missing: Vec<(u64, String)>,
+    /// In format 1, the parts of the personal data store: name and SHA-256.
+    #[serde(default)]
+    pub(super) personal: BTreeMap<String, String>,
+    /// The personal records that it lacks; none if they were not counted, as in backups of 0.3.0.
+    #[serde(default)]
+    pub personal_gap: Option<PersonalGap>,
+    /// In format 2, the SHA-256 of each segment of personal records.
+    #[serde(default)]
+    pub(super) segments: Vec<String>,
+    /// In format 2, the snapshot.
+    #[serde(default)]
+    pub(super) state: Option<Chain>,
+    /// The size of the access log that its node has uploaded.
+    #[serde(default)]
+    pub(super) access_log_bytes: u64,
+}
+
+/// A snapshot as a chain of compressed deltas. The first, the base, is against an empty file.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Chain {
+    /// For each delta, the SHA-256 of its parts.
+    pub(super) deltas: Vec<Vec<String>>,
+    /// Of the snapshot.
+    pub(super) sha256: String,
+    pub(super) base_ms: u64,
+    pub(super) base_bytes: u64,
+    /// Of the deltas after the base.
+    pub(super) delta_bytes: u64,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Unreadable {
+    Damaged,
+    Newer,
+}
+
+impl Stored {
+    pub(super) fn encode(&self) -> serde_json::Result<String> {
+        let fields = &serde_json::to_string(self)?[1..];
+        Ok(format!("{CHECKSUM}{}\",{fields}", Digest::of(fields.as_bytes())))
+    }
+
+    pub(super) fn decode(key: &str, record: &[u8]) -> Result<Self, Unreadable> {
+        let text = std::str::from_utf8(record).map_err(|_| Unreadable::Damaged)?;
+        let value: serde_json::Value = serde_json::from_str(text).map_err(|_| Unreadable::Damaged)?;
+        let intact = match text.strip_prefix(CHECKSUM).and_then(|rest| rest.split_once("\",")) {
+            Some((checksum, fields)) => Digest::of(fields.as_bytes()).to_string() == checksum,
+            None => value["format"] == FILES,
+        };
+        if intact && value["format"].as_u64() > Some(DELTAS.into()) {
+            return Err(Unreadable::Newer);
+        }
+        let stored = serde_json::from_value::<Self>(value).ok();
+        stored
+            .filter(|stored| intact && stored.is_sound() && stored.key() == key)
+            .ok_or(Unreadable::Damaged)
+    }
+
+    /// Whether it is known to have its personal records.
+    pub(super) fn is_complete(&self) -> bool {
+        self.personal_gap.is_some_and(PersonalGap::is_complete)
+    }
+
+    /// Whether its files stay within the folder that it is downloaded into.
+    fn is_sound(&self) -> bool {
+        let index = self
+            .snapshot
+            .strip_prefix("snap/")
+            .and_then(|name| name.strip_suffix(".snap"));
+        index.is_some_and(|index| index.parse::<u64>().is_ok()) && self.personal.keys().all(|name| Parts::is_name(name))
+    }
+
+    pub(super) fn key(&self) -> String {
+        format!("{}/backups/{}.json", self.cluster, self.id)
+    }
+
+    pub(super) fn personal_key(&self, digest: &str) -> String {
+        format!("{}/personal/{}/{digest}", self.cluster, self.node)
+    }
+
+    pub(super) fn personal_keys(&self) -> impl Iterator<Item = String> {
+        self.personal
+            .values()
+            .chain(&self.segments)
+            .map(|digest| self.personal_key(digest))
+    }
+
+    /// The snapshot in format 1.
+    pub(super) fn state_key(&self) -> String {
+        format!("{}/state/{}", self.cluster, self.id)
+    }
+
+    pub(super) fn delta_key(&self, digest: &str) -> String {
+        format!("{}/state/{}/{digest}", self.cluster, self.node)
+    }
+
+    /// The objects that are deleted with the last backup that names them.
+    pub(super) fn prunable_keys(&self) -> impl Iterator<Item = String> {
+        let deltas = self.state.iter().flat_map(|chain| chain.deltas.iter().flatten());
+        let whole = self.state.is_none().then(|| self.state_key());
+        deltas
+            .map(|digest| self.delta_key(digest))
+            .chain(whole)
+            .chain(self.personal_keys())
+    }
+
+    pub(super) fn bundle_key(&self, number: u64) -> String {
+        format!("{}/{}", self.cluster, bundle_path(number))
+    }
+
+    pub(super) fn reading_key(&self, inspection: InspectionNo, digest: Digest) -> String {
+        format!("{}/readings/{}/{digest}", self.cluster, inspection.0)
+    }
+}
+
+pub(super) fn bundle_path(number: u64) -> String {
+    format!("tlog/{number:020}.bundle")
+}
+
+/// Whether an object whose key ends with its SHA-256 is intact.
+pub(super) fn matches_key(key: &str, content: &[u8]) -> bool {
+    key.ends_with(&Digest::of(content).to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_record_without_a_checksum_is_read_and_every_bit_flip_in_a_new_one_is_found() {
+        let old =
+            br#"{"format":1,"id":"7-8-1","cluster":"c","node":1,"made_ms":8,"log_size":7,"log_root":"r","owner":"o",
+            "snapshot":"snap/7.snap","bundles":0,"readings_through":7,"missing":[]}"#;
+        let decode = |record: &[u8]| Stored::decode("c/backups/7-8-1.json", record);
+        let mut stored = decode(old).unwrap();
+        stored.format = DELTAS;
+        let record = stored.encode().unwrap().into_bytes();
+        assert_eq!(decode(&record).as_ref(), Ok(&stored));
+        for bit in 0..record.len() * 8 {
+            let mut flipped = record.clone();
+            flipped[bit / 8] ^= 1 << (bit % 8);
+            assert_eq!(decode(&flipped), Err(Unreadable::Damaged), "{bit}");
+        }
+        stored.format += 1;
+        assert_eq!(decode(stored.encode().unwrap().as_bytes()), Err(Unreadable::Newer));
+    }
+}

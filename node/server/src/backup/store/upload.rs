@@ -1,0 +1,292 @@
+//! Makes a backup in a store.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::{Read as _, Seek as _, Write as _};
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Instant;
+
+use anyhow::{Context as _, bail, ensure};
+use bytes::Bytes;
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use portcullis_consensus::{Disk as _, HistoryReader, StdDisk, StoredReadings};
+use portcullis_domain::id::{Digest, InspectionNo};
+use portcullis_domain::version::Version;
+
+use super::inventory::Inventory;
+use super::segments::Packer;
+use super::stored::{DELTAS, FILES};
+use super::{AT_ONCE, Store, Stored, access_log, prune, state};
+use crate::backup::readings::named;
+use crate::backup::{
+    BUNDLES_WITHIN, LOOK, RunningNodes, gather, make_private, newest_snapshot, open, owner, personal, write_down,
+};
+
+/// What one run has done.
+#[derive(Debug)]
+pub struct Made {
+    /// The backup.
+    pub stored: Stored,
+    /// Bytes that were uploaded.
+    pub uploaded: u64,
+    /// Older backups that were deleted.
+    pub pruned: usize,
+    /// The objects that the store had lost or damaged. This backup has replaced them, does not need them, or counts them as missing.
+    pub lost_objects: Vec<String>,
+    /// What is damaged in the data directory.
+    pub damage: Vec<String>,
+}
+
+impl Store {
+    /// Backs a data directory up, and verifies the objects that the backup shares with earlier ones. Unless personal data is damaged or
+    /// missing, it then deletes older backups except the twelve newest and the last of each of `keep_days` days.
+    ///
+    /// # Errors
+    /// When the node runs and does not respond, its log or state is damaged, or the store fails.
+    pub async fn make(
+        &self,
+        data_dir: &Path,
+        with_readings: bool,
+        keep_days: u32,
+        now_ms: u64,
+        nodes: &dyn RunningNodes,
+    ) -> anyhow::Result<Made> {
+        let (cluster, node) = owner(data_dir)?;
+        let cache = self.cache(data_dir);
+        make_private(&cache)?;
+        let _lock = StdDisk.lock(&cache.join("LOCK")).with_context(|| {
+            format!(
+                "locking {}; if another backup of {node} to this store is running, wait for it",
+                cache.display()
+            )
+        })?;
+        let catalog = self.catalog(&cluster.to_string()).await?;
+        let previous = catalog.backups.iter().rfind(|stored| stored.node == node.0);
+        let inventory = Inventory::take(self, &cluster.to_string(), &cache).await?;
+        inventory.progress().lost.extend(catalog.damaged);
+        let runs = write_down(data_dir, cluster, node, nodes).await?;
+        let (reader, snapshot, state) = read_state(data_dir, runs).await?;
+        if runs {
+            gather(data_dir, &reader, node, nodes).await?;
+        }
+        let (log_size, root) = reader.head();
+        let mut stored = Stored {
+            format: if reader.ledger().version() >= Version::V5.number() {
+                DELTAS
+            } else {
+                FILES
+            },
+            id: format!("{log_size:012}-{now_ms}-{}", node.0),
+            cluster: cluster.to_string(),
+            node: node.0,
+            made_ms: now_ms,
+            log_size,
+            log_root: root.to_string(),
+            owner: std::fs::read_to_string(data_dir.join("meta/node")).context("reading meta/node")?,
+            snapshot,
+            bundles: reader.bundles(),
+            readings_through: 0,
+            missing: Vec::new(),
+            personal: BTreeMap::new(),
+            personal_gap: None,
+            segments: Vec::new(),
+            state: None,
+            access_log_bytes: 0,
+        };
+        let source = Source {
+            data_dir,
+            reader: &reader,
+            previous,
+            inventory: &inventory,
+        };
+        let damage = source.add_personal(&mut stored).await?;
+        source.add_log(&stored).await?;
+        if with_readings {
+            source.add_readings(&mut stored, runs, nodes).await?;
+        }
+        stored.access_log_bytes = access_log::upload(&inventory, &stored, data_dir).await?;
+        match stored.format {
+            FILES => inventory.put(&stored.state_key(), state.clone()).await?,
+            _ => stored.state = Some(state::upload(&inventory, &stored, previous, &state).await?),
+        }
+        self.commit(&inventory, &stored).await?;
+        if stored.state.is_some() {
+            state::remember(&cache, &data_dir.join(&stored.snapshot), &state);
+        }
+        let pruned = match damage.is_empty() && stored.is_complete() {
+            true => prune::after(&stored, &inventory, &reader, keep_days).await,
+            false => Ok(0),
+        };
+        let pruned = pruned.with_context(|| {
+            format!(
+                "backup {} was written, but older backups could not be deleted",
+                stored.id
+            )
+        })?;
+        let progress = inventory.progress();
+        Ok(Made {
+            stored,
+            uploaded: progress.uploaded,
+            pruned,
+            lost_objects: progress.lost.iter().cloned().collect(),
+            damage,
+        })
+    }
+
+    /// Writes the record, and withdraws it if an object has gone meanwhile, through an expiry rule or another node's pruning.
+    async fn commit(&self, inventory: &Inventory<'_>, stored: &Stored) -> anyhow::Result<()> {
+        inventory.put(&stored.key(), stored.encode()?.into()).await?;
+        let mut needed: BTreeSet<String> = stored.prunable_keys().collect();
+        needed.extend((0..stored.bundles).map(|number| stored.bundle_key(number)));
+        for kind in ["personal", "state", "tlog"] {
+            let listed = self.objects_under(&format!("{}/{kind}", stored.cluster)).await?;
+            needed.retain(|key| !listed.contains_key(key));
+        }
+        if let Some(key) = needed.first() {
+            self.delete(&stored.key()).await?;
+            bail!("{key} was deleted from {} during the backup; run it again", self.url);
+        }
+        Ok(())
+    }
+}
+
+/// The data directory that is being uploaded.
+struct Source<'a> {
+    data_dir: &'a Path,
+    reader: &'a HistoryReader,
+    /// This node's previous backup.
+    previous: Option<&'a Stored>,
+    inventory: &'a Inventory<'a>,
+}
+
+impl Source<'_> {
+    async fn add_log(&self, stored: &Stored) -> anyhow::Result<()> {
+        for number in 0..stored.bundles {
+            let (path, key) = (self.reader.verified_bundle(number)?, stored.bundle_key(number));
+            let content = std::fs::read(self.data_dir.join(&path)).with_context(|| format!("reading {path}"))?;
+            if self.previous.is_some_and(|previous| number < previous.bundles) {
+                self.inventory.expect(&key);
+            }
+            self.inventory.ensure(&key, content.into()).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns what is damaged. New objects are spooled first: while the store is being read, erasures on the node are not final.
+    async fn add_personal(&self, stored: &mut Stored) -> anyhow::Result<Vec<String>> {
+        let mut known = BTreeSet::new();
+        if let Some(previous) = self.previous.filter(|previous| previous.format == stored.format) {
+            for key in Vec::from_iter(previous.personal_keys()) {
+                if self.inventory.still_has(&key).await? {
+                    known.insert(key);
+                }
+            }
+        }
+        let spooling = || format!("spooling personal data in {} (TMPDIR)", std::env::temp_dir().display());
+        let (mut spool, mut spooled) = (tempfile::tempfile().with_context(spooling)?, Vec::new());
+        let mut add = |content: &[u8]| {
+            let digest = Digest::of(content).to_string();
+            if known.insert(stored.personal_key(&digest)) {
+                spool.write_all(content).with_context(spooling)?;
+                spooled.push((stored.personal_key(&digest), content.len()));
+            }
+            anyhow::Ok(digest)
+        };
+        let (mut packer, mut segments, mut parts) = (Packer::default(), Vec::new(), BTreeMap::new());
+        let (gap, damage) = personal::survey(self.data_dir, self.reader, |id, record| {
+            if stored.format == DELTAS
+                && let Some(segment) = packer.push(id, record.as_ref())
+            {
+                segments.push(add(&segment)?);
+            }
+            Ok(())
+        })?;
+        for segment in packer.tail() {
+            segments.push(add(segment)?);
+        }
+        if stored.format == FILES {
+            for part in personal::parts(self.data_dir)? {
+                let (name, part) = part?;
+                parts.insert(name, add(&part)?);
+            }
+        }
+        (stored.personal_gap, stored.segments, stored.personal) = (Some(gap), segments, parts);
+        spool.rewind().with_context(spooling)?;
+        for (key, length) in spooled {
+            let mut content = vec![0; length];
+            spool.read_exact(&mut content).with_context(spooling)?;
+            ensure!(
+                super::stored::matches_key(&key, &content),
+                "{}: the data changed; check that disk",
+                spooling()
+            );
+            self.inventory.ensure(&key, content.into()).await?;
+        }
+        Ok(damage)
+    }
+
+    async fn add_readings(&self, stored: &mut Stored, runs: bool, nodes: &dyn RunningNodes) -> anyhow::Result<()> {
+        // The folder of a node that runs is read through the node.
+        let here = (!runs)
+            .then(|| StoredReadings::open(Arc::new(StdDisk), self.data_dir))
+            .transpose()?;
+        let wanted = named(self.reader, 0)?;
+        if let Some(previous) = self.previous.filter(|previous| previous.readings_through > 0) {
+            let mut new = named(self.reader, previous.readings_through)?;
+            new.extend(
+                previous
+                    .missing
+                    .iter()
+                    .filter_map(|(no, digest)| Some((InspectionNo(*no), digest.parse::<Digest>().ok()?))),
+            );
+            for (no, digest) in wanted.difference(&new) {
+                self.inventory.expect(&stored.reading_key(*no, *digest));
+            }
+        }
+        let (record, here) = (&*stored, here.as_ref());
+        let upload = |(no, digest): (InspectionNo, Digest)| async move {
+            let key = record.reading_key(no, digest);
+            if self.inventory.has(&key, digest).await? {
+                return Ok(None);
+            }
+            let content = match here.map(|here| here.get(digest)).transpose()?.flatten() {
+                Some(content) => Some(content),
+                None if here.is_some() => nodes.readings(digest).await.unwrap_or_default(),
+                None => nodes.readings(digest).await.context("fetching raw readings")?,
+            };
+            match content {
+                Some(content) => self.inventory.put(&key, content).await.map(|()| None),
+                None => anyhow::Ok(Some((no.0, digest.to_string()))),
+            }
+        };
+        let missing: Vec<_> = stream::iter(wanted).map(upload).buffered(AT_ONCE).try_collect().await?;
+        stored.missing = missing.into_iter().flatten().collect();
+        stored.readings_through = stored.log_size;
+        Ok(())
+    }
+}
+
+/// The newest snapshot of a data folder: opened, by its path, and as bytes. A node that runs may replace it meanwhile, or still be
+/// writing its last bundle.
+async fn read_state(data_dir: &Path, runs: bool) -> anyhow::Result<(HistoryReader, String, Bytes)> {
+    let read = || {
+        let name = newest_snapshot(data_dir)?;
+        let state = std::fs::read(data_dir.join("snap").join(&name)).with_context(|| format!("reading snap/{name}"))?;
+        let reader = open(data_dir)?;
+        ensure!(
+            newest_snapshot(data_dir)? == name && reader.is_of_newest_snapshot(),
+            "snap/{name} is damaged, or was replaced while it was read"
+        );
+        if let Some(last) = reader.bundles().checked_sub(1) {
+            reader.verified_bundle(last)?;
+        }
+        Ok((reader, format!("snap/{name}"), state.into()))
+    };
+    let until = Instant::now() + BUNDLES_WITHIN;
+    loop {
+        match read() {
+            Err(_) if runs && Instant::now() < until => tokio::time::sleep(LOOK).await,
+            read => return read,
+        }
+    }
+}

@@ -1,0 +1,107 @@
+//! `portcullis cluster test-restore`.
+
+use std::path::{Path, PathBuf};
+use std::time::Instant;
+
+use portcullis_server::backup;
+use portcullis_server::backup::store::Store;
+
+use super::{
+    counted, failed, hand_back, now_ms, personal_of, report_damage, store_url, told, unreadable, write_privately,
+};
+use crate::cli::this_node;
+use crate::failure::{Exit, Failure};
+use crate::output::{Output, remark};
+
+/// `portcullis cluster test-restore`.
+#[derive(Debug, Clone, clap::Args)]
+pub struct TestRestoreArgs {
+    /// URL of the store.
+    #[arg(long, value_name = "URL")]
+    from: String,
+    /// Configuration file of the node whose backup is tested, and whose metrics report the result.
+    #[arg(short, long, value_name = "FILE", conflicts_with = "data_dir")]
+    config: Option<PathBuf>,
+    /// Data directory of that node, instead of --config.
+    #[arg(long, value_name = "DIR")]
+    data_dir: Option<PathBuf>,
+    /// Do not download and verify the raw readings.
+    #[arg(long)]
+    without_readings: bool,
+}
+
+pub(in crate::cli) async fn test_restore(output: &mut Output, args: &TestRestoreArgs) -> Result<Exit, Failure> {
+    if store_url(Path::new(&args.from)).is_none() {
+        return Err(
+            Failure::usage("--from", "expected the URL of a store, such as file:///srv/backups")
+                .next("verify a backup directory with `portcullis cluster check-backup`"),
+        );
+    }
+    let config = args.config.as_deref().map(this_node::load).transpose()?;
+    let data_dir = config
+        .map(|config| config.node.data_dir)
+        .or_else(|| args.data_dir.clone());
+    write_privately();
+    let result = run(output, args, data_dir.as_deref()).await;
+    if let Some(data_dir) = data_dir.filter(|data_dir| data_dir.join("meta/node").exists()) {
+        let exit = result.as_ref().map_or_else(|failure| failure.exit, |exit| *exit);
+        let mut recorded = backup::note_restore_test(&data_dir, now_ms(), exit == Exit::Ok);
+        if exit == Exit::VerificationFailed {
+            recorded = recorded.and(Store::open(&args.from).and_then(|store| store.suspect(&data_dir)));
+        }
+        if let Err(error) = recorded {
+            remark(format!(
+                "The result could not be recorded in the node's metrics: {error:#}"
+            ));
+        }
+        hand_back(&data_dir)?;
+    }
+    result
+}
+
+async fn run(output: &mut Output, args: &TestRestoreArgs, data_dir: Option<&Path>) -> Result<Exit, Failure> {
+    let started = Instant::now();
+    let store = Store::open(&args.from).map_err(|error| failed(&error))?;
+    let stored = match data_dir {
+        Some(data_dir) => store.newest_of(data_dir).await,
+        None => store.find(None).await,
+    };
+    let stored = stored.map_err(|error| failed(&error))?;
+    let with_readings = !args.without_readings && stored.readings_through == stored.log_size;
+    let restored = Box::pin(store.test_restore(&stored, with_readings, &std::env::temp_dir())).await;
+    let restored = restored.map_err(|error| unreadable(&error))?;
+    let passed = restored.damage.is_empty() && restored.personal.is_some_and(|gap| gap.is_complete());
+    let seconds = started.elapsed().as_secs_f64();
+    output.document(
+        || {
+            let mut told = told(&restored);
+            (told["id"], told["passed"], told["seconds"]) = (stored.id.clone().into(), passed.into(), seconds.into());
+            told["readings_missing"] = with_readings.then_some(restored.readings.missing.len()).into();
+            told
+        },
+        |layout| {
+            let readings = if with_readings {
+                counted(&restored.readings)
+            } else {
+                "omitted".to_owned()
+            };
+            layout.facts(&[
+                (
+                    "test restore",
+                    format!("{} after {seconds:.1} s", if passed { "passed" } else { "FAILED" }),
+                ),
+                ("backup", format!("{} in {}", stored.id, args.from)),
+                ("made", layout.time(stored.made_ms)),
+                ("log", format!("{} entries, verified", restored.manifest.size)),
+                ("raw readings", readings),
+                ("personal data", personal_of(restored.personal)),
+            ])
+        },
+    )?;
+    if passed {
+        return Ok(Exit::Ok);
+    }
+    report_damage(&restored.damage);
+    remark("The backup is incomplete. Run `portcullis cluster backup`, which repairs the store, and test again.");
+    Ok(Exit::VerificationFailed)
+}
