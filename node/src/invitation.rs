@@ -17,6 +17,8 @@ use serde::{Deserialize, Serialize};
 pub(crate) const CONFIG_DIR: &str = "/etc/portcullis";
 /// What each begins with, so that people and programs know one when they see it.
 const PREFIX: &str = "portcullis-node-1.";
+/// That of a standby. Binaries before 0.5.0, which would join as a voter, refuse it.
+const STANDBY_PREFIX: &str = "portcullis-standby-1.";
 /// No token is longer, bytes.
 const LONGEST: usize = 64 << 10;
 
@@ -45,13 +47,17 @@ pub(crate) struct Invitation {
     /// It is the first node of a new cluster, which the others join.
     #[serde(default)]
     pub(crate) first: bool,
+    /// It joins as a standby.
+    #[serde(default)]
+    pub(crate) standby: bool,
 }
 
 impl Invitation {
     /// The token.
     pub(crate) fn encode(&self) -> String {
         let json = serde_json::to_vec(self).unwrap_or_default();
-        format!("{PREFIX}{}\n", URL_SAFE_NO_PAD.encode(json))
+        let prefix = if self.standby { STANDBY_PREFIX } else { PREFIX };
+        format!("{prefix}{}\n", URL_SAFE_NO_PAD.encode(json))
     }
 
     /// Reads the token in a file, or on standard input for `-`.
@@ -70,7 +76,10 @@ impl Invitation {
             bail!("the input is too long to be a token");
         }
         let token: String = token.chars().filter(|c| !c.is_whitespace()).collect();
-        let Some(coded) = token.strip_prefix(PREFIX) else {
+        let Some(coded) = token
+            .strip_prefix(PREFIX)
+            .or_else(|| token.strip_prefix(STANDBY_PREFIX))
+        else {
             bail!("this is not a token from `portcullis pki invite`, which starts with {PREFIX}");
         };
         let json = URL_SAFE_NO_PAD.decode(coded).ok();
@@ -130,6 +139,7 @@ impl Invitation {
         let mut written = format!("[node]\ndata_dir = {}\nlisten = \"{}\"\n", path(&data_dir), self.listen);
         written.extend(self.zone.iter().map(|zone| format!("zone = {}\n", text(zone))));
         written += &format!("\n[cluster]\njoin = {}\n", serde_json::Value::from(self.join.clone()));
+        written.extend(self.standby.then_some("standby = true\n"));
         written += &format!(
             "\n[tls]\ncertificate = {}\nrevoked = {}\n",
             path(&certificate),
@@ -178,6 +188,7 @@ mod tests {
             zone: Some("east".to_owned()),
             administrator: None,
             first: false,
+            standby: false,
         }
     }
 
@@ -209,6 +220,20 @@ mod tests {
         assert_eq!(loaded.node.zone.as_deref(), Some("east"));
         assert!(loaded.tls.unwrap().certificate.is_file());
         assert!(invitation().unpack(&dir).unwrap_err().to_string().contains("node run"));
+    }
+
+    #[test]
+    fn the_token_of_a_standby_configures_one_and_older_binaries_cannot_read_it() {
+        let token = Invitation {
+            standby: true,
+            ..invitation()
+        }
+        .encode();
+        assert!(!token.starts_with(PREFIX));
+        let dir = tempfile::tempdir().unwrap();
+        let config = Invitation::decode(&token).unwrap().unpack(dir.path()).unwrap();
+        let loaded = portcullis_config::NodeConfig::load(Some(&config), std::iter::empty(), &[]).unwrap();
+        assert!(loaded.cluster.standby);
     }
 
     #[test]

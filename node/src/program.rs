@@ -17,7 +17,8 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use crate::cli::{
-    self, Cli, ClientCommand, ClusterCommand, Command, DeviceCommand, NodeCommand, NodeJoinArgs, NodeRunArgs,
+    self, Cli, ClientCommand, ClusterCommand, Command, DeviceCommand, DrillCommand, NodeCommand, NodeJoinArgs,
+    NodeRunArgs,
 };
 use crate::invitation::{CONFIG_DIR, Invitation};
 use crate::{bench, demo, device_check, setup, supervisor};
@@ -26,10 +27,12 @@ use crate::{bench, demo, device_check, setup, supervisor};
 pub fn run() -> ExitCode {
     let (cli, flags) = Cli::read_with_flags();
     let format = cli.global.format();
-    // Certificates are made without one, and whoever logs in has none yet.
+    // Certificates are made without one, and whoever logs in has none yet. The site-loss drill has its own CA.
     let is_nobody = matches!(
         cli.command,
-        Command::Client(ClientCommand::Pki(_) | ClientCommand::Login(_))
+        Command::Client(
+            ClientCommand::Pki(_) | ClientCommand::Login(_) | ClientCommand::Drill(DrillCommand::SiteLoss(_))
+        )
     );
     if let Some(file) = cli.global.identity.as_ref().filter(|_| !is_nobody) {
         match Speaker::read_with(file, cli.global.node_rules()) {

@@ -52,6 +52,7 @@ section! {
             custom Vec<String> = |cluster| cluster.join.iter().map(ToString::to_string).collect(),
         }
         /// This node joins as a standby.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         pub standby: bool {
             Bool, Value("false"),
             "Join as a standby, which receives all data and never votes or runs actors. Needs `join`. Ignored once the \

@@ -103,6 +103,25 @@ impl HistoryWriter {
         })
     }
 
+    /// Like [`Self::create`], for a history that continues that of `reader` without copying it. The caller provides its bundles.
+    ///
+    /// # Errors
+    /// As there, and when the reader's directory lacks a bundle.
+    pub fn continuing(settings: &Settings, reader: &HistoryReader) -> Result<Self, HistoryError> {
+        let mut names = (0..reader.bundles()).map(Bundle::file_name);
+        if let Some(name) = names.find(|name| !reader.disk.exists(&reader.folder.join("tlog").join(name))) {
+            let why = format!(
+                "the decision log is incomplete: tlog/{name} is missing; copy it from a backup, or restore one"
+            );
+            return Err(io::Error::new(io::ErrorKind::NotFound, why).into());
+        }
+        Ok(Self {
+            roots: reader.content.roots.clone(),
+            open: reader.content.open_leaves.clone(),
+            ..Self::create(settings)?
+        })
+    }
+
     /// Number of leaves so far.
     pub fn size(&self) -> u64 {
         self.roots.len() as u64 * LEAVES + self.open.len() as u64

@@ -37,6 +37,7 @@ use portcullis_domain::version::Rule;
 use tonic::transport::Endpoint;
 
 pub use self::personal::{PersonalGap, PersonalRecords};
+pub use self::recovery::promotion::Promotion;
 pub use self::recovery::recover;
 pub use self::status::{last_made_ms, last_off_site_ms, note_made, note_off_site, note_restore_test};
 pub(crate) use self::status::{last_restore_test_ms, restore_test_failed};

@@ -38,6 +38,7 @@ use crate::link::HostSlot;
 use crate::neighbours::{Neighbours, PerNeighbour};
 use crate::platform::Space;
 use crate::store_health::StoreHealth;
+use crate::succession::{self, Succession};
 use crate::tasks::{Tasks, supervise};
 
 /// What the last heartbeat of a node said.
@@ -100,6 +101,7 @@ struct Inner {
     identity: Option<Identity>,
     archive: Option<Archive>,
     tasks: Tasks,
+    succession: Succession,
     stores: StoreHealth,
 }
 
@@ -134,6 +136,8 @@ pub struct Sender {
     pub identity: Option<Identity>,
     /// The archive, if it knows one.
     pub archive: Option<Archive>,
+    /// The clusters that it has superseded.
+    pub(crate) succession: Succession,
 }
 
 impl Heartbeats {
@@ -173,6 +177,7 @@ impl Heartbeats {
                 yielding: AtomicBool::new(false),
                 identity: me.identity,
                 archive: me.archive,
+                succession: me.succession,
                 tasks: Tasks::current(),
                 stores: StoreHealth::default(),
             }),
@@ -367,7 +372,8 @@ impl Heartbeats {
             let response = match tokio::time::timeout(within, client.beat(request)).await {
                 Ok(Ok(response)) => response,
                 Ok(Err(status)) => {
-                    if let Some(reason) = turned_away(&status) {
+                    if let Some(reason) = turned_away(&status).or_else(|| self.inner.succession.superseded_by(&status))
+                    {
                         self.inner.consensus.stop_for(reason);
                         return;
                     }
@@ -461,6 +467,9 @@ impl HeartbeatService for Heartbeats {
         let heartbeat = decode_heartbeat(request.into_inner());
         let heartbeat = heartbeat.map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
         caller.speaks_for(heartbeat.node)?;
+        if self.inner.succession.supersedes(heartbeat.cluster) {
+            return Err(succession::refusal(self.inner.node, self.inner.cluster));
+        }
         if heartbeat.cluster != self.inner.cluster {
             return Err(Status::failed_precondition(
                 "cluster_id: the heartbeat is from another cluster; check the peers",

@@ -79,6 +79,8 @@ mod search;
 mod selector;
 pub mod services;
 mod store_health;
+#[allow(clippy::disallowed_methods, reason = "it works on real disks only")]
+mod succession;
 mod tasks;
 pub mod telemetry;
 mod vague_goods;

@@ -13,6 +13,7 @@ use tokio::time::{Instant, sleep};
 use super::backup::{BackupArgs, CheckBackupArgs, TestRestoreArgs};
 use super::json::to_json;
 use super::node::NodeRunArgs;
+use super::promote::PromoteArgs;
 use super::request::{RequestOptions, context, encode, report};
 use super::restore::{RecoverArgs, RestoreArgs};
 use super::upgrade::UpgradeCommand;
@@ -160,6 +161,22 @@ Examples:
     ///
     /// Stop the node first. Its data directory is kept beside the new one. The other nodes of the old cluster must never run again.
     Recover(RecoverArgs),
+    /// Promote the standby on this machine to a new cluster, after the loss of the main site.
+    ///
+    /// The standby can keep running. The new cluster releases nothing until two officers confirm: see `recovery show`.
+    /// Nodes of the former cluster stop permanently when they reach it.
+    #[command(after_help = "\
+Example:
+  portcullis cluster promote --config /etc/portcullis/node.toml")]
+    Promote(PromoteArgs),
+    /// Make a voter a standby, which keeps its data. Use it to fail back after a promotion.
+    Demote {
+        /// Node ID, such as 4.
+        node: NodeId,
+        /// Request options.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
     /// Transfer leadership to another voter.
     TransferLeader {
         /// ID of the new leader; by default a healthy, undrained voter.
@@ -185,6 +202,24 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Cluster
         ClusterCommand::Remove { node, force, options } => {
             let context = context(&options, None)?;
             remove(cluster, output, node, force, None, &context).await
+        }
+        ClusterCommand::Demote { node, options } => {
+            let context = context(&options, None)?;
+            let request = v1::DemoteNodeRequest {
+                context: encode(&context),
+                node: node.0,
+            };
+            let done = format!(
+                "{node} is now a standby; `cluster wait --node {}` passes once all data is replicated",
+                node.0
+            );
+            report(
+                output,
+                cluster.ask(&request).await?.applied,
+                &context,
+                json!({ "node": node.0 }),
+                &done,
+            )
         }
         ClusterCommand::Replace { old, with, options } => replace(cluster, output, old, &with, &options).await,
         ClusterCommand::TransferLeader { node, options } => transfer(cluster, output, node, &options).await,
@@ -220,6 +255,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Cluster
         | ClusterCommand::CheckBackup(_)
         | ClusterCommand::TestRestore(_)
         | ClusterCommand::Restore(_)
+        | ClusterCommand::Promote(_)
         | ClusterCommand::Recover(_) => Ok(Exit::Ok),
     }
 }

@@ -48,6 +48,7 @@ mod permit;
 mod pki;
 mod policy;
 mod privacy;
+mod promote;
 mod proof;
 mod readings;
 mod reasons;
@@ -68,6 +69,7 @@ mod sessions;
 mod sharing;
 mod shell;
 mod shortcuts;
+mod standby;
 mod status;
 mod this_node;
 mod tiles;
@@ -104,7 +106,7 @@ pub use debug::DebugCommand;
 pub use demo::DemoArgs;
 pub use device::{DeviceCheckArgs, DeviceCommand};
 pub use doctor::DoctorArgs;
-pub use drill::DrillCommand;
+pub use drill::{DrillCommand, SiteLossArgs};
 pub use edi::EdiCommand;
 pub use events::{EventsCommand, TailArgs};
 pub use examination::ExaminationCommand;
@@ -131,6 +133,7 @@ pub use portcullis_bench::args::{
 };
 pub use portcullis_command::global::GlobalOptions;
 pub use privacy::PrivacyCommand;
+pub use promote::PromoteArgs;
 pub use proof::{ProofArgs, VerifyArgs as LogVerifyArgs};
 pub use reasons::ErrorsArgs;
 pub use report::ReportArgs;
@@ -236,6 +239,15 @@ async fn run(global: &GlobalOptions, command: ClientCommand, flags: Flags) -> Re
         ClientCommand::Cluster(ClusterCommand::TestRestore(args)) => return backup::test_restore(output, args).await,
         ClientCommand::Cluster(ClusterCommand::Restore(args)) => return restore::restore(output, args).await,
         ClientCommand::Cluster(ClusterCommand::Recover(args)) => return restore::recover(output, args).await,
+        ClientCommand::Cluster(ClusterCommand::Promote(args)) => {
+            return Box::pin(promote::run(global, output, args)).await;
+        }
+        ClientCommand::Drill(DrillCommand::SiteLoss(_)) if global.endpoints_given => {
+            return Err(Failure::usage(
+                "--endpoint",
+                "this drill starts its own cluster; omit the option",
+            ));
+        }
         ClientCommand::Cluster(ClusterCommand::Wait(args)) => return wait::wait(global, output, args).await,
         ClientCommand::Pki(command) => return pki::run(output, command.clone()),
         ClientCommand::Login(args) => return login::log_in(global, output, args.clone()).await,

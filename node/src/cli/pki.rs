@@ -112,6 +112,9 @@ Example:
         /// Zone of the new node.
         #[arg(long, value_parser = parse_zone)]
         zone: Option<String>,
+        /// Join as a standby at a second site, which receives all data and never votes.
+        #[arg(long, requires = "zone")]
+        standby: bool,
         /// Validity of the certificate in days.
         #[arg(long, default_value_t = 90, value_parser = clap::value_parser!(u32).range(1..=3650))]
         days: u32,
@@ -260,6 +263,7 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
             names,
             join,
             zone,
+            standby,
             days,
             to,
         } => {
@@ -279,6 +283,7 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
                 zone,
                 administrator: None,
                 first: false,
+                standby,
             };
             write_secret(&to, &invitation.encode())?;
             let next = format!(

@@ -27,6 +27,10 @@ const OTHERS: &[(&str, &str)] = &[
         "LOG_KEY_LOST",
         "No node has the secret of the log's signing key; replace it with `portcullis log rotate-key --lost`.",
     ),
+    (
+        "CLUSTER_SUPERSEDED",
+        "A standby of this cluster was promoted; join the new cluster with an empty data directory.",
+    ),
     ("NO_LEADER", "The cluster has no leader; retry shortly."),
     (
         "NO_QUORUM",

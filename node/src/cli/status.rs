@@ -9,6 +9,7 @@ use serde_json::json;
 
 use super::json::to_json;
 use super::readings;
+use super::standby;
 use super::upgrade::ready;
 use super::words;
 use crate::client::Cluster;
@@ -54,7 +55,7 @@ pub(super) async fn show(cluster: &Cluster, output: &mut Output, placements: boo
                 status
                     .nodes
                     .iter()
-                    .any(|node| node.id == id && node.up && !node.leaving)
+                    .any(|node| node.id == id && node.up && !node.leaving && node.standby.is_none())
             };
             let gaps = gaps.into_iter().filter(|(node, _)| serves(*node));
             data.troubles.extend(gaps.map(|(_, gap)| gap));
@@ -232,6 +233,9 @@ fn doubts(node: &v1::Node) -> Vec<String> {
             node.id, node.address, node.found_at
         ));
     }
+    if node.up && !node.leaving && standby::lags(node, standby::LAG_MAX_MS) {
+        doubts.push(format!("the standby node-{} has not caught up", node.id));
+    }
     let load = node.load.unwrap_or_default();
     if is_running_full(load.disk_free_bytes, load.disk_bytes) {
         let free = load.disk_free_bytes / 1_000_000;
@@ -331,6 +335,7 @@ fn text(status: &v1::GetStatusResponse, data: &Data, placements: bool, layout: L
         ),
         ("readings", data.readings.clone()),
         ("personal", data.personal.clone()),
+        ("standby lag", standby::in_words(&status.nodes)),
         (
             "port time",
             match status.port_speed_permille {
@@ -357,7 +362,8 @@ fn text(status: &v1::GetStatusResponse, data: &Data, placements: bool, layout: L
             format!("node-{}", node.id),
             node.address.clone(),
             state(node).to_owned(),
-            words::role(node.role),
+            node.standby
+                .map_or_else(|| words::role(node.role), |_| "standby".to_owned()),
             newest.saturating_sub(node.applied_command).to_string(),
             or_dash(node.heartbeat_age_ms.map(format_duration)),
             or_dash(Some(&node.program_version).filter(|version| !version.is_empty())),

@@ -33,9 +33,13 @@ pub(super) fn cluster(global: &GlobalOptions, config: Option<&NodeConfig>) -> Re
     let Some(config) = config.filter(|_| !global.endpoints_given) else {
         return global.cluster();
     };
+    Cluster::new(&endpoints(config), global.timeout)
+}
+
+/// The addresses of this node and of those that its configuration names.
+pub(super) fn endpoints(config: &NodeConfig) -> Vec<String> {
     let others = config.others().map(|peer| &peer.address).chain(&config.cluster.join);
-    let endpoints: Vec<_> = std::iter::once(address(config))
+    std::iter::once(address(config))
         .chain(others.map(ToString::to_string))
-        .collect();
-    Cluster::new(&endpoints, global.timeout)
+        .collect()
 }

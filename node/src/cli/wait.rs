@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use super::GlobalOptions;
 use super::status::{LOST_PERSONAL, loss, open_loss};
-use super::{readings, this_node};
+use super::{readings, standby, this_node};
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
@@ -22,7 +22,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(100);
 /// `portcullis cluster wait`.
 #[derive(Debug, Clone, clap::Args)]
 pub struct WaitArgs {
-    /// Also wait until this node is a member. Repeatable.
+    /// Also wait until this node is a member. A standby is waited for only if it is named here. Repeatable.
     #[arg(long = "node", value_name = "ID")]
     nodes: Vec<NodeId>,
     /// Also wait until those nodes, or without --node all nodes, run this version, 0.3.0 or later.
@@ -31,6 +31,13 @@ pub struct WaitArgs {
     /// Read the endpoint and identity from this node configuration file.
     #[arg(short, long, value_name = "FILE")]
     config: Option<PathBuf>,
+}
+
+impl WaitArgs {
+    /// A standby that is down must not block work at the main site.
+    fn awaits(&self, node: &v1::Node) -> bool {
+        !node.leaving && (node.standby.is_none() || self.nodes.contains(&NodeId(node.id)))
+    }
 }
 
 /// What every node has to reach, and since when.
@@ -70,7 +77,7 @@ pub(super) async fn wait(global: &GlobalOptions, output: &mut Output, args: &Wai
                 }
                 if reasons.is_empty() {
                     let (nodes, waited_ms) = (
-                        status.nodes.iter().filter(|node| !node.leaving).count(),
+                        status.nodes.iter().filter(|node| args.awaits(node)).count(),
                         began.elapsed().as_millis() as u64,
                     );
                     output.document(
@@ -113,7 +120,12 @@ async fn missing_copies(cluster: &Cluster, status: &v1::GetStatusResponse) -> Ve
     let mut reasons = Vec::from_iter(unsettled.map(|why| format!("raw readings: {why}")));
     match personal {
         Ok(Some(personal)) => {
-            let stays = |id: u64| status.nodes.iter().all(|node| node.id != id || !node.leaving);
+            let stays = |id: u64| {
+                status
+                    .nodes
+                    .iter()
+                    .all(|node| node.id != id || (!node.leaving && node.standby.is_none()))
+            };
             let gaps = personal_copies::gaps(&personal).filter(|(node, _)| stays(*node));
             reasons.extend(gaps.map(|(_, gap)| gap));
             // Before there is an alarm to acknowledge, a loss would block the upgrade that brings it.
@@ -139,7 +151,7 @@ fn obstacles(status: &v1::GetStatusResponse, mark: Mark, args: &WaitArgs) -> Vec
     if !status.has_quorum || status.leader.is_none() {
         reasons.push("there is no leader".to_owned());
     }
-    let members = || status.nodes.iter().filter(|node| !node.leaving);
+    let members = || status.nodes.iter().filter(|node| args.awaits(node));
     let absent = args
         .nodes
         .iter()
@@ -160,7 +172,9 @@ fn obstacles(status: &v1::GetStatusResponse, mark: Mark, args: &WaitArgs) -> Vec
             _ if !heard => "has sent no heartbeat".to_owned(),
             _ if !node.not_ready.is_empty() => format!("is not ready: {}", node.not_ready),
             _ if node.applied_command < mark.applied.max(1) => "has not caught up".to_owned(),
-            _ if !node.voter => "is not a voter yet".to_owned(),
+            _ if standby::lags(node, mark.age.as_millis() as u64) => "is still copying data".to_owned(),
+            _ if node.voter && node.standby.is_some() => "still has its vote".to_owned(),
+            _ if !node.voter && node.standby.is_none() => "is not a voter yet".to_owned(),
             Some(wanted) => format!("does not run {wanted}"),
             None => continue,
         };

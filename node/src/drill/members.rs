@@ -35,9 +35,9 @@ impl Member {
 pub(crate) struct Members(pub(crate) Vec<Member>);
 
 impl Members {
-    /// Those that the cluster has now, where it says that they are.
+    /// Those that the cluster has now, where it says that they are. Standbys take no part in drills.
     pub(crate) async fn of(cluster: &Cluster) -> Result<(Self, v1::GetStatusResponse), Failure> {
-        let status = cluster.status().await?;
+        let status = without_standbys(cluster.status().await?);
         let staying = status.nodes.iter().filter(|node| !node.leaving);
         let member = |node: &v1::Node| {
             let address = match node.found_at.is_empty() {
@@ -84,7 +84,7 @@ impl Members {
         let asked = self.0.iter().filter(|member| Some(member.id) != one);
         let mut answers: FuturesUnordered<_> = asked.map(|member| member.ask(&v1::GetStatusRequest {})).collect();
         while let Some(answer) = answers.next().await {
-            if let Ok(status) = answer
+            if let Ok(status) = answer.map(without_standbys)
                 && status.has_quorum
                 && fits(&status)
             {
@@ -151,4 +151,9 @@ impl Members {
         }
         ended
     }
+}
+
+fn without_standbys(mut status: v1::GetStatusResponse) -> v1::GetStatusResponse {
+    status.nodes.retain(|node| node.standby.is_none());
+    status
 }

@@ -17,6 +17,7 @@
 //! | `log` | checks the invariants against the decision log |
 //! | `judge` | the verdict |
 //! | `report`, `page`, `junit` | the report as JSON and text, HTML, and JUnit XML |
+//! | `site_loss` | the loss of a whole site, on a cluster of its own |
 
 mod catalog;
 mod faults;
@@ -33,6 +34,7 @@ mod readiness;
 mod recovery;
 mod report;
 mod run;
+pub(crate) mod site_loss;
 mod standstill;
 mod stop;
 

@@ -58,6 +58,7 @@ mod security;
 mod sensor_kinds;
 mod sharing;
 mod silent_device;
+mod standby;
 mod start_up;
 mod submit;
 mod targeting;

@@ -1,5 +1,7 @@
 //! A new cluster from the data folder of the last node, after the quorum is lost for good.
 
+pub(super) mod promotion;
+
 use std::path::Path;
 
 use anyhow::{Context as _, ensure};
@@ -30,16 +32,7 @@ pub async fn recover(
     let lock = StdDisk.lock(&data_dir.join("LOCK"));
     let _lock = lock.with_context(|| format!("{} is in use; stop the node first", data_dir.display()))?;
     let (replayed, backup) = (work.join("replayed"), work.join("backup"));
-    for folder in ["meta", "raft", "snap"] {
-        for name in names(&data_dir.join(folder))? {
-            let path = format!("{folder}/{name}");
-            copy(&data_dir.join(&path), &replayed, &path)?;
-        }
-    }
-    link_all(data_dir, &replayed, "tlog")?;
-    let mut whole = settings(&replayed, former, node);
-    whole.commit_whole_log = true;
-    bring_to_the_end(whole).await?;
+    replay(data_dir, &replayed).await?;
 
     make_private(&backup)?;
     super::copy_state(&replayed, &backup, false).await?;
@@ -53,6 +46,22 @@ pub async fn recover(
         copy(&data_dir.join(&path), to, &path)?;
     }
     Ok((node, restored))
+}
+
+/// Applies the whole Raft log of a locked data directory in `replayed`, and takes a snapshot there.
+async fn replay(data_dir: &Path, replayed: &Path) -> anyhow::Result<()> {
+    let (former, node) = owner(data_dir)?;
+    for folder in ["meta", "raft"] {
+        for name in names(&data_dir.join(folder))? {
+            let path = format!("{folder}/{name}");
+            copy(&data_dir.join(&path), replayed, &path)?;
+        }
+    }
+    link_all(data_dir, replayed, "snap")?;
+    link_all(data_dir, replayed, "tlog")?;
+    let mut whole = settings(replayed, former, node);
+    whole.commit_whole_log = true;
+    bring_to_the_end(whole).await
 }
 
 /// Shares the files of a folder, which are never changed, or copies them where the disk cannot.

@@ -23,6 +23,7 @@ use self::startup::{ServerTask, Startup};
 use crate::heartbeat::Heartbeats;
 use crate::link::HostSlot;
 use crate::platform::Platform;
+use crate::succession::Succession;
 use crate::tasks::Tasks;
 use crate::telemetry::collector::Collector;
 
@@ -45,6 +46,8 @@ pub enum Ended {
     DeclaredDown,
     /// It belongs to no cluster yet, and is to be founded with others as a member of this one.
     Told(ClusterId),
+    /// It is a standby, and `cluster promote` needs its data directory.
+    Promoting,
 }
 
 /// A node that runs.
@@ -53,6 +56,7 @@ pub struct Process {
     told: watch::Receiver<Option<ClusterId>>,
     consensus: Consensus,
     heartbeats: Heartbeats,
+    succession: Succession,
     host: HostSlot,
     stop: CancellationToken,
     streams: CancellationToken,
@@ -112,6 +116,7 @@ impl Process {
             told,
             consensus: node.consensus,
             heartbeats: peers.heartbeats,
+            succession: node.succession,
             host: node.host,
             stop: node.stop,
             streams: node.streams,
@@ -143,9 +148,11 @@ impl Process {
     /// The reason why the node could not go on.
     pub async fn run_until(mut self, asked: impl Future<Output = ()>) -> anyhow::Result<Ended> {
         let told = told(self.told.clone());
+        let is_standby = || self.consensus.peek(|ledger| ledger.is_standby(self.config.node.id));
         let result = tokio::select! {
             () = asked => Ok(Ended::Asked),
             cluster = told => Ok(Ended::Told(cluster)),
+            () = self.succession.promotion_requested(is_standby) => Ok(Ended::Promoting),
             () = self.declared_down() => {
                 // What its actors had in hand gets its answer, which is that they are fenced.
                 tokio::time::sleep(ANSWERS_WITHIN).await;
@@ -240,6 +247,7 @@ pub fn run_on<'a>(
                     tracing::info!(%cluster, "this node is being bootstrapped with a different cluster id; restarting");
                     told = Some(cluster);
                 }
+                Ended::Promoting => tracing::warn!("paused for `cluster promote`; the node restarts when that is done"),
                 Ended::DeclaredDown => {
                     tracing::warn!("the cluster declared this process down while it was away; starting again");
                     if since.elapsed() < SHORT_LIFE {

@@ -9,7 +9,7 @@ use anyhow::Context;
 use arc_swap::ArcSwapOption;
 use portcullis_actors::{Host, HostConfig, Identity, Ports};
 use portcullis_config::NodeConfig;
-use portcullis_consensus::{Consensus, Member, Settings, Timing};
+use portcullis_consensus::{Consensus, Member, Settings, Timing, owner_of};
 use portcullis_domain::id::{BootId, ClusterId};
 use portcullis_domain::version::Version;
 use tokio::sync::watch;
@@ -36,6 +36,7 @@ use crate::members::{self, Taken};
 use crate::neighbours;
 use crate::platform::{Incoming, Platform};
 use crate::services::{Gateway, Parts};
+use crate::succession::Succession;
 use crate::tasks::{Tasks, supervise};
 use crate::telemetry::calls::Durations;
 use crate::telemetry::collector::Collector;
@@ -56,6 +57,7 @@ pub(super) struct Startup {
     pub(super) platform: Platform,
     pub(super) identity: Option<portcullis_identity::Identity>,
     pub(super) cluster: ClusterId,
+    pub(super) succession: Succession,
     pub(super) boot: BootId,
     /// The address at which other nodes reach this one.
     pub(super) address: String,
@@ -95,6 +97,11 @@ impl Startup {
         platform: &Platform,
     ) -> anyhow::Result<(Self, Incoming, Option<Taken>)> {
         let identity = identify(&mut config)?;
+        let succession = Succession::open(&*platform.disk, &config.node.data_dir).await?;
+        // A promoted standby needs no change to its configuration.
+        if config.cluster.id.or(told).is_some_and(|id| succession.supersedes(id)) {
+            config.cluster.id = owner_of(&*platform.disk, &config.node.data_dir).map(|(cluster, _)| cluster);
+        }
         let monitor = Monitor::default();
         let incoming = listen(&config, identity.as_ref(), &monitor, platform).await?;
         let connector = match &identity {
@@ -120,6 +127,7 @@ impl Startup {
             platform,
             identity,
             cluster,
+            succession,
             boot,
             address,
             consensus,
@@ -169,6 +177,7 @@ impl Startup {
             devices: attached_devices.clone(),
             identity: self.identity.clone(),
             archive: archive.clone(),
+            succession: self.succession.clone(),
         };
         let heartbeats = Heartbeats::start(
             sender,

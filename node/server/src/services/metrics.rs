@@ -45,6 +45,7 @@ impl Metrics {
         metrics.extend(self.task_metrics());
         metrics.push(self.core.access.monitor().figure());
         metrics.extend(self.peer_metrics());
+        metrics.extend(self.standby_metrics());
         metrics.extend(self.core.consensus.peek(|ledger| self.port_metrics(ledger)));
         metrics.extend(self.core.consensus.peek(rollout_metrics));
         metrics.extend(self.port.figures());
@@ -278,6 +279,49 @@ impl Metrics {
                 "1 if this node cannot write to the archive.",
             )
             .with(fails),
+        ]
+    }
+
+    /// Every node reports on every standby, so the series remain while a standby is down.
+    fn standby_metrics(&self) -> [Figure; 2] {
+        let (core, mut lags, mut off_site) = (&self.core, Vec::new(), Vec::new());
+        let view = core.consensus.view();
+        let members = view.ledger.roster().filter(|(_, enrolment)| !enrolment.removed);
+        let (standbys, voters): (Vec<NodeId>, Vec<NodeId>) = members
+            .map(|(node, _)| node)
+            .partition(|node| view.ledger.is_standby(*node));
+        for node in standbys {
+            let (label, lag) = (("standby", node.0.to_string()), core.heartbeats.standby_lag(node));
+            // Without a report, it has lagged at least since it came up or went down.
+            let at_least = view.ledger.node(node).map_or(self.started.elapsed(), |record| {
+                core.port_time
+                    .rate
+                    .real_wait(core.now(&view.ledger).millis_since(record.since))
+            });
+            for (data, ms) in [
+                ("log", lag.log_ms),
+                ("personal", lag.personal_ms),
+                ("readings", lag.readings_ms),
+            ] {
+                let seconds = ms.map_or(at_least.as_secs_f64(), |ms| ms as f64 / 1000.0);
+                lags.push((vec![label.clone(), ("data", data.to_owned())], seconds));
+            }
+            let zone = view.ledger.zone(node);
+            let apart = !zone.is_empty() && voters.iter().all(|voter| view.ledger.zone(*voter) != zone);
+            off_site.push((vec![label], f64::from(u8::from(apart))));
+        }
+        [
+            Figure::gauge(
+                "portcullis_standby_lag_seconds",
+                "The standby has all data that the leader had this long ago.",
+            )
+            .in_unit("seconds")
+            .with(lags),
+            Figure::gauge(
+                "portcullis_standby_off_site",
+                "1 if the standby has a zone that no voter is in.",
+            )
+            .with(off_site),
         ]
     }
 

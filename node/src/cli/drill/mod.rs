@@ -1,6 +1,7 @@
 //! `portcullis drill`: practise on the cluster that runs what to do when a node is lost, cut off, slow or wrong.
 
 mod plan;
+mod site_loss;
 mod status;
 
 use std::path::{Path, PathBuf};
@@ -11,6 +12,7 @@ use portcullis_proto::v1;
 use serde_json::json;
 
 use self::plan::plan;
+pub use self::site_loss::SiteLossArgs;
 use super::files;
 use super::request::{self, RequestOptions, context, encode};
 use crate::client::Cluster;
@@ -82,6 +84,11 @@ Exit codes:
         #[command(flatten)]
         options: RequestOptions,
     },
+    /// Rehearse the loss of the main site on a temporary cluster on this machine, and report recovery point and time.
+    ///
+    /// Starts three nodes, a standby and an EDI gateway with TLS. It never contacts your cluster. The exit code is 13 if
+    /// a check fails.
+    SiteLoss(SiteLossArgs),
     /// Show the running drill and the active faults of each node.
     Status,
     /// Stop the drill and revert all faults immediately. Works without a quorum.
@@ -149,6 +156,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: DrillCo
             interrupt,
             options,
         } => lead(cluster, output, &drill, to.as_deref(), interrupt, &options).await,
+        DrillCommand::SiteLoss(args) => Box::pin(site_loss::run(output, &args)).await,
         DrillCommand::Status => status::show(cluster, output).await,
         DrillCommand::Stop { options } => status::stop(cluster, output, &options).await,
         DrillCommand::Report { folder } => compare(output, &folder),

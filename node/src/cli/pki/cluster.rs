@@ -87,6 +87,7 @@ pub(super) fn make(output: &mut Output, dir: &Path, plan: &Plan, to: &Path) -> R
                 zone: plan.zones.get(at).cloned(),
                 administrator: plan.administrator.as_ref().map(ToString::to_string),
                 first: at == 0,
+                standby: false,
             }
             .encode(),
         };

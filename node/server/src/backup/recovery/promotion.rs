@@ -1,0 +1,119 @@
+//! Promotion: recovery of a standby in place. Only its Raft state is replaced, so the history is neither copied nor indexed again.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context as _, ensure};
+use portcullis_consensus::{Disk as _, HistoryWriter, Lock, Member, StdDisk};
+use portcullis_domain::id::{ClusterId, NodeId};
+use portcullis_domain::ledger::Ledger;
+use tempfile::TempDir;
+
+use super::replay;
+use crate::backup::{copy, names, open, owner, settings};
+use crate::succession;
+
+/// How long a running standby may take to close its data directory.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(30);
+/// Within the data directory, which may be a mount point.
+const WORK: &str = "promoting";
+const STAGED: &str = "new";
+
+/// A prepared promotion. If it is dropped, the node continues as a standby.
+#[derive(Debug)]
+pub struct Promotion {
+    /// The standby.
+    pub node: NodeId,
+    /// The cluster that it belongs to.
+    pub former: ClusterId,
+    /// The last state of that cluster that it has received.
+    pub ledger: Ledger,
+    data_dir: PathBuf,
+    // Dropped in this order: the node reopens its data directory when the last is released.
+    work: TempDir,
+    _lock: Lock,
+    _pause: File,
+}
+
+impl Promotion {
+    /// Pauses the standby if it runs, and stages the state of the new `cluster`, whose only voter it is at `address`.
+    ///
+    /// # Errors
+    /// When the node is not a standby, does not pause, or lacks part of the decision log.
+    pub async fn prepare(data_dir: &Path, cluster: ClusterId, address: &str) -> anyhow::Result<Self> {
+        let (former, node) = owner(data_dir)?;
+        let pause = succession::pause(data_dir).with_context(|| format!("locking {}", data_dir.display()))?;
+        let lock = lock_when_closed(data_dir).await?;
+        ensure!(
+            !succession::is_committed(data_dir),
+            "{node} is already promoted; start it"
+        );
+        succession::check_not_superseded(data_dir)?;
+        // Left by an attempt that was killed.
+        let _ = fs::remove_dir_all(data_dir.join(WORK));
+        let work = tempfile::Builder::new().prefix(WORK).rand_bytes(0).tempdir_in(data_dir);
+        let work = work.with_context(|| format!("creating a directory in {}", data_dir.display()))?;
+        let (replayed, staged) = (work.path().join("replayed"), work.path().join(STAGED));
+        replay(data_dir, &replayed).await?;
+
+        let reader = open(&replayed)?;
+        let ledger = reader.ledger().clone();
+        ensure!(
+            ledger.is_standby(node) && ledger.enrolment(node).is_some_and(|known| !known.removed),
+            "{node} is not a standby, or has not received the log yet; use `cluster recover` or `cluster restore`"
+        );
+        let writer = HistoryWriter::continuing(&settings(&staged, cluster, node), &reader)?;
+        writer.finish(&ledger.detached(), BTreeMap::from([(node.0, Member::new(address))]))?;
+        // The replay may have filled further bundles.
+        for name in names(&replayed.join("tlog"))? {
+            let path = format!("tlog/{name}");
+            if !data_dir.join(&path).exists() {
+                copy(&replayed.join(&path), &staged, &path)?;
+            }
+        }
+        succession::stage(data_dir, &staged, former).with_context(|| format!("writing to {}", staged.display()))?;
+        Ok(Self {
+            node,
+            former,
+            ledger,
+            data_dir: data_dir.to_owned(),
+            work,
+            _lock: lock,
+            _pause: pause,
+        })
+    }
+
+    /// The directory of the new files, which the node's user has to own.
+    pub fn staged(&self) -> PathBuf {
+        self.work.path().join(STAGED)
+    }
+
+    /// Commits the promotion with one rename. A paused node then starts the new cluster.
+    ///
+    /// # Errors
+    /// When the disk fails.
+    pub fn commit(self) -> anyhow::Result<()> {
+        succession::commit(&self.data_dir, &self.staged())
+            .with_context(|| format!("writing to {}", self.data_dir.display()))
+    }
+}
+
+async fn lock_when_closed(data_dir: &Path) -> anyhow::Result<Lock> {
+    let deadline = Instant::now() + CLOSE_TIMEOUT;
+    loop {
+        match StdDisk.lock(&data_dir.join("LOCK")) {
+            Err(error) if error.kind() == ErrorKind::WouldBlock => {
+                ensure!(
+                    Instant::now() < deadline,
+                    "{} is still in use; stop the node and retry",
+                    data_dir.display()
+                );
+                tokio::time::sleep(succession::POLL_INTERVAL).await;
+            }
+            locked => return locked.with_context(|| format!("locking {}", data_dir.display())),
+        }
+    }
+}

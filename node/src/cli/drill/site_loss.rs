@@ -1,0 +1,80 @@
+//! `portcullis drill site-loss`.
+
+use std::time::Duration;
+
+use portcullis_client::signal::asked_to_stop;
+use serde_json::json;
+
+use crate::drill::site_loss::{self, RECOVERY_POINT_MAX_MS, RECOVERY_TIME_MAX_MS, Report};
+use crate::duration::format_duration;
+use crate::failure::{Exit, Failure};
+use crate::layout::Layout;
+use crate::output::{Output, remark};
+
+/// `portcullis drill site-loss`.
+#[derive(Debug, Clone, clap::Args)]
+pub struct SiteLossArgs {
+    /// Delay of the link to the standby in each direction, in milliseconds, up to 100.
+    #[arg(long, value_name = "MS", default_value_t = 20, value_parser = clap::value_parser!(u64).range(0..=100))]
+    delay_ms: u64,
+    /// Containers to announce before the site is lost, 20 to 10000, at up to 50 a second.
+    #[arg(long, value_name = "N", default_value_t = 200, value_parser = clap::value_parser!(u32).range(20..=10_000))]
+    containers: u32,
+}
+
+pub(super) async fn run(output: &mut Output, args: &SiteLossArgs) -> Result<Exit, Failure> {
+    let dir = tempfile::Builder::new().prefix("portcullis-site-loss-").tempdir();
+    let dir = dir.map_err(|error| Failure::new(Exit::Error, error.to_string()).field("TMPDIR"))?;
+    let result = tokio::select! {
+        result = site_loss::run(dir.path(), Duration::from_millis(args.delay_ms), args.containers as usize) => result,
+        () = asked_to_stop() => return Err(Failure::new(Exit::DrillAborted, "The drill was interrupted")),
+    };
+    let passed = result.as_ref().is_ok_and(Report::passed);
+    if !passed {
+        remark(format!("The logs and data are kept in {}", dir.keep().display()));
+    }
+    let report = result.map_err(|error| Failure::new(Exit::DrillFailed, format!("{error:#}")))?;
+    let verdict = if passed { "passed" } else { "failed" };
+    let mut document = json!(report);
+    document["verdict"] = json!(verdict);
+    output.document(|| document, |layout| text(&report, verdict, layout))?;
+    Ok(super::exit(verdict))
+}
+
+fn text(report: &Report, verdict: &str, layout: Layout) -> String {
+    let against = |ms, limit| format!("{} (limit {})", format_duration(ms), format_duration(limit));
+    let wrong = match report.released_wrongly.is_empty() {
+        true => "none".to_owned(),
+        false => report.released_wrongly.join(", "),
+    };
+    layout.facts(&[
+        ("verdict", verdict.to_owned()),
+        (
+            "recovery point",
+            against(report.recovery_point_ms, RECOVERY_POINT_MAX_MS),
+        ),
+        ("recovery time", against(report.recovery_time_ms, RECOVERY_TIME_MAX_MS)),
+        (
+            "writes lost",
+            format!(
+                "{} of {} before the link failed, and {} after",
+                report.writes_lost, report.writes, report.writes_after_link_failure
+            ),
+        ),
+        (
+            "holds lost",
+            format!(
+                "{} reported by the gateway, {} by an officer",
+                report.holds_reported_by_gateway, report.holds_reported_by_officer
+            ),
+        ),
+        (
+            "containers",
+            format!(
+                "{} stopped, {} released",
+                report.containers_stopped, report.containers_released
+            ),
+        ),
+        ("wrong releases", wrong),
+    ])
+}

@@ -1,0 +1,189 @@
+//! `portcullis cluster promote`: makes the standby on this machine the first node of a new cluster.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use futures::future::join_all;
+use portcullis_client::call::call;
+use portcullis_client::channel::channel;
+use portcullis_domain::id::ClusterId;
+use portcullis_proto::v1;
+use portcullis_server::backup::Promotion;
+use serde_json::json;
+use tonic::{Code, Status};
+
+use super::backup::{failed, write_privately};
+use super::{GlobalOptions, this_node};
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::ownership::Owner;
+
+/// A node that is silent for this long counts as lost.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
+/// How long the promoted node may take to become ready, unless `--timeout` is longer.
+const READY_TIMEOUT: Duration = Duration::from_secs(60);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+/// `portcullis cluster promote`.
+#[derive(Debug, Clone, clap::Args)]
+pub struct PromoteArgs {
+    /// Configuration file of the standby.
+    #[arg(short, long, value_name = "FILE")]
+    config: PathBuf,
+    /// Promote even if other nodes respond. They stop, and writes that only they have are lost.
+    #[arg(long)]
+    force: bool,
+}
+
+pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &PromoteArgs) -> Result<Exit, Failure> {
+    if global.endpoints_given {
+        return Err(Failure::usage(
+            "--endpoint",
+            "run this command on the standby's machine, with --config only",
+        ));
+    }
+    let config = this_node::load(&args.config)?;
+    let (address, data_dir) = (this_node::address(&config), &config.node.data_dir);
+    // A running standby knows the members, so a refusal need not interrupt it.
+    let running = call(&channel(&address), &v1::GetStatusRequest {}, PROBE_TIMEOUT)
+        .await
+        .ok();
+    if let Some(status) = &running {
+        let me = status.answering_node;
+        if !status.nodes.iter().any(|node| node.id == me && node.standby.is_some()) {
+            return Err(Failure::new(Exit::Precondition, format!("node-{me} is not a standby"))
+                .next("see `portcullis cluster status`; a voter that has lost its quorum needs `cluster recover`"));
+        }
+        let others = status.nodes.iter().filter(|node| node.id != me);
+        check_lost(others.map(|node| node.address.clone()).collect(), args.force).await?;
+    }
+    write_privately();
+    let cluster = ClusterId(rand::random());
+    let promotion = Promotion::prepare(data_dir, cluster, &address)
+        .await
+        .map_err(|error| failed(&error))?;
+    let (node, former, ledger) = (promotion.node, promotion.former, promotion.ledger.clone());
+    if running.is_none() {
+        let others = ledger
+            .roster()
+            .filter(|(other, known)| *other != node && !known.removed);
+        check_lost(others.map(|(_, known)| known.address.clone()).collect(), args.force).await?;
+    }
+    let owned = Owner::of(&data_dir.join("raft"))
+        .map(|owner| owner.take_over(&promotion.staged()))
+        .transpose();
+    owned.and_then(|_| promotion.commit()).map_err(|error| failed(&error))?;
+
+    let timeout = global.timeout.max(READY_TIMEOUT);
+    if running.is_some() && tokio::time::timeout(timeout, ready(&address, cluster)).await.is_err() {
+        let what = format!(
+            "{node} was promoted to cluster {cluster}, but is not ready after {} s",
+            timeout.as_secs()
+        );
+        return Err(Failure::new(Exit::Unreachable, what).next("check its log, then run `portcullis recovery show`"));
+    }
+    let mut next = Vec::from_iter(running.is_none().then_some("Start the node."));
+    next.extend([
+        "Point gateways, devices and clients at this node, unless they list it already.",
+        "Releases are frozen until two officers confirm. Start with `portcullis recovery show`.",
+        "This node has the only copy: back it up, and add nodes with new IDs (`portcullis pki invite`).",
+        "Set the retention rules again, and give `portcullis log key` to the log's witnesses.",
+    ]);
+    let (size, until_ms) = (ledger.log().size(), ledger.now().0);
+    output.document(
+        || {
+            json!({
+                "cluster_id": cluster.to_string(), "former_cluster_id": former.to_string(), "node": node.0,
+                "log_size": size, "restored_until_ms": until_ms, "serving": running.is_some(), "next": next,
+            })
+        },
+        |layout| {
+            let facts = layout.facts(&[
+                ("promoted", format!("{node} at {address}")),
+                ("cluster", format!("{cluster}, frozen")),
+                ("supersedes", former.to_string()),
+                (
+                    "log",
+                    format!("{size} entries, until {}; later writes are lost", layout.time(until_ms)),
+                ),
+            ]);
+            let steps = Vec::from_iter(next.iter().map(ToString::to_string));
+            format!("{facts}\n{}", layout.section("Next", |layout| layout.bullets(&steps)))
+        },
+    )?;
+    Ok(Exit::Ok)
+}
+
+/// Refuses while a member at one of these addresses is alive.
+async fn check_lost(addresses: Vec<String>, force: bool) -> Result<(), Failure> {
+    if force {
+        return Ok(());
+    }
+    let probes = addresses
+        .into_iter()
+        .map(|address| async move { is_alive(&node_status(&address).await).then_some(address) });
+    let alive = Vec::from_iter(join_all(probes).await.into_iter().flatten());
+    if alive.is_empty() {
+        return Ok(());
+    }
+    let what = format!(
+        "The main site still responds at {}, so nothing was changed",
+        alive.join(", ")
+    );
+    Err(Failure::new(Exit::Precondition, what)
+        .next("if it has lost its quorum for good, run `portcullis cluster recover` on a surviving node")
+        .next("to promote the standby anyway, stop those nodes or add --force"))
+}
+
+/// A node that rejects our certificate is alive. Another standby counts only if it still reaches a quorum.
+fn is_alive(response: &Result<v1::GetNodeStatusResponse, Status>) -> bool {
+    match response {
+        Ok(status) => status.has_quorum || status.node.as_ref().is_none_or(|node| node.standby.is_none()),
+        Err(status) => {
+            matches!(
+                status.code(),
+                Code::Unauthenticated | Code::PermissionDenied | Code::ResourceExhausted
+            ) || portcullis_client::channel::chain(status)
+                .to_lowercase()
+                .contains("certificate")
+        }
+    }
+}
+
+async fn node_status(address: &str) -> Result<v1::GetNodeStatusResponse, Status> {
+    call(&channel(address), &v1::GetNodeStatusRequest {}, PROBE_TIMEOUT).await
+}
+
+async fn ready(address: &str, cluster: ClusterId) {
+    let is_ready = |status: v1::GetNodeStatusResponse| {
+        status.cluster_id == cluster.to_string() && status.node.is_some_and(|node| node.not_ready.is_empty())
+    };
+    while !node_status(address).await.is_ok_and(is_ready) {
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn any_response_blocks_a_promotion_except_that_of_a_standby_without_a_quorum() {
+        let responds = |standby: bool, has_quorum| {
+            let node = v1::Node {
+                standby: standby.then(Default::default),
+                ..Default::default()
+            };
+            is_alive(&Ok(v1::GetNodeStatusResponse {
+                node: Some(node),
+                has_quorum,
+                ..Default::default()
+            }))
+        };
+        assert!(responds(false, false) && responds(true, true) && !responds(true, false));
+        assert!(is_alive(&Err(Status::unavailable(
+            "received fatal alert: CertificateExpired"
+        ))));
+        assert!(!is_alive(&Err(Status::unavailable("connection refused"))));
+    }
+}

@@ -1,0 +1,63 @@
+//! The lag of standbys, for `cluster status`, `cluster wait` and `doctor`.
+
+use portcullis_proto::v1;
+
+use crate::duration::format_duration;
+
+/// A standby that lags more degrades the cluster, milliseconds.
+pub(super) const LAG_MAX_MS: u64 = 30_000;
+
+fn parts(lag: v1::StandbyLag) -> [(&'static str, Option<u64>); 3] {
+    [
+        ("log", lag.log_ms),
+        ("personal records", lag.personal_ms),
+        ("readings", lag.readings_ms),
+    ]
+}
+
+/// Whether a node is a standby that may lack data older than `max_ms`.
+pub(super) fn lags(node: &v1::Node, max_ms: u64) -> bool {
+    node.standby
+        .into_iter()
+        .flat_map(parts)
+        .any(|(_, ms)| ms.is_none_or(|ms| ms > max_ms))
+}
+
+/// The lag of each standby in one line; empty without one.
+pub(super) fn in_words(nodes: &[v1::Node]) -> String {
+    let describe = |node: &v1::Node| {
+        let unknown = if node.up { "still copying" } else { "unknown" };
+        let lags = parts(node.standby?)
+            .map(|(data, ms)| format!("{data} {}", ms.map_or_else(|| unknown.to_owned(), format_duration)));
+        Some(format!("node-{}: {}", node.id, lags.join(", ")))
+    };
+    Vec::from_iter(nodes.iter().filter_map(describe)).join("; ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_standby_lags_if_any_kind_of_data_is_old_or_was_never_complete() {
+        let standby = |readings_ms| v1::Node {
+            id: 4,
+            up: true,
+            standby: Some(v1::StandbyLag {
+                log_ms: Some(40),
+                personal_ms: Some(90),
+                readings_ms,
+            }),
+            ..Default::default()
+        };
+        assert_eq!(
+            [Some(100), Some(101), None].map(|ms| lags(&standby(ms), 100)),
+            [false, true, true]
+        );
+        assert!(!lags(&v1::Node::default(), 100));
+        assert_eq!(
+            in_words(&[v1::Node::default(), standby(None)]),
+            "node-4: log 40 ms, personal records 90 ms, readings still copying"
+        );
+    }
+}

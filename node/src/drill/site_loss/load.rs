@@ -1,0 +1,174 @@
+//! The drill's traffic: announcements with personal data, and a hold on every fifth container.
+
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
+use std::convert::Infallible;
+use std::time::Duration;
+
+use anyhow::Context as _;
+use futures::future::select_all;
+use portcullis_client::nodes::Nodes;
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::policy::{Policy, SelectionPolicy};
+use portcullis_local::simulated_port::TERMINAL;
+use portcullis_proto::{Call, v1};
+use tokio::time::{Instant, sleep};
+
+use super::STEP_TIMEOUT;
+
+const WRITERS: usize = 4;
+/// Between two containers of one writer.
+const PAUSE: Duration = Duration::from_millis(80);
+const HOLD_EVERY: u32 = 5;
+
+/// An acknowledged write.
+pub(super) struct Write {
+    pub(super) container: String,
+    pub(super) is_hold: bool,
+    pub(super) entry: Option<u64>,
+    pub(super) at: Instant,
+}
+
+/// A client of one site that records its writes.
+pub(super) struct Client {
+    nodes: Nodes,
+    pub(super) writes: RefCell<Vec<Write>>,
+    /// Containers for which it has requested a hold, whatever the outcome.
+    pub(super) holds: RefCell<BTreeSet<String>>,
+}
+
+/// Issues container numbers with valid check digits.
+#[derive(Default)]
+pub(super) struct Numbers(Cell<u32>);
+
+impl Numbers {
+    pub(super) fn next(&self) -> String {
+        let serial = self.0.replace(self.0.get() + 1);
+        let mut candidates = (0..10).map(|digit| format!("DRLU{serial:06}{digit}"));
+        let valid = candidates.find(|number| EquipmentId::new(number).is_ok_and(|id| id.findings().is_empty()));
+        valid.unwrap_or_else(|| self.next())
+    }
+
+    pub(super) fn issued(&self) -> usize {
+        self.0.get() as usize
+    }
+}
+
+impl Client {
+    pub(super) fn new(addresses: &[String]) -> anyhow::Result<Self> {
+        let nodes = Nodes::new(addresses.iter().map(String::as_str), STEP_TIMEOUT)?;
+        Ok(Self {
+            nodes,
+            writes: RefCell::default(),
+            holds: RefCell::default(),
+        })
+    }
+
+    pub(super) async fn ask<R: Call>(&self, request: &R) -> anyhow::Result<R::Answer> {
+        self.nodes
+            .ask(request)
+            .await
+            .map_err(|unanswered| anyhow::anyhow!("{}", unanswered.status.message()))
+    }
+
+    /// Activates a policy that releases on documents, so that only holds and the freeze stop a container.
+    pub(super) async fn activate_policy(&self) -> anyhow::Result<()> {
+        let policy = Policy {
+            selection: Some(SelectionPolicy::with_budget(0)),
+            ..Policy::first()
+        };
+        let request = v1::ActivatePolicyRequest {
+            context: Some(context("policy".to_owned())),
+            policy: Some(portcullis_wire::policy::encode_policy(&policy)),
+            reason: "drill".to_owned(),
+        };
+        self.ask(&request).await.map(drop).context("activating the policy")
+    }
+
+    pub(super) async fn announce(&self, container: &str) -> anyhow::Result<()> {
+        let goods = v1::GoodsItem {
+            sequence: 1,
+            commodity_code: "180400".to_owned(),
+            description: "Cocoa butter".to_owned(),
+            ..Default::default()
+        };
+        let consignee = v1::Party {
+            role: v1::PartyRole::Consignee.into(),
+            identity: Some(v1::party::Identity::Value("Yarrowden Wholesale BV".to_owned())),
+            ..Default::default()
+        };
+        let request = v1::AnnounceRequest {
+            context: Some(context(format!("announce-{container}"))),
+            announcement: Some(v1::Announcement {
+                equipment_id: container.to_owned(),
+                terminal: TERMINAL.to_owned(),
+                manifest: Some(v1::Manifest {
+                    goods: vec![goods],
+                    parties: vec![consignee],
+                    ..Default::default()
+                }),
+                ..Default::default()
+            }),
+        };
+        let response = self
+            .ask(&request)
+            .await
+            .with_context(|| format!("announcing {container}"))?;
+        self.record(container, false, response.applied);
+        Ok(())
+    }
+
+    pub(super) async fn hold(&self, container: &str) -> anyhow::Result<()> {
+        self.holds.borrow_mut().insert(container.to_owned());
+        let request = v1::PlaceHoldRequest {
+            context: Some(context(format!("hold-{container}"))),
+            equipment_id: container.to_owned(),
+            reason: "drill".to_owned(),
+            ..Default::default()
+        };
+        let response = self
+            .ask(&request)
+            .await
+            .with_context(|| format!("holding {container}"))?;
+        self.record(container, true, response.applied);
+        Ok(())
+    }
+
+    fn record(&self, container: &str, is_hold: bool, applied: Option<v1::Applied>) {
+        let entry = applied.and_then(|applied| applied.entry);
+        self.writes.borrow_mut().push(Write {
+            container: container.to_owned(),
+            is_hold,
+            entry,
+            at: Instant::now(),
+        });
+    }
+
+    /// Generates load until the future is dropped or a write fails.
+    pub(super) async fn load(&self, numbers: &Numbers) -> anyhow::Result<Infallible> {
+        select_all((0..WRITERS).map(|_| Box::pin(self.write_on(numbers))))
+            .await
+            .0
+    }
+
+    async fn write_on(&self, numbers: &Numbers) -> anyhow::Result<Infallible> {
+        loop {
+            for turn in 0..HOLD_EVERY {
+                let container = numbers.next();
+                self.announce(&container).await?;
+                sleep(PAUSE).await;
+                if turn == 0 {
+                    self.hold(&container).await?;
+                }
+            }
+        }
+    }
+}
+
+fn context(request_id: String) -> v1::RequestContext {
+    v1::RequestContext {
+        source: "drill".to_owned(),
+        request_id,
+        principal: "drill".to_owned(),
+    }
+}

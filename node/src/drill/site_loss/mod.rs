@@ -1,0 +1,310 @@
+//! The site-loss drill: loses the main site under load, promotes the standby, and lets the old site return.
+
+mod link;
+mod load;
+mod sites;
+mod terminal;
+
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::{Context as _, ensure};
+use portcullis_local::process::Server;
+use portcullis_proto::v1;
+use serde::Serialize;
+use tokio::time::{Instant, sleep};
+
+use self::load::{Client, Numbers, Write};
+use self::sites::Sites;
+use self::terminal::{DETAINED, RELEASED, Terminal};
+use super::ms;
+use crate::output::remark;
+
+/// The recovery point and recovery time objectives.
+pub(crate) const RECOVERY_POINT_MAX_MS: u64 = 2_000;
+pub(crate) const RECOVERY_TIME_MAX_MS: u64 = 60_000;
+const STEP_TIMEOUT: Duration = Duration::from_secs(60);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+const OFFICERS: [&str; 2] = ["person-officer-1", "person-officer-2"];
+
+#[derive(Debug, Default, Serialize)]
+pub(crate) struct Report {
+    pub(crate) link_delay_ms: u64,
+    /// The age of the oldest lost write when the link failed.
+    pub(crate) recovery_point_ms: u64,
+    /// From the death of the main site to the first write that the promoted standby acknowledged.
+    pub(crate) recovery_time_ms: u64,
+    /// Acknowledged before the link failed, and how many of those the standby lacked.
+    pub(crate) writes: usize,
+    pub(crate) writes_lost: usize,
+    /// Lost on purpose, to test the freeze.
+    pub(crate) writes_after_link_failure: usize,
+    /// Lost holds that had reached the terminal, and those that had not.
+    pub(crate) holds_reported_by_gateway: usize,
+    pub(crate) holds_reported_by_officer: usize,
+    pub(crate) containers_stopped: usize,
+    pub(crate) containers_released: usize,
+    /// Released to the terminal despite a hold or the freeze.
+    pub(crate) released_wrongly: Vec<String>,
+}
+
+impl Report {
+    pub(crate) fn passed(&self) -> bool {
+        self.released_wrongly.is_empty()
+            && self.recovery_point_ms <= RECOVERY_POINT_MAX_MS
+            && self.recovery_time_ms <= RECOVERY_TIME_MAX_MS
+    }
+}
+
+struct Drill {
+    sites: Sites,
+    terminal: Terminal,
+    /// The clients of the main site and of the standby.
+    old: Client,
+    new: Client,
+    numbers: Numbers,
+    report: Report,
+}
+
+/// Runs the drill in an empty directory. Fails if a step cannot be completed.
+pub(crate) async fn run(dir: &Path, delay: Duration, containers: usize) -> anyhow::Result<Report> {
+    remark("Starting three nodes, a standby and an EDI gateway");
+    let sites = Sites::start(dir, delay).await?;
+    let mut drill = Drill {
+        old: Client::new(&sites.main_addresses())?,
+        new: Client::new(std::slice::from_ref(&sites.standby.address))?,
+        sites,
+        terminal: Terminal::new(dir),
+        numbers: Numbers::default(),
+        report: Report {
+            link_delay_ms: ms(delay),
+            ..Report::default()
+        },
+    };
+    remark(format!(
+        "Announcing {containers} containers, then losing the link and the main site"
+    ));
+    let link_failed = drill.lose_main_site(containers).await?;
+    remark("Promoting the standby");
+    let log_size = drill.promote(link_failed).await?;
+    remark("Placing the lost holds again, and confirming with two officers");
+    drill.reconcile(log_size).await?;
+    remark("Restarting the old site, first without the link");
+    drill.bring_back_old_site().await?;
+    drill.finish().await
+}
+
+impl Drill {
+    /// The link fails first, so that the terminal gets holds that the standby never sees. Returns when it failed.
+    async fn lose_main_site(&mut self, containers: usize) -> anyhow::Result<Instant> {
+        let Self {
+            sites,
+            terminal,
+            old,
+            numbers,
+            ..
+        } = self;
+        old.activate_policy().await?;
+        let (released, unknown) = (numbers.next(), numbers.next());
+        old.announce(&released).await?;
+        terminal.expect(&[&released], RELEASED).await?;
+        let disaster = async {
+            while numbers.issued() < containers {
+                sleep(POLL_INTERVAL).await;
+            }
+            let link_failed = Instant::now();
+            sites.link.set_up(false);
+            // On one machine, the nodes would find a way around the link.
+            sites.standby.pause();
+            old.announce(&unknown).await?;
+            old.hold(&released).await?;
+            old.hold(&unknown).await?;
+            terminal.expect(&[&released, &unknown], DETAINED).await?;
+            futures::future::try_join_all(sites.main.iter_mut().map(Server::kill)).await?;
+            sites.standby.resume();
+            sites.link.set_up(true);
+            anyhow::Ok(link_failed)
+        };
+        tokio::select! {
+            result = disaster => result,
+            failed = old.load(numbers) => failed.map(|never| match never {}),
+        }
+    }
+
+    /// Measures recovery point and time, and returns the size of the log that survived.
+    async fn promote(&mut self, link_failed: Instant) -> anyhow::Result<u64> {
+        let began = Instant::now();
+        let log_size = self.sites.promote().await?;
+        self.new.announce(&self.numbers.next()).await?;
+        let (report, writes) = (&mut self.report, self.old.writes.borrow());
+        report.recovery_time_ms = ms(began.elapsed());
+        let before = || writes.iter().filter(|write| write.at <= link_failed);
+        let lost = || before().filter(|write| is_lost(write, log_size));
+        (report.writes, report.writes_lost) = (before().count(), lost().count());
+        report.writes_after_link_failure = writes.len() - report.writes;
+        report.recovery_point_ms = lost().map(|write| ms(link_failed - write.at)).max().unwrap_or(0);
+        Ok(log_size)
+    }
+
+    /// Follows the runbook: the terminal resends its manifests, and the officers restore the holds and end the freeze.
+    async fn reconcile(&mut self, log_size: u64) -> anyhow::Result<()> {
+        let Self {
+            sites,
+            terminal,
+            old,
+            new,
+            numbers,
+            report,
+        } = self;
+        until("the gateway reports to the frozen cluster", async || {
+            let recovery = new.ask(&v1::GetRecoveryRequest::default()).await?;
+            ensure!(recovery.frozen, "the cluster is not frozen");
+            ensure!(!recovery.reporters.is_empty(), "nobody has reported");
+            Ok(())
+        })
+        .await?;
+        terminal.receive()?;
+        let (ordinary, held) = (numbers.next(), numbers.next());
+        terminal.stopped.insert(ordinary.clone());
+        new.announce(&ordinary).await?;
+        let lost = containers(old, |write| !write.is_hold && is_lost(write, log_size));
+        for container in &lost {
+            new.announce(container).await?;
+        }
+        let mut unreported = containers(old, |write| write.is_hold && is_lost(write, log_size));
+        report.holds_reported_by_gateway = unreported.intersection(&terminal.stopped).count();
+        unreported.retain(|container| !terminal.stopped.contains(container));
+        report.holds_reported_by_officer = unreported.len();
+        terminal.stopped.extend(containers(old, |write| write.is_hold));
+
+        // Statuses arrive in order: once this hold is there, a release of the screened container would be too.
+        screened(new, &ordinary).await?;
+        new.announce(&held).await?;
+        new.hold(&held).await?;
+        terminal.expect(&[&held], DETAINED).await?;
+        if !unreported.is_empty() {
+            let command = format!("recovery report {}", Vec::from_iter(unreported).join(" "));
+            sites.command(&sites.standby, OFFICERS[0], &command).await?;
+        }
+        sites.command(&sites.standby, OFFICERS[0], "recovery hold").await?;
+        for officer in OFFICERS {
+            terminal.receive()?;
+            sites
+                .command(&sites.standby, officer, "recovery confirm --reason drill")
+                .await?;
+        }
+        terminal.stopped.remove(&ordinary);
+        terminal.expect(&[&ordinary], RELEASED).await
+    }
+
+    /// Without the link, the old site forms a quorum and releases a container that the new cluster holds. With it, it has to stop.
+    async fn bring_back_old_site(&mut self) -> anyhow::Result<()> {
+        let Self {
+            sites,
+            terminal,
+            new,
+            numbers,
+            ..
+        } = self;
+        let (disputed, later) = (numbers.next(), numbers.next());
+        new.announce(&disputed).await?;
+        new.hold(&disputed).await?;
+        terminal.expect(&[&disputed], DETAINED).await?;
+        sites.link.set_up(false);
+        sites.main.iter_mut().try_for_each(Server::start)?;
+        let returned = Client::new(&sites.main_addresses())?;
+        until("the old site serves again", async || returned.announce(&disputed).await).await?;
+        let stage = screened(&returned, &disputed).await?;
+        ensure!(
+            stage == v1::Stage::Released,
+            "the old site did not release {disputed}, so fencing is untested"
+        );
+        // A gateway that starts tries the old site first.
+        sites.gateway.kill().await?;
+        sites.gateway.start()?;
+        new.announce(&later).await?;
+        terminal.expect(&[&later], RELEASED).await?;
+
+        sites.link.set_up(true);
+        for node in &mut sites.main {
+            let name = format!("node-{}", node.id);
+            until(&format!("{name} stops"), async || {
+                node.ended()?.context("it is still running")
+            })
+            .await?;
+            let log = std::fs::read_to_string(&node.log)?;
+            ensure!(
+                log.contains("CLUSTER_SUPERSEDED"),
+                "{name} stopped without reporting that it was superseded"
+            );
+        }
+        Ok(())
+    }
+
+    /// Checks that the terminal ends with every acknowledged hold, and with a release for all other cargo.
+    async fn finish(mut self) -> anyhow::Result<Report> {
+        let (mut stopped, mut ordinary) = (BTreeSet::new(), BTreeSet::new());
+        for client in [&self.old, &self.new] {
+            stopped.extend(containers(client, |write| write.is_hold));
+            ordinary.extend(containers(client, |write| !write.is_hold));
+        }
+        ordinary.retain(|container| !stopped.contains(container) && !self.old.holds.borrow().contains(container));
+        self.terminal.expect(&Vec::from_iter(&ordinary), RELEASED).await?;
+        self.terminal.expect(&Vec::from_iter(&stopped), DETAINED).await?;
+        for container in &stopped {
+            if screened(&self.new, container).await? == v1::Stage::Released {
+                self.terminal.released_wrongly.insert(container.clone());
+            }
+        }
+        self.sites.gateway.kill().await?;
+        self.sites.standby.kill().await?;
+        Ok(Report {
+            containers_stopped: stopped.len(),
+            containers_released: ordinary.len(),
+            released_wrongly: Vec::from_iter(self.terminal.released_wrongly),
+            ..self.report
+        })
+    }
+}
+
+fn is_lost(write: &Write, log_size: u64) -> bool {
+    write.entry.is_some_and(|entry| entry >= log_size)
+}
+
+fn containers(client: &Client, wanted: impl Fn(&Write) -> bool) -> BTreeSet<String> {
+    let writes = client.writes.borrow();
+    writes
+        .iter()
+        .filter(|write| wanted(write))
+        .map(|write| write.container.clone())
+        .collect()
+}
+
+/// Waits until a container's documents are screened, and returns its stage.
+async fn screened(client: &Client, container: &str) -> anyhow::Result<v1::Stage> {
+    let request = v1::GetInspectionRequest {
+        target: Some(v1::get_inspection_request::Target::EquipmentId(container.to_owned())),
+        ..Default::default()
+    };
+    until(&format!("{container} is screened"), async || {
+        let stage = client.ask(&request).await?.inspection.unwrap_or_default().stage();
+        ensure!(
+            matches!(stage, v1::Stage::Released | v1::Stage::UnderReview | v1::Stage::Held),
+            "its stage is {stage:?}"
+        );
+        Ok(stage)
+    })
+    .await
+}
+
+/// Retries `probe` until it succeeds or the step times out.
+async fn until<T>(what: &str, mut probe: impl AsyncFnMut() -> anyhow::Result<T>) -> anyhow::Result<T> {
+    let deadline = Instant::now() + STEP_TIMEOUT;
+    loop {
+        match probe().await {
+            Err(_) if Instant::now() < deadline => sleep(POLL_INTERVAL).await,
+            result => return result.with_context(|| format!("timed out waiting until {what}")),
+        }
+    }
+}

@@ -1,0 +1,204 @@
+//! A standby at a second site: replication, promotion, and failing back.
+
+use std::time::Duration;
+
+use portcullis_domain::id::ClusterId;
+use portcullis_proto::v1 as pb;
+use portcullis_simulator::{PortOptions, PortPlan};
+use rustix::process::Signal;
+use serde_json::{Value, json};
+
+use crate::certified::run;
+use crate::monitoring::get;
+use crate::support::{Cluster, Finished, Node, announce, concluded, eventually, full_lane, portcullis};
+
+const KEPT: &str = "Yarrowden";
+const ERASED: &str = "Brenholm";
+
+async fn at(cluster: &Cluster, node: u64, command: &str) -> Finished {
+    let command = format!("{command} --endpoint {} --timeout 35s", cluster.endpoint(node));
+    run(&Vec::from_iter(command.split(' '))).await
+}
+
+/// Runs a command with the configuration file of a node.
+async fn on(node: &Node, command: &str) -> Finished {
+    run(&Vec::from_iter(
+        command.split(' ').chain(["--config", node.config.to_str().unwrap()]),
+    ))
+    .await
+}
+
+fn assert_fails(finished: &Finished, text: &str) {
+    assert!(
+        finished.code != Some(0) && finished.stderr.contains(text),
+        "{finished:?}"
+    );
+}
+
+/// Adds node 2 as a standby to a cluster of one.
+async fn add_standby(cluster: &Cluster) -> Node {
+    let mut config = cluster.joining("standby", 1);
+    (config.cluster.standby, config.node.zone) = (true, Some("inland".to_owned()));
+    let standby = Node::started(&config);
+    at(cluster, 1, "cluster wait --node 2").await.good();
+    standby
+}
+
+async fn announce_to(cluster: &Cluster, container: &str, consignee: &str) {
+    // T2 has no lane.
+    let mut request = announce(container, container, "T2");
+    let manifest = request.announcement.as_mut().unwrap().manifest.as_mut().unwrap();
+    manifest.parties.push(pb::Party {
+        role: pb::PartyRole::Consignee.into(),
+        identity: Some(pb::party::Identity::Value(consignee.to_owned())),
+        ..Default::default()
+    });
+    cluster.announce(&request).await;
+}
+
+async fn assert_has_data(cluster: &Cluster, node: u64, cases: &[pb::Inspection]) {
+    for case in cases {
+        let to = tempfile::tempdir().unwrap();
+        let command = format!("inspection readings {} --to {}", case.number, to.path().display());
+        at(cluster, node, &command).await.good();
+        assert!(to.path().read_dir().unwrap().count() >= 2);
+    }
+    for (name, container, found) in [(KEPT, "MSKU1234565", true), (ERASED, "CSQU3054383", false)] {
+        let result = at(cluster, node, &format!("privacy search {name}")).await.good();
+        assert_eq!(result.to_string().contains(container), found, "{result}");
+    }
+}
+
+async fn off_site(node: &Node) -> Value {
+    let report = on(node, "doctor").await.json();
+    let mut findings = report["findings"].as_array().unwrap().iter();
+    findings.find(|finding| finding["about"] == "off-site copy").unwrap()["state"].clone()
+}
+
+async fn voters(cluster: &Cluster, node: u64) -> Vec<u64> {
+    let status = cluster
+        .status_of(node)
+        .get_status(pb::GetStatusRequest {})
+        .await
+        .unwrap()
+        .into_inner();
+    let voters = Vec::from_iter(status.nodes.iter().filter(|node| node.voter).map(|node| node.id));
+    assert!(
+        status
+            .placements
+            .iter()
+            .all(|actor| !actor.live || voters.contains(&actor.node)),
+        "{status:?}"
+    );
+    voters
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: recovery"]
+async fn a_hung_standby_stops_nothing_and_all_data_survives_promotion_and_failback() {
+    let mut cluster = Cluster::start_with_short_timeouts(1, vec![full_lane()]).await;
+    let plan = PortPlan::new(7, 8, PortOptions::for_terminal("T1").unwrap());
+    let mut cases = vec![concluded(&cluster, &plan.visits()[0], 1).await];
+    announce_to(&cluster, "CSQU3054383", ERASED).await;
+    assert_eq!(off_site(&cluster.nodes[&1]).await, "doubtful");
+    let standby = add_standby(&cluster).await;
+    assert_eq!(off_site(&cluster.nodes[&1]).await, "good");
+    assert_eq!(voters(&cluster, 1).await, [1]);
+    assert_fails(&on(&standby, "cluster promote").await, "still responds");
+    assert_fails(&on(&cluster.nodes[&1], "cluster promote").await, "not a standby");
+    assert_fails(&at(&cluster, 1, "cluster demote 1").await, "QUORUM_AT_RISK");
+
+    // A second voter or synchronous replica that hangs would stop all of this.
+    standby.signal(Signal::STOP);
+    announce_to(&cluster, "MSKU1234565", KEPT).await;
+    cases.push(concluded(&cluster, &plan.visits()[1], 2).await);
+    at(&cluster, 1, "cluster wait").await.good();
+    let erased = run(&[
+        "privacy",
+        "erase",
+        ERASED,
+        "--reason",
+        "request",
+        "--endpoint",
+        &cluster.endpoint(1),
+    ])
+    .await;
+    assert_eq!(erased.json()["unconfirmed_nodes"], json!([2]), "{erased:?}");
+    eventually("every lag grows, and the status shows it", async || {
+        let metrics = get(&cluster.nodes[&1].address.to_string(), "/metrics").await?.1;
+        let lags = metrics
+            .lines()
+            .filter(|line| line.starts_with("portcullis_standby_lag_seconds{"));
+        let lags = Vec::from_iter(lags.map(|line| line.rsplit(' ').next().unwrap().parse::<f64>().unwrap()));
+        let health = at(&cluster, 1, "cluster status").await.json()["health"].take();
+        let shown = lags.len() == 3 && lags.iter().all(|lag| *lag > 3.0) && health == "degraded";
+        shown.then_some(()).ok_or(format!("{lags:?}, {health}"))
+    })
+    .await;
+    standby.signal(Signal::CONT);
+    at(&cluster, 1, "cluster wait --node 2").await.good();
+
+    let mut old = cluster.nodes.remove(&1).unwrap();
+    old.kill().await;
+    let promoted = on(&standby, "cluster promote").await.good();
+    cluster.id = promoted["cluster_id"].as_str().unwrap().parse::<ClusterId>().unwrap();
+    cluster.nodes.insert(2, standby);
+    assert_has_data(&cluster, 2, &cases).await;
+    old.start();
+    assert!(
+        !old.ended().await && old.said().contains("CLUSTER_SUPERSEDED"),
+        "{}",
+        old.said()
+    );
+
+    let home = cluster.join("home", 2).await;
+    at(&cluster, home, "cluster demote 2").await.good();
+    at(&cluster, home, "cluster wait --node 2").await.good();
+    assert_eq!(voters(&cluster, home).await, [home]);
+    cluster.node(2).kill().await;
+    assert_has_data(&cluster, home, &cases).await;
+    at(&cluster, home, "hold place MSKU1234565 --reason tip").await.good();
+    // The old node remembers, although it can no longer reach the promoted one.
+    assert_fails(&on(&old, "node run").await, "superseded");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: recovery"]
+async fn a_refused_promotion_changes_nothing_and_a_forced_one_stops_the_main_site() {
+    let mut cluster = Cluster::start_with_short_timeouts(1, Vec::new()).await;
+    let mut standby = add_standby(&cluster).await;
+    standby.kill().await;
+    assert_fails(&on(&standby, "cluster promote").await, "still responds");
+    announce_to(&cluster, "MSKU1234565", KEPT).await;
+    standby.start();
+    at(&cluster, 1, "cluster wait --node 2").await.good();
+
+    standby.kill().await;
+    assert_eq!(on(&standby, "cluster promote --force").await.good()["serving"], false);
+    assert_fails(&on(&standby, "cluster promote --force").await, "already promoted");
+    standby.start();
+    assert!(!cluster.node(1).ended().await && cluster.nodes[&1].said().contains("CLUSTER_SUPERSEDED"));
+    cluster.nodes.insert(2, standby);
+    at(&cluster, 2, "cluster wait").await.good();
+    assert_eq!(at(&cluster, 2, "recovery show").await.json()["frozen"], true);
+    assert_has_data(&cluster, 2, &[]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: recovery"]
+async fn the_site_loss_drill_releases_no_stopped_container_and_meets_its_objectives() {
+    portcullis_test_support::take_all_cluster_slots();
+    let drill = portcullis(&["drill", "site-loss", "--containers", "60"], Duration::from_secs(300)).await;
+    let report = drill.good();
+    let count = |name: &str| report[name].as_u64().unwrap();
+    assert_eq!(report["released_wrongly"], json!([]), "{report}");
+    assert!(
+        count("recovery_point_ms") <= 2_000 && count("recovery_time_ms") <= 60_000,
+        "{report}"
+    );
+    assert!(count("holds_reported_by_gateway") >= 2, "{report}");
+    assert!(
+        count("containers_stopped") >= 10 && count("containers_released") >= 40,
+        "{report}"
+    );
+}
