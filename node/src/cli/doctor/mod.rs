@@ -3,6 +3,7 @@
 mod machine;
 mod model_servers;
 mod network;
+mod off_site;
 mod telemetry;
 
 use std::path::PathBuf;
@@ -81,6 +82,7 @@ pub(super) async fn run(output: &mut Output, args: &DoctorArgs) -> Result<Exit, 
                 found.push(network::certificate(&mut config, &args.config));
             }
             found.extend(network::look(&config).await);
+            found.push(off_site::look(&config).await);
             found.extend(telemetry::look(&config).await);
             found.extend(model_servers::look(&config).await);
         }
