@@ -148,6 +148,9 @@ class Site:
 
 
 def install(site: Site) -> None:
+    pod = manifest("nodes.yaml", "StatefulSet")["spec"]["template"]
+    apart = {"topologyKey": "kubernetes.io/hostname", "labelSelector": {"matchLabels": pod["metadata"]["labels"]}}
+    assert apart in pod["spec"]["affinity"]["podAntiAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"]
     for index in (1, 2, 3):
         site.start(index)
     site.bootstrap()
