@@ -30,7 +30,12 @@ BODY_MAX = 4 << 20
 SCHEMA = """
 CREATE TABLE IF NOT EXISTS seen (id TEXT PRIMARY KEY);
 CREATE TABLE IF NOT EXISTS clearance (container TEXT PRIMARY KEY, may_leave INTEGER NOT NULL, sequence TEXT NOT NULL);
+CREATE TABLE IF NOT EXISTS restores (former TEXT PRIMARY KEY, size INTEGER NOT NULL, sequence TEXT NOT NULL);
 """
+
+
+def entry_of(sequence: str) -> int:
+    return int(sequence.rpartition("-")[2])
 
 
 class Gate:
@@ -41,12 +46,38 @@ class Gate:
         self.db = sqlite3.connect(database, check_same_thread=False)
         self.db.executescript(SCHEMA)
 
-    def take(self, event: BaseCloudEvent, body: Any) -> None:
-        """Records the id and the effect in one transaction, so that a retry cannot overtake a slow first attempt."""
+    def take(self, event: BaseCloudEvent, body: Any) -> bool:
+        """Records the id and the effect in one transaction, so that a retry cannot overtake a slow first attempt.
+
+        Returns False if the event is refused.
+        """
         with self.lock, self.db:
-            is_new = self.db.execute("INSERT OR IGNORE INTO seen VALUES (?)", [event.get_id()]).rowcount
-            effect = self.apply(event) if is_new else "duplicate"
-            print(json.dumps({"effect": effect, "event": body}), flush=True)
+            line: dict[str, Any]
+            if refused := self.is_from_former_cluster(event):
+                line = {"effect": "refused"}
+            elif not self.db.execute("INSERT OR IGNORE INTO seen VALUES (?)", [event.get_id()]).rowcount:
+                line = {"effect": "duplicate"}
+            elif event.get_type() == "portcullis.event.restored":
+                line = {"effect": "restored", "lost_holds": self.restore(body["data"]["restored"], body["sequence"])}
+            else:
+                line = {"effect": self.apply(event)}
+            print(json.dumps({**line, "event": body}), flush=True)
+        return not refused
+
+    def is_from_former_cluster(self, event: BaseCloudEvent) -> bool:
+        """Of the events before the latest restore, the new cluster sends only those that were restored."""
+        sequence = event.get_extension("sequence")
+        if not self.db.execute("SELECT 1 FROM restores WHERE sequence > ?", [sequence]).fetchone():
+            return False
+        restored = "SELECT 1 FROM restores WHERE former = ? AND size > ?"
+        return not self.db.execute(restored, [event.get_source(), entry_of(sequence)]).fetchone()
+
+    def restore(self, details: dict[str, str], sequence: str) -> list[str]:
+        """Records a restore, and returns the containers whose stop the new cluster has lost."""
+        former, size = f"urn:portcullis:{details['formerClusterId']}", int(details["formerSize"])
+        self.db.execute("REPLACE INTO restores VALUES (?, ?, ?)", [former, size, sequence])
+        stopped = self.db.execute("SELECT container, sequence FROM clearance WHERE NOT may_leave ORDER BY container")
+        return [container for container, stop in stopped if entry_of(stop) >= size]
 
     def apply(self, event: BaseCloudEvent) -> str:
         data = event.get_data()
@@ -85,7 +116,10 @@ def handler(gate: Gate, secret_file: Path) -> type[BaseHTTPRequestHandler]:
             except WebhookVerificationError as error:
                 self.send_error(HTTPStatus.UNAUTHORIZED, explain=str(error))
                 return
-            gate.take(from_structured_event(HTTPMessage(headers, body)), parsed)
+            if not gate.take(from_structured_event(HTTPMessage(headers, body)), parsed):
+                # The sender suspends its webhook and raises an alarm.
+                self.send_error(HTTPStatus.GONE, "a restored cluster has replaced the sender")
+                return
             # Acknowledge only after the commit.
             self.send_response(HTTPStatus.NO_CONTENT)
             self.end_headers()

@@ -376,3 +376,14 @@ async fn grants_apply_to_the_next_delivery(port: &Port) {
     })
     .await;
 }
+
+#[tokio::test]
+#[ignore = "slow: integrations"]
+async fn the_example_receiver_refuses_a_former_cluster_and_lists_the_holds_that_a_restore_lost() {
+    let Some(python) = interpreter("standardwebhooks, cloudevents").await else {
+        return;
+    };
+    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/support/receiver_fencing.py");
+    let output = Command::new(python).arg(script).output().await.unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+}
