@@ -14,6 +14,7 @@
 //! | [`heartbeat`], [`link`], [`neighbours`] | node-to-node communication outside Raft |
 //! | [`clock_guard`] | clock skew: whether this node may timestamp the log |
 //! | [`members`] | cluster membership: bootstrap, discovery and reconciliation |
+//! | `succession` | installs the promotion of a standby, and stops the nodes that it supersedes |
 //! | [`alarms`] | alarms about nodes and lanes |
 //! | [`last_hour`] | recent lane activity |
 //! | [`closed`] | closed inspections, which are only in the decision log |

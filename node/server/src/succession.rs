@@ -9,6 +9,7 @@
 
 use std::fs::{self, File, TryLockError};
 use std::io;
+use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -136,8 +137,12 @@ pub(crate) fn is_committed(data_dir: &Path) -> bool {
 /// Replaces the Raft state with that of the new cluster. Idempotent, so that it can be repeated after a crash.
 fn install(data_dir: &Path) -> io::Result<()> {
     let staged = data_dir.join(PROMOTED);
-    for directory in ["raft", "snap", "tlog", "meta"] {
+    for directory in ["raft", "snap", "tlog", "looks", "meta"] {
         let (from, to) = (staged.join(directory), data_dir.join(directory));
+        if !from.exists() {
+            continue;
+        }
+        fs::DirBuilder::new().recursive(true).mode(0o700).create(&to)?;
         for name in StdDisk.list(&to)? {
             if matches!(
                 (directory, name.as_str()),

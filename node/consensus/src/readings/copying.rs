@@ -78,11 +78,7 @@ impl Readings {
         let mut lost_retried = (Instant::now(), None);
         loop {
             let since = Instant::now();
-            let standby = replica.ledger.read(|ledger| ledger.is_standby(self.0.me));
-            let layout = match standby {
-                true => Layout::without_zones(vec![self.0.me]),
-                false => self.layout(),
-            };
+            let (layout, standby) = (self.own_layout(), self.is_standby());
             // After a start, lost readings are counted and not known by name.
             let forgotten = progress.lost > 0 && self.lost().is_empty();
             if layout != progress.layout || forgotten {
@@ -138,6 +134,22 @@ impl Readings {
                 false => RETRY,
             };
             sleep(rest).await;
+        }
+    }
+
+    fn is_standby(&self) -> bool {
+        self.0
+            .fetcher
+            .replica
+            .ledger
+            .read(|ledger| ledger.is_standby(self.0.me))
+    }
+
+    /// The layout that says which readings belong here: on a standby, all.
+    pub(super) fn own_layout(&self) -> Layout {
+        match self.is_standby() {
+            true => Layout::without_zones(vec![self.0.me]),
+            false => self.layout(),
         }
     }
 

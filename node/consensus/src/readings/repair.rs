@@ -40,7 +40,7 @@ impl Readings {
 
     /// Looks again at the entries that copying has passed. After each step it pauses `pause` times as long as the step took.
     pub(crate) async fn find_absent(&self, pause: u32) {
-        let (mut again, mut inventory) = (Progress::default().with(self.layout()), self.inventory().await);
+        let (mut again, mut inventory) = (Progress::default().with(self.own_layout()), self.inventory().await);
         let (until, mut began) = (self.copies().checked, Instant::now());
         while again.checked < until && self.look_on(&mut again, &mut inventory).await {
             sleep(began.elapsed() * pause).await;
@@ -64,7 +64,7 @@ impl Readings {
         });
         if let Ok(absent) = still.await
             && in_time
-            && again.layout == self.layout()
+            && again.layout == self.own_layout()
         {
             let mut repairs = self.repairs();
             repairs.tried.retain(|digest| absent.contains_key(digest));

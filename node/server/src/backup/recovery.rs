@@ -40,11 +40,7 @@ pub async fn recover(
     super::personal::back_up(data_dir, &backup)?;
     write_manifest(&backup, &open(&backup)?, former, node)?;
     let restored = restore(&backup, to, cluster, node, address)?;
-    // Who has seen what is kept with the node.
-    for name in names(&data_dir.join("looks"))? {
-        let path = format!("looks/{name}");
-        copy(&data_dir.join(&path), to, &path)?;
-    }
+    super::access_log::copy(data_dir, node, to)?;
     Ok((node, restored))
 }
 

@@ -13,7 +13,7 @@ use portcullis_domain::ledger::Ledger;
 use tempfile::TempDir;
 
 use super::replay;
-use crate::backup::{copy, names, open, owner, settings};
+use crate::backup::{access_log, copy, names, open, owner, settings};
 use crate::succession;
 
 /// How long a running standby may take to close its data directory.
@@ -73,6 +73,10 @@ impl Promotion {
             if !data_dir.join(&path).exists() {
                 copy(&replayed.join(&path), &staged, &path)?;
             }
+        }
+        // Its backups mirror the access logs of the lost nodes.
+        if access_log::files(data_dir, node)?.iter().any(|file| file.node != node) {
+            access_log::copy(data_dir, node, &staged)?;
         }
         succession::stage(data_dir, &staged, former).with_context(|| format!("writing to {}", staged.display()))?;
         Ok(Self {
