@@ -18,6 +18,7 @@ use portcullis_proto::v1::login_service_client::LoginServiceClient;
 use portcullis_proto::v1::policy_service_client::PolicyServiceClient;
 use portcullis_proto::v1::privacy_service_client::PrivacyServiceClient;
 use portcullis_proto::v1::reading_service_client::ReadingServiceClient;
+use portcullis_proto::v1::recovery_service_client::RecoveryServiceClient;
 use portcullis_proto::v1::scan_service_client::ScanServiceClient;
 use portcullis_proto::v1::search_service_client::SearchServiceClient;
 use portcullis_proto::v1::targeting_service_client::TargetingServiceClient;
@@ -101,6 +102,11 @@ impl ApiClient {
     /// An original file has up to 30 MiB.
     pub(crate) fn scans(&self) -> ScanServiceClient<Self> {
         ScanServiceClient::new(self.clone()).max_decoding_message_size(32 << 20)
+    }
+
+    /// The list has up to 20,000 entries.
+    pub(crate) fn recovery(&self) -> RecoveryServiceClient<Self> {
+        RecoveryServiceClient::new(self.clone()).max_decoding_message_size(32 << 20)
     }
 
     pub(crate) fn search(&self) -> SearchServiceClient<Self> {

@@ -14,6 +14,7 @@ pub(crate) use self::signing::decide;
 use crate::api_client::ApiClient;
 use crate::frame::{Frame, request_field};
 use crate::handover::{self, awaited, has_ruled, reservation};
+use crate::inspection::{awaits_ruling, is_only_frozen};
 use crate::language::{phrase, say};
 use crate::selection::counts_as;
 use crate::words::{person, ruling, span, stage};
@@ -59,7 +60,7 @@ pub(crate) async fn panel(api: &ApiClient, frame: &Frame, case: &pb::Inspection,
     let awaited = awaited(case, now);
     let reserved = reservation(case, now);
     let may = frame.may("InspectionService/Adjudicate") && frame.decides_at(&case.terminal);
-    let waits = matches!(case.stage(), pb::Stage::UnderReview | pb::Stage::Held);
+    let waits = awaits_ruling(case);
     let actions = offered(frame, case, &selection);
     let ruled = has_ruled(frame, case);
     let sealed = awaited.is_some_and(|awaited| awaited.adjudications.is_empty());
@@ -80,6 +81,7 @@ pub(crate) async fn panel(api: &ApiClient, frame: &Frame, case: &pb::Inspection,
     };
     let stands = match verdict::awaits_manifest(case) {
         true => say!("stage-awaiting-manifest"),
+        false if is_only_frozen(case) => say!("stage-frozen"),
         false => stage(case.stage()),
     };
     let left = case.headline.as_ref().map(pb::Headline::control) == Some(pb::headline::Control::LeftUnreleased);

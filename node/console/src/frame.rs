@@ -30,10 +30,14 @@ pub(crate) const STYLE: &str = concat!(
 );
 
 const STATUS: &str = "ClusterService/GetStatus";
+/// The page that ends a freeze.
+pub(crate) const RECOVERY: &str = "/recovery";
 
 /// Stands in for the status that the roles of other agencies may not read. Those roles exist from cluster version 4 on.
-fn agency_status() -> pb::GetStatusResponse {
+async fn agency_status(api: &ApiClient) -> pb::GetStatusResponse {
+    let recovery = api.recovery().get_recovery(pb::GetRecoveryRequest::default()).await;
     pb::GetStatusResponse {
+        frozen: recovery.is_ok_and(|recovery| recovery.get_ref().frozen),
         cluster_version: 4,
         port_time_ms: jiff::Timestamp::now().as_millisecond().unsigned_abs(),
         port_speed_permille: 1000,
@@ -72,7 +76,7 @@ impl Frame {
         }
         let may = |method: &str| about.methods.iter().any(|one| one == method);
         let status = match may("TargetingService/ListHolds") && !may(STATUS) {
-            true => agency_status(),
+            true => agency_status(api).await,
             false => {
                 let status = api.cluster().get_status(pb::GetStatusRequest {}).await;
                 status.map_err(|status| failed(&status))?.into_inner()

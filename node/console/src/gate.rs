@@ -6,7 +6,7 @@ use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::headline::Status;
 
-use crate::frame::Frame;
+use crate::frame::{Frame, RECOVERY};
 use crate::language::{of_code, say};
 use crate::selection::counts_as;
 use crate::verdict;
@@ -113,6 +113,7 @@ fn link(frame: &Frame, case: &pb::Inspection, kind: &str) -> Option<(String, Str
         "decision" if examines && unexamined => examination(),
         "hold" if decides => ("#decide".to_owned(), say!("action-lift-hold")),
         "agency_hold" | "other_port" if case.visit.is_some() => ("#visit".to_owned(), say!("visit-title")),
+        "frozen" if frame.is_customs() => (RECOVERY.to_owned(), say!("recovery-link")),
         "identity" => ("#scans".to_owned(), say!("scan-identify")),
         "suspicious_scan" => ("#scans".to_owned(), say!("scans-title", count = case.scans.len())),
         "related_find" => {

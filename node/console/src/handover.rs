@@ -12,6 +12,7 @@ use tonic::{Code, Status};
 use crate::api_client::ApiClient;
 use crate::form::Fields;
 use crate::frame::{Frame, View, refused, request_field, said};
+use crate::inspection::awaits_ruling;
 use crate::language::say;
 use crate::words::person;
 
@@ -72,7 +73,7 @@ pub(crate) fn next_button(frame: &Frame, after: u64, prominent: bool) -> Markup 
 
 /// Take, give back and reassign, for a case that waits for an officer.
 pub(crate) async fn controls(api: &ApiClient, frame: &Frame, case: &pb::Inspection) -> Markup {
-    if !matches!(case.stage(), pb::Stage::UnderReview | pb::Stage::Held) {
+    if !awaits_ruling(case) {
         return Markup::default();
     }
     let reserved = reservation(case, frame.now());

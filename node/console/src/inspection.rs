@@ -25,3 +25,13 @@ pub(crate) async fn load(
     };
     found.map(tonic::Response::into_inner)
 }
+
+/// Whether it is released, and appears as under review only because releases are frozen.
+pub(crate) fn is_only_frozen(case: &pb::Inspection) -> bool {
+    matches!(&case.release_gate[..], [entry] if entry.kind == "frozen")
+}
+
+/// Whether an officer has to decide the case.
+pub(crate) fn awaits_ruling(case: &pb::Inspection) -> bool {
+    matches!(case.stage(), pb::Stage::UnderReview | pb::Stage::Held) && !is_only_frozen(case)
+}

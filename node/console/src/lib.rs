@@ -10,7 +10,7 @@
 //! | `login` | logging in and out |
 //! | `language` | texts and times as whoever reads is used to them; `texts/` has a file for each language |
 //! | `today`, `lanes`, `queue`, `case`, `cluster`, `policies`, `log`, `alarms` | one view each |
-//! | `examinations`, `targeting`, `search`, `rollout`, `reports`, `vessels`, `bills` | one area each, with its own routes |
+//! | `examinations`, `targeting`, `search`, `rollout`, `reports`, `vessels`, `bills`, `recovery` | one area each, with its own routes |
 //! | `controls`, `typed` | forms that keep their input; dates and numbers as people type them |
 //! | `me` | who I am, and what I may do |
 //! | `practice` | cases that are over, to practise on |
@@ -60,6 +60,7 @@ mod policies;
 mod practice;
 mod queue;
 mod readings;
+mod recovery;
 mod report;
 mod reports;
 mod rollout;
@@ -140,6 +141,7 @@ pub fn pages(backend: Backend) -> Router {
         .merge(bills::routes())
         .merge(visit::routes())
         .merge(scans::routes())
+        .merge(recovery::routes())
         .merge(rollout::routes())
         .merge(reports::routes())
         .with_state(backend)

@@ -6,6 +6,7 @@ use portcullis_proto::v1::headline::{Control, Status};
 use portcullis_proto::v1::image_place::Appearance;
 use portcullis_proto::v1::reason::Reason;
 
+use crate::inspection::is_only_frozen;
 use crate::language::{Language, language, of_code, say};
 use crate::words::{capital, chart_name, family_named, first_finds, in_sentence, number, source_named, stage, tenths};
 
@@ -26,6 +27,7 @@ pub(crate) fn status(case: &pb::Inspection) -> String {
         Status::Scanning => say!("status-scanning"),
         Status::Released => say!("status-released"),
         Status::ReleasedByOfficer => say!("status-released-by-officer"),
+        Status::Review if is_only_frozen(case) => say!("status-frozen"),
         Status::Review => say!("status-review"),
         Status::Examination => say!("status-examination"),
         Status::Examined => say!("status-examined"),
@@ -222,7 +224,7 @@ pub(crate) fn metres(millimetres: u32) -> String {
 
 /// What an officer has to do next, if anything.
 pub(crate) fn next_step(case: &pb::Inspection) -> Option<String> {
-    let headline = case.headline.as_ref()?;
+    let headline = case.headline.as_ref().filter(|_| !is_only_frozen(case))?;
     Some(match (headline.status(), headline.control()) {
         (_, Control::LeftUnreleased) => say!("step-left-unreleased"),
         (Status::OnHold, _) => say!("step-on-hold"),

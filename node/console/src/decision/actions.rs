@@ -6,6 +6,7 @@ use portcullis_proto::v1::inspection::ExaminationResult;
 use crate::frame::Frame;
 use crate::gate;
 use crate::handover::{awaited, has_ruled};
+use crate::inspection::awaits_ruling;
 use crate::language::say;
 use crate::words::{capital, ruling};
 
@@ -208,7 +209,7 @@ pub(super) fn offered(frame: &Frame, case: &pb::Inspection, selection: &pb::GetS
     });
     let seized_by_reader = case.adjudications.last().is_some_and(|one| frame.is_me(&one.by));
     let open = |kind: &str| gate::has(case, kind);
-    let releasable = matches!(stage, UnderReview | Held)
+    let releasable = awaits_ruling(case)
         && !(case.on_hold || due || ["hold", "agency_hold", "examination", "identity"].into_iter().any(open));
     let emergency_only = open("watchlist_hit") || open("manifest");
     // An emergency release must not discard another officer's ruling.

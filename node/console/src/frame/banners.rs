@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
-use super::{Frame, STATUS, sentence};
+use super::{Frame, RECOVERY, STATUS, sentence};
 use crate::language::{of_code, say};
 use crate::words::{chart_name, person, span};
 
@@ -11,7 +11,9 @@ use crate::words::{chart_name, person, span};
 pub(super) fn trouble(frame: &Frame) -> Markup {
     let status = &frame.status;
     let silent = status.nodes.iter().filter(|node| !node.up).count();
-    let open: Vec<_> = frame.alarms.iter().filter(|one| one.acknowledged.is_none()).collect();
+    // The freeze has its own banner.
+    let is_shown = |one: &&pb::Alarm| one.acknowledged.is_none() && one.name != "recovery:frozen";
+    let open: Vec<_> = frame.alarms.iter().filter(is_shown).collect();
     html! {
         div #trouble {
             @if frame.may(STATUS) && (!status.has_quorum || status.leader.is_none()) {
@@ -21,6 +23,13 @@ pub(super) fn trouble(frame: &Frame) -> Markup {
                     b { (say!("nodes-are-silent", count = silent)) }
                     " " (say!("others-carry-on"))
                     a href="/cluster" { (say!("see-which")) }
+                }
+            }
+            @if status.frozen {
+                div.banner.stop #frozen role="alert" {
+                    b { (say!("recovery-banner")) }
+                    " " (say!("recovery-banner-means"))
+                    @if frame.is_customs() { a href=(RECOVERY) { (say!("recovery-link")) } }
                 }
             }
             @if let Some(drill) = &status.drill {
@@ -92,7 +101,7 @@ pub(crate) fn subject(alarm: &pb::Alarm) -> (&str, &str) {
 
 fn rank(alarm: &pb::Alarm) -> u8 {
     match subject(alarm).0 {
-        "exit" | "late" | "radiation" | "transit" | "collector" | "scan" | "undelivered" => 1,
+        "exit" | "late" | "radiation" | "transit" | "collector" | "scan" | "undelivered" | "recovery" => 1,
         "drift" | "storage" => 3,
         _ => 2,
     }
@@ -149,6 +158,7 @@ pub(crate) fn remedy(alarm: &pb::Alarm) -> String {
         "scan" => say!("remedy-scan"),
         "scanner" => say!("remedy-scanner"),
         "record" => say!("remedy-record"),
+        "recovery" => say!("remedy-recovery"),
         "refused" => say!("remedy-refused"),
         "undelivered" => say!("remedy-undelivered"),
         "selection" => say!("remedy-selection"),

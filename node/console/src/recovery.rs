@@ -1,0 +1,307 @@
+//! The freeze after a restore: what may be lost, placing those holds again, and the two confirmations.
+
+use axum::Router;
+use axum::extract::{Form, Query};
+use axum::response::Response;
+use axum::routing::{get, post};
+use maud::{Markup, html};
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::recovery_entry::{Kind, State};
+
+use crate::Backend;
+use crate::api_client::ApiClient;
+use crate::controls::{Draft, FRESH, Problem, REASON_MAX, address, bill_address, done, forbidden, form_page, notice};
+use crate::frame::{Frame, RECOVERY, View, failed, refused, request_field, sentence};
+use crate::language::{phrase, say};
+use crate::words::{capital, container, dated, person, stage};
+
+const PLACE: &str = "RecoveryService/PlaceRecoveryHolds";
+const CONFIRM: &str = "RecoveryService/ConfirmRecovery";
+const HOLDS: &str = "/recovery/holds";
+
+pub(crate) fn routes() -> Router<Backend> {
+    Router::new()
+        .route(RECOVERY, get(page).post(confirm))
+        .route(HOLDS, post(place))
+}
+
+async fn page(api: ApiClient, frame: Frame, Query(mut query): Query<Vec<(String, String)>>) -> Response {
+    // A link must not tick entries for the officer.
+    query.retain(|(name, _)| name == "done");
+    show(&api, &frame, &Draft::new(query)).await
+}
+
+async fn place(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
+    if !frame.may(PLACE) {
+        return forbidden(&frame, View::Other, &say!("recovery-title"));
+    }
+    let draft = Draft::new(sent);
+    let placed = async {
+        let request = pb::PlaceRecoveryHoldsRequest {
+            context: draft.context(&frame),
+            entries: numbers(&draft, "entry").map_err(tonic::Status::invalid_argument)?,
+        };
+        api.recovery().place_recovery_holds(request).await
+    };
+    match placed.await {
+        Ok(_) => done(RECOVERY, "held"),
+        Err(status) => refused(&status, RECOVERY),
+    }
+}
+
+async fn confirm(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
+    if !frame.may(CONFIRM) {
+        return forbidden(&frame, View::Other, &say!("recovery-title"));
+    }
+    let mut draft = Draft::new(sent);
+    let confirmed = async {
+        let request = pb::ConfirmRecoveryRequest {
+            context: draft.context(&frame),
+            reason: draft.get("reason").to_owned(),
+            accepted: numbers(&draft, "accept").map_err(Problem::Input)?,
+        };
+        let response = api.recovery().confirm_recovery(request).await;
+        response.map_err(|status| match status.message().starts_with("CONTROL_OUTSTANDING") {
+            true => Problem::Input(say!("recovery-entries-open")),
+            false => Problem::Node(status),
+        })
+    };
+    match confirmed.await {
+        Ok(_) => done(RECOVERY, "confirmed"),
+        Err(problem) => {
+            draft.problem = Some(problem);
+            draft.respond(show(&api, &frame, &draft).await)
+        }
+    }
+}
+
+/// The entry numbers in all fields of this name.
+fn numbers(draft: &Draft, name: &str) -> Result<Vec<u32>, String> {
+    let fields = draft.fields.0.iter().filter(|(field, _)| field == name);
+    fields
+        .map(|(_, text)| text.parse().map_err(|_| say!("recovery-bad-entry", text = text)))
+        .collect()
+}
+
+async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Response {
+    let title = say!("recovery-title");
+    if draft.is_interrupted() {
+        let accepted = numbers(draft, "accept").unwrap_or_default();
+        let form = html! {
+            (confirm_form(frame, draft, &say!("recovery-confirm")))
+            @for number in accepted { input type="hidden" form="confirm" name="accept" value=(number); }
+        };
+        return form_page(frame, View::Other, &title, &form);
+    }
+    let request = pb::GetRecoveryRequest {
+        consistency: FRESH,
+        with_entries: true,
+    };
+    match api.recovery().get_recovery(request).await {
+        Ok(response) if response.get_ref().redacted => forbidden(frame, View::Other, &title),
+        Ok(response) => frame.page(View::Other, &title, "", &content(frame, response.get_ref(), draft)),
+        Err(status) => failed(&status),
+    }
+}
+
+fn content(frame: &Frame, recovery: &pb::GetRecoveryResponse, draft: &Draft) -> Markup {
+    if !recovery.frozen && recovery.confirmations.is_empty() {
+        return html! { h1 { (say!("recovery-title")) } p.gap { (say!("recovery-never")) } };
+    }
+    let (open, settled): (Vec<_>, Vec<_>) = recovery.entries.iter().partition(|one| one.state() == State::Open);
+    let has_confirmed = recovery.confirmations.iter().any(|one| frame.is_me(&one.by));
+    // Without authentication, the second officer may use the same browser.
+    let confirms = recovery.frozen && frame.may(CONFIRM) && (!has_confirmed || frame.name.is_empty());
+    let accepted = numbers(draft, "accept").unwrap_or_default();
+    let news = match draft.get("done") {
+        _ if !recovery.frozen => Some(say!("recovery-ended")),
+        "held" => Some(say!("recovery-held")),
+        "confirmed" => Some(say!("recovery-confirmed")),
+        _ => None,
+    };
+    html! {
+        h1 { (say!("recovery-title")) }
+        (notice(news))
+        @if let Some(problem) = draft.problem.as_ref().filter(|_| !confirms) { (problem.show()) }
+        p.gap { (phrase!("recovery-restored", until = dated(recovery.restored_until_ms))) }
+        div.desk {
+            div {
+                section.rule #open {
+                    header { h2 { (say!("recovery-open", count = open.len())) } }
+                    @if open.is_empty() { p.m { (say!("recovery-none-open")) } }
+                    ul.entries {
+                        @for one in &open {
+                            li { (entry(one)) (actions(frame, one, confirms.then(|| accepted.contains(&one.number)))) }
+                        }
+                    }
+                }
+                @if !settled.is_empty() {
+                    section.rule #settled {
+                        header { h2 { (say!("recovery-settled", count = settled.len())) } }
+                        ul.entries { @for one in settled { li { (entry(one)) } } }
+                    }
+                }
+            }
+            div {
+                (holds(frame, open.iter().filter(|one| takes_hold(one)).count()))
+                (confirmations(frame, recovery, confirms.then_some(draft)))
+            }
+        }
+    }
+}
+
+fn takes_hold(entry: &pb::RecoveryEntry) -> bool {
+    matches!(entry.kind(), Kind::Container | Kind::Bill)
+}
+
+fn entry(entry: &pb::RecoveryEntry) -> Markup {
+    let subject = &entry.subject;
+    let stage_here = match entry.stage.as_str() {
+        "frozen" => say!("recovery-would-leave"),
+        "" => say!("recovery-unknown"),
+        other => pb::Stage::from_str_name(&format!("STAGE_{}", other.to_uppercase())).map_or(other.to_owned(), stage),
+    };
+    html! {
+        header {
+            h3 {
+                (entry.number) ". "
+                @match entry.kind() {
+                    Kind::Container => a href=(address("/search", &[("q", subject)])) { (container(subject)) },
+                    Kind::Bill => a href=(bill_address(subject)) { (say!("recovery-bill", number = subject)) },
+                    Kind::Gateway => (say!("recovery-gateway", terminal = subject)),
+                    Kind::Change | Kind::Unspecified => (say!("recovery-change")),
+                }
+            }
+            @if entry.kind() == Kind::Container { span { (capital(&stage_here)) } }
+            @if entry.state() == State::Resolved { span.tag { (say!("recovery-resolved")) } }
+            @if entry.state() == State::Accepted { span.tag { (say!("recovery-accepted")) } }
+            span.m { (say!("recovery-source", who = person(&entry.source))) }
+        }
+        p lang="en" { (sentence(&entry.detail)) }
+    }
+}
+
+/// `accepted` is the state of the entry's checkbox, if the reader confirms.
+fn actions(frame: &Frame, entry: &pb::RecoveryEntry, accepted: Option<bool>) -> Markup {
+    html! {
+        div.ticks {
+            @if let Some(accepted) = accepted {
+                label {
+                    input type="checkbox" form="confirm" name="accept" value=(entry.number) checked[accepted];
+                    (say!("recovery-accept", number = entry.number))
+                }
+            }
+            @if takes_hold(entry) && frame.may(PLACE) {
+                button form="holds" name="entry" value=(entry.number) { (say!("recovery-hold")) span.vh { " " (entry.subject) } }
+            }
+        }
+    }
+}
+
+fn holds(frame: &Frame, missing: usize) -> Markup {
+    html! {
+        form.panel.stacked #holds method="post" action=(HOLDS) {
+            h2 { (say!("recovery-holds-title")) }
+            p.s.m { @if missing == 0 { (say!("recovery-no-holds")) } @else { (say!("recovery-holds-means")) } }
+            @if missing > 0 && frame.may(PLACE) {
+                (request_field())
+                (frame.name_field())
+                button.go { (say!("recovery-hold-all", count = missing)) }
+            }
+        }
+    }
+}
+
+/// `draft` is the reader's own confirmation, if one is due.
+fn confirmations(frame: &Frame, recovery: &pb::GetRecoveryResponse, draft: Option<&Draft>) -> Markup {
+    let count = recovery.confirmations.len();
+    let button = match count {
+        0 => say!("recovery-confirm"),
+        _ => say!("recovery-confirm-second"),
+    };
+    html! {
+        section.panel.stacked #confirmations {
+            h2 { (say!("recovery-confirm-title", count = count)) }
+            @for one in &recovery.confirmations { p { b { (person(&one.by)) } ", " (dated(one.at_ms)) ": " (one.reason) } }
+            @if recovery.frozen && count > 0 { p { (say!("recovery-awaits-second")) } }
+            @if let Some(draft) = draft { (confirm_form(frame, draft, &button)) }
+        }
+    }
+}
+
+fn confirm_form(frame: &Frame, draft: &Draft, button: &str) -> Markup {
+    html! {
+        form.stacked #confirm method="post" action=(format!("{RECOVERY}#confirm")) {
+            (draft.head())
+            p.s.m { (say!("recovery-confirm-means")) }
+            (draft.text("reason", &say!("recovery-reason"), REASON_MAX, true))
+            (frame.name_field())
+            button { (button) }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::controls::draft;
+    use crate::language::in_german;
+
+    fn shown(name: &str, methods: &[&str], fields: &[(&str, &str)]) -> String {
+        let entry = |number, kind: Kind, state: State| pb::RecoveryEntry {
+            number,
+            kind: kind.into(),
+            state: state.into(),
+            subject: "<i>".to_owned(),
+            detail: "<i>".to_owned(),
+            ..Default::default()
+        };
+        let recovery = pb::GetRecoveryResponse {
+            frozen: true,
+            entries: vec![
+                entry(1, Kind::Container, State::Open),
+                entry(2, Kind::Bill, State::Open),
+                entry(3, Kind::Gateway, State::Open),
+                entry(4, Kind::Container, State::Resolved),
+            ],
+            confirmations: vec![pb::RecoveryConfirmation {
+                by: "person/ana".to_owned(),
+                accepted: vec![1, 2, 3],
+                ..Default::default()
+            }],
+            ..Default::default()
+        };
+        content(&Frame::of(name, methods), &recovery, &draft(fields)).into_string()
+    }
+
+    #[test]
+    fn the_second_officer_ticks_each_open_entry_anew_and_keeps_the_ticks_after_a_refusal() {
+        let page = shown("person/ben", &[PLACE, CONFIRM], &[("accept", "3")]);
+        let count = |part| page.matches(part).count();
+        assert_eq!(
+            [count("name=\"accept\""), count("name=\"entry\""), count("<i>")],
+            [3, 2, 0]
+        );
+        assert_eq!([count("\" checked"), count("value=\"3\" checked")], [1, 1]);
+        assert!(page.contains("Place 2 holds") && page.contains("Confirm and resume releases"));
+        assert!(in_german(|| shown("person/ben", &[PLACE], &[])).contains("2 Sperren setzen"));
+    }
+
+    #[test]
+    fn neither_the_first_officer_nor_an_auditor_is_offered_the_confirmation() {
+        for page in [shown("person/ana", &[CONFIRM], &[]), shown("person/eve", &[], &[])] {
+            assert!(page.contains("A second officer must confirm") && !page.contains("<button"));
+        }
+    }
+
+    #[test]
+    fn an_unreadable_entry_number_is_refused_rather_than_read_as_all_entries() {
+        assert_eq!(
+            numbers(&draft(&[("entry", "2"), ("entry", "7")]), "entry"),
+            Ok(vec![2, 7])
+        );
+        for text in ["", "-1", "x", "4294967296"] {
+            assert!(numbers(&draft(&[("entry", text)]), "entry").is_err(), "{text}");
+        }
+    }
+}

@@ -1,0 +1,45 @@
+
+## The freeze after a restore
+
+recovery-title = Recovery
+recovery-banner = Releases are frozen.
+recovery-banner-means = The cluster was restored. No container may leave until two officers confirm.
+recovery-link = Check what may be lost
+recovery-never = This cluster has never been frozen after a restore.
+recovery-restored = The restore has everything up to { $until }. Later holds, decisions and documents may be lost. Compare with the customs system too: this list has only what was reported.
+recovery-ended = The recovery is confirmed, and releases have resumed.
+recovery-open = Open ({ $count })
+recovery-none-open = No entry is open.
+recovery-settled = Settled ({ $count })
+recovery-bill = Bill { $number }
+recovery-gateway = Gateway of { $terminal }
+recovery-change = Change to repeat
+recovery-source = Reported by { $who }
+recovery-resolved = Resolved
+recovery-accepted = Accepted without action
+recovery-would-leave = Released when the freeze ends
+recovery-unknown = No open visit
+recovery-accept = Accept entry { $number } without action
+recovery-hold = Hold again
+recovery-holds-title = 1. Place the holds again
+recovery-holds-means = Puts each open container and bill on hold, even if it is not announced yet. Lifting a hold takes two officers. Record seizures again on the case page.
+recovery-hold-all = { $count ->
+    [one] Place 1 hold
+   *[other] Place { $count } holds
+}
+recovery-no-holds = No hold is missing.
+recovery-held = The holds are in force.
+recovery-confirm-title = 2. Confirm ({ $count } of 2)
+recovery-confirm-means = Each officer must accept every entry that is still open. The second confirmation releases all cleared containers at once.
+recovery-reason = What you checked (kept in the log; no names)
+recovery-confirm = Confirm
+recovery-confirm-second = Confirm and resume releases
+recovery-confirmed = Your confirmation is recorded.
+recovery-awaits-second = A second officer must confirm.
+recovery-entries-open = Entries are still open. Place their holds again, or accept each one.
+recovery-bad-entry = “{ $text }” is no entry number. Reload the page.
+remedy-recovery = Check the recovery list.
+status-frozen = Release frozen
+stage-frozen = frozen
+gate-frozen = Releases are frozen after a restore
+gate-step-frozen = Two officers must confirm the recovery.
