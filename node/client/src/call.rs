@@ -8,11 +8,11 @@ use futures::future::BoxFuture;
 use portcullis_proto::Call;
 use prost::Message;
 use tokio::time::timeout;
-use tonic::Status;
 use tonic::client::Grpc;
 use tonic::codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
 use tonic::codegen::http::uri::PathAndQuery;
 use tonic::transport::Channel;
+use tonic::{Request, Status};
 
 /// The longest answer that is taken, bytes: a page of inspections with everything that is known of them.
 const ANSWER_MAX: usize = 64 << 20;
@@ -73,9 +73,17 @@ pub fn call_raw(
     body: Bytes,
     limit: Duration,
 ) -> BoxFuture<'static, Result<Bytes, Status>> {
+    send(node, method, crate::identity::request(body), limit)
+}
+
+pub(crate) fn send(
+    node: Channel,
+    method: &'static str,
+    mut request: Request<Bytes>,
+    limit: Duration,
+) -> BoxFuture<'static, Result<Bytes, Status>> {
     Box::pin(async move {
         let mut client = Grpc::new(node).max_decoding_message_size(ANSWER_MAX);
-        let mut request = crate::identity::request(body);
         request.set_timeout(limit);
         let answered = timeout(limit, async {
             let no_connection = |error| Status::unavailable(crate::channel::chain(&error));

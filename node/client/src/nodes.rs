@@ -1,19 +1,20 @@
 //! Asking the cluster: one node after the other, until an answer counts or the time is up.
 
 use std::error::Error as _;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
+use portcullis_domain::id::ClusterId;
 use portcullis_proto::Call;
-use portcullis_wire::status::{REPORT_TIMEOUT, WriteAnswer, denied};
+use portcullis_wire::status::{CLUSTER_KEY, REPORT_TIMEOUT, WriteAnswer, denied};
 use tokio::time::{Instant, sleep, timeout};
 use tonic::transport::{Channel, Endpoint};
-use tonic::{Code, Status};
+use tonic::{Code, Request, Status};
 use tonic_types::StatusExt as _;
 
-use crate::call::{call_raw, decode};
+use crate::call::{decode, send};
 use crate::channel::{InvalidAddress, chain, endpoint};
 
 /// Nobody waits longer than this for a connection, as long as there are other nodes to ask.
@@ -76,8 +77,10 @@ pub enum Attempt {
 /// The nodes of a cluster, as far as they can be asked.
 #[derive(Debug)]
 pub struct Nodes {
-    nodes: Vec<Node>,
+    nodes: Arc<[Node]>,
     timeout: Duration,
+    /// The only cluster that may serve the calls.
+    cluster: Option<ClusterId>,
 }
 
 #[derive(Debug)]
@@ -99,7 +102,35 @@ impl Nodes {
         Ok(Self {
             nodes: addresses.into_iter().map(node).collect::<Result<_, _>>()?,
             timeout,
+            cluster: None,
         })
+    }
+
+    /// Has the nodes of any other cluster refuse the calls. Nodes before 0.5.0 do not check this.
+    #[must_use]
+    pub fn only(self, cluster: ClusterId) -> Self {
+        let cluster = Some(cluster);
+        Self { cluster, ..self }
+    }
+
+    /// A request with the caller's session and the cluster of [`only`](Self::only), for a stream.
+    pub fn request<M>(&self, message: M) -> Request<M> {
+        let mut request = crate::identity::request(message);
+        if let Some(Ok(id)) = self.cluster.map(|id| id.to_string().parse()) {
+            request.metadata_mut().insert(CLUSTER_KEY, id);
+        }
+        request
+    }
+
+    /// The same nodes and connections with another timeout.
+    #[must_use]
+    pub fn with_timeout(&self, timeout: Duration) -> Self {
+        let (nodes, cluster) = (Arc::clone(&self.nodes), self.cluster);
+        Self {
+            nodes,
+            timeout,
+            cluster,
+        }
     }
 
     /// How long a call may take in all.
@@ -149,7 +180,7 @@ impl Nodes {
             Some(_) => write_again_after,
             None => read_again_after,
         };
-        let call = |channel, limit| call_raw(channel, R::METHOD, body.clone(), limit);
+        let call = |channel, limit| send(channel, R::METHOD, self.request(body.clone()), limit);
         let answer = self.ask_each(again_after, attempt, &call).await?;
         decode(answer).map_err(|status| Unanswered {
             status,

@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use portcullis_client::identity::is_encrypted;
 use portcullis_client::nodes::{Attempt, Nodes, Unanswered, read_again_after};
+use portcullis_domain::id::ClusterId;
 use portcullis_identity::tls::UNNAMED_NODE;
 use portcullis_proto::{Call, v1};
 use tonic::transport::Channel;
-use tonic::{Code, Status};
+use tonic::{Code, Request, Status};
 use tonic_types::StatusExt as _;
 
 use crate::failure::{CallKind, Exit, Failure, WriteAnswer, repeat_with};
@@ -33,6 +34,25 @@ impl Cluster {
             Failure::usage("--endpoint", invalid.to_string()).next("use HOST:PORT, such as 127.0.0.1:7401")
         })?;
         Ok(Self { nodes })
+    }
+
+    /// Has the nodes of any other cluster refuse the calls.
+    #[must_use]
+    pub fn only(self, cluster: ClusterId) -> Self {
+        let nodes = self.nodes.only(cluster);
+        Self { nodes }
+    }
+
+    /// A request for a stream, with the metadata that calls have.
+    pub fn request<M>(&self, message: M) -> Request<M> {
+        self.nodes.request(message)
+    }
+
+    /// The same nodes and connections with another timeout.
+    #[must_use]
+    pub fn with_timeout(&self, timeout: Duration) -> Self {
+        let nodes = self.nodes.with_timeout(timeout);
+        Self { nodes }
     }
 
     /// The timeout of each call.

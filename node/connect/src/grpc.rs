@@ -15,9 +15,10 @@ use tonic::{Code, Status};
 use tower::{Service, ServiceExt as _};
 
 /// The only headers that reach the services. Cookies are not among them, because browsers send those by themselves.
-const FORWARDED: [&str; 5] = [
+const FORWARDED: [&str; 6] = [
     "authorization",
     "portcullis-background",
+    "portcullis-cluster",
     "traceparent",
     "x-forwarded-for",
     "x-forwarded-proto",

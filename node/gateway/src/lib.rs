@@ -2,5 +2,6 @@
 //! `portcullis` binary: not a stable API.
 
 pub mod edi;
+mod fence;
 pub mod scanner;
 mod state;

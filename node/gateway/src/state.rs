@@ -29,6 +29,13 @@ pub(crate) fn create_private(directory: &Path) -> Result<(), Failure> {
     )
 }
 
+pub(crate) fn read_if_present(path: &Path) -> Result<Option<Vec<u8>>, Failure> {
+    match fs::read(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        read => at(path, "read the file", read).map(Some),
+    }
+}
+
 pub(crate) fn write_durably(path: &Path, bytes: &[u8], mode: u32) -> Result<(), Failure> {
     let file = File::options()
         .write(true)

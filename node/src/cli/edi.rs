@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Subcommand;
+use portcullis_domain::id::ClusterId;
 use portcullis_gateway::edi as gateway;
 use portcullis_proto::v1;
 use serde_json::json;
@@ -23,6 +24,17 @@ pub enum EdiCommand {
         /// Make one pass and exit, as from cron.
         #[arg(long)]
         once: bool,
+    },
+    /// Bind a stopped gateway to a cluster that it refuses, such as production after it reached a test restore.
+    #[command(after_help = "\
+Example:
+  portcullis edi follow --partners partners.toml 5f0c1b7e9a3d4c62b8e1f4a7d2c9063b")]
+    Follow {
+        /// ID of the cluster, as `cluster status` shows it. The gateway refuses its current cluster from then on.
+        cluster_id: ClusterId,
+        /// The gateway's partner file (TOML).
+        #[arg(long, value_name = "FILE")]
+        partners: PathBuf,
     },
     /// Stop expecting a gateway to deliver a terminal's holds. Running the gateway again undoes this.
     #[command(after_help = "\
@@ -46,6 +58,9 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, command: &E
                 &gateway::EdiCommand::Run { partners, once },
             ))
             .await
+        }
+        EdiCommand::Follow { cluster_id, partners } => {
+            Box::pin(gateway::follow(global, output, &partners, cluster_id)).await
         }
         EdiCommand::Retire { terminal, options } => {
             let context = context(&options, None)?;

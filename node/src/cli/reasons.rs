@@ -103,6 +103,10 @@ const OTHERS: &[(&str, &str)] = &[
         "The caller lacks the required role; see `access explain`, and contact an administrator.",
     ),
     (
+        "OTHER_CLUSTER",
+        "The call names another cluster than the node's, as after a restore; try a node of the current cluster.",
+    ),
+    (
         "CERTIFICATE_REFUSED",
         "The node rejected the certificate: it has expired, is revoked, or was issued by another CA.",
     ),

@@ -28,6 +28,7 @@ mod examinations;
 mod exercises;
 mod external_algorithms;
 mod founding;
+mod gateway_recovery;
 mod http_api;
 mod isolation;
 mod kubernetes;

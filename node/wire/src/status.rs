@@ -27,6 +27,10 @@ pub const READING_MISSING: &str = "READING_MISSING";
 pub const LANE_ELSEWHERE: &str = "LANE_ELSEWHERE";
 /// A report needs more time than its call has, and would on a retry too.
 pub const REPORT_TIMEOUT: &str = "REPORT_TIMEOUT";
+/// The metadata key with the id of the only cluster that may serve a call.
+pub const CLUSTER_KEY: &str = "portcullis-cluster";
+/// The reason of a call whose [`CLUSTER_KEY`] names another cluster.
+pub const OTHER_CLUSTER: &str = "OTHER_CLUSTER";
 /// The reason of a fault of this node.
 pub const INTERNAL: &str = "INTERNAL";
 

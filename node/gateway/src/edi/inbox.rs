@@ -7,8 +7,7 @@ use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use portcullis_command::client::Cluster;
-use portcullis_command::failure::{Exit, Failure, plain};
+use portcullis_command::failure::{Failure, plain};
 use portcullis_command::json::to_json;
 use portcullis_command::time;
 use portcullis_domain::id::Digest;
@@ -19,18 +18,17 @@ use portcullis_proto::v1;
 use rustix::fs::OFlags;
 use serde_json::json;
 
-use super::Gateway;
 use super::answer::Answer;
+use super::journal::{self, Submission};
 use super::outbox::Outbox;
 use super::partners::Partner;
+use super::submit::{Submitted, log_size, resubmit_lost, submit};
+use super::{Gateway, PROCESSED, REJECTED};
+use crate::fence::Site;
 use crate::state::{at, create_private, sync, write_durably};
 
-const PROCESSED: &str = "processed";
-const REJECTED: &str = "rejected";
 /// Endings under which gateways and SFTP clients upload a file before they rename it.
 const UPLOADING: [&str; 5] = [".tmp", ".temp", ".part", ".partial", ".filepart"];
-/// A submission gets one second more than `--timeout` for so many bytes.
-const BYTES_PER_SECOND: u64 = 20_000;
 
 /// A file in an inbox, as it was when the directory was listed.
 struct Arrival {
@@ -44,12 +42,6 @@ enum Check {
     /// Its end is missing and may still come.
     Wait(ReadError),
     Reject(SyntaxFault, String),
-}
-
-/// What the cluster made of a file.
-enum Submitted {
-    Read(Box<v1::SubmitDocumentResponse>),
-    Refused(String),
 }
 
 /// What a pass over an inbox left for later.
@@ -76,6 +68,12 @@ impl Arrival {
             file.ctime_nsec()
         );
         format!("edi-{:.40}", Digest::of(facts.as_bytes()).to_string())
+    }
+
+    /// The same after a crash, and another one for the next file of this name.
+    fn copy_name(&self) -> String {
+        let file = &self.metadata;
+        format!("{}.{:09}-{:.50}", file.ctime(), file.ctime_nsec(), self.name())
     }
 
     fn is_unchanged(&self) -> bool {
@@ -132,7 +130,7 @@ pub(super) fn prune(gateway: &Gateway<'_>, home: &Path) -> Result<(), Failure> {
             at(&file.path, "remove the file", fs::remove_file(&file.path))?;
         }
     }
-    Ok(())
+    journal::prune(home, time::now())
 }
 
 /// Takes the files in order. It stops at one that cannot be taken now, so that no cancellation overtakes its original; only a
@@ -143,7 +141,26 @@ pub(super) async fn round(gateway: &Gateway<'_>, outbox: &RefCell<Outbox>) -> Re
         return Ok(Left::default());
     };
     at(inbox, "create the directory", fs::create_dir_all(inbox))?;
+    // The loop of the statuses reports why there is no cluster.
+    let current = || {
+        gateway
+            .fence
+            .site()
+            .ok()
+            .filter(|site| site.id == *gateway.reported_to.borrow())
+    };
+    let Some(site) = current() else {
+        return Ok(Left::default());
+    };
+    if outbox.borrow().resubmitted_to != site.id {
+        let home = outbox.borrow().home.clone();
+        Box::pin(resubmit_lost(gateway, &site, &partner, &home)).await?;
+        outbox.borrow_mut().resubmitted_to.clone_from(&site.id);
+    }
     for file in list(inbox)? {
+        if current().is_none_or(|now| now.id != site.id) {
+            break;
+        }
         let name = file.name().to_ascii_lowercase();
         if UPLOADING.iter().any(|ending| name.ends_with(ending)) {
             continue;
@@ -162,7 +179,7 @@ pub(super) async fn round(gateway: &Gateway<'_>, outbox: &RefCell<Outbox>) -> Re
         let bytes = at(&file.path, "read the file", bytes)?;
         outbox.borrow_mut().recover()?;
         let answered = outbox.borrow().has_answered(&file.identity());
-        if !answered && !take(gateway, outbox, &partner, &file, &bytes, may_grow).await? {
+        if !answered && !take(gateway, &site, outbox, &partner, &file, &bytes, may_grow).await? {
             continue;
         }
         // A new file of the same name waits for the next round.
@@ -226,6 +243,7 @@ fn check(partner: &Partner, bytes: &[u8], may_grow: bool) -> Check {
 /// Returns whether the file is done with.
 async fn take(
     gateway: &Gateway<'_>,
+    site: &Site,
     outbox: &RefCell<Outbox>,
     partner: &Partner,
     file: &Arrival,
@@ -249,6 +267,10 @@ async fn take(
     }
     let envelope = edifact::envelope(bytes);
     let reference = envelope.as_ref().map_or("", |envelope| envelope.reference.as_str());
+    let stays = |mut failure: Failure| {
+        failure.what = format!("{} stays in the inbox: {}", file.path.display(), failure.what);
+        failure
+    };
     let answer = match check(partner, bytes, may_grow) {
         Check::Wait(error) => {
             gateway.incomplete.borrow_mut().insert(file.identity());
@@ -262,12 +284,28 @@ async fn take(
         Check::Reject(fault, reason) => {
             // The cluster refuses it too, and so customs learns of it.
             if !edifact::is_test(bytes) {
-                submit(gateway, partner, file, &edifact::mark_rejected(bytes, &reason)).await?;
+                let marked = edifact::mark_rejected(bytes, &reason);
+                submit(site, partner, file.identity(), &marked).await.map_err(stays)?;
             }
             Answer::rejection(reference, fault, reason)
         }
-        Check::Submit => match submit(gateway, partner, file, bytes).await? {
-            Submitted::Read(response) => Answer::of(&response),
+        Check::Submit => match submit(site, partner, file.identity(), bytes).await.map_err(stays)? {
+            Submitted::Read(response) => {
+                let answer = Answer::of(&response);
+                let submission = Submission {
+                    file: name.clone(),
+                    copy: file.copy_name(),
+                    reference: reference.to_owned(),
+                    summary: answer.summary(),
+                    departed: departed(&response),
+                    at_ms: time::now(),
+                    cluster: site.id.clone(),
+                    log_size: log_size(site).await.map_err(stays)?,
+                    settled_in: String::new(),
+                };
+                journal::append(&home, &submission)?;
+                answer
+            }
             Submitted::Refused(reason) => Answer::rejection(reference, SyntaxFault::Unspecified, reason),
         },
     };
@@ -284,30 +322,10 @@ async fn take(
     Ok(true)
 }
 
-async fn submit(gateway: &Gateway<'_>, partner: &Partner, file: &Arrival, bytes: &[u8]) -> Result<Submitted, Failure> {
-    let request = v1::SubmitDocumentRequest {
-        context: Some(v1::RequestContext {
-            source: partner.source.clone(),
-            request_id: file.identity(),
-            principal: partner.source.clone(),
-        }),
-        content: bytes.to_vec().into(),
-        terminal: partner.terminal.clone(),
-        ..Default::default()
-    };
-    let timeout = gateway.cluster.timeout() + Duration::from_secs(bytes.len() as u64 / BYTES_PER_SECOND);
-    let cluster = Cluster::new(gateway.endpoints, timeout)?;
-    match cluster.ask(&request).await {
-        Ok(response) => Ok(Submitted::Read(Box::new(response))),
-        Err(failure) if failure.exit == Exit::Error && failure.field.as_deref() == Some("content") => {
-            Ok(Submitted::Refused(failure.what))
-        }
-        Err(mut failure) => {
-            failure.what = format!("{} stays in the inbox: {}", file.path.display(), failure.what);
-            failure.next.retain(|next| !next.contains("--request-id"));
-            Err(failure)
-        }
-    }
+fn departed(response: &v1::SubmitDocumentResponse) -> Vec<String> {
+    let containers = response.messages.iter().flat_map(|message| &message.containers);
+    let departed = containers.filter(|one| one.outcome() == v1::ContainerOutcome::Departed);
+    departed.map(|one| one.equipment_id.clone()).collect()
 }
 
 /// Puts a file with `reasons` aside, and keeps one without if that is configured.
@@ -317,13 +335,7 @@ fn keep(gateway: &Gateway<'_>, home: &Path, file: &Arrival, bytes: &[u8], reason
     }
     let directory = home.join(if reasons.is_empty() { PROCESSED } else { REJECTED });
     create_private(&directory)?;
-    // The same name after a crash, and another one for the next file of this name.
-    let name = format!(
-        "{}.{:09}-{:.50}",
-        file.metadata.ctime(),
-        file.metadata.ctime_nsec(),
-        file.name()
-    );
+    let name = file.copy_name();
     write_durably(&directory.join(&name), bytes, 0o600)?;
     if !reasons.is_empty() {
         let text: String = reasons.iter().map(|reason| plain(reason) + "\n").collect();

@@ -2,35 +2,47 @@
 
 mod answer;
 mod inbox;
+mod journal;
 mod outbox;
 mod partners;
+mod recovery;
 mod statuses;
+mod stops;
+mod submit;
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Subcommand;
 use futures::future::try_join_all;
 use portcullis_client::signal::asked_to_stop;
-use portcullis_command::client::Cluster;
 use portcullis_command::failure::{Exit, Failure, plain};
 use portcullis_command::global::GlobalOptions;
 use portcullis_command::output::{Output, remark};
 use portcullis_command::time;
+use portcullis_domain::id::ClusterId;
+use portcullis_proto::v1;
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
 use self::outbox::Outbox;
 use self::partners::Settings;
 use self::statuses::Follower;
+use crate::fence::{self, Fence};
 use crate::state::{lock, repeat};
 
 /// Between two looks at an inbox or at the decision log.
 const POLL: Duration = Duration::from_millis(500);
 /// Between two deletions of expired copies.
 const PRUNE: Duration = Duration::from_secs(3_600);
+/// Submissions and the stops of ended visits are remembered for 30 days, twice the default life of a backup.
+const HISTORY_MS: u64 = 30 * 86_400_000;
+/// The directories for copies, in a partner's state directory.
+const PROCESSED: &str = "processed";
+const REJECTED: &str = "rejected";
+const FOLLOW: &str = "portcullis edi follow --partners FILE";
 
 /// `portcullis edi`.
 #[derive(Debug, Clone, Subcommand)]
@@ -48,8 +60,9 @@ pub enum EdiCommand {
 
 /// What the loops share. They run on one thread, and none holds a borrow while it waits.
 struct Gateway<'a> {
-    cluster: Cluster,
-    endpoints: &'a [String],
+    fence: Fence,
+    /// The cluster that has the stops of its predecessor. No file is submitted to another.
+    reported_to: RefCell<String>,
     settings: Settings,
     outboxes: Vec<RefCell<Outbox>>,
     /// The inbox files that are known to lack their end.
@@ -74,8 +87,8 @@ pub async fn run(global: &GlobalOptions, output: &mut Output, command: &EdiComma
         .iter()
         .map(|partner| RefCell::new(Outbox::new(partner.clone(), &settings.state_dir)));
     let gateway = Gateway {
-        cluster: global.cluster()?,
-        endpoints: &global.endpoints,
+        fence: Fence::open(&global.cluster()?, Some(&settings.state_dir), FOLLOW).await?,
+        reported_to: RefCell::default(),
         outboxes: outboxes.collect(),
         settings,
         incomplete: RefCell::default(),
@@ -89,9 +102,34 @@ pub async fn run(global: &GlobalOptions, output: &mut Output, command: &EdiComma
         }
     };
     tokio::select! {
-        result = Box::pin(work) => result.map(|()| Exit::Ok),
+        result = gateway.fence.probing(Box::pin(work)) => result.map(|()| Exit::Ok),
         () = stop => Ok(if *once { Exit::Interrupted } else { Exit::Ok }),
     }
+}
+
+/// Runs `portcullis edi follow`.
+pub async fn follow(
+    global: &GlobalOptions,
+    output: &mut Output,
+    partners: &Path,
+    cluster: ClusterId,
+) -> Result<Exit, Failure> {
+    fence::follow(
+        &global.cluster()?,
+        output,
+        &Settings::load(partners)?.state_dir,
+        cluster,
+    )
+    .await
+}
+
+/// For a write of the gateway itself.
+fn context(purpose: &str) -> Option<v1::RequestContext> {
+    Some(v1::RequestContext {
+        source: "edi".to_owned(),
+        request_id: format!("{purpose}-{:032x}", rand::random::<u128>()),
+        principal: "edi".to_owned(),
+    })
 }
 
 impl Gateway<'_> {
@@ -110,7 +148,7 @@ impl Gateway<'_> {
         let inboxes = self
             .outboxes
             .iter()
-            .map(|outbox| repeat(POLL, async move || inbox::round(self, outbox).await.map(drop)));
+            .map(|outbox| repeat(POLL, async move || Box::pin(inbox::round(self, outbox)).await.map(drop)));
         let mut follower = Follower::default();
         let statuses = repeat(POLL, async || follower.round(self).await);
         let pruning = repeat(PRUNE, async || self.prune());
@@ -119,7 +157,8 @@ impl Gateway<'_> {
 
     /// Does all that it can, and returns the first failure.
     async fn once(&self) -> Result<(), Failure> {
-        let mut first = self.prune().err();
+        let (mut first, mut follower) = (self.prune().err(), Follower::default());
+        Box::pin(follower.connect(self)).await?;
         for outbox in &self.outboxes {
             let recovered = outbox.borrow_mut().recover();
             let pass = async {
@@ -132,9 +171,7 @@ impl Gateway<'_> {
             };
             first = first.or(Box::pin(pass).await.err());
         }
-        first
-            .or(Box::pin(Follower::default().round(self)).await.err())
-            .map_or(Ok(()), Err)
+        first.or(Box::pin(follower.round(self)).await.err()).map_or(Ok(()), Err)
     }
 
     fn prune(&self) -> Result<(), Failure> {

@@ -11,10 +11,12 @@ use std::path::{Path, PathBuf};
 use portcullis_command::failure::Failure;
 use portcullis_command::files;
 use portcullis_command::time;
-use portcullis_edifact::Outgoing;
+use portcullis_edifact::{Outgoing, Status};
+use portcullis_proto::v1;
 use serde::{Deserialize, Serialize};
 
 use super::partners::Partner;
+use super::stops::{Kind, Stops};
 use crate::state::{at, create_private, sync, write_durably};
 
 /// Inside the outbox, because only a rename within one file system is atomic.
@@ -48,12 +50,16 @@ struct Record {
     answered: Option<String>,
     /// The files of the last batch in order, each with what undoes its statuses.
     staged: Vec<(String, Changes)>,
+    #[serde(default)]
+    stops: Stops,
 }
 
 pub(super) struct Outbox {
     pub(super) partner: Partner,
     /// The partner's directory in the state directory.
     pub(super) home: PathBuf,
+    /// The cluster that has all of the partner's files, or was told of their loss.
+    pub(super) resubmitted_to: String,
     record: Record,
     /// The record in memory matches the files.
     recovered: bool,
@@ -78,6 +84,7 @@ impl Outbox {
         Self {
             home: state_dir.join(&partner.name),
             partner,
+            resubmitted_to: String::new(),
             record: Record::default(),
             recovered: false,
         }
@@ -123,6 +130,51 @@ impl Outbox {
 
     pub(super) fn sent(&self) -> &BTreeMap<String, Sent> {
         &self.record.sent
+    }
+
+    pub(super) fn stops(&self) -> &Stops {
+        &self.record.stops
+    }
+
+    /// Takes effect with the next [`send`](Self::send).
+    pub(super) fn set_stops(&mut self, stops: Stops) {
+        self.record.stops = stops;
+    }
+
+    /// Binds the record to a cluster. The stops of another cluster become unreported.
+    pub(super) fn follow(&mut self, cluster: &v1::GetRecoveryResponse) -> Result<(), Failure> {
+        self.recover()?;
+        let Record {
+            stops, sent, reference, ..
+        } = &mut self.record;
+        if stops.cluster == cluster.cluster_id {
+            return Ok(());
+        }
+        if !stops.cluster.is_empty() {
+            stops.carry_over(cluster);
+        } else if *reference > 0 && (cluster.frozen || *reference < cluster.restored_at_ms) {
+            // A record from before 0.5.0 has only codes, and its last reference is the time of its last file.
+            for (container, sent) in sent {
+                let is = |status| self.partner.codes.code(status).to_string() == sent.code;
+                if is(Status::Detained) {
+                    stops.insert(container, Kind::Detained);
+                } else if [Status::Review, Status::Examination, Status::Scan].into_iter().any(is) {
+                    stops.insert(container, Kind::Review);
+                }
+            }
+            stops.carry_over(cluster);
+        } else {
+            stops.cluster.clone_from(&cluster.cluster_id);
+        }
+        self.send(Vec::new(), Changes::new(), None)
+    }
+
+    pub(super) fn mark_reported(&mut self, containers: &[&str]) -> Result<(), Failure> {
+        self.recover()?;
+        for container in containers {
+            self.record.stops.mark_reported(container);
+        }
+        self.send(Vec::new(), Changes::new(), None)
     }
 
     pub(super) fn has_answered(&self, file: &str) -> bool {
@@ -269,6 +321,27 @@ pub(super) mod tests {
             assert_eq!(fs::read_dir(outbox.staging()).unwrap().count(), 0);
         }
         assert!(status(&mut outbox, "B", "7").name > last, "references do not repeat");
+    }
+
+    #[test]
+    fn a_record_of_0_4_0_yields_its_stops_to_a_cluster_that_was_restored_after_its_last_file() {
+        let record = r#"{"reference":1000,"sent":{"A":{"inspection":1,"code":"4"},"B":{"inspection":2,"code":"5"},
+            "C":{"inspection":3,"code":"7"}},"answered":null,"staged":[["00000000001000-CUSRES.edi",[["C",null]]]]}"#;
+        let lost = [("B", Kind::Review), ("C", Kind::Detained)];
+        for (restored_at_ms, expected) in [(0, &[][..]), (999, &[]), (1001, &lost)] {
+            let base = tempfile::tempdir().unwrap();
+            fs::write(started(base.path()).home.join(RECORD), record).unwrap();
+            let cluster = v1::GetRecoveryResponse {
+                cluster_id: "new".to_owned(),
+                restored_at_ms,
+                ..Default::default()
+            };
+            started(base.path()).follow(&cluster).unwrap();
+            let outbox = started(base.path());
+            let unreported = outbox.stops().unreported().map(|(id, kind)| (id.as_str(), kind));
+            assert_eq!(Vec::from_iter(unreported), expected);
+            assert_eq!(outbox.sent().len(), 3);
+        }
     }
 
     #[test]

@@ -5,12 +5,13 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use portcullis_client::identity;
 use portcullis_command::client::Cluster;
 use portcullis_command::failure::{CallKind, Exit, Failure};
 use portcullis_command::output::remark;
+use portcullis_command::time;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::outcome::RefusalReason;
@@ -22,9 +23,12 @@ use portcullis_proto::v1::{self, Stage};
 use serde_json::json;
 use tokio::time::timeout;
 
-use super::Gateway;
 use super::outbox::{Changes, Outbox, Sent};
 use super::partners::Scope;
+use super::recovery::Reporter;
+use super::stops::{Kind, Moment, Seen, Stops};
+use super::{Gateway, context};
+use crate::fence::Site;
 
 /// Beyond so many new log entries, listing all open inspections is cheaper than following them.
 const BACKLOG_MAX: u64 = 5_000;
@@ -53,6 +57,9 @@ type Latest = BTreeMap<String, Option<v1::Inspection>>;
 pub(super) struct Follower {
     /// The cluster id and log size; none if everything has to be compared.
     position: Option<(String, u64)>,
+    /// Whether the cluster was frozen in the last round.
+    frozen: bool,
+    reporter: Reporter,
     /// The endpoint that serves the events.
     node: usize,
     /// The terminals for which the gateway may not confirm deliveries. Asking again would raise a security alarm.
@@ -64,16 +71,29 @@ pub(super) struct Follower {
 }
 
 impl Follower {
+    /// The current cluster, once it has the stops of its predecessor.
+    pub(super) async fn connect(
+        &mut self,
+        gateway: &Gateway<'_>,
+    ) -> Result<(Rc<Site>, v1::GetRecoveryResponse), Failure> {
+        let site = gateway.fence.site()?;
+        let recovery = site.recovery().await?;
+        self.reporter.report_all(gateway, &site, &recovery).await?;
+        Ok((site, recovery))
+    }
+
     /// Sends every status that has changed.
     pub(super) async fn round(&mut self, gateway: &Gateway<'_>) -> Result<(), Failure> {
+        // After any failure the next round compares everything, and so it does at the end of a freeze.
+        let position = self.position.take();
+        let (site, recovery) = Box::pin(self.connect(gateway)).await?;
+        let (cluster, position) = (&site.cluster, position.filter(|_| self.frozen == recovery.frozen));
+        self.frozen = recovery.frozen;
         let informed = |outbox: &&RefCell<Outbox>| outbox.borrow().partner.statuses != Scope::None;
         let outboxes: Vec<_> = gateway.outboxes.iter().filter(informed).collect();
         if outboxes.is_empty() {
             return Ok(());
         }
-        // After any failure the next round compares everything.
-        let position = self.position.take();
-        let cluster = &gateway.cluster;
         let consistency = v1::Consistency::Lease.into();
         let head = cluster.ask(&v1::GetHeadRequest { consistency }).await?;
         let continues = |(id, size): &(String, u64)| {
@@ -108,23 +128,47 @@ impl Follower {
             let found = inspection(cluster, Target::EquipmentId(container.clone())).await?;
             Ok::<_, Failure>((container, found))
         });
-        latest.extend(reads.buffer_unordered(CONCURRENT_READS).try_collect::<Vec<_>>().await?);
+        match reads.buffer_unordered(CONCURRENT_READS).try_collect::<Vec<_>>().await {
+            Ok(read) => latest.extend(read),
+            // A restored node indexes its closed inspections for many minutes. The open ones do not wait for that.
+            Err(error) if error.reason.as_deref() == Some("INDEX_NOT_READY") && !latest.is_empty() => {
+                failure = Some(error)
+            }
+            Err(error) => return Err(error),
+        }
         // After the inspections, so that no scan is seen without its alarm.
         if has_grown || !latest.is_empty() {
             let alarmed = radiation_alarms(cluster).await?;
             self.alarm_changed = &alarmed ^ &self.alarmed;
             self.alarmed = alarmed;
         }
+        // A successor may have appeared during the reads.
+        if gateway.fence.site()?.id != site.id {
+            return Ok(());
+        }
+        let at = Moment {
+            now_ms: time::now(),
+            log_size: head.size,
+            frozen: recovery.frozen,
+        };
         // One partner's full disk does not keep holds from the others.
-        let mut delivered = BTreeMap::new();
-        for outbox in outboxes {
-            let mut outbox = outbox.borrow_mut();
-            let sent = send(gateway, &mut outbox, &latest, &self.alarmed);
+        let (mut delivered, mut withheld) = (BTreeMap::new(), Vec::new());
+        for cell in outboxes {
+            let mut outbox = cell.borrow_mut();
+            let sent = outbox.follow(&recovery).and_then(|()| {
+                let differences = differences(&outbox, &latest, &self.alarmed, at);
+                send(gateway, &mut outbox, differences).map(|containers| withheld.push((cell, containers)))
+            });
             // A partner that hears only of its own announcements does not stand for the terminal.
             if outbox.partner.statuses == Scope::Terminal {
                 *delivered.entry(outbox.partner.terminal.clone()).or_insert(true) &= sent.is_ok();
             }
             failure = sent.err().or(failure);
+        }
+        let mut has_reported = false;
+        for (outbox, containers) in withheld {
+            let is_due = |container: &str, _| containers.contains(container);
+            has_reported |= self.reporter.report(gateway, &site, outbox, is_due).await?;
         }
         for (terminal, _) in delivered.into_iter().filter(|(_, complete)| *complete && has_grown) {
             failure = failure.or(self.confirm(cluster, terminal, head.size).await.err());
@@ -132,7 +176,7 @@ impl Follower {
         if let Some(failure) = failure {
             return Err(failure);
         }
-        self.position = Some((head.cluster_id, head.size));
+        self.position = (!has_reported).then_some((head.cluster_id, head.size));
         Ok(())
     }
 
@@ -142,11 +186,7 @@ impl Follower {
             return Ok(());
         }
         let request = v1::ConfirmDeliveryRequest {
-            context: Some(v1::RequestContext {
-                source: "edi".to_owned(),
-                request_id: format!("delivery-{:032x}", rand::random::<u128>()),
-                principal: "edi".to_owned(),
-            }),
+            context: context("delivery"),
             terminal: terminal.clone(),
             log_size,
         };
@@ -164,7 +204,7 @@ impl Follower {
     }
 }
 
-async fn inspection(cluster: &Cluster, target: Target) -> Result<Option<v1::Inspection>, Failure> {
+pub(super) async fn inspection(cluster: &Cluster, target: Target) -> Result<Option<v1::Inspection>, Failure> {
     let request = v1::GetInspectionRequest {
         target: Some(target),
         consistency: v1::Consistency::Lease.into(),
@@ -224,7 +264,7 @@ async fn containers_in_events(cluster: &Cluster, node: usize, from: u64, to: u64
     let (channel, _) = cluster.connect(node).await.map_err(failed)?;
     let mut client = InspectionServiceClient::new(channel);
     let mut events = client
-        .watch(identity::request(request))
+        .watch(cluster.request(request))
         .await
         .map_err(failed)?
         .into_inner();
@@ -286,14 +326,21 @@ fn status_of(inspection: &v1::Inspection) -> Status {
     }
 }
 
-/// The reports that a partner lacks, each with its new record; and the records to drop without a message.
-fn differences(
-    outbox: &Outbox,
-    latest: &Latest,
-    alarmed: &BTreeSet<String>,
-) -> (Vec<(StatusReport, Option<Sent>)>, Changes) {
-    let partner = &outbox.partner;
-    let (mut reports, mut unsent) = (Vec::new(), Changes::new());
+/// How a partner's record differs from the cluster.
+struct Differences {
+    /// The reports that the partner lacks, each with its new record.
+    reports: Vec<(StatusReport, Option<Sent>)>,
+    /// The records to drop without a message.
+    unsent: Changes,
+    stops: Stops,
+    /// The containers that the cluster has cleared despite a former cluster's stop.
+    withheld: BTreeSet<String>,
+}
+
+fn differences(outbox: &Outbox, latest: &Latest, alarmed: &BTreeSet<String>, at: Moment) -> Differences {
+    let (partner, mut stops) = (&outbox.partner, outbox.stops().clone());
+    let (mut reports, mut unsent, mut withheld) = (Vec::new(), Changes::new(), BTreeSet::new());
+    stops.expire(at.now_ms);
     for (container, inspection) in latest {
         let Ok(equipment) = EquipmentId::new(container) else {
             continue;
@@ -317,13 +364,27 @@ fn differences(
             (None, Some(sent)) => (sent.inspection, Status::Withdrawn, false),
             (None, None) => continue,
         };
-        let mut code = partner.codes.code(status);
         // Only an officer's release outranks a radiation alarm.
         let is_ruled =
             status == Status::Released && inspection.as_ref().is_some_and(|one| !one.adjudications.is_empty());
-        if alarmed.contains(container) && !is_ruled && code == partner.codes.code(Status::Released) {
-            code = partner.codes.code(Status::Review);
+        let release = partner.codes.code(Status::Released);
+        let is_alarmed = alarmed.contains(container) && !is_ruled && partner.codes.code(status) == release;
+        let seen = match inspection {
+            Some(_) if is_alarmed && open => Seen::Stopped(Kind::Review),
+            Some(one) => Seen::of(one, status, open),
+            None => Seen::Unknown,
+        };
+        if !stops.observe(container, seen, at) {
+            if matches!(seen, Seen::Cleared { .. }) {
+                withheld.insert(container.clone());
+            }
+            continue;
         }
+        let status = if is_alarmed { Status::Review } else { status };
+        if at.frozen && status.lifts_hold() {
+            continue;
+        }
+        let code = partner.codes.code(status);
         let now = Sent {
             inspection: number,
             code: code.to_string(),
@@ -339,7 +400,12 @@ fn differences(
             unsent.push((container.clone(), None));
         }
     }
-    (reports, unsent)
+    Differences {
+        reports,
+        unsent,
+        stops,
+        withheld,
+    }
 }
 
 /// A terminal must not block a container only because a scanner has seen it, and cannot block one without a number.
@@ -349,17 +415,18 @@ fn is_only_scanned(inspection: &v1::Inspection) -> bool {
     has(FindingCode::Unannounced) && (waits || has(FindingCode::EquipmentIdShape))
 }
 
-fn send(
-    gateway: &Gateway<'_>,
-    outbox: &mut Outbox,
-    latest: &Latest,
-    alarmed: &BTreeSet<String>,
-) -> Result<(), Failure> {
-    outbox.recover()?;
-    let (reports, unsent) = differences(outbox, latest, alarmed);
-    if reports.is_empty() && unsent.is_empty() {
-        return Ok(());
+/// Returns the containers whose release is withheld.
+fn send(gateway: &Gateway<'_>, outbox: &mut Outbox, differences: Differences) -> Result<BTreeSet<String>, Failure> {
+    let Differences {
+        reports,
+        unsent,
+        stops,
+        withheld,
+    } = differences;
+    if reports.is_empty() && unsent.is_empty() && stops == *outbox.stops() {
+        return Ok(withheld);
     }
+    outbox.set_stops(stops);
     let (mut letters, mut sent) = (Vec::new(), Vec::new());
     for chunk in reports.chunks(outbox.partner.messages_per_file) {
         let changes = chunk
@@ -384,7 +451,7 @@ fn send(
             json!({ "statuses": statuses }),
         )?;
     }
-    Ok(())
+    Ok(withheld)
 }
 
 #[cfg(test)]
@@ -410,8 +477,18 @@ mod tests {
         let mut outbox = started(base.path());
         outbox.partner.statuses = scope;
         let step = |state| {
-            let (reports, mut changes) =
-                differences(&outbox, &Latest::from([(BOX.to_owned(), state)]), &BTreeSet::new());
+            let Differences {
+                reports,
+                unsent: mut changes,
+                stops,
+                ..
+            } = differences(
+                &outbox,
+                &Latest::from([(BOX.to_owned(), state)]),
+                &BTreeSet::new(),
+                Moment::default(),
+            );
+            outbox.set_stops(stops);
             changes.extend(reports.iter().map(|(_, sent)| (BOX.to_owned(), sent.clone())));
             outbox.send(Vec::new(), changes, None).unwrap();
             reports
@@ -493,8 +570,26 @@ mod tests {
         let outbox = started(base.path());
         let latest = Latest::from([(BOX.to_owned(), Some(at(1, Stage::Observed)))]);
         for (alarmed, code) in [(BOX, "5"), ("MSKU1234565", "4")] {
-            let (reports, _) = differences(&outbox, &latest, &BTreeSet::from([alarmed.to_owned()]));
+            let alarmed = BTreeSet::from([alarmed.to_owned()]);
+            let reports = differences(&outbox, &latest, &alarmed, Moment::default()).reports;
             assert_eq!(reports[0].0.code.to_string(), code);
+        }
+    }
+
+    #[test]
+    fn no_release_is_sent_while_the_cluster_is_frozen_whatever_the_inspection_says() {
+        let base = tempfile::tempdir().unwrap();
+        let outbox = started(base.path());
+        let frozen = Moment {
+            frozen: true,
+            ..Moment::default()
+        };
+        for (stage, sent) in [(Stage::Released, 0), (Stage::Observed, 0), (Stage::Seized, 1)] {
+            let latest = Latest::from([(BOX.to_owned(), Some(at(1, stage)))]);
+            assert_eq!(
+                differences(&outbox, &latest, &BTreeSet::new(), frozen).reports.len(),
+                sent
+            );
         }
     }
 

@@ -18,6 +18,7 @@ pub(super) struct Counts {
     pub(super) errors: Cell<u64>,
     pub(super) pending: Cell<u64>,
     pub(super) failing: Cell<u64>,
+    pub(super) refused_nodes: Cell<u64>,
     pub(super) last_submitted_s: Cell<u64>,
 }
 
@@ -51,6 +52,11 @@ fn text(scanners: &[(String, Counts)]) -> String {
         "failing",
         "1 while the folder cannot be read or a scan cannot be submitted.",
         |one| one.failing.get(),
+    );
+    metric(
+        "refused_nodes",
+        "Endpoints that respond for a former or unrelated cluster.",
+        |one| one.refused_nodes.get(),
     );
     metric(
         "last_submission_timestamp_seconds",

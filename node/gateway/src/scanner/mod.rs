@@ -25,6 +25,7 @@ use portcullis_command::global::GlobalOptions;
 use portcullis_command::json::to_json;
 use portcullis_command::output::{Output, remark};
 use portcullis_command::time;
+use portcullis_domain::id::ClusterId;
 use portcullis_proto::v1;
 use serde_json::json;
 use tokio::net::TcpListener;
@@ -34,7 +35,10 @@ use self::metrics::Counts;
 use self::sender::Sender;
 use self::settings::{Scanner, Settings};
 use self::watcher::Watcher;
+use crate::fence::{Fence, follow};
 use crate::state::{create_private, lock};
+
+const FOLLOW: &str = "portcullis scanner follow --config FILE";
 
 /// The commands of `portcullis scanner` that read a scanner's files.
 #[derive(Debug, Clone, Subcommand)]
@@ -50,6 +54,17 @@ Example:
     },
     /// Send a scan or a folder of scans once. Repeating it records nothing twice.
     Submit(submit::SubmitArgs),
+    /// Bind a stopped gateway to a cluster that it refuses, such as production after it reached a test restore.
+    #[command(after_help = "\
+Example:
+  portcullis scanner follow --config gateway.toml 5f0c1b7e9a3d4c62b8e1f4a7d2c9063b")]
+    Follow {
+        /// ID of the cluster, as `cluster status` shows it. The gateway refuses its current cluster from then on.
+        cluster_id: ClusterId,
+        /// The gateway's configuration (TOML).
+        #[arg(long, value_name = "FILE")]
+        config: PathBuf,
+    },
     /// Print the gateway's public key, for `scanner add --key`. The first call creates it.
     Key {
         /// The gateway's configuration (TOML).
@@ -62,6 +77,10 @@ Example:
 pub async fn run(global: &GlobalOptions, output: &mut Output, command: &GatewayCommand) -> Result<Exit, Failure> {
     match command {
         GatewayCommand::Submit(args) => Box::pin(submit::run(global, output, args)).await,
+        GatewayCommand::Follow { cluster_id, config } => {
+            let state_dir = Settings::load(config)?.state_dir;
+            Box::pin(follow(&global.cluster()?, output, &state_dir, *cluster_id)).await
+        }
         GatewayCommand::Key { config } => {
             let key = hex::encode(sender::key(&Settings::load(config)?.state_dir)?.verifying_key());
             output.file(|| json!({ "public_key": key }), &key).map(|()| Exit::Ok)
@@ -78,7 +97,8 @@ pub async fn run(global: &GlobalOptions, output: &mut Output, command: &GatewayC
 
 async fn serve(cluster: Cluster, output: &mut Output, settings: Settings) -> Result<(), Failure> {
     let _lock = lock(&settings.state_dir)?;
-    let sender = Sender::new(cluster, Some(sender::key(&settings.state_dir)?))?;
+    let fence = Fence::open(&cluster, Some(&settings.state_dir), FOLLOW).await?;
+    let sender = Sender::new(fence, Some(sender::key(&settings.state_dir)?));
     let counts = Vec::from_iter(
         settings
             .scanners
@@ -107,7 +127,7 @@ async fn serve(cluster: Cluster, output: &mut Output, settings: Settings) -> Res
         }
     };
     tokio::select! {
-        result = try_join_all(watchers) => result.map(drop),
+        result = sender.fence.probing(try_join_all(watchers)) => result.map(drop),
         () = scrapes => Ok(()),
     }
 }
@@ -126,14 +146,14 @@ pub async fn watch(
         incomplete: Duration::from_secs(2),
         ..Scanner::new(name, folder.to_owned())
     };
-    let (sender, counts) = (Sender::new(cluster, None)?, Counts::default());
+    let fence = Fence::open(&cluster, None, FOLLOW).await?;
+    let (sender, counts) = (Sender::new(fence, None), Counts::default());
     let tell = |name: &str, _: &_, response: &_| {
         told(name, response);
         Ok(())
     };
-    Watcher::new(scanner, Journal::open(state_dir, name, 0)?, &sender, &counts, &tell)
-        .run()
-        .await
+    let watcher = Watcher::new(scanner, Journal::open(state_dir, name, 0)?, &sender, &counts, &tell);
+    sender.fence.probing(Box::pin(watcher.run())).await
 }
 
 /// One line about one scan.

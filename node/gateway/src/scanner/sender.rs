@@ -6,12 +6,12 @@ use std::path::Path;
 use std::time::Duration;
 
 use ed25519_dalek::{Signer as _, SigningKey};
-use portcullis_command::client::Cluster;
 use portcullis_command::failure::{Exit, Failure};
 use portcullis_command::files;
 use portcullis_proto::v1;
 use portcullis_wire::scan::decode_record;
 
+use crate::fence::Fence;
 use crate::state::{at, create_private, replace};
 
 /// Uploading and interpreting a scan may take this long, unless `--timeout` is longer. A node's `limits.call_ms` bounds it too.
@@ -19,9 +19,7 @@ const SUBMIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A connection to the cluster, with the gateway's key.
 pub(super) struct Sender {
-    cluster: Cluster,
-    /// The same nodes with the timeout of a submission.
-    uploads: Cluster,
+    pub(super) fence: Fence,
     key: Option<SigningKey>,
 }
 
@@ -55,15 +53,18 @@ pub(super) fn key(state_dir: &Path) -> Result<SigningKey, Failure> {
 }
 
 impl Sender {
-    pub(super) fn new(cluster: Cluster, key: Option<SigningKey>) -> Result<Self, Failure> {
-        let uploads = Cluster::new(&cluster.addresses(), cluster.timeout().max(SUBMIT_TIMEOUT))?;
-        Ok(Self { cluster, uploads, key })
+    pub(super) fn new(fence: Fence, key: Option<SigningKey>) -> Self {
+        Self { fence, key }
     }
 
     /// It fails unless the cluster can take writes.
     async fn list(&self) -> Result<v1::ListScannersResponse, Failure> {
         let consistency = v1::Consistency::Quorum.into();
-        self.cluster.ask(&v1::ListScannersRequest { consistency }).await
+        self.fence
+            .site()?
+            .cluster
+            .ask(&v1::ListScannersRequest { consistency })
+            .await
     }
 
     /// The registered scanners.
@@ -126,7 +127,9 @@ impl Sender {
             record: Some(record),
             signature: signature.unwrap_or_default().into(),
         };
-        self.uploads.ask(&request).await.map_err(|mut failure| {
+        let site = self.fence.site()?;
+        let uploads = site.cluster.with_timeout(site.cluster.timeout().max(SUBMIT_TIMEOUT));
+        uploads.ask(&request).await.map_err(|mut failure| {
             failure.next.retain(|next| !next.contains("--request-id"));
             failure
         })

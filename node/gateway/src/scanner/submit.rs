@@ -18,11 +18,12 @@ use serde_json::json;
 
 use super::groups::{Group, Parsed};
 use super::listing::{Entry, list};
-use super::report;
 use super::request::{Extent, prepare};
 use super::sender::{Sender, key};
 use super::settings::{Scanner, Settings, read_mapping};
 use super::watcher::DEPTH_MAX;
+use super::{FOLLOW, report};
+use crate::fence::Fence;
 use crate::state::at;
 
 /// `portcullis scanner submit`.
@@ -101,7 +102,8 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Subm
     let groups = find(&args.path, &scanner)?;
     let mut sender = None;
     if !args.dry_run {
-        let connected = Sender::new(global.cluster()?, state_dir.as_deref().map(key).transpose()?)?;
+        let fence = Fence::open(&global.cluster()?, state_dir.as_deref(), FOLLOW).await?;
+        let connected = Sender::new(fence.read_only(), state_dir.as_deref().map(key).transpose()?);
         if wanted.is_none() && args.config.is_none() {
             scanner.name = only(connected.scanners().await?, |one| &one.name, None, "the cluster")?.name;
         }

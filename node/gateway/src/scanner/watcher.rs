@@ -139,6 +139,7 @@ impl<'a> Watcher<'a> {
         repeat(POLL, async || {
             let result = self.round().await;
             self.counts.failing.set(result.is_err().into());
+            self.counts.refused_nodes.set(self.sender.fence.refused() as u64);
             result
         })
         .await

@@ -3,8 +3,11 @@
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::task::{Context, Poll};
+use std::time::Duration;
 
 use futures::future::{Either, Ready, ready};
+use portcullis_domain::id::ClusterId;
+use portcullis_wire::status::{CLUSTER_KEY, OTHER_CLUSTER, not_applied};
 use tonic::Status;
 use tonic::body::Body;
 use tonic::codegen::http::header::{HOST, LOCATION};
@@ -21,6 +24,9 @@ const FROM: &str = "portcullis-from";
 /// The metadata of a call that no person has asked for.
 const BACKGROUND: &str = "portcullis-background";
 
+/// A retry of a call for another cluster can succeed, since it may reach another node.
+const RETRY_ELSEWHERE: Duration = Duration::from_millis(250);
+
 /// Figures for Prometheus. Whoever may see how a node is may have them.
 pub const METRICS: &str = "/metrics";
 /// What that takes.
@@ -32,6 +38,7 @@ pub struct Guard {
     access: Access,
     calls: Durations,
     proxies: Arc<[IpAddr]>,
+    cluster: Option<ClusterId>,
 }
 
 impl Guard {
@@ -41,6 +48,7 @@ impl Guard {
             access,
             calls,
             proxies: Arc::default(),
+            cluster: None,
         }
     }
 
@@ -50,6 +58,22 @@ impl Guard {
         Self {
             proxies: proxies.into(),
             ..self
+        }
+    }
+
+    /// Refuses public calls that name another cluster than this one.
+    pub(crate) fn in_cluster(self, cluster: ClusterId) -> Self {
+        let cluster = Some(cluster);
+        Self { cluster, ..self }
+    }
+
+    fn check_cluster(&self, named: Option<&HeaderValue>) -> Result<(), Status> {
+        match self.cluster.zip(named) {
+            Some((own, named)) if *named != own.to_string() => {
+                let detail = format!("this node belongs to another cluster than {CLUSTER_KEY} names");
+                Err(not_applied(OTHER_CLUSTER, &detail, RETRY_ELSEWHERE))
+            }
+            _ => Ok(()),
         }
     }
 
@@ -124,7 +148,13 @@ where
         }
         let admitted = match header("content-type") {
             Some(kind) if kind.starts_with("application/grpc") && request.version() == Version::HTTP_2 => {
-                self.guard.access.admit(&peer, path, header(FROM), secret)
+                // Internal services check the cluster themselves.
+                let named = request
+                    .headers()
+                    .get(CLUSTER_KEY)
+                    .filter(|_| !path.starts_with(INTERNAL));
+                let checked = self.guard.check_cluster(named);
+                checked.and_then(|()| self.guard.access.admit(&peer, path, header(FROM), secret))
             }
             // A page in a browser can send others wherever it likes, but not these.
             _ => Err(Status::invalid_argument("this endpoint requires gRPC over HTTP/2")),

@@ -371,7 +371,9 @@ impl Startup {
             &self.config,
             &self.consensus,
             gateway,
-            Guard::new(access, calls).behind(&self.config.login.trusted_proxies),
+            Guard::new(access, calls)
+                .in_cluster(self.cluster)
+                .behind(&self.config.login.trusted_proxies),
             heartbeats.clone(),
             LinkServer::new(self.speaker(), self.host.clone(), self.streams.clone()),
             health_service,

@@ -1,0 +1,151 @@
+//! After a change of cluster: tells the new one which containers the former one had stopped.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+
+use portcullis_command::failure::{Exit, Failure};
+use portcullis_command::output::remark;
+use portcullis_proto::v1;
+use serde_json::json;
+
+use super::outbox::Outbox;
+use super::partners::Scope;
+use super::stops::Kind;
+use super::{Gateway, context};
+use crate::fence::Site;
+
+/// The API's limit for one request.
+const CONTAINERS_MAX: usize = 1_000;
+
+/// What this process has reported to the current cluster.
+#[derive(Default)]
+pub(super) struct Reporter {
+    cluster: String,
+    /// The terminals whose report is over.
+    finished: BTreeSet<String>,
+    /// The partners and containers whose report was rejected. A retry could raise a security alarm.
+    rejected: BTreeSet<(String, String)>,
+}
+
+/// Returns why the cluster rejects the report, if a retry would not help.
+pub(super) async fn send(site: &Site, request: v1::ReportStoppedRequest) -> Result<Option<String>, Failure> {
+    let context = context("recovery");
+    let request = v1::ReportStoppedRequest { context, ..request };
+    match site.cluster.ask_if_supported(&request).await {
+        Ok(Some(_)) => Ok(None),
+        Ok(None) => Ok(Some("its nodes are older than 0.5.0".to_owned())),
+        Err(failure) if failure.exit == Exit::Unreachable || failure.reason.as_deref() == Some("OVERLOADED") => {
+            Err(failure)
+        }
+        Err(failure) => Ok(Some(failure.what)),
+    }
+}
+
+impl Reporter {
+    /// Reports all stops but those for scans, and then lets the inboxes go on.
+    pub(super) async fn report_all(
+        &mut self,
+        gateway: &Gateway<'_>,
+        site: &Site,
+        recovery: &v1::GetRecoveryResponse,
+    ) -> Result<(), Failure> {
+        if self.cluster != site.id {
+            *self = Self {
+                cluster: site.id.clone(),
+                ..Self::default()
+            };
+        }
+        // For each terminal, whether a record reaches back to the former cluster.
+        let (mut terminals, mut failed) = (BTreeMap::new(), BTreeSet::new());
+        for outbox in &gateway.outboxes {
+            let terminal = outbox.borrow().partner.terminal.clone();
+            // One partner's full disk does not keep the others waiting. Sending its statuses reports the failure.
+            if outbox.borrow_mut().follow(recovery).is_err() {
+                failed.insert(terminal);
+                continue;
+            }
+            self.report(gateway, site, outbox, |_, kind| kind > Kind::Scan).await?;
+            let outbox = outbox.borrow();
+            if outbox.stops().unreported().any(|(_, kind)| kind > Kind::Scan) {
+                failed.insert(terminal);
+            } else if outbox.partner.statuses == Scope::Terminal {
+                *terminals.entry(terminal).or_default() |= outbox.stops().knows_former;
+            }
+        }
+        for (terminal, knows_former) in terminals {
+            if recovery.frozen && !failed.contains(&terminal) && !self.finished.contains(&terminal) {
+                finish(site, &terminal, knows_former).await?;
+                self.finished.insert(terminal);
+            }
+        }
+        gateway.reported_to.replace(site.id.clone());
+        Ok(())
+    }
+
+    /// Reports a partner's unreported stops that are due. Returns whether the cluster took any.
+    pub(super) async fn report(
+        &mut self,
+        gateway: &Gateway<'_>,
+        site: &Site,
+        outbox: &RefCell<Outbox>,
+        is_due: impl Fn(&str, Kind) -> bool,
+    ) -> Result<bool, Failure> {
+        let partner = outbox.borrow().partner.clone();
+        let key = |container: &str| (partner.name.clone(), container.to_owned());
+        let stopped = |(container, kind): (&String, Kind)| {
+            (is_due(container, kind) && !self.rejected.contains(&key(container))).then(|| v1::StoppedContainer {
+                equipment_id: container.clone(),
+                review_only: kind < Kind::Detained,
+            })
+        };
+        let due = Vec::from_iter(outbox.borrow().stops().unreported().filter_map(stopped));
+        let mut taken = false;
+        for chunk in due.chunks(CONTAINERS_MAX) {
+            let request = v1::ReportStoppedRequest {
+                terminal: partner.terminal.clone(),
+                containers: chunk.to_vec(),
+                more: true,
+                ..Default::default()
+            };
+            let containers = Vec::from_iter(chunk.iter().map(|one| one.equipment_id.as_str()));
+            let list = containers.join(", ");
+            let (result, detail) = match send(site, request).await? {
+                None => {
+                    outbox.borrow_mut().mark_reported(&containers)?;
+                    taken = true;
+                    ("stops_reported", format!("the former cluster had stopped {list}"))
+                }
+                Some(why) => {
+                    self.rejected.extend(containers.iter().map(|container| key(container)));
+                    let detail = format!(
+                        "the former cluster had stopped {list}, and this one rejects the report ({why}). Each gets \
+                         a release only after a hold on it was placed and lifted"
+                    );
+                    ("stops_kept", detail)
+                }
+            };
+            gateway.report(&partner.name, "", result, &detail, json!({ "containers": containers }))?;
+        }
+        Ok(taken)
+    }
+}
+
+/// Tells the cluster that a terminal's report is complete. An empty report from a new state directory would mislead officers.
+async fn finish(site: &Site, terminal: &str, knows_former: bool) -> Result<(), Failure> {
+    let request = v1::ReportStoppedRequest {
+        terminal: terminal.to_owned(),
+        ..Default::default()
+    };
+    let problem = match knows_former {
+        true => send(site, request).await?,
+        false => Some("the state directory has no record from before the restore".to_owned()),
+    };
+    remark(match problem {
+        None => format!("The cluster is frozen: {terminal} gets no release until two officers confirm the recovery."),
+        Some(why) => format!(
+            "The cluster is frozen, and the stops at {terminal} cannot be reported: {why}. Get the terminal's list of \
+             stopped containers, and have an officer run `portcullis recovery report`."
+        ),
+    });
+    Ok(())
+}

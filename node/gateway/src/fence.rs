@@ -1,0 +1,409 @@
+//! Fencing: which cluster a gateway works with, when its endpoints may belong to several.
+//!
+//! Each endpoint is probed for its cluster, and only those of the current one are called. Calls also carry the cluster id,
+//! because an address can pass to another cluster between two probes.
+
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+use std::time::{Duration, Instant};
+
+use futures::StreamExt as _;
+use futures::future::join_all;
+use futures::stream::FuturesUnordered;
+use portcullis_command::client::Cluster;
+use portcullis_command::failure::{Exit, Failure};
+use portcullis_command::files;
+use portcullis_command::output::{Output, remark};
+use portcullis_domain::id::ClusterId;
+use portcullis_proto::v1;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use tokio::time::{sleep, timeout};
+
+use crate::state::{lock, read_if_present, replace};
+
+const FILE: &str = "cluster.json";
+const PROBE_INTERVAL: Duration = Duration::from_secs(1);
+/// At the start, the other endpoints have this long once one has responded.
+const GRACE: Duration = Duration::from_secs(3);
+/// The warning about a refused endpoint is repeated this often.
+const WARN_INTERVAL: Duration = Duration::from_secs(60);
+
+/// A cluster, and those whose log it continues.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+struct Lineage {
+    id: String,
+    former: Vec<String>,
+    restored_at_ms: u64,
+}
+
+/// The durable state.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+struct Choice {
+    /// Its id is empty before the first contact.
+    current: Lineage,
+    /// The clusters that the gateway has left.
+    left: BTreeSet<String>,
+}
+
+impl Choice {
+    fn is_former(&self, id: &String) -> bool {
+        self.left.contains(id) || self.current.former.contains(id)
+    }
+
+    /// Of two restores of one cluster, the later one succeeds the other.
+    fn is_successor(&self, other: &Lineage) -> bool {
+        let current = &self.current;
+        let is_later_sibling =
+            other.restored_at_ms > current.restored_at_ms && other.former.iter().any(|id| current.former.contains(id));
+        other.id != current.id
+            && !self.is_former(&other.id)
+            && (current.id.is_empty() || other.former.contains(&current.id) || is_later_sibling)
+    }
+
+    fn switch_to(&mut self, other: &Lineage) {
+        let before = std::mem::replace(&mut self.current, other.clone()).id;
+        self.left.extend(Some(before).filter(|id| !id.is_empty()));
+        self.left.remove(&other.id);
+    }
+
+    /// Moves on to the last successor among `seen`.
+    fn advance(&mut self, seen: &[Lineage]) {
+        while let Some(next) = seen.iter().find(|one| self.is_successor(one)) {
+            self.switch_to(next);
+        }
+        for one in seen {
+            // A node that is still catching up knows only a part of its lineage.
+            if one.id == self.current.id && one.former.len() > self.current.former.len() {
+                self.current = one.clone();
+            }
+        }
+    }
+}
+
+/// The nodes of the current cluster.
+pub(crate) struct Site {
+    pub(crate) id: String,
+    pub(crate) cluster: Cluster,
+}
+
+impl Site {
+    pub(crate) fn new(id: &str, addresses: &[String], timeout: Duration) -> Result<Self, Failure> {
+        let invalid = |_| Failure::new(Exit::Error, format!("{id:?} is no cluster id"));
+        Ok(Self {
+            id: id.to_owned(),
+            cluster: Cluster::new(addresses, timeout)?.only(id.parse::<ClusterId>().map_err(invalid)?),
+        })
+    }
+
+    /// The cluster's lineage and freeze, by a linearizable read.
+    pub(crate) async fn recovery(&self) -> Result<v1::GetRecoveryResponse, Failure> {
+        recovery(&self.cluster, v1::Consistency::Lease).await
+    }
+}
+
+/// How many entries of a former cluster's log a cluster has.
+pub(crate) fn kept_entries(cluster: &v1::GetRecoveryResponse, former: &str) -> u64 {
+    let mut sizes = cluster.former_cluster_ids.iter().zip(&cluster.former_log_sizes);
+    sizes.find(|(id, _)| *id == former).map_or(0, |(_, size)| *size)
+}
+
+/// Nodes before 0.5.0 report only their cluster id.
+async fn recovery(cluster: &Cluster, consistency: v1::Consistency) -> Result<v1::GetRecoveryResponse, Failure> {
+    let consistency = consistency.into();
+    let request = v1::GetRecoveryRequest {
+        consistency,
+        with_entries: false,
+    };
+    match cluster.ask_if_supported(&request).await? {
+        Some(response) => Ok(response),
+        None => Ok(v1::GetRecoveryResponse {
+            cluster_id: cluster.ask(&v1::GetHeadRequest { consistency }).await?.cluster_id,
+            ..Default::default()
+        }),
+    }
+}
+
+struct Endpoint {
+    node: Cluster,
+    last: RefCell<Probed>,
+}
+
+#[derive(Default)]
+struct Probed {
+    /// From the last probe that succeeded.
+    lineage: Option<Lineage>,
+    /// Of the last probe.
+    failure: Option<Failure>,
+    warned_at: Option<Instant>,
+}
+
+impl Endpoint {
+    /// Returns whether the node responded.
+    async fn probe(&self) -> bool {
+        let response = recovery(&self.node, v1::Consistency::Local).await;
+        let mut last = self.last.borrow_mut();
+        last.failure = response.as_ref().err().cloned();
+        if let Ok(response) = response {
+            last.lineage = Some(Lineage {
+                id: response.cluster_id,
+                former: response.former_cluster_ids,
+                restored_at_ms: response.restored_at_ms,
+            });
+        }
+        last.failure.is_none()
+    }
+
+    fn lineage(&self) -> Option<Lineage> {
+        self.last.borrow().lineage.clone()
+    }
+}
+
+/// A gateway's endpoints, and its choice among their clusters.
+pub(crate) struct Fence {
+    /// The command that overrides the choice, up to the cluster id.
+    follow_command: &'static str,
+    endpoints: Vec<Endpoint>,
+    timeout: Duration,
+    /// Where changes of the choice are saved.
+    path: Option<PathBuf>,
+    choice: RefCell<Choice>,
+    site: RefCell<Option<Rc<Site>>>,
+}
+
+impl Fence {
+    /// Loads the choice from a state directory, and probes all endpoints once.
+    pub(crate) async fn open(
+        all: &Cluster,
+        state_dir: Option<&Path>,
+        follow_command: &'static str,
+    ) -> Result<Self, Failure> {
+        let path = state_dir.map(|directory| directory.join(FILE));
+        let endpoint = |address| {
+            Cluster::new(&[address], all.timeout()).map(|node| Endpoint {
+                node,
+                last: RefCell::default(),
+            })
+        };
+        let fence = Self {
+            follow_command,
+            endpoints: all.addresses().into_iter().map(endpoint).collect::<Result<_, _>>()?,
+            timeout: all.timeout(),
+            choice: RefCell::new(path.as_deref().map(load).transpose()?.unwrap_or_default()),
+            path,
+            site: RefCell::default(),
+        };
+        let mut probes = FuturesUnordered::from_iter(fence.endpoints.iter().map(Endpoint::probe));
+        while probes.next().await == Some(false) {}
+        let _ = timeout(GRACE, probes.count()).await;
+        Ok(fence)
+    }
+
+    /// For a command that does not hold the lock of the state directory.
+    pub(crate) fn read_only(self) -> Self {
+        Self { path: None, ..self }
+    }
+
+    /// Runs `work`, and keeps probing meanwhile.
+    pub(crate) async fn probing<T>(&self, work: impl Future<Output = T>) -> T {
+        let probes = join_all(self.endpoints.iter().map(async |endpoint| {
+            loop {
+                sleep(PROBE_INTERVAL).await;
+                endpoint.probe().await;
+            }
+        }));
+        tokio::select! {
+            result = work => result,
+            _ = probes => unreachable!("there is an endpoint, and its probes never end"),
+        }
+    }
+
+    /// The cluster to call now. A change of cluster is saved before this returns.
+    pub(crate) fn site(&self) -> Result<Rc<Site>, Failure> {
+        let mut choice = self.choice.borrow().clone();
+        choice.advance(&Vec::from_iter(self.endpoints.iter().filter_map(Endpoint::lineage)));
+        let id = choice.current.id.clone();
+        self.save(choice)?;
+        let is_current = |endpoint: &&Endpoint| endpoint.lineage().is_some_and(|seen| seen.id == id);
+        let current = self.endpoints.iter().filter(is_current);
+        let addresses = Vec::from_iter(current.map(|endpoint| endpoint.node.first_address()));
+        if addresses.is_empty() {
+            return Err(self.why_none());
+        }
+        self.warn();
+        let mut site = self.site.borrow_mut();
+        match &*site {
+            Some(site) if site.id == id && site.cluster.addresses() == addresses => Ok(Rc::clone(site)),
+            _ => Ok(Rc::clone(site.insert(Rc::new(Site::new(
+                &id,
+                &addresses,
+                self.timeout,
+            )?)))),
+        }
+    }
+
+    /// How many endpoints respond for another cluster.
+    pub(crate) fn refused(&self) -> usize {
+        self.endpoints.iter().filter_map(|one| self.refusal(one)).count()
+    }
+
+    fn save(&self, choice: Choice) -> Result<(), Failure> {
+        if choice == *self.choice.borrow() {
+            return Ok(());
+        }
+        if let Some(path) = &self.path {
+            replace(path, json!(choice).to_string().as_bytes())?;
+        }
+        let now = choice.current.id.clone();
+        let before = self.choice.replace(choice).current.id;
+        if !before.is_empty() && before != now {
+            remark(format!(
+                "Switched to cluster {now}. Cluster {before} is refused from now on."
+            ));
+        }
+        Ok(())
+    }
+
+    fn refusal(&self, endpoint: &Endpoint) -> Option<Failure> {
+        let choice = self.choice.borrow();
+        let (current, responds) = (&choice.current.id, endpoint.last.borrow().failure.is_none());
+        let id = endpoint.lineage().filter(|seen| responds && seen.id != *current)?.id;
+        let relation = match choice.is_former(&id) {
+            true => format!("the former cluster {id}, which {current} has replaced"),
+            false => format!("cluster {id}, which is no successor of this gateway's cluster {current}"),
+        };
+        let address = endpoint.node.first_address();
+        let what = format!(
+            "{} is refused: it belongs to {relation}.",
+            address.trim_end_matches('/')
+        );
+        let follow = self.follow_command;
+        Some(
+            Failure::new(Exit::Precondition, what)
+                .next("stop that node, or correct --endpoint")
+                .next(format!(
+                    "if that cluster is the right one, stop the gateway and run: {follow} {id}"
+                )),
+        )
+    }
+
+    fn warn(&self) {
+        for endpoint in &self.endpoints {
+            let warned_at = endpoint.last.borrow().warned_at;
+            let is_due = warned_at.is_none_or(|at| at.elapsed() >= WARN_INTERVAL);
+            if let Some(refusal) = self.refusal(endpoint).filter(|_| is_due) {
+                remark(refusal.to_string());
+                endpoint.last.borrow_mut().warned_at = Some(Instant::now());
+            }
+        }
+    }
+
+    /// Why no endpoint can be used. A node's own refusal says more than a failed connection.
+    fn why_none(&self) -> Failure {
+        let failures = self
+            .endpoints
+            .iter()
+            .filter_map(|one| one.last.borrow().failure.clone());
+        let refusal = self.endpoints.iter().find_map(|one| self.refusal(one));
+        refusal
+            .or_else(|| failures.min_by_key(|failure| failure.exit == Exit::Unreachable))
+            .unwrap_or_else(|| Failure::new(Exit::Unreachable, "No node has responded yet."))
+    }
+}
+
+fn load(path: &Path) -> Result<Choice, Failure> {
+    let Some(bytes) = read_if_present(path)? else {
+        return Ok(Choice::default());
+    };
+    serde_json::from_slice(&bytes).map_err(|error| {
+        files::failure(path, format!("the record of the gateway's cluster is damaged: {error}"))
+            .next("make sure that --endpoint names no former cluster, and delete the file")
+    })
+}
+
+/// Binds a stopped gateway to a cluster that it would refuse.
+pub(crate) async fn follow(
+    all: &Cluster,
+    output: &mut Output,
+    state_dir: &Path,
+    id: ClusterId,
+) -> Result<Exit, Failure> {
+    let (_lock, id) = (lock(state_dir)?, id.to_string());
+    let fence = Fence::open(all, Some(state_dir), "").await?;
+    let seen = Vec::from_iter(fence.endpoints.iter().filter_map(Endpoint::lineage));
+    if seen.is_empty() {
+        return Err(fence.why_none());
+    }
+    let wanted = seen.iter().find(|one| one.id == id).ok_or_else(|| {
+        Failure::new(Exit::NotFound, format!("No endpoint responds for cluster {id}."))
+            .next("name one of its nodes with --endpoint; `portcullis cluster status` shows a node's cluster")
+    })?;
+    let mut choice = fence.choice.borrow().clone();
+    choice.switch_to(wanted);
+    // Otherwise the next start would move on to one of them.
+    let others = seen.iter().filter(|one| one.id != id);
+    choice.left.extend(others.map(|one| one.id.clone()));
+    let result = json!({ "cluster_id": id, "refused_cluster_ids": choice.left });
+    fence.save(choice)?;
+    output.element(
+        || result,
+        |_| format!("The gateway follows cluster {id}. Start it again."),
+    )?;
+    Ok(Exit::Ok)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// One letter for each cluster, oldest first.
+    fn lineage(ids: &str, restored_at_ms: u64) -> Lineage {
+        let mut former = Vec::from_iter(ids.chars().map(String::from));
+        Lineage {
+            id: former.pop().unwrap(),
+            former,
+            restored_at_ms,
+        }
+    }
+
+    #[test]
+    fn the_latest_restore_is_chosen_in_whatever_order_the_clusters_respond() {
+        let all = [lineage("A", 0), lineage("AB", 1), lineage("AC", 2), lineage("ACD", 3)];
+        for order in 0..256 {
+            let order = [0, 2, 4, 6].map(|shift| (order >> shift) & 3_usize);
+            let seen = order.map(|at| all[at].clone());
+            let (mut at_once, mut one_by_one) = (Choice::default(), Choice::default());
+            at_once.advance(&seen);
+            seen.chunks(1).for_each(|one| one_by_one.advance(one));
+            let latest = &all[order.into_iter().max().unwrap()];
+            assert_eq!([&at_once.current, &one_by_one.current], [latest; 2], "{order:?}");
+        }
+    }
+
+    #[test]
+    fn an_unrelated_cluster_is_refused_and_so_is_a_test_restore_after_an_override() {
+        let mut choice = Choice::default();
+        choice.advance(&[lineage("A", 0), lineage("X", 0), lineage("XY", 9)]);
+        assert_eq!(choice.current.id, "A");
+        choice.advance(&[lineage("AT", 1)]);
+        choice.switch_to(&lineage("A", 0));
+        choice.advance(&[lineage("AT", 1)]);
+        assert_eq!(choice.current.id, "A");
+        choice.advance(&[lineage("AB", 2)]);
+        assert_eq!(choice.current.id, "B");
+    }
+
+    #[test]
+    fn a_truncated_state_file_is_an_error_and_never_a_first_start() {
+        let directory = tempfile::tempdir().unwrap();
+        let (path, mut choice) = (directory.path().join(FILE), Choice::default());
+        choice.advance(&[lineage("A", 0), lineage("AB", 1)]);
+        let text = json!(choice).to_string();
+        for length in 0..=text.len() {
+            std::fs::write(&path, &text[..length]).unwrap();
+            assert_eq!(load(&path).ok().as_ref(), (length == text.len()).then_some(&choice));
+        }
+    }
+}

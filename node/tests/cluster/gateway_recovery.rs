@@ -1,0 +1,453 @@
+//! Gateways and the console through the loss of a site with TLS, its restore, and its return.
+
+use std::fs::{self, File};
+use std::path::Path;
+
+use portcullis_config::policy_to_toml;
+use portcullis_domain::policy::{Policy, SelectionPolicy};
+use serde_json::Value;
+use tokio::process::Child;
+
+use crate::certified::{Port, run};
+use crate::security::{curl, has};
+use crate::support::{Finished, eventually, free_port, program};
+
+const PARTNERS: &str = include_str!("../../../docs/samples/partners.toml");
+const ANA: &str = "person-ana";
+const BEN: &str = "person-ben";
+const GATEWAY: &str = "system-tos-1";
+const HELD: &str = "MSKU1234565";
+const SEIZED: &str = "CSQU3054383";
+const ON_BILL: &str = "CBHU6192031";
+const LISTED: &str = "MSKU0000006";
+const ORDINARY: &str = "ZLXU8782101";
+/// These are announced after the backup.
+const LATE_HELD: &str = "SIMU0000002";
+const LATE_ORDINARY: &str = "MSKU0000011";
+const LATE_GONE: &str = "MSKU0000027";
+/// The first of the three nodes at the main site, and the node at the recovery site.
+const MAIN: usize = 0;
+const RECOVERY: usize = 3;
+
+struct Sites(Port);
+
+impl Sites {
+    /// A cluster that releases on documents unless an officer objects.
+    async fn start(partner_settings: &str) -> Self {
+        let mut port = Port::found().await;
+        port.issue(&port.path("pki"), "node", "4").await;
+        port.grant("person/ana", "senior-officer", &[]).await;
+        port.grant("person/ben", "officer", &[]).await;
+        port.grant("system/tos-1", "system", &["--terminal", "T1"]).await;
+        port.addresses.push(free_port().unwrap().to_string());
+        let policy = Policy {
+            selection: Some(SelectionPolicy::with_budget(0)),
+            ..Policy::first()
+        };
+        fs::write(port.path("policy.toml"), policy_to_toml(&policy).unwrap()).unwrap();
+        fs::write(
+            port.path("partners.toml"),
+            format!("settle_ms = 0\n{partner_settings}\n{PARTNERS}"),
+        )
+        .unwrap();
+        for directory in ["north-quay/inbox", "north-quay/outbox", "scans"] {
+            fs::create_dir_all(port.path(directory)).unwrap();
+        }
+        let sites = Self(port);
+        sites.ok(MAIN, ANA, "policy activate ./policy.toml").await;
+        sites
+    }
+
+    /// A command line whose arguments have no spaces, and whose paths start with `./`.
+    fn arguments(&self, endpoints: &str, who: &str, line: &str) -> Vec<String> {
+        let line = format!("{line} --identity ./{who}.pem --endpoint {endpoints}");
+        let word = |word: &str| {
+            word.strip_prefix("./")
+                .map_or(word.to_owned(), |name| self.0.path(name))
+        };
+        line.split(' ').map(word).collect()
+    }
+
+    async fn at(&self, node: usize, who: &str, line: &str) -> Finished {
+        let arguments = self.arguments(&self.0.addresses[node], who, line);
+        run(&Vec::from_iter(arguments.iter().map(String::as_str))).await
+    }
+
+    /// Repeats a command until it succeeds with this in its output.
+    async fn shows(&self, node: usize, who: &str, line: &str, part: &str) -> Finished {
+        eventually(line, async || match self.at(node, who, line).await {
+            done if done.code == Some(0) && done.stdout.contains(part) => Ok(done),
+            other => Err(format!("{other:?}")),
+        })
+        .await
+    }
+
+    async fn ok(&self, node: usize, who: &str, line: &str) -> Value {
+        self.at(node, who, line).await.good()
+    }
+
+    /// Starts a gateway with the endpoints of both sites, the main site's first.
+    fn gateway(&self, who: &str, line: &str) -> Child {
+        let log = File::create(self.0.path("gateway.log")).unwrap();
+        let arguments = self.arguments(&self.0.addresses.join(","), who, line);
+        program()
+            .args(arguments)
+            .stdout(log.try_clone().unwrap())
+            .stderr(log)
+            .spawn()
+            .unwrap()
+    }
+
+    fn edi(&self) -> Child {
+        self.gateway(GATEWAY, "edi run --partners ./partners.toml")
+    }
+
+    fn log(&self) -> String {
+        fs::read_to_string(self.0.path("gateway.log")).unwrap()
+    }
+
+    async fn logs(&self, part: &str) {
+        eventually(part, async || self.log().contains(part).then_some(()).ok_or(self.log())).await;
+    }
+
+    async fn back_up(&self) {
+        self.ok(MAIN, ANA, "cluster backup --data-dir ./data-1 --to ./backup")
+            .await;
+    }
+
+    async fn lose_and_restore(&mut self) {
+        for node in &mut self.0.nodes {
+            node.kill().await.unwrap();
+        }
+        let address = &self.0.addresses[RECOVERY];
+        let restore = format!("cluster restore --from ./backup --data-dir ./data-4 --node-id 4 --address {address}");
+        self.ok(RECOVERY, ANA, &restore).await;
+        let node = self.0.node(4, true);
+        self.0.nodes.push(node);
+        self.shows(RECOVERY, BEN, "recovery show", "").await;
+    }
+
+    /// Returns the id of its cluster.
+    async fn main_site_returns(&mut self) -> String {
+        for at in 0..3 {
+            self.0.nodes[at] = self.0.node(at + 1, true);
+        }
+        self.shows(MAIN, BEN, "hold ls", "").await;
+        self.ok(MAIN, ANA, "log head").await["cluster_id"]
+            .as_str()
+            .unwrap()
+            .to_owned()
+    }
+
+    /// Delivers a file, and waits until the gateway has taken it.
+    async fn deliver(&self, name: &str, kind: &str, body: &str) {
+        let segments = body.matches('\'').count() + 2;
+        let text =
+            format!("UNB+UNOC:3+NORTHQUAY+CUSTOMS+260301:0800+7'UNH+1+{kind}:D:95B:UN'{body}UNT+{segments}+1'UNZ+1+7'");
+        let path = self.0.path(&format!("north-quay/inbox/{name}.edi"));
+        fs::write(&path, text).unwrap();
+        eventually(name, async || {
+            (!Path::new(&path).exists()).then_some(()).ok_or(self.log())
+        })
+        .await;
+    }
+
+    async fn manifest(&self, container: &str) {
+        let consignee = if container == LISTED {
+            "Zarvenko Shipping"
+        } else {
+            "Example Roasters"
+        };
+        let body = format!(
+            "BGM+85+M{container}+9'EQD+CN+{container}+45G1++3+5'CNI+1'RFF+BM:EXL{}'NAD+CN+++{consignee}'GID+1+200:BG'\
+             FTX+AAA+++Green coffee in bags'SGP+{container}+200'",
+            &container[4..]
+        );
+        self.deliver(container, "CUSCAR", &body).await;
+    }
+
+    /// The codes that the terminal was sent for a container, in order.
+    fn codes(&self, container: &str) -> String {
+        let entries = fs::read_dir(self.0.path("north-quay/outbox")).unwrap();
+        let mut files = Vec::from_iter(entries.map(|entry| entry.unwrap().path()).filter(|path| path.is_file()));
+        files.sort();
+        let text: String = files.iter().map(|file| fs::read_to_string(file).unwrap()).collect();
+        let statuses = text
+            .split("'GIS+")
+            .skip(1)
+            .map(|rest| rest.split_once("'EQD+CN+").unwrap());
+        statuses
+            .filter(|(_, rest)| rest.starts_with(container))
+            .map(|(code, _)| code)
+            .collect()
+    }
+
+    async fn told(&self, containers: &[&str], code: char) {
+        for container in containers {
+            eventually(&format!("{container} gets {code}"), async || {
+                match self.codes(container) {
+                    codes if codes.ends_with(code) => Ok(()),
+                    codes => Err(format!("{codes}\n{}", self.log())),
+                }
+            })
+            .await;
+        }
+    }
+
+    async fn release(&self, containers: &[&str]) {
+        for container in containers {
+            self.manifest(container).await;
+        }
+        self.told(containers, '4').await;
+    }
+
+    fn releases(&self, containers: &[&str]) -> usize {
+        containers.iter().map(|one| self.codes(one).matches('4').count()).sum()
+    }
+
+    async fn https(&self, node: usize, who: &str, path: &str, options: &[&str]) -> String {
+        let base = format!("https://{}", self.0.addresses[node]);
+        let (identity, origin) = (self.0.path(&format!("{who}.pem")), format!("Origin: {base}"));
+        curl(
+            &self.0,
+            &[
+                &["--cert", &identity, "--header", &origin, &format!("{base}{path}")],
+                options,
+            ]
+            .concat(),
+        )
+        .await
+    }
+}
+
+#[track_caller]
+fn assert_has(text: &str, parts: &[&str]) {
+    for part in parts {
+        assert!(text.contains(part), "{part} is not in {text}");
+    }
+}
+
+/// Two officers place the lost holds again and end the freeze.
+async fn recover_in_the_console(sites: &Sites, stopped: &[&str]) {
+    let get = async |path| sites.https(RECOVERY, BEN, path, &[]).await;
+    let post = async |who, path, form| sites.https(RECOVERY, who, path, &["--data", form]).await;
+    for path in ["/queue", "/targeting", "/alarms", "/live/frame"] {
+        assert_has(&get(path).await, &["Releases are frozen."]);
+    }
+    assert_has(&get("/recovery").await, &[stopped, &["Place 5 holds"]].concat());
+    let german = sites
+        .https(RECOVERY, BEN, "/recovery", &["--header", "Accept-Language: de"])
+        .await;
+    assert_has(&german, &["Freigaben sind gesperrt.", "5 Sperren setzen"]);
+    assert!(!sites.https(RECOVERY, GATEWAY, "/recovery", &[]).await.contains(HELD));
+
+    assert_has(
+        &post(BEN, "/recovery", "request=1&reason=checked").await,
+        &["Entries are still open"],
+    );
+    assert_has(&post(BEN, "/recovery/holds", "request=2").await, &["done=held"]);
+    assert_has(
+        &post(BEN, "/recovery", "request=3&reason=checked").await,
+        &["done=confirmed"],
+    );
+    sites.told(stopped, '7').await;
+    assert!(sites.codes(ORDINARY).ends_with('5'));
+    assert_has(
+        &post(ANA, "/recovery", "request=4&reason=checked").await,
+        &["done=confirmed"],
+    );
+    assert!(!get("/queue").await.contains("Releases are frozen."));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: recovery"]
+async fn no_stopped_container_is_released_by_a_restore_or_by_the_return_of_the_former_cluster() {
+    if !has("curl").await {
+        return;
+    }
+    let mut sites = Sites::start("keep_processed_days = 2").await;
+    let mut gateway = sites.edi();
+    sites.release(&[HELD, SEIZED, ON_BILL, LISTED, ORDINARY]).await;
+    sites.back_up().await;
+    sites.release(&[LATE_HELD, LATE_ORDINARY, LATE_GONE]).await;
+    let now = chrono::DateTime::<chrono::Utc>::from(std::time::SystemTime::now()).format("%Y%m%d%H%M%S");
+    let gate_out = format!("BGM+36+G1+9'EQD+CN+{LATE_GONE}+45G1++3+5'DTM+7:{now}:204'");
+    sites.deliver("gate-out", "CODECO", &gate_out).await;
+    fs::write(sites.0.path("list.csv"), "Name\nZarvenko Shipping\n").unwrap();
+    for line in [
+        format!("hold place {HELD} --reason tip"),
+        format!("hold place {LATE_HELD} --reason tip"),
+        format!("hold place --bill EXL{} --reason tip", &ON_BILL[4..]),
+        format!("inspection adjudicate {SEIZED} hold --reason tip"),
+        format!("inspection examine {SEIZED} --method full --found narcotics --goods cocaine"),
+        format!("inspection adjudicate {SEIZED} seize --reason found"),
+        "watchlist import local ./list.csv".to_owned(),
+    ] {
+        sites.ok(MAIN, ANA, &line).await;
+    }
+    sites
+        .shows(MAIN, BEN, &format!("inspection show {LISTED}"), "watchlist_hit")
+        .await;
+    sites.told(&[HELD, SEIZED, ON_BILL, LATE_HELD], '7').await;
+    sites.told(&[LISTED], '5').await;
+    let stopped = [HELD, SEIZED, ON_BILL, LISTED, LATE_HELD];
+    let releases = sites.releases(&stopped);
+
+    sites.lose_and_restore().await;
+    sites.told(&[ORDINARY, LATE_ORDINARY], '5').await;
+    sites
+        .shows(RECOVERY, BEN, &format!("inspection show {LATE_GONE}"), "\"departed\"")
+        .await;
+    recover_in_the_console(&sites, &stopped).await;
+    sites.told(&[ORDINARY, LATE_ORDINARY], '4').await;
+    assert_eq!(sites.log().matches("\"resubmitted\"").count(), 4, "{}", sites.log());
+
+    // The former cluster has this container released, and comes first in --endpoint.
+    sites
+        .ok(RECOVERY, BEN, &format!("hold place {ORDINARY} --reason tip"))
+        .await;
+    sites.told(&[ORDINARY], '7').await;
+    let former = sites.main_site_returns().await;
+    let refusal = format!("is refused: it belongs to the former cluster {former}");
+    sites.logs(&refusal).await;
+    let fresh = "MSKU0000032";
+    sites.release(&[fresh]).await;
+    assert!(!sites.ok(MAIN, BEN, "inspection ls").await.to_string().contains(fresh));
+    let call = ["--json", "{}", "--header", &format!("portcullis-cluster: {former}")];
+    for (node, expected) in [(MAIN, "clusterId"), (RECOVERY, "OTHER_CLUSTER")] {
+        assert_has(
+            &sites
+                .https(node, GATEWAY, "/portcullis.v1.LogService/GetHead", &call)
+                .await,
+            &[expected],
+        );
+    }
+
+    // A restarted gateway refuses it too, even if nothing else responds.
+    gateway.kill().await.unwrap();
+    let once = "edi run --partners ./partners.toml --once";
+    let refused = sites.at(MAIN, GATEWAY, once).await;
+    assert!(
+        refused.code == Some(6) && refused.stderr.contains(&refusal),
+        "{refused:?}"
+    );
+    // Not even the override releases what the other cluster had stopped.
+    sites
+        .ok(
+            MAIN,
+            GATEWAY,
+            &format!("edi follow --partners ./partners.toml {former}"),
+        )
+        .await;
+    assert_has(
+        &sites.at(MAIN, GATEWAY, once).await.stdout,
+        &["stops_kept", ORDINARY, fresh],
+    );
+    assert_eq!(sites.at(RECOVERY, GATEWAY, once).await.code, Some(6));
+    assert!(sites.codes(ORDINARY).ends_with('7'));
+    assert_eq!(sites.releases(&stopped), releases);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: recovery"]
+async fn a_gateway_that_was_down_until_after_the_confirmation_keeps_its_stops_and_names_the_lost_files() {
+    let mut sites = Sites::start("").await;
+    let mut gateway = sites.edi();
+    sites.release(&[HELD]).await;
+    sites.release(&[ORDINARY]).await;
+    sites.back_up().await;
+    sites.release(&[LATE_HELD, LATE_ORDINARY]).await;
+    for container in [HELD, LATE_HELD] {
+        sites
+            .ok(MAIN, BEN, &format!("hold place {container} --reason tip"))
+            .await;
+    }
+    sites.told(&[HELD, LATE_HELD], '7').await;
+    gateway.kill().await.unwrap();
+
+    sites.lose_and_restore().await;
+    for officer in [ANA, BEN] {
+        sites
+            .ok(RECOVERY, officer, "recovery confirm --reason checked --accept 1")
+            .await;
+    }
+    // Both clusters respond when the gateway starts.
+    sites.main_site_returns().await;
+    let _gateway = sites.edi();
+    sites.logs("Switched to cluster").await;
+    sites.shows(RECOVERY, BEN, "recovery show", "(2 lost)").await;
+    let log = sites.log();
+    let lost: String = log.lines().filter(|line| line.contains("\"lost\"")).collect();
+    assert_has(&lost, &[LATE_HELD, LATE_ORDINARY]);
+    sites.told(&[LATE_ORDINARY], '5').await;
+
+    sites.manifest(LATE_HELD).await;
+    sites.release(&[LATE_ORDINARY]).await;
+    assert_has(
+        &sites.ok(RECOVERY, BEN, "hold ls").await.to_string(),
+        &[HELD, LATE_HELD],
+    );
+    sites.told(&[HELD, LATE_HELD], '7').await;
+    assert_eq!(sites.releases(&[HELD, LATE_HELD]), 2, "only those before the holds");
+    assert!(sites.codes(ORDINARY).ends_with('4'));
+
+    // A hold that two officers lift is over for the gateway too.
+    for officer in [ANA, BEN] {
+        sites
+            .ok(RECOVERY, officer, &format!("hold lift {HELD} --reason checked"))
+            .await;
+    }
+    sites
+        .ok(
+            RECOVERY,
+            BEN,
+            &format!("inspection adjudicate {HELD} release --reason checked"),
+        )
+        .await;
+    sites.told(&[HELD], '4').await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: recovery"]
+async fn a_scanner_gateway_submits_the_lost_scans_again_and_none_to_the_former_cluster() {
+    let mut sites = Sites::start("").await;
+    let config = "state_dir = 'state'\nsettle_ms = 100\n[scanners.north]\nfolder = 'scans'\n";
+    fs::write(sites.0.path("gateway.toml"), config).unwrap();
+    sites.0.issue(&sites.0.path("pki"), "system", "north").await;
+    sites.0.grant("system/north", "device", &["--terminal", "T1"]).await;
+    sites.ok(MAIN, ANA, "scanner add north --terminal T1").await;
+    let has_scan = async |sites: &Sites, node, container: &str| {
+        let (show, file) = (format!("inspection show {container}"), format!("{container}.png"));
+        sites.logs(&file).await;
+        let case = sites.shows(node, BEN, &show, "signed_by_gateway").await;
+        assert_eq!(case.stdout.matches("signed_by_gateway").count(), 1);
+    };
+    let scan = async |sites: &Sites, node, container: &str| {
+        let image = include_bytes!("../../../docs/samples/honest.png");
+        fs::write(
+            sites.0.path(&format!("scans/{container}.png")),
+            [image, container.as_bytes()].concat(),
+        )
+        .unwrap();
+        has_scan(sites, node, container).await;
+    };
+    let mut gateway = sites.gateway("system-north", "scanner run --config ./gateway.toml");
+    scan(&sites, MAIN, ORDINARY).await;
+    sites.back_up().await;
+    scan(&sites, MAIN, LATE_ORDINARY).await;
+
+    sites.lose_and_restore().await;
+    sites.logs("1 files are submitted again").await;
+    has_scan(&sites, RECOVERY, LATE_ORDINARY).await;
+    has_scan(&sites, RECOVERY, ORDINARY).await;
+
+    sites.main_site_returns().await;
+    sites.logs("belongs to the former cluster").await;
+    scan(&sites, RECOVERY, HELD).await;
+    gateway.kill().await.unwrap();
+    let refused = sites
+        .at(MAIN, "system-north", "scanner submit ./scans --config ./gateway.toml")
+        .await;
+    assert_has(&refused.stderr, &["belongs to the former cluster", "scanner follow"]);
+    assert!(!sites.ok(MAIN, BEN, "inspection ls").await.to_string().contains(HELD));
+}
