@@ -39,7 +39,7 @@ pub(crate) fn naming(sql: &mut Statements<'_>, name: &str) -> Result<Vec<Digest>
     let name = normalize(name).into_bytes();
     let pseudonym = key::pseudonym(&key::read(sql)?, &name);
     let query =
-        "SELECT id FROM mention CROSS JOIN record ON record.no = mention.record WHERE pseudonym = ? AND referenced";
+        "SELECT id FROM mention_by_pseudonym CROSS JOIN record ON no = record WHERE pseudonym = ? AND referenced";
     let mut found = Vec::new();
     for id in sql.all(query, [pseudonym], |row| row.get(0).map(Digest))? {
         if let Some(record) = read(sql, id)?.found()

@@ -12,6 +12,7 @@ mod files;
 mod key;
 mod mentions;
 mod name;
+mod postings;
 mod queries;
 mod record;
 mod statements;

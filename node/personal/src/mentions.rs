@@ -22,15 +22,14 @@ pub(crate) fn parts(record: &Record) -> Option<(Digest, impl Iterator<Item = &[u
 }
 
 /// Indexes a record that has just been stored, if it holds the names of a document.
-pub(crate) fn index(sql: &mut Statements<'_>, record: &Record) -> Result<(), Error> {
+pub(crate) fn index(sql: &mut Statements<'_>, no: i64, record: &Record) -> Result<(), Error> {
     let Some((_, names)) = parts(record) else { return Ok(()) };
     let key = key::read(sql)?;
     let pseudonyms: BTreeSet<u16> = names.map(|name| key::pseudonym(&key, name)).collect();
-    let insert = "INSERT OR IGNORE INTO mention SELECT ?, no FROM record WHERE id = ?";
-    let id = record.id().0;
+    let insert = "INSERT OR IGNORE INTO mention (pseudonym, record) VALUES (?, ?)";
     pseudonyms
         .into_iter()
-        .try_for_each(|pseudonym| sql.run(insert, params![pseudonym, &id[..]]))
+        .try_for_each(|pseudonym| sql.run(insert, params![pseudonym, no]))
 }
 
 /// Whether every name of a stored record, if it holds those of a document, leads to it.

@@ -98,8 +98,13 @@ fn stored(sql: &mut Statements<'_>, id: Digest) -> Result<Option<Record>, Error>
 }
 
 fn linked(sql: &mut Statements<'_>, id: Digest) -> Result<Linked, Error> {
-    let kind: Option<Option<u8>> = sql.first("SELECT kind FROM record WHERE id = ?", [&id.0[..]], |row| row.get(0))?;
-    let links = "SELECT inspection FROM record JOIN link ON link.record = record.no WHERE id = ? ORDER BY inspection";
+    let kind: Option<Option<u8>> = sql.first(
+        "SELECT kind FROM by_id WHERE prefix = substr(?1, 1, 4) AND id = ?1",
+        [&id.0[..]],
+        |row| row.get(0),
+    )?;
+    let links = "SELECT inspection FROM by_id CROSS JOIN link ON link.record = by_id.no
+         WHERE prefix = substr(?1, 1, 4) AND id = ?1 ORDER BY inspection";
     Ok(Linked {
         id,
         kind: kind.flatten().and_then(Kind::of_code),
@@ -113,16 +118,19 @@ impl Store {
     /// Only the next 256 visits are subtracted from the totals: a vessel may bring thousands of one trader's containers at once.
     pub fn history(&self, party: Digest) -> Result<History, Error> {
         let query = "
-            WITH party AS (SELECT trader, (SELECT max(inspection) FROM link WHERE record = no) AS own FROM record WHERE id = ?),
+            WITH party AS (
+                SELECT trader, (SELECT max(inspection) FROM link WHERE record = no) AS own
+                FROM by_id WHERE prefix = substr(?1, 1, 4) AND id = ?1
+            ),
             later AS (
                 SELECT count(*) AS visits, coalesce(sum(examined), 0) AS examinations, coalesce(sum(found), 0) AS finds
                 FROM (
-                    SELECT inspection FROM party CROSS JOIN appearance ON appearance.trader = party.trader AND inspection >= own
-                    LIMIT 256
+                    SELECT inspection FROM party CROSS JOIN appearance_by_trader AS appearance
+                    ON appearance.trader = party.trader AND inspection >= own LIMIT 256
                 ) CROSS JOIN visit USING (inspection) WHERE counted
             )
             SELECT trader.visits - later.visits, trader.examinations - later.examinations, trader.finds - later.finds
-            FROM party JOIN trader ON trader.no = party.trader, later";
+            FROM party CROSS JOIN trader_totals AS trader ON trader.no = party.trader, later";
         Ok(self
             .statements()
             .first(query, [&party.0[..]], history)?
@@ -131,7 +139,7 @@ impl Store {
 
     /// Whether the log refers to a record that this store lacks.
     pub fn is_wanted(&self, id: Digest) -> Result<bool, Error> {
-        let query = "SELECT 1 FROM record WHERE id = ? AND cell IS NULL AND erased = 0";
+        let query = "SELECT 1 FROM by_id WHERE prefix = substr(?1, 1, 4) AND id = ?1 AND cell IS NULL AND erased = 0";
         Ok(self.statements().first(query, [&id.0[..]], |_| Ok(()))?.is_some())
     }
 
@@ -160,8 +168,9 @@ impl Store {
         let Some(trader) = traders::find(sql, name)? else {
             return Ok(KnownHit::New);
         };
+        // `kind < 16` selects the partial index of format 2.
         let hits = sql.all(
-            "SELECT id, dismissed FROM record WHERE trader = ? AND kind = ?
+            "SELECT id, dismissed FROM record WHERE trader = ? AND kind < 16 AND kind = ?
              AND (dismissed OR EXISTS (SELECT 1 FROM link WHERE record = no AND inspection = ?)) ORDER BY dismissed DESC",
             params![trader, Kind::Hit.code(), int(no.0)],
             |row| Ok((id(row)?, row.get(1)?)),
@@ -189,7 +198,7 @@ impl Store {
     pub fn aliases(&self, name: &str) -> Result<Vec<String>, Error> {
         let sql = &mut self.statements();
         let trader = traders::find(sql, name)?;
-        let query = "SELECT partner.id FROM record CROSS JOIN pair ON pair.record = record.no
+        let query = "SELECT partner.id FROM by_trader AS record CROSS JOIN pair ON pair.record = record.no
              CROSS JOIN record AS partner ON partner.no = other WHERE record.trader = ? GROUP BY partner.trader";
         let mut aliases = Vec::new();
         for partner in sql.all(query, [trader], id)? {
@@ -204,10 +213,10 @@ impl Store {
         let sql = &mut self.statements();
         let (mut ids, aliases) = (BTreeSet::new(), self.aliases(name)?);
         if let Some(trader) = traders::find(sql, name)? {
-            ids.extend(sql.all("SELECT id FROM record WHERE trader = ? AND referenced", [trader], id)?);
+            ids.extend(sql.all("SELECT id FROM by_trader WHERE trader = ? AND referenced", [trader], id)?);
             // Each partner, and the hits on it in the same inspection.
             ids.extend(sql.all(
-                "SELECT related.id FROM record CROSS JOIN pair ON pair.record = record.no
+                "SELECT related.id FROM by_trader AS record CROSS JOIN pair ON pair.record = record.no
                  CROSS JOIN record AS partner ON partner.no = other CROSS JOIN link ON link.record = partner.no
                  CROSS JOIN link AS beside USING (inspection) CROSS JOIN record AS related ON related.no = beside.record
                  WHERE record.trader = ? AND (related.no = partner.no OR related.trader = partner.trader)",
@@ -217,7 +226,8 @@ impl Store {
             // A carrier or contact stands on a whole vessel, whose examinations are not about them.
             let [carrier, other] = [PartyRole::Carrier, PartyRole::Other].map(|role| Kind::Party(role).code());
             ids.extend(sql.all(
-                "SELECT id FROM appearance CROSS JOIN link USING (inspection) CROSS JOIN record ON record.no = link.record
+                "SELECT id FROM appearance_by_trader AS appearance
+                 CROSS JOIN link USING (inspection) CROSS JOIN record ON record.no = link.record
                  WHERE appearance.trader = ? AND kind IN (?, ?) AND (
                      SELECT min(party.kind IN (?, ?)) FROM link AS own CROSS JOIN record AS party ON party.no = own.record
                      WHERE own.inspection = appearance.inspection AND party.trader = appearance.trader AND party.kind != ?
@@ -282,8 +292,9 @@ impl Store {
 
 fn trader(sql: &mut Statements<'_>, no: i64, max: u32) -> Result<Trader, Error> {
     let mut visits = sql.all(
-        "SELECT inspection, container, first_ms, iif(examined, found, NULL) FROM appearance CROSS JOIN visit USING (inspection)
-         WHERE trader = ? ORDER BY appearance.inspection DESC LIMIT ?",
+        "SELECT inspection, container, first_ms, iif(examined, found, NULL) FROM visit WHERE inspection IN (
+             SELECT inspection FROM appearance_by_trader WHERE trader = ? ORDER BY inspection DESC LIMIT ?
+         ) ORDER BY inspection DESC",
         params![no, max],
         |row| {
             Ok(Visit {
@@ -313,7 +324,7 @@ fn trader(sql: &mut Statements<'_>, no: i64, max: u32) -> Result<Trader, Error> 
         visit.roles.dedup();
     }
     let totals = sql.first(
-        "SELECT visits, examinations, finds FROM trader WHERE no = ?",
+        "SELECT visits, examinations, finds FROM trader_totals WHERE no = ?",
         [no],
         history,
     )?;

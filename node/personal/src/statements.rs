@@ -24,6 +24,11 @@ impl<'a> Statements<'a> {
         Ok(self.prepare(sql)?.execute(parameters).map(drop)?)
     }
 
+    /// Returns the number of changed rows.
+    pub(crate) fn update(&mut self, sql: &'static str, parameters: impl Params) -> Result<i64, Error> {
+        Ok(self.prepare(sql)?.execute(parameters)? as i64)
+    }
+
     /// Returns the id of the new row.
     pub(crate) fn insert(&mut self, sql: &'static str, parameters: impl Params) -> Result<i64, Error> {
         self.run(sql, parameters).map(|()| self.db.last_insert_rowid())

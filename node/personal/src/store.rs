@@ -1,6 +1,7 @@
 //! The database: storing, reading and deleting records.
 
 mod copies;
+mod format;
 mod integrity;
 mod links;
 
@@ -15,12 +16,11 @@ use crate::cells::{self, Cell};
 use crate::error::Error;
 use crate::record::{Lookup, Record};
 use crate::statements::Statements;
-use crate::{files, key, mentions, traders};
+use crate::{files, key, mentions, postings, traders};
 
-const FORMAT: i32 = 1;
 /// A larger WAL is moved into the database file.
 const WAL_MAX: u64 = 8 << 20;
-/// Commitments are random, so each write touches another page of their index.
+/// Commitments are random, so each lookup reads another page of their index.
 const CACHE_KIB: i32 = 16 << 10;
 
 /// A record is stored if it has a cell. Otherwise it is a tombstone if `erased`, and else wanted: the log refers to it.
@@ -30,7 +30,9 @@ const SCHEMA: &str = "
         no INTEGER PRIMARY KEY, id BLOB NOT NULL UNIQUE, kind INTEGER, cell INTEGER, size INTEGER, trader INTEGER,
         referenced INTEGER NOT NULL DEFAULT 0, erased INTEGER NOT NULL DEFAULT 0, dismissed INTEGER NOT NULL DEFAULT 0
     );
-    CREATE INDEX record_by_trader ON record (trader, kind) WHERE trader IS NOT NULL;
+    CREATE INDEX record_by_trader ON record (trader, kind) WHERE trader IS NOT NULL;";
+/// The indexes that both formats have.
+const RECORD_INDEXES: &str = "
     CREATE INDEX record_by_kind ON record (kind) WHERE trader IS NULL AND cell IS NOT NULL;
     CREATE INDEX unreferenced ON record (no) WHERE referenced = 0 AND erased = 0;
     CREATE INDEX wanted ON record (no) WHERE cell IS NULL AND erased = 0;";
@@ -58,7 +60,7 @@ impl Store {
             return Ok(None);
         };
         db.set_prepared_statement_cache_capacity(crate::statements::CACHED);
-        match key::add_temporary_checksum(&mut Statements::new(&db)) {
+        match format::create_views(&db).and_then(|()| key::add_temporary_checksum(&mut Statements::new(&db))) {
             Ok(()) | Err(Error::Damaged(_)) => Ok(Some(Self {
                 db,
                 directory: None,
@@ -77,23 +79,27 @@ impl Store {
         db.execute_batch("PRAGMA secure_delete = ON; PRAGMA temp_store = MEMORY; PRAGMA synchronous = FULL;")?;
         db.pragma_update(None, "cache_size", -CACHE_KIB)?;
         db.set_prepared_statement_cache_capacity(crate::statements::CACHED);
-        match db.pragma_query_value(None, "user_version", |row| row.get(0))? {
-            FORMAT => {}
-            0 => {
-                let created = db.transaction()?;
-                for schema in [SCHEMA, cells::SCHEMA, traders::SCHEMA, links::SCHEMA] {
-                    created.execute_batch(schema)?;
-                }
-                created.execute("INSERT INTO state VALUES (?, 0, 0)", [&key[..]])?;
-                created.pragma_update(None, "user_version", FORMAT)?;
-                created.commit()?;
+        let setup = db.transaction()?;
+        if format::of(&setup)? == 0 {
+            for schema in [
+                SCHEMA,
+                RECORD_INDEXES,
+                cells::SCHEMA,
+                traders::SCHEMA,
+                links::SCHEMA,
+                links::COUNT_DISAPPEARANCES,
+            ] {
+                setup.execute_batch(schema)?;
             }
-            other => return Err(Error::Damaged(format!("it has format {other}, not {FORMAT}"))),
+            setup.execute("INSERT INTO state VALUES (?, 0, 0)", [&key[..]])?;
+            setup.pragma_update(None, "user_version", format::B_TREES)?;
         }
-        let completed = db.transaction()?;
-        completed.execute_batch(mentions::SCHEMA)?;
-        completed.execute_batch(links::COUNT_APPEARANCES)?;
-        completed.commit()?;
+        if format::of(&setup)? == format::B_TREES {
+            setup.execute_batch(mentions::SCHEMA)?;
+            setup.execute_batch(links::COUNT_APPEARANCES)?;
+        }
+        setup.commit()?;
+        format::create_views(&db)?;
         let checksum = db.execute_batch(key::SCHEMA).map_err(Error::from);
         match checksum.and_then(|()| key::add_checksum(&mut Statements::new(&db))) {
             // A damaged store opens, so that its records can be salvaged. Every use of its key fails.
@@ -122,7 +128,13 @@ impl Store {
         self.db
             .pragma_update(None, "synchronous", if synced { "FULL" } else { "NORMAL" })?;
         let transaction = self.db.transaction()?;
+        let period = transaction.total_changes() / postings::MERGE_EVERY;
         change(&mut Statements::new(&transaction))?;
+        if transaction.total_changes() / postings::MERGE_EVERY != period
+            && format::of(&transaction)? == format::POSTINGS
+        {
+            postings::merge(&mut Statements::new(&transaction))?;
+        }
         transaction.commit()?;
         if self
             .directory
@@ -140,25 +152,30 @@ impl Store {
             let (mut cells, mut traders) = (cells::Writer::default(), traders::Writer::new(sql));
             for record in records {
                 let id = record.id().0;
-                let known = "SELECT cell IS NOT NULL OR erased FROM record WHERE id = ?";
-                let known: Option<bool> = sql.first(known, [&id[..]], |row| row.get(0))?;
-                if known == Some(true) {
+                let known =
+                    "SELECT no, cell IS NOT NULL OR erased FROM by_id WHERE prefix = substr(?1, 1, 4) AND id = ?1";
+                let known: Option<(i64, bool)> = sql.first(known, [&id[..]], |row| row.try_into())?;
+                if matches!(known, Some((_, true))) {
                     continue;
                 }
                 let trader = record.subject().map(|name| traders.find_or_add(sql, &mut cells, name));
                 let (trader, cell) = (trader.transpose()?, cells.write(sql, record.bytes())?);
-                let statement = match known {
-                    None => "INSERT OR FAIL INTO record (id, kind, cell, size, trader) VALUES (?, ?, ?, ?, ?)",
-                    Some(_) => "UPDATE record SET kind = ?2, cell = ?3, size = ?4, trader = ?5 WHERE id = ?1",
+                let kind = record.kind().code();
+                let no = match known {
+                    None => sql.insert(
+                        "INSERT OR FAIL INTO record (id, kind, cell, size, trader) VALUES (?, ?, ?, ?, ?)",
+                        params![&id[..], kind, cell.no, cell.size, trader],
+                    )?,
+                    Some((no, _)) => {
+                        sql.run(
+                            "UPDATE OR FAIL record SET kind = ?, cell = ?, size = ?, trader = ? WHERE no = ?",
+                            params![kind, cell.no, cell.size, trader, no],
+                        )?;
+                        sql.run(links::APPEAR, [no])?;
+                        no
+                    }
                 };
-                sql.run(
-                    statement,
-                    params![&id[..], record.kind().code(), cell.no, cell.size, trader],
-                )?;
-                mentions::index(sql, record)?;
-                if known.is_some() {
-                    sql.run(links::APPEAR, [&id[..]])?;
-                }
+                mentions::index(sql, no, record)?;
             }
             Ok(())
         })
@@ -183,10 +200,11 @@ impl Store {
     pub fn delete_unreferenced(&mut self, ids: &[Digest]) -> Result<(), Error> {
         self.write(true, |sql| {
             for id in ids {
-                let unreferenced = "SELECT 1 FROM record WHERE id = ? AND referenced = 0 AND erased = 0";
-                if sql.first(unreferenced, [&id.0[..]], |_| Ok(()))?.is_some() {
+                let unreferenced =
+                    "SELECT no FROM by_id WHERE prefix = substr(?1, 1, 4) AND id = ?1 AND NOT (referenced OR erased)";
+                if let Some(no) = sql.first(unreferenced, [&id.0[..]], |row| row.get::<_, i64>(0))? {
                     clear(sql, *id)?;
-                    sql.run("DELETE FROM record WHERE id = ?", [&id.0[..]])?;
+                    sql.run("DELETE FROM record WHERE no = ?", [no])?;
                 }
             }
             Ok(())
@@ -201,9 +219,15 @@ impl Store {
     }
 }
 
+/// The number of a record's row.
+fn position(sql: &mut Statements<'_>, id: Digest) -> Result<Option<i64>, Error> {
+    let query = "SELECT no FROM by_id WHERE prefix = substr(?1, 1, 4) AND id = ?1";
+    sql.first(query, [&id.0[..]], |row| row.get(0))
+}
+
 pub(crate) fn read(sql: &mut Statements<'_>, id: Digest) -> Result<Lookup<Record>, Error> {
     let row = sql.first(
-        "SELECT erased, kind, cell, size FROM record WHERE id = ?",
+        "SELECT erased, kind, cell, size FROM by_id WHERE prefix = substr(?1, 1, 4) AND id = ?1",
         [&id.0[..]],
         |row| Ok((row.get(0)?, row.get(1)?, row.get(2)?, row.get(3)?)),
     )?;
@@ -218,7 +242,8 @@ pub(crate) fn read(sql: &mut Statements<'_>, id: Digest) -> Result<Lookup<Record
 
 /// Erases a record's content, and its trader if this was the last record of that name. Keeps its row.
 pub(crate) fn clear(sql: &mut Statements<'_>, id: Digest) -> Result<(), Error> {
-    let query = "SELECT no, cell, size, trader FROM record WHERE id = ? AND cell IS NOT NULL";
+    let query =
+        "SELECT no, cell, size, trader FROM by_id WHERE prefix = substr(?1, 1, 4) AND id = ?1 AND cell IS NOT NULL";
     let stored: Option<(i64, _, _, Option<i64>)> = sql.first(query, [&id.0[..]], |row| {
         Ok((row.get(0)?, row.get(1)?, row.get(2)?, row.get(3)?))
     })?;

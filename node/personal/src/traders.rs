@@ -26,7 +26,8 @@ fn identify(sql: &mut Statements<'_>, key: &[u8], name: &str) -> Result<(Vec<u8>
     name.truncate(SMALL_MAX);
     let pseudonym = pseudonym(key, &name);
     let trader = sql.first(
-        "SELECT trader.no FROM trader JOIN cell ON cell.no = trader.cell WHERE pseudonym = ? AND substr(data, 1, size) = ?",
+        "SELECT trader.no FROM by_pseudonym AS trader CROSS JOIN cell ON cell.no = trader.cell
+         WHERE pseudonym = ? AND substr(data, 1, size) = ?",
         params![pseudonym, name],
         |row| row.get(0),
     )?;
@@ -79,7 +80,7 @@ impl Writer {
 /// Erases a trader that has no record left.
 pub(crate) fn release(sql: &mut Statements<'_>, trader: i64) -> Result<(), Error> {
     let unused = sql.first(
-        "SELECT cell, size FROM trader WHERE no = ?1 AND NOT EXISTS (SELECT 1 FROM record WHERE trader = ?1)",
+        "SELECT cell, size FROM trader WHERE no = ?1 AND NOT EXISTS (SELECT 1 FROM by_trader WHERE trader = ?1)",
         [trader],
         |row| {
             Ok(Cell {
@@ -96,8 +97,8 @@ pub(crate) fn release(sql: &mut Statements<'_>, trader: i64) -> Result<(), Error
 /// Traders with an inspection whose normalised name contains `text`: an exact match first, then those with the most visits.
 pub(crate) fn search(sql: &mut Statements<'_>, text: &str, max: u32) -> Result<Vec<i64>, Error> {
     sql.all(
-        "SELECT trader.no FROM trader JOIN cell ON cell.no = trader.cell
-         WHERE instr(substr(data, 1, size), ?1) AND EXISTS (SELECT 1 FROM appearance WHERE appearance.trader = trader.no)
+        "SELECT trader.no FROM trader_totals AS trader CROSS JOIN cell ON cell.no = trader.cell
+         WHERE instr(substr(data, 1, size), ?1) AND EXISTS (SELECT 1 FROM appearance_by_trader WHERE trader = trader.no)
          ORDER BY size = length(?1) DESC, visits DESC, data LIMIT ?2",
         params![normalize(text).into_bytes(), max],
         |row| row.get(0),

@@ -76,11 +76,18 @@ fn a_record_is_named_by_the_commitment_of_the_log_and_a_forged_one_is_refused() 
 
 #[test]
 fn no_byte_of_an_erased_record_stays_in_any_file_and_it_never_comes_back() {
+    [None, Some(0), Some(2)].into_iter().for_each(erase_in_rounds);
+}
+
+fn erase_in_rounds(upgrade_in_round: Option<u64>) {
     let directory = tempfile::tempdir().unwrap();
     let mut store = Store::open(directory.path(), KEY).unwrap();
     // Many sizes, in rounds: pages split, and cells are reused.
     let mut kept = Vec::new();
     for round in 0..4 {
+        if upgrade_in_round == Some(round) {
+            store.upgrade().unwrap();
+        }
         let make = |no: u64| {
             let word = if no.is_multiple_of(3) { "Staying" } else { "Vanishing" };
             match no % 4 {
@@ -341,4 +348,30 @@ fn a_seizure_outlasts_the_departure_and_ends_with_its_reversal() {
     apply(&mut store, 4, changes);
     let asked = [left, reversed, ordinary, InspectionNo(9)].into();
     assert_eq!(Vec::from_iter(store.seized_among(&asked).unwrap()), [left]);
+}
+
+#[test]
+fn the_bytes_written_for_a_record_hardly_grow_with_an_upgraded_store() {
+    let directory = tempfile::tempdir().unwrap();
+    let mut store = Store::open(directory.path(), KEY).unwrap();
+    store.upgrade().unwrap();
+    let written = Vec::from_iter((0..100_u64).map(|batch| {
+        let numbers = batch * 400..(batch + 1) * 400;
+        let records = Vec::from_iter(
+            numbers
+                .clone()
+                .map(|no| record(IMPORTER, no, &format!("T{}", no * no % 10_007))),
+        );
+        store.put(&records).unwrap();
+        apply(
+            &mut store,
+            batch,
+            numbers.zip(&records).flat_map(|(no, record)| link(no, record)),
+        );
+        let wal = directory.path().join("records.sqlite-wal").metadata().unwrap().len();
+        assert!(wal > 0 && store.checkpoint().unwrap());
+        wal
+    }));
+    let [early, late] = [&written[5..25], &written[80..]].map(|batches| batches.iter().sum::<u64>());
+    assert!(late < early * 3 / 2, "{early} bytes early, {late} late");
 }

@@ -41,7 +41,8 @@ impl Store {
     pub fn lacking(&self, ids: &[Digest]) -> Result<Vec<Digest>, Error> {
         let (mut sql, mut lacking) = (self.statements(), Vec::new());
         for id in ids {
-            let settled = "SELECT 1 FROM record WHERE id = ? AND (cell IS NOT NULL OR erased)";
+            let settled =
+                "SELECT 1 FROM by_id WHERE prefix = substr(?1, 1, 4) AND id = ?1 AND (cell IS NOT NULL OR erased)";
             if sql.first(settled, [&id.0[..]], |_| Ok(()))?.is_none() {
                 lacking.push(*id);
             }

@@ -5,12 +5,12 @@ use std::path::Path;
 use portcullis_domain::id::{Digest, Timestamp};
 use rusqlite::Row;
 
-use super::{Change, Store, read};
+use super::{Change, Store, format, read};
 use crate::cells::{self, Cell, SMALL_MAX};
 use crate::error::Error;
 use crate::record::{Lookup, Record};
 use crate::statements::Statements;
-use crate::{files, key, mentions, traders};
+use crate::{files, key, mentions, postings, traders};
 
 /// A salvage ends after this many unreadable positions in a row, which is more than an inner page leads to.
 const GAP_MAX: u32 = 1 << 16;
@@ -24,7 +24,7 @@ const CELLS_ARE_OWNED: &str = "
     )) AND (SELECT count(*), total(no) FROM large_cell) = (SELECT count(*), total(cell) FROM record WHERE size > ?1)
     AND NOT EXISTS (SELECT 1 FROM free_cell CROSS JOIN cell USING (no) WHERE data != zeroblob(capacity))
     AND NOT EXISTS (SELECT 1 FROM record WHERE erased AND cell IS NOT NULL)
-    AND NOT EXISTS (SELECT 1 FROM trader WHERE NOT EXISTS (SELECT 1 FROM record WHERE record.trader = trader.no))";
+    AND NOT EXISTS (SELECT 1 FROM trader WHERE NOT EXISTS (SELECT 1 FROM by_trader WHERE by_trader.trader = trader.no))";
 const PAIRS_ARE_MUTUAL: &str = "SELECT total(record) = total(other) FROM pair";
 
 /// A row of the table `record`.
@@ -93,6 +93,10 @@ impl Store {
             pages == "ok",
             &format!("integrity check failed ({})", pages.lines().last().unwrap_or_default()),
         )?;
+        // The node may have upgraded the store since this connection was opened.
+        format::create_views(&snapshot)?;
+        let indexed = format::of(&snapshot)? != format::POSTINGS || postings::match_tables(&snapshot)?;
+        ensure(indexed, "its indexes do not match its tables")?;
         key::read(sql)?;
         let owned = snapshot.query_row(CELLS_ARE_OWNED, [SMALL_MAX as u32], |row| row.get(0))?;
         ensure(owned, "it holds data that belongs to no record")?;

@@ -3,7 +3,7 @@
 use portcullis_domain::id::{Digest, InspectionNo, Timestamp};
 use rusqlite::params;
 
-use super::{Store, clear};
+use super::{Store, clear, position};
 use crate::error::Error;
 use crate::statements::Statements;
 
@@ -25,15 +25,17 @@ pub(crate) const SCHEMA: &str = "
     CREATE TABLE pair (record INTEGER, other INTEGER, PRIMARY KEY (record, other)) WITHOUT ROWID;
     CREATE TABLE appearance (trader INTEGER, inspection INTEGER, PRIMARY KEY (trader, inspection)) WITHOUT ROWID;
     CREATE INDEX appearance_by_inspection ON appearance (inspection);
-    CREATE TRIGGER disappeared AFTER DELETE ON appearance BEGIN
-        UPDATE trader SET visits = visits - 1, examinations = examinations - examined, finds = finds - found
-        FROM visit WHERE inspection = OLD.inspection AND counted AND no = OLD.trader;
-    END;
     CREATE TRIGGER outcome AFTER UPDATE OF counted, examined, found ON visit BEGIN
         UPDATE trader SET visits = visits + NEW.counted - OLD.counted,
             examinations = examinations + NEW.counted * NEW.examined - OLD.counted * OLD.examined,
             finds = finds + NEW.counted * NEW.found - OLD.counted * OLD.found
         WHERE no IN (SELECT trader FROM appearance WHERE inspection = NEW.inspection);
+    END;";
+
+pub(crate) const COUNT_DISAPPEARANCES: &str = "
+    CREATE TRIGGER disappeared AFTER DELETE ON appearance BEGIN
+        UPDATE trader SET visits = visits - 1, examinations = examinations - examined, finds = finds - found
+        FROM visit WHERE inspection = OLD.inspection AND counted AND no = OLD.trader;
     END;";
 
 /// Replaces the trigger of stores from 0.3.0 by one with the same effect. Its `UPDATE FROM` built a temporary table for each row.
@@ -48,8 +50,9 @@ pub(crate) const COUNT_APPEARANCES: &str = "
 
 /// Adds the appearances of a party record. It needs the record and its link, which arrive in either order.
 pub(crate) const APPEAR: &str = "
-    INSERT OR IGNORE INTO appearance SELECT trader, inspection FROM record JOIN link ON link.record = record.no
-    WHERE id = ? AND kind > 16 AND trader IS NOT NULL";
+    INSERT OR IGNORE INTO appearance (trader, inspection)
+    SELECT trader, inspection FROM record JOIN link ON link.record = record.no
+    WHERE no = ? AND kind > 16 AND trader IS NOT NULL";
 
 /// How far the store has followed the decision log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -153,7 +156,7 @@ impl Store {
 /// Runs for each party of each announcement, and so looks the commitment up only once.
 fn link(sql: &mut Statements<'_>, at: i64, inspection: i64, id: Digest) -> Result<(), Error> {
     let known: Option<(i64, bool, bool, Option<i64>)> = sql.first(
-        "SELECT no, referenced, erased, iif(kind > 16, trader, NULL) FROM record WHERE id = ?",
+        "SELECT no, referenced, erased, iif(kind > 16, trader, NULL) FROM by_id WHERE prefix = substr(?1, 1, 4) AND id = ?1",
         [&id.0[..]],
         |row| row.try_into(),
     )?;
@@ -175,13 +178,22 @@ fn link(sql: &mut Statements<'_>, at: i64, inspection: i64, id: Digest) -> Resul
         [at, inspection],
     )?;
     trader.map_or(Ok(()), |trader| {
-        sql.run("INSERT OR IGNORE INTO appearance VALUES (?, ?)", [trader, inspection])
+        sql.run(
+            "INSERT OR IGNORE INTO appearance (trader, inspection) VALUES (?, ?)",
+            [trader, inspection],
+        )
     })
 }
 
+/// The number of a record's row, which is added if the record is unknown.
+fn find_or_add(sql: &mut Statements<'_>, id: Digest) -> Result<i64, Error> {
+    match position(sql, id)? {
+        Some(no) => Ok(no),
+        None => sql.insert("INSERT OR FAIL INTO record (id) VALUES (?)", [&id.0[..]]),
+    }
+}
+
 fn apply(sql: &mut Statements<'_>, at: i64, change: &Change) -> Result<(), Error> {
-    const REFER: &str =
-        "INSERT INTO record (id, referenced) VALUES (?, 1) ON CONFLICT (id) DO UPDATE SET referenced = 1";
     const END: &str = "UPDATE standing SET owner = NULL, last_ms = ? WHERE owner = ?";
     match change {
         Change::Visit { no, container, exercise } => sql.run(
@@ -189,18 +201,17 @@ fn apply(sql: &mut Statements<'_>, at: i64, change: &Change) -> Result<(), Error
             params![int(no.0), container, at, !exercise],
         ),
         Change::Linked(no, id) => link(sql, at, int(no.0), *id),
-        Change::Paired(one, other) => [(one, other), (other, one)].into_iter().try_for_each(|(one, other)| {
-            sql.run(
-                "INSERT OR IGNORE INTO pair SELECT one.no, other.no FROM record AS one, record AS other WHERE one.id = ? AND other.id = ?",
-                [&one.0[..], &other.0[..]],
-            )
-        }),
+        Change::Paired(one, other) => match position(sql, *one)?.zip(position(sql, *other)?) {
+            Some(pair) => sql.run("INSERT OR IGNORE INTO pair VALUES (?1, ?2), (?2, ?1)", pair),
+            None => Ok(()),
+        },
         Change::Standing { id, owner, until } => {
-            sql.run(REFER, [&id.0[..]])?;
+            let record = find_or_add(sql, *id)?;
+            sql.run("UPDATE record SET referenced = 1 WHERE no = ?", [record])?;
             sql.run(END, params![at, owner])?;
             sql.run(
-                "INSERT OR REPLACE INTO standing SELECT no, ?, ? FROM record WHERE id = ? AND erased = 0",
-                params![owner, until.map_or(at, |until| int(until.0)), &id.0[..]],
+                "INSERT OR REPLACE INTO standing SELECT no, ?, ? FROM record WHERE no = ? AND erased = 0",
+                params![owner, until.map_or(at, |until| int(until.0)), record],
             )
         }
         Change::Ended(owner) => sql.run(END, params![at, owner]),
@@ -214,19 +225,22 @@ fn apply(sql: &mut Statements<'_>, at: i64, change: &Change) -> Result<(), Error
         Change::Seized(no, seized) => {
             sql.run("UPDATE visit SET seized = ? WHERE inspection = ?", params![seized, int(no.0)])
         }
-        Change::Dismissed(id) => sql.run("UPDATE record SET dismissed = 1 WHERE id = ?", [&id.0[..]]),
+        Change::Dismissed(id) => {
+            let record = position(sql, *id)?;
+            sql.run("UPDATE record SET dismissed = 1 WHERE no = ?", [record])
+        }
         Change::Erased(id) => {
             clear(sql, *id)?;
+            let record = find_or_add(sql, *id)?;
             [
-                "INSERT INTO record (id, erased) VALUES (?, 1) ON CONFLICT (id) DO UPDATE SET erased = 1",
-                "UPDATE visit SET live = 0 FROM record JOIN link ON link.record = record.no
-                 WHERE id = ? AND visit.inspection = link.inspection
+                "UPDATE record SET erased = 1 WHERE no = ?",
+                "UPDATE visit SET live = 0 FROM link WHERE link.record = ? AND visit.inspection = link.inspection
                  AND NOT EXISTS (SELECT 1 FROM link AS other WHERE other.inspection = link.inspection AND other.record != link.record)",
-                "DELETE FROM link WHERE record = (SELECT no FROM record WHERE id = ?)",
-                "DELETE FROM standing WHERE record = (SELECT no FROM record WHERE id = ?)",
+                "DELETE FROM link WHERE record = ?",
+                "DELETE FROM standing WHERE record = ?",
             ]
             .into_iter()
-            .try_for_each(|statement| sql.run(statement, [&id.0[..]]))
+            .try_for_each(|statement| sql.run(statement, [record]))
         }
     }
 }

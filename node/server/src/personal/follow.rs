@@ -12,7 +12,7 @@ use portcullis_domain::inspection::Ruling;
 use portcullis_domain::manifest::{Manifest, Party, PartyRole, Personal};
 use portcullis_domain::sharing::ChangeKind;
 use portcullis_domain::targeting::Action;
-use portcullis_domain::version::Rule;
+use portcullis_domain::version::{Rule, Version};
 use portcullis_domain::visit::{Cause, StopKey, StopTarget};
 use portcullis_domain::webhook::WebhookChange;
 use portcullis_personal::{Change, Cursor, Store};
@@ -36,6 +36,7 @@ impl PersonalData {
         let linker = Linker {
             personal: self,
             saved: Cursor::default(),
+            upgrade_tried: false,
         };
         projection::follow(linker, &consensus, 0, &stop).await;
     }
@@ -44,6 +45,21 @@ impl PersonalData {
 struct Linker {
     personal: PersonalData,
     saved: Cursor,
+    upgrade_tried: bool,
+}
+
+impl Linker {
+    /// Migrates the store once a rollback to 0.4.0 is impossible. After a failure it keeps working in its old format.
+    async fn upgrade_store(&mut self) {
+        let shared = &self.personal.0;
+        if self.upgrade_tried || shared.consensus.peek(|ledger| ledger.version()) < Version::V5.number() {
+            return;
+        }
+        self.upgrade_tried = true;
+        if let Err(error) = shared.replica.with(Store::upgrade).await {
+            tracing::warn!(%error, "the personal data store was not migrated to format 2; check its disk, and restart the node to retry");
+        }
+    }
 }
 
 impl Consumer for Linker {
@@ -57,6 +73,7 @@ impl Consumer for Linker {
     }
 
     async fn consume(&mut self, batch: Batch) -> anyhow::Result<()> {
+        self.upgrade_store().await;
         let (shared, mut cursor, mut changes) = (&self.personal.0, self.saved, Vec::new());
         let Some(next) = batch.last().map(|(entry, _)| entry + 1) else {
             return Ok(());

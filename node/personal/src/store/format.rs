@@ -1,0 +1,267 @@
+//! The two formats of the database, and the migration between them.
+//!
+//! Format 1, which releases up to 0.4.0 read, has B-tree indexes. Format 2 has the same rows, and [`postings`] in place of the indexes
+//! with random keys. Queries work on both, because they look those keys up through views.
+
+use rusqlite::Connection;
+
+use super::{RECORD_INDEXES, Store, links};
+use crate::error::Error;
+use crate::postings;
+
+pub(super) const B_TREES: i32 = 1;
+pub(super) const POSTINGS: i32 = 2;
+
+/// Each view with its definition in format 1 and in format 2. A query on `by_id` must give both `prefix` and `id`.
+const VIEWS: [[&str; 3]; 6] = [
+    [
+        "by_id",
+        "SELECT substr(id, 1, 4) AS prefix, * FROM record",
+        "SELECT key AS prefix, record.* FROM lookup CROSS JOIN record ON no = value WHERE space = 1",
+    ],
+    [
+        "by_trader",
+        "SELECT trader, no, id, referenced FROM record",
+        "SELECT key AS trader, no, id, referenced FROM lookup CROSS JOIN record ON no = value WHERE space = 2",
+    ],
+    [
+        "appearance_by_trader",
+        "SELECT trader, inspection FROM appearance",
+        "SELECT key AS trader, value AS inspection FROM lookup WHERE space = 3",
+    ],
+    [
+        "mention_by_pseudonym",
+        "SELECT pseudonym, record FROM mention",
+        "SELECT key AS pseudonym, value AS record FROM lookup WHERE space = 4",
+    ],
+    [
+        "by_pseudonym",
+        "SELECT pseudonym, no, cell, size FROM trader",
+        "SELECT key AS pseudonym, no, cell, size FROM lookup CROSS JOIN trader ON no = value WHERE space = 5",
+    ],
+    [
+        "trader_totals",
+        "SELECT no, cell, size, examinations, finds, visits FROM trader",
+        "SELECT no, cell, size, examinations, finds,
+             visits + coalesce((SELECT added FROM visit_buffer WHERE visit_buffer.trader = trader.no), 0) AS visits
+         FROM trader",
+    ],
+];
+
+/// Copies three tables, because SQLite cannot drop a key. The tables with personal bytes are not touched. Hits are rare, and keep
+/// their B-tree. The pragma keeps the triggers of other tables from following a renamed one.
+const REBUILD: &str = "
+    PRAGMA legacy_alter_table = ON;
+    ALTER TABLE record RENAME TO former;
+    CREATE TABLE record (
+        no INTEGER PRIMARY KEY, id BLOB NOT NULL, kind INTEGER, cell INTEGER, size INTEGER, trader INTEGER,
+        referenced INTEGER NOT NULL DEFAULT 0, erased INTEGER NOT NULL DEFAULT 0, dismissed INTEGER NOT NULL DEFAULT 0
+    );
+    INSERT OR FAIL INTO record SELECT * FROM former;
+    DROP TABLE former;
+    CREATE INDEX hit_by_trader ON record (trader) WHERE trader IS NOT NULL AND kind < 16;
+
+    ALTER TABLE appearance RENAME TO former;
+    CREATE TABLE appearance (inspection INTEGER, trader INTEGER, PRIMARY KEY (inspection, trader)) WITHOUT ROWID;
+    INSERT OR FAIL INTO appearance SELECT inspection, trader FROM former ORDER BY inspection;
+    DROP TABLE former;
+
+    ALTER TABLE mention RENAME TO former;
+    CREATE TABLE mention (record INTEGER, pseudonym INTEGER, PRIMARY KEY (record, pseudonym)) WITHOUT ROWID;
+    INSERT OR FAIL INTO mention SELECT record, pseudonym FROM former ORDER BY record;
+    DROP TABLE former;
+
+    DROP INDEX trader_by_pseudonym;
+    CREATE TABLE visit_buffer (trader INTEGER PRIMARY KEY, added INTEGER);
+    CREATE TRIGGER count_appearance AFTER INSERT ON appearance
+    WHEN (SELECT counted FROM visit WHERE inspection = NEW.inspection) BEGIN
+        INSERT INTO visit_buffer VALUES (NEW.trader, 1) ON CONFLICT DO UPDATE SET added = added + 1;
+        UPDATE OR FAIL trader SET (examinations, finds) = (
+            SELECT examinations + examined, finds + found FROM visit WHERE inspection = NEW.inspection
+        ) WHERE no = NEW.trader AND (SELECT examined FROM visit WHERE inspection = NEW.inspection);
+    END;
+    CREATE TRIGGER trader_erased AFTER DELETE ON trader BEGIN DELETE FROM visit_buffer WHERE trader = OLD.no; END;";
+
+/// The format of a database; 0 if it is empty.
+pub(super) fn of(db: &Connection) -> Result<i32, Error> {
+    match db.pragma_query_value(None, "user_version", |row| row.get(0))? {
+        format @ (0 | B_TREES | POSTINGS) => Ok(format),
+        other => Err(Error::Damaged(format!(
+            "it has format {other}, not {B_TREES} or {POSTINGS}"
+        ))),
+    }
+}
+
+/// Gives a connection the views of its database's current format. This writes to no file.
+pub(super) fn create_views(db: &Connection) -> Result<(), Error> {
+    let upgraded = of(db)? == POSTINGS;
+    for [name, first, second] in VIEWS {
+        let query = if upgraded { second } else { first };
+        db.execute_batch(&format!(
+            "DROP VIEW IF EXISTS temp.{name}; CREATE TEMP VIEW {name} AS {query};"
+        ))?;
+    }
+    Ok(())
+}
+
+impl Store {
+    /// Migrates the store to format 2, if it is not there yet. Writes then stay cheap as it grows, but 0.4.0 cannot open it any more.
+    pub fn upgrade(&mut self) -> Result<(), Error> {
+        if of(&self.db)? == POSTINGS {
+            return Ok(());
+        }
+        let migration = self.db.transaction()?;
+        postings::create(&migration)?;
+        for step in [REBUILD, RECORD_INDEXES, links::COUNT_DISAPPEARANCES] {
+            migration.execute_batch(step)?;
+        }
+        postings::create_triggers(&migration)?;
+        migration.pragma_update(None, "user_version", POSTINGS)?;
+        create_views(&migration)?;
+        migration.commit()?;
+        self.checkpoint().map(drop)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use portcullis_domain::id::{Digest, InspectionNo, Timestamp};
+    use portcullis_domain::manifest::PartyRole;
+
+    use super::*;
+    use crate::{Change, Cursor, Kind, Lookup, Record};
+
+    const KEY: [u8; 32] = [1; 32];
+
+    fn name(no: u8) -> String {
+        format!("Trader {}", no % 40)
+    }
+
+    fn record(no: u8) -> Record {
+        match no % 7 {
+            0 => Record::hit([no; 16], &name(no), "list/1", b""),
+            1 => Record::document_names(&Record::document(vec![no]), [&*name(no), &*name(no / 2)]).unwrap(),
+            2 => Record::new(Kind::Note, [no; 16], b"a note"),
+            _ => Record::new(Kind::Party(PartyRole::Importer), [no; 16], name(no).as_bytes()),
+        }
+    }
+
+    /// One pseudo-random write.
+    fn step(store: &mut Store, seed: u32) {
+        let Digest([action, one, other, ..]) = Digest::of(&seed.to_be_bytes());
+        let (id, no) = (record(one).id(), InspectionNo(u64::from(other % 64)));
+        let change = match action % 24 {
+            0..=7 => return store.put([&record(one), &record(other)]).unwrap(),
+            8 | 9 => return store.delete_unreferenced(&[id]).unwrap(),
+            10 | 11 => Change::Erased(id),
+            12 => Change::Examined(no, one > 128),
+            13 if one < 64 => Change::Withdrawn(no),
+            14 => Change::Dismissed(id),
+            15 => Change::Paired(id, record(other).id()),
+            16 => Change::Standing {
+                id,
+                owner: name(other),
+                until: None,
+            },
+            _ => Change::Linked(no, id),
+        };
+        let visit = Change::Visit {
+            no,
+            container: String::new(),
+            exercise: other < 16,
+        };
+        store
+            .apply(&[visit, change].map(|change| (Timestamp(1), change)), Cursor::default())
+            .unwrap();
+    }
+
+    #[test]
+    fn an_upgraded_store_answers_like_one_that_was_not() {
+        for upgrade_at in [0, 700] {
+            let mut stores = [KEY; 2].map(|key| Store::in_memory(key).unwrap());
+            for at in 0..=3000 {
+                if at == upgrade_at {
+                    stores[1].upgrade().unwrap();
+                }
+                for store in &mut stores {
+                    step(store, upgrade_at * 10 + at);
+                    if at == 2200 {
+                        store.forget_log().unwrap();
+                    }
+                }
+                for no in (0..=u8::MAX).take_while(|_| at % 500 == 0) {
+                    let (id, name) = (record(no).id(), name(no));
+                    let [old, new] = stores.each_mut().map(|store| {
+                        let by_id = (
+                            store.get(id).unwrap(),
+                            store.history(id).unwrap(),
+                            store.is_wanted(id).unwrap(),
+                        );
+                        let hit = store
+                            .known_hit(&name, "list/1", InspectionNo(u64::from(no % 64)))
+                            .unwrap();
+                        let by_name =
+                            (no < 40).then(|| (store.about(&name).unwrap(), store.search(&name, 3, 5).unwrap()));
+                        (by_id, hit, by_name)
+                    });
+                    assert_eq!(old, new, "record {no} after step {at}");
+                }
+            }
+            assert_eq!(stores[1].check().unwrap(), []);
+            let levels: i64 = stores[1]
+                .db
+                .query_row("SELECT count(*) FROM level", [], |row| row.get(0))
+                .unwrap();
+            assert!(levels >= 3, "{levels} levels");
+        }
+    }
+
+    #[test]
+    fn an_upgrade_that_runs_out_of_space_changes_nothing_and_can_be_repeated() {
+        let directory = tempfile::tempdir().unwrap();
+        let mut store = Store::open(directory.path(), KEY).unwrap();
+        store.put(&Vec::from_iter((0..=u8::MAX).map(record))).unwrap();
+        let pages: i64 = store
+            .db
+            .pragma_query_value(None, "page_count", |row| row.get(0))
+            .unwrap();
+        let spare = (0..100).find(|spare| {
+            assert_eq!(of(&store.db).unwrap(), B_TREES);
+            assert_eq!(store.get(record(3).id()).unwrap(), Lookup::Found(record(3)));
+            store.db.pragma_update(None, "max_page_count", pages + spare).unwrap();
+            store.upgrade().is_ok()
+        });
+        assert!(spare > Some(3), "{spare:?}");
+        drop(store);
+        let mut store = Store::open(directory.path(), KEY).unwrap();
+        assert_eq!((of(&store.db).unwrap(), store.check().unwrap()), (POSTINGS, Vec::new()));
+        assert_eq!(store.get(record(3).id()).unwrap(), Lookup::Found(record(3)));
+    }
+
+    #[test]
+    fn a_changed_posting_is_damage() {
+        for space in 1..=5 {
+            let mut store = Store::in_memory(KEY).unwrap();
+            store.upgrade().unwrap();
+            (0..200).for_each(|seed| step(&mut store, seed));
+            let change =
+                "UPDATE posting SET value = -1 WHERE (space, key, value) = (SELECT * FROM lookup WHERE space = ?)";
+            assert_eq!(store.db.execute(change, [space]).unwrap(), 1);
+            assert!(matches!(store.check(), Err(Error::Damaged(_))), "space {space}");
+        }
+    }
+
+    #[test]
+    fn commitments_with_the_same_prefix_are_told_apart() {
+        let (mut store, kept) = (Store::in_memory(KEY).unwrap(), record(3));
+        let mut similar = kept.id();
+        similar.0[31] ^= 1;
+        store.upgrade().unwrap();
+        store
+            .apply(&[(Timestamp(1), Change::Erased(similar))], Cursor::default())
+            .unwrap();
+        store.put([&kept]).unwrap();
+        assert_eq!(store.get(similar).unwrap(), Lookup::Erased);
+        assert_eq!(store.get(kept.id()).unwrap(), Lookup::Found(kept));
+    }
+}
