@@ -5,6 +5,7 @@ resources:
   - namespace.yaml
   - nodes.yaml
   - backup.yaml
+  - restore-test.yaml
 # After a disaster only; each of these stops all nodes. See docs/kubernetes.md.
 # components: [restore]
 # components: [recover]

@@ -435,6 +435,40 @@ tests:
               runbook_url: docs/runbook.md#portcullisbackupold
   - interval: 5m
     input_series:
+      - series: 'portcullis_restore_test_failed{instance="a"}'
+        values: '0x6 1x6'
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: PortcullisRestoreTestFailed
+        exp_alerts: []
+      - eval_time: 1h
+        alertname: PortcullisRestoreTestFailed
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: a }
+            exp_annotations:
+              summary: "A test restore failed: a"
+              description: "The newest backup of this node is damaged or incomplete, or could not be read."
+              runbook_url: docs/runbook.md#portcullisrestoretestfailed
+  - interval: 5m
+    input_series:
+      - series: 'portcullis_restore_test_timestamp_seconds'
+        values: '0x12'
+      - series: 'portcullis_uptime_seconds'
+        values: '689400+300x12'
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: PortcullisRestoreTestOld
+        exp_alerts: []
+      - eval_time: 1h
+        alertname: PortcullisRestoreTestOld
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: "There is no recent test restore"
+              description: "No test restore has passed in the last 8 days."
+              runbook_url: docs/runbook.md#portcullisrestoretestold
+  - interval: 5m
+    input_series:
       - series: 'portcullis_archive_failing'
         values: '0 1x4'
     alert_rule_test:

@@ -434,6 +434,24 @@ groups:
           summary: "No copy of the data is off site"
           description: "There is no standby in a zone of its own, and no off-site backup from the last 26 hours."
           runbook_url: docs/runbook.md#portcullisnooffsitecopy
+      - alert: PortcullisRestoreTestFailed
+        expr: portcullis_restore_test_failed > 0
+        for: 10m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A test restore failed: {{ $labels.instance }}"
+          description: "The newest backup of this node is damaged or incomplete, or could not be read."
+          runbook_url: docs/runbook.md#portcullisrestoretestfailed
+      - alert: PortcullisRestoreTestOld
+        expr: max(portcullis_restore_test_timestamp_seconds) == 0 and on() max(portcullis_uptime_seconds) > 8 * 86400 or time() - (max(portcullis_restore_test_timestamp_seconds) > 0) > 8 * 86400
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "There is no recent test restore"
+          description: "No test restore has passed in the last 8 days."
+          runbook_url: docs/runbook.md#portcullisrestoretestold
       - alert: PortcullisArchiveFailing
         expr: max(portcullis_archive_failing) > 0
         for: 10m

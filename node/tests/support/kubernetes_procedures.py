@@ -220,6 +220,7 @@ def back_up_and_restore(site: Site) -> None:
     store = subprocess.Popen([SEAWEEDFS, *options.split()], env=STORE, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     eventually("the bucket exists", lambda: run(f"cluster list-backups --from {STORE['BACKUP_TO']}").returncode == 0)
     site.job(manifest("backup.yaml", "CronJob")["spec"]["jobTemplate"])
+    site.job(manifest("restore-test.yaml", "CronJob")["spec"]["jobTemplate"])
     site.lose(1, 2, 3)
     for index in (1, 2, 3):
         site.issue(index, node=10 + index)
