@@ -262,7 +262,8 @@ impl Metrics {
     /// Backups and the archive.
     fn backup_metrics(&self) -> Vec<Figure> {
         let core = &self.core;
-        let backed_up = backup::last_made_ms(&*self.disk, &core.config.node.data_dir).unwrap_or(0);
+        let (disk, data_dir) = (&*self.disk, &core.config.node.data_dir);
+        let seconds = |ms: Option<u64>| ms.unwrap_or(0) as f64 / 1000.0;
         let fails = self
             .archive
             .as_ref()
@@ -273,7 +274,27 @@ impl Metrics {
                 "Last successful backup of this node, as Unix time; 0 if there is none.",
             )
             .in_unit("seconds")
-            .at(Vec::new(), backed_up as f64 / 1000.0),
+            .at(Vec::new(), seconds(backup::last_made_ms(disk, data_dir))),
+            Figure::gauge(
+                "portcullis_backup_off_site_timestamp_seconds",
+                "Last successful backup of this node to another site, as Unix time; 0 if there is none.",
+            )
+            .in_unit("seconds")
+            .at(Vec::new(), seconds(backup::last_off_site_ms(disk, data_dir))),
+            Figure::gauge(
+                "portcullis_restore_test_timestamp_seconds",
+                "Last test restore on this node that passed, as Unix time; 0 if there is none.",
+            )
+            .in_unit("seconds")
+            .at(Vec::new(), seconds(backup::last_restore_test_ms(disk, data_dir))),
+            Figure::gauge(
+                "portcullis_restore_test_failed",
+                "1 if the latest test restore on this node failed.",
+            )
+            .at(
+                Vec::new(),
+                f64::from(u8::from(backup::restore_test_failed(disk, data_dir))),
+            ),
             Figure::gauge(
                 "portcullis_archive_failing",
                 "1 if this node cannot write to the archive.",
