@@ -336,11 +336,13 @@ tests:
     input_series:
       - { series: 'portcullis_raft_has_leader{instance="a:7401",job="portcullis"}', values: '1x400' }
       - { series: 'portcullis_personal_records_missing{instance="a:7401",job="portcullis"}', values: '37x400' }
+      - { series: 'portcullis_store_faulty{instance="a:7401",job="portcullis",store="personal"}', values: '1x400' }
       - { series: 'portcullis_personal_records_lost{instance="a:7401",job="portcullis"}', values: '3x400' }
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 40m
         exp_samples:
+          - { labels: 'ALERTS{alertname="PortcullisStoreFaulty",alertstate="firing",severity="critical",instance="a:7401",job="portcullis",store="personal"}', value: 1 }
           - { labels: 'ALERTS{alertname="PortcullisPersonalDataLost",alertstate="firing",severity="critical"}', value: 1 }
           - { labels: 'ALERTS{alertname="PortcullisPersonalDataMissing",alertstate="firing",severity="warning",instance="a:7401",job="portcullis"}', value: 1 }
   - interval: 1m

@@ -344,6 +344,15 @@ groups:
           summary: "Raw readings are lost"
           description: "Readings that decisions were based on and that no node has: {{ $value }}."
           runbook_url: docs/runbook.md#portcullisreadingslost
+      - alert: PortcullisStoreFaulty
+        expr: portcullis_store_faulty > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A store is damaged or full: {{ $labels.instance }}"
+          description: "Its directory is {{ $labels.store }}. `portcullis cluster status` gives the cause and the remedy."
+          runbook_url: docs/runbook.md#portcullisstorefaulty
       - alert: PortcullisPersonalDataMissing
         expr: portcullis_personal_records_missing > 0
         for: 30m

@@ -18,6 +18,7 @@ mod command_line;
 mod company_ca;
 mod confidentiality;
 mod console;
+mod damage;
 mod device_check;
 mod disasters;
 mod documents;

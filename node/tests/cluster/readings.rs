@@ -350,3 +350,24 @@ async fn readings_go_when_the_ports_rules_say_so_and_the_decision_can_still_be_e
         "deleted is not lost"
     );
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: backup"]
+async fn readings_that_are_damaged_under_a_running_node_are_copied_again() {
+    let cluster = Cluster::start(3, vec![full_lane()]).await;
+    let all = digests(&concluded(&cluster, &visits(1)[0], 1).await);
+    run(&cluster, 1, &["cluster", "wait"]).await.good();
+    // One intact copy is left.
+    for node in &holders(&cluster, all[0]).await[1..] {
+        for file in cluster.nodes[node]
+            .data()
+            .join("blobs")
+            .read_dir()
+            .unwrap()
+            .map(Result::unwrap)
+        {
+            std::fs::write(file.path(), vec![0; file.metadata().unwrap().len() as usize]).unwrap();
+        }
+    }
+    doubled(&cluster, &all).await;
+}

@@ -1,0 +1,336 @@
+//! Damaged and full stores: they show without a request, stop no hold, and confirm no erasure.
+
+use std::io::{Read as _, Write as _};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+
+use portcullis_config::policy_to_toml;
+use portcullis_domain::policy::{Policy, SelectionPolicy};
+use portcullis_personal::Store;
+use portcullis_test_support::Missing;
+use serde_json::{Value, json};
+
+use crate::support::{Cluster, Finished, announce, eventually, portcullis};
+
+const CONTAINERS: [&str; 3] = ["MSKU1234565", "CSQU3054383", "CBHU6192031"];
+const NAME: &str = "Quillfeather";
+const ERASE: &str = "privacy erase Quillfeather --force --reason request";
+const KEY: [u8; 32] = [0xa5; 32];
+
+async fn at(cluster: &Cluster, node: u64, line: &str) -> Finished {
+    let timeout = if line.contains("--timeout") {
+        ""
+    } else {
+        "--timeout 60s"
+    };
+    let line = format!("{line} {timeout} --endpoint {}", cluster.endpoint(node));
+    portcullis(&Vec::from_iter(line.split_whitespace()), Duration::from_secs(120)).await
+}
+
+async fn shows(cluster: &Cluster, line: &str, text: &str) {
+    eventually(&format!("`{line}` shows {text}"), async || {
+        let run = at(cluster, 1, line).await;
+        (run.stdout.contains(text) || run.stderr.contains(text))
+            .then_some(())
+            .ok_or(format!("{run:?}"))
+    })
+    .await;
+}
+
+/// Waits until an alarm's cause stands or has ended, and returns its detail.
+async fn alarm(cluster: &Cluster, name: &str, stands: bool) -> String {
+    eventually(&format!("{name} stands: {stands}"), async || {
+        let listed = cluster
+            .alarms(1)
+            .list_alarms(portcullis_proto::v1::ListAlarmsRequest::default())
+            .await;
+        let alarms = listed.map_err(|status| status.to_string())?.into_inner().alarms;
+        let found = alarms
+            .iter()
+            .find(|one| one.name == name && one.returned_at_ms.is_none() == stands);
+        found.map(|one| one.detail.clone()).ok_or(format!("{alarms:?}"))
+    })
+    .await
+}
+
+async fn degraded(cluster: &Cluster, name: &str, says: &[&str]) {
+    let detail = alarm(cluster, name, true).await;
+    let status = at(cluster, 1, "cluster status").await;
+    assert_eq!(status.code, Some(11), "{status:?}");
+    for text in says {
+        assert!(
+            detail.contains(text) && status.stdout.contains(text),
+            "{text}: {detail}: {status:?}"
+        );
+    }
+}
+
+async fn repaired(cluster: &Cluster, name: &str) {
+    shows(cluster, "cluster status", "\"healthy\"").await;
+    alarm(cluster, name, false).await;
+}
+
+fn file(cluster: &Cluster, name: &str, content: &str) -> String {
+    let path = cluster.nodes[&1].data().with_file_name(name);
+    std::fs::write(&path, content).unwrap();
+    path.display().to_string()
+}
+
+fn declaration(cluster: &Cluster, container: &str, importer: &str) -> String {
+    let party = format!("<Importer><Name>{importer}</Name></Importer><ExportCountry>");
+    let text = include_str!("../../../docs/samples/declaration.xml").replace(CONTAINERS[0], container);
+    file(cluster, "declaration.xml", &text.replace("<ExportCountry>", &party))
+}
+
+/// Has the containers of one importer released on their documents.
+async fn release_all(cluster: &Cluster) {
+    let policy = Policy {
+        selection: Some(SelectionPolicy::with_budget(0)),
+        ..Policy::first()
+    };
+    let policy = file(cluster, "policy.toml", &policy_to_toml(&policy).unwrap());
+    at(cluster, 1, &format!("policy activate {policy}")).await.good();
+    for container in CONTAINERS {
+        let line = format!(
+            "announce --terminal T1 --declaration {}",
+            declaration(cluster, container, NAME)
+        );
+        at(cluster, 1, &line).await.good();
+        shows(cluster, "inspection ls --stage released", container).await;
+    }
+    at(cluster, 1, "cluster wait").await.good();
+}
+
+async fn stage(cluster: &Cluster, container: &str) -> Value {
+    at(cluster, 1, &format!("inspection show {container}")).await.good()["inspection"]["stage"].clone()
+}
+
+fn personal(cluster: &Cluster, node: u64) -> PathBuf {
+    cluster.nodes[&node].data().join("personal")
+}
+
+/// Restarts a node after `change` has had its personal data directory.
+async fn restart(cluster: &mut Cluster, node: u64, change: impl FnOnce(&Path)) {
+    cluster.node(node).stop().await;
+    change(&personal(cluster, node));
+    cluster.node(node).start();
+    cluster.ready().await;
+}
+
+/// Changes the database, given the first offset of `marker` in it.
+fn corrupt(directory: &Path, marker: &[u8], change: impl FnOnce(&mut [u8], usize)) {
+    assert!(Store::open(directory, KEY).unwrap().checkpoint().unwrap());
+    let path = directory.join("records.sqlite");
+    let mut bytes = std::fs::read(&path).unwrap();
+    let offset = bytes.windows(marker.len()).position(|window| window == marker).unwrap();
+    change(&mut bytes, offset);
+    std::fs::write(path, bytes).unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: privacy"]
+async fn a_node_with_a_flipped_key_bit_is_reported_and_confirms_no_erasure_until_it_is_repaired() {
+    let mut cluster = Cluster::start(3, Vec::new()).await;
+    restart(&mut cluster, 3, |store| {
+        std::fs::remove_dir_all(store).unwrap();
+        Store::open(store, KEY).unwrap();
+    })
+    .await;
+    release_all(&cluster).await;
+    restart(&mut cluster, 3, |store| {
+        corrupt(store, &KEY, |bytes, at| bytes[at] ^= 1)
+    })
+    .await;
+    degraded(
+        &cluster,
+        "store:3:personal",
+        &["node-3", "pseudonym key", "move `personal`"],
+    )
+    .await;
+    let erased = at(&cluster, 1, ERASE).await;
+    assert_eq!(
+        (erased.code, &erased.json()["faulty_nodes"]),
+        (Some(11), &json!([3])),
+        "{erased:?}"
+    );
+    assert_eq!(erased.json()["erased"]["parties"], 3);
+
+    restart(&mut cluster, 3, |store| std::fs::remove_dir_all(store).unwrap()).await;
+    repaired(&cluster, "store:3:personal").await;
+    shows(&cluster, &format!("{ERASE} -o table"), "Every node has confirmed").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: privacy"]
+async fn with_a_zeroed_page_of_names_officers_still_refer_find_and_seize_but_erase_nothing() {
+    let mut cluster = Cluster::start(1, Vec::new()).await;
+    release_all(&cluster).await;
+    let zero = |bytes: &mut [u8], at: usize| bytes[at / 4096 * 4096..][..4096].fill(0);
+    restart(&mut cluster, 1, |store| corrupt(store, b"quillfeather", zero)).await;
+    degraded(
+        &cluster,
+        "store:1:personal",
+        &["personal data store of node-1 is damaged"],
+    )
+    .await;
+    shows(&cluster, &format!("{ERASE} --timeout 2s"), "is damaged").await;
+    let container = CONTAINERS[0];
+    for line in [
+        format!("inspection refer {container} --reason {NAME}"),
+        format!("inspection examine {container} --method full --found narcotics --goods {NAME}"),
+        format!("inspection adjudicate {container} seize --reason {NAME}"),
+    ] {
+        assert_eq!(
+            at(&cluster, 1, &line).await.good()["warning"],
+            "text_withheld",
+            "{line}"
+        );
+    }
+    assert_eq!(stage(&cluster, container).await, "seized");
+    let shown = at(&cluster, 1, &format!("inspection show {container}")).await.stdout;
+    assert!(shown.contains("[withheld") && !shown.contains(NAME), "{shown}");
+}
+
+/// A small file system of its own.
+struct Volume(tempfile::TempDir);
+
+impl Volume {
+    fn mount() -> Option<Self> {
+        let directory = tempfile::tempdir().unwrap();
+        let mounted = Command::new("mount")
+            .args(["-t", "tmpfs", "-o", "size=16m", "tmpfs"])
+            .arg(directory.path())
+            .output();
+        mounted
+            .is_ok_and(|output| output.status.success())
+            .then(|| Self(directory))
+    }
+}
+
+impl Drop for Volume {
+    fn drop(&mut self) {
+        let _ = Command::new("umount").arg("--lazy").arg(self.0.path()).status();
+    }
+}
+
+/// The response of the console to a request line and a form.
+fn console(cluster: &Cluster, request: &str, form: &str) -> String {
+    let (address, length, mut response) = (cluster.nodes[&1].address, form.len(), String::new());
+    let mut stream = std::net::TcpStream::connect(address).unwrap();
+    stream.set_read_timeout(Some(Duration::from_secs(60))).unwrap();
+    let headers = "connection: close\r\nsec-fetch-site: same-origin\r\ncontent-type: application/x-www-form-urlencoded";
+    let message =
+        format!("{request} HTTP/1.1\r\nhost: {address}\r\n{headers}\r\ncontent-length: {length}\r\n\r\n{form}");
+    stream.write_all(message.as_bytes()).unwrap();
+    stream.read_to_string(&mut response).unwrap();
+    response
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: privacy"]
+async fn on_a_full_volume_holds_take_effect_and_their_notes_are_stored_later() {
+    let Some(volume) = Volume::mount() else {
+        return Missing::Mount.skip("a full volume needs a tmpfs");
+    };
+    let mut cluster = Cluster::start(1, Vec::new()).await;
+    restart(&mut cluster, 1, |store| {
+        for file in store.read_dir().unwrap().map(Result::unwrap) {
+            std::fs::copy(file.path(), volume.0.path().join(file.file_name())).unwrap();
+        }
+        std::fs::remove_dir_all(store).unwrap();
+        std::os::unix::fs::symlink(volume.0.path(), store).unwrap();
+    })
+    .await;
+    release_all(&cluster).await;
+    let ballast = volume.0.path().join("ballast");
+    std::fs::write(&ballast, vec![1; 17 << 20]).unwrap_err();
+    degraded(
+        &cluster,
+        "store:1:personal",
+        &["cannot be written", "Enlarge the volume"],
+    )
+    .await;
+
+    let [first, second, third] = CONTAINERS;
+    for target in [first, &format!("{first} --agency police"), "--bill B1"] {
+        let held = at(&cluster, 1, &format!("hold place {target} --reason informant")).await;
+        assert_eq!(held.good()["warning"], "note_not_stored");
+        assert!(held.stderr.contains("in effect"), "{held:?}");
+    }
+    let placed = console(
+        &cluster,
+        "POST /targeting",
+        &format!("container={second}&reason=dog&request=r1"),
+    );
+    let next = placed
+        .lines()
+        .find_map(|line| line.strip_prefix("location: "))
+        .expect(&placed);
+    let page = console(&cluster, &format!("GET {}", next.trim_end_matches("#top")), "");
+    assert!(
+        page.contains("its note is not stored yet") && page.contains("informant"),
+        "{page}"
+    );
+    assert_eq!(
+        [stage(&cluster, first).await, stage(&cluster, second).await],
+        ["held", "held"]
+    );
+
+    let amend = format!(
+        "inspection amend {third} --timeout 3s --declaration {}",
+        declaration(&cluster, third, "Other")
+    );
+    shows(&cluster, &amend, "PERSONAL_DATA_UNAVAILABLE").await;
+    assert!(alarm(&cluster, "refused:T1", true).await.contains(third));
+
+    std::fs::remove_file(ballast).unwrap();
+    repaired(&cluster, "store:1:personal").await;
+    restart(&mut cluster, 1, |_| {}).await;
+    assert_eq!(at(&cluster, 1, "hold ls").await.stdout.matches("informant").count(), 3);
+    assert!(!cluster.nodes[&1].said().contains("panicked"));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: backup"]
+async fn damaged_logs_are_reported_indexes_are_rebuilt_and_open_inspections_are_shown_meanwhile() {
+    let mut cluster = Cluster::start(1, Vec::new()).await;
+    // Enough for a bundle.
+    let requests = Vec::from_iter((0..2200).map(|n| announce(&format!("r{n}"), &format!("MORE{n}"), "T9")));
+    for some in requests.chunks(100) {
+        futures::future::join_all(some.iter().map(|one| cluster.announce(one))).await;
+    }
+    let data = cluster.nodes[&1].data();
+    let bundle = eventually("a bundle is written", async || {
+        let mut files = data.join("tlog").read_dir().unwrap().map(|file| file.unwrap().path());
+        files
+            .find(|path| path.extension().is_some_and(|end| end == "bundle"))
+            .ok_or_else(String::new)
+    })
+    .await;
+    let (whole, day) = (std::fs::read(&bundle).unwrap(), data.join("looks/2026-01-01.jsonl"));
+    restart(&mut cluster, 1, |_| {
+        std::fs::remove_file(&bundle).unwrap();
+        std::fs::remove_dir_all(data.join("sled")).unwrap();
+        std::fs::create_dir_all(data.join("looks")).unwrap();
+        std::fs::write(&day, [0; 100]).unwrap();
+    })
+    .await;
+    // Without the bundle, the index is never complete.
+    let shown = at(&cluster, 1, "inspection show MORE7").await.good();
+    assert_eq!(
+        (&shown["inspection"]["equipment_id"], &shown["timeline_truncated"]),
+        (&json!("MORE7"), &json!(true))
+    );
+    degraded(&cluster, "store:1:tlog", &[".bundle is missing"]).await;
+    degraded(&cluster, "store:1:looks", &["line 1 of 2026-01-01.jsonl"]).await;
+
+    restart(&mut cluster, 1, |_| {
+        std::fs::write(&bundle, whole).unwrap();
+        std::fs::remove_file(&day).unwrap();
+    })
+    .await;
+    repaired(&cluster, "store:1:tlog").await;
+    repaired(&cluster, "store:1:looks").await;
+    shows(&cluster, "inspection show MORE7", "\"announced\"").await;
+}
