@@ -31,6 +31,7 @@ use portcullis_detectors::manifest::VagueGoods;
 use portcullis_domain::id::{ClusterId, Digest};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::{Refusal, RefusalReason};
+use portcullis_domain::recovery::{HOLD_NOTE, HOLD_NOTE_TEXT};
 use portcullis_domain::version::Rule;
 use portcullis_personal::{CONTENT_MAX, Error, Record, Store};
 pub(crate) use portcullis_personal::{Kind, KnownHit, Lookup};
@@ -224,6 +225,9 @@ impl PersonalData {
     /// A note, for display.
     pub(crate) async fn text(&self, id: Option<Digest>) -> Result<String, Status> {
         let Some(id) = id else { return Ok(String::new()) };
+        if id == HOLD_NOTE {
+            return Ok(HOLD_NOTE_TEXT.to_owned());
+        }
         let text = |note: &Record| String::from_utf8_lossy(note.content()).into_owned();
         Ok(match self.records(vec![id]).await.map(|(mut found, _)| found.pop()) {
             Ok(Some(Lookup::Found(note))) => text(&note),

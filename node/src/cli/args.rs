@@ -188,6 +188,9 @@ Examples:
     /// Manage standing permits to move containers between terminals.
     #[command(subcommand)]
     Permit(super::PermitCommand),
+    /// After a restore: list what may be lost, place holds again, and end the release freeze.
+    #[command(subcommand)]
+    Recovery(super::RecoveryCommand),
     /// Show the containers and holds of a bill of lading.
     #[command(subcommand)]
     Bill(super::BillCommand),

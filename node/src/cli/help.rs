@@ -35,6 +35,7 @@ const GROUPS: [(&str, &[Entry]); 6] = [
             ("permit", "standing permits to move"),
             ("watchlist", "sanctions lists and hits"),
             ("exercise", "training containers"),
+            ("recovery", "unfreeze after a restore"),
         ],
     ),
     (

@@ -53,6 +53,7 @@ mod proof;
 mod readings;
 mod reasons;
 mod recordings;
+mod recovery;
 mod replay;
 mod report;
 mod request;
@@ -136,6 +137,7 @@ pub use privacy::PrivacyCommand;
 pub use promote::PromoteArgs;
 pub use proof::{ProofArgs, VerifyArgs as LogVerifyArgs};
 pub use reasons::ErrorsArgs;
+pub use recovery::RecoveryCommand;
 pub use report::ReportArgs;
 pub use request::RequestOptions;
 pub use restore::{RecoverArgs, RestoreArgs};
@@ -283,6 +285,7 @@ async fn run(global: &GlobalOptions, command: ClientCommand, flags: Flags) -> Re
         ClientCommand::Hold(command) => Box::pin(hold::run(cluster, output, command)).await,
         ClientCommand::Vessel(command) => Box::pin(vessel::run(cluster, output, command)).await,
         ClientCommand::Permit(command) => Box::pin(permit::run(cluster, output, command)).await,
+        ClientCommand::Recovery(command) => Box::pin(recovery::run(cluster, output, command)).await,
         ClientCommand::Bill(command) => Box::pin(bill::run(cluster, output, command)).await,
         ClientCommand::Webhook(command) => Box::pin(webhook::run(cluster, output, command)).await,
         ClientCommand::Selection(command) => selection::run(cluster, output, command).await,

@@ -29,6 +29,7 @@ mod examinations;
 mod exercises;
 mod external_algorithms;
 mod founding;
+mod freeze;
 mod gateway_recovery;
 mod http_api;
 mod isolation;

@@ -3,7 +3,7 @@
 use imbl::Vector;
 
 use crate::base::codec::canonical;
-use crate::base::id::{EntryNo, Principal, TerminalId, Timestamp};
+use crate::base::id::{Digest, EntryNo, Principal, TerminalId, Timestamp};
 use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::TEXT_MAX;
 use crate::screening::visit::{Agency, StopKey, StopTarget};
@@ -12,6 +12,10 @@ use crate::screening::visit::{Agency, StopKey, StopTarget};
 pub const ENTRIES_MAX: usize = 20_000;
 /// The most containers in one report.
 pub const REPORT_MAX: usize = 1000;
+/// Stands for the note of a hold that a recovery has placed again. No record has it, so the hold needs no personal data store.
+pub const HOLD_NOTE: Digest = Digest([0; 32]);
+/// The text of that note.
+pub const HOLD_NOTE_TEXT: &str = "placed again after a restore";
 
 /// What the former cluster knew and this one may lack.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use super::reports::Request;
 use super::validation::{check_reason, refuse};
 use super::{Decision, Ledger};
-use crate::base::id::{Digest, EntryNo, Principal, TerminalId};
+use crate::base::id::{EntryNo, Principal, TerminalId};
 use crate::cluster::alarm::{AlarmKey, RecoveryAlarm};
-use crate::cluster::recovery::{Confirmation, ENTRIES_MAX, Entry, EntryState, Lost, Recovery};
+use crate::cluster::recovery::{Confirmation, ENTRIES_MAX, Entry, EntryState, HOLD_NOTE, Lost, Recovery};
 use crate::log::command::{ExternalBody, RecoveryCommand, VisitCommand};
 use crate::log::event::{Actor, Event, events_outside};
 use crate::log::outcome::{Answer, Outcome, Refusal, RefusalReason};
@@ -178,7 +178,7 @@ impl Ledger {
             self.take_number();
             let hold = VisitCommand::PlaceStop {
                 key: of_customs(target),
-                note: Digest([0; 32]),
+                note: HOLD_NOTE,
             };
             match self.apply_request(request, ExternalBody::Visit(hold)) {
                 Outcome::Applied(placed) => applied.entry = applied.entry.or(placed.entry),

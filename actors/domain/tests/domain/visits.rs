@@ -3,6 +3,7 @@
 mod late;
 mod month;
 mod ordinary_work;
+mod recovery;
 mod reports;
 
 use std::collections::BTreeSet;

@@ -10,6 +10,7 @@ use portcullis_domain::finding::is_exercise;
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_domain::inspection::Ruling;
 use portcullis_domain::manifest::{Manifest, Party, PartyRole, Personal};
+use portcullis_domain::recovery::HOLD_NOTE;
 use portcullis_domain::sharing::ChangeKind;
 use portcullis_domain::targeting::Action;
 use portcullis_domain::version::{Rule, Version};
@@ -270,6 +271,7 @@ pub(crate) fn changes_of(event: &Event) -> Vec<Change> {
     };
     changes.extend(records.into_iter().filter_map(|(no, id)| Some(Change::Linked(no?, id))));
     changes.extend(pairs.into_iter().flatten());
+    changes.retain(|one| !matches!(one, Change::Standing { id, .. } | Change::Linked(_, id) if *id == HOLD_NOTE));
     changes
 }
 

@@ -10,6 +10,7 @@ use portcullis_domain::codec;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::{EntryNo, InspectionNo};
+use portcullis_domain::ledger::Ledger;
 use portcullis_proto::v1 as pb;
 use portcullis_wire::recovery::freeze_event;
 use portcullis_wire::token::{Conditions, encode_resume_token};
@@ -182,6 +183,10 @@ impl Watcher {
         }
         let event = self.custody.encode(&reader, entry, leaf).await;
         let mut event = event.map_err(|error| super::closed::unreadable(&error))?;
+        if self.core.consensus.peek(Ledger::is_frozen) {
+            // The log may be ahead of the ledger, and this entry may follow the confirmation.
+            let _ = self.core.consensus.changes().wait_for(|size| *size > entry.0).await;
+        }
         self.core
             .consensus
             .peek(|ledger| freeze_event(ledger, &leaf.event, &mut event));

@@ -11,6 +11,7 @@ use portcullis_domain::examination::{ExaminationRecord, Find};
 use portcullis_domain::explanation::decibans;
 use portcullis_domain::id::Digest;
 use portcullis_domain::manifest::{PartyDetails, Personal};
+use portcullis_domain::recovery::{HOLD_NOTE, HOLD_NOTE_TEXT};
 use portcullis_domain::rollout::Percent;
 use portcullis_domain::selection::{Ground, Selection};
 use portcullis_proto::v1;
@@ -345,7 +346,10 @@ fn notes(pack: &Pack, case: &Case) -> Markup {
             }
             _ => return None,
         };
-        Some(html! { tr { td.nw { (time::with_day(leaf.at.0)) } td { (leaf.actor.to_string()) } td { (what) } td { (personal_text(pack, id)) } } })
+        Some(
+            html! { tr { td.nw { (time::with_day(leaf.at.0)) } td { (leaf.actor.to_string()) } td { (what) }
+            td { @if id == HOLD_NOTE { (HOLD_NOTE_TEXT) } @else { (personal_text(pack, id)) } } } },
+        )
     });
     let notes: Vec<Markup> = notes.collect();
     html! { @if !notes.is_empty() { (section("Officers' notes", &html! { table { tbody { @for note in &notes { (note) } } } })) } }

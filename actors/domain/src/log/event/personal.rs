@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use crate::auth::webhook::WebhookChange;
 use crate::base::id::{Digest, InspectionNo};
+use crate::cluster::recovery::HOLD_NOTE;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{Announcement, Party, Personal};
 use crate::log::command::StoredDocument;
@@ -24,7 +25,7 @@ pub(super) trait PersonalRecords {
 
 impl PersonalRecords for Digest {
     fn add_records(&self, inspection: Option<InspectionNo>, records: &mut Vec<Record>) {
-        records.push((inspection, *self));
+        records.extend((*self != HOLD_NOTE).then_some((inspection, *self)));
     }
 }
 

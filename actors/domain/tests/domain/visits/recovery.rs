@@ -1,0 +1,299 @@
+//! A restored cluster lets nothing leave until two officers have confirmed (P23).
+
+use portcullis_domain::audit::Audit;
+use portcullis_domain::command::RecoveryCommand;
+use portcullis_domain::id::{BootId, ClusterId, NodeId};
+use portcullis_domain::placement::ActorKey;
+use portcullis_domain::recovery::{EntryState, Lost};
+use portcullis_domain::report::ReportKind;
+use portcullis_domain::ruling::WAITS_MS;
+
+use super::reports::{a_move, at, moves, reporting, with_import};
+use super::*;
+
+fn restore(port: &mut Port) {
+    let cluster = ClusterId([port.ledger.cluster().unwrap().0[0] + 1; 16]);
+    port.ledger = port.ledger.detached();
+    assert!(port.ledger.is_frozen(), "before its first command");
+    let until = port.ledger.now();
+    port.cluster(ClusterCommand::RestoreFrozen { cluster, until }).unwrap();
+}
+
+fn restored() -> Port {
+    let mut port = with_import();
+    restore(&mut port);
+    port
+}
+
+fn report_lost(port: &mut Port, lost: &[Lost]) {
+    let command = RecoveryCommand::Report {
+        terminal: "north".parse().ok(),
+        lost: lost.to_vec(),
+        complete: true,
+    };
+    port.external("edi", ExternalBody::Recovery(command)).unwrap();
+}
+
+fn hold_again(port: &mut Port, entries: &[u16]) -> Done {
+    port.external(
+        "ana",
+        ExternalBody::Recovery(RecoveryCommand::PlaceHolds(entries.to_vec())),
+    )
+}
+
+fn confirm(port: &mut Port, by: &str, accepted: &[u16]) -> Done {
+    let (reason, accepted) = ("compared".to_owned(), accepted.to_vec());
+    port.external(
+        by,
+        ExternalBody::Recovery(RecoveryCommand::Confirm { reason, accepted }),
+    )
+}
+
+fn confirm_twice(port: &mut Port, accepted: &[u16]) {
+    assert_eq!(confirm(port, "ana", accepted), Ok(Answer::AwaitsOfficer));
+    assert_eq!(confirm(port, "ben", accepted), Ok(Answer::Done));
+}
+
+fn may_leave(port: &Port, container: &str) -> bool {
+    port.ledger.may_leave(&port.case(container))
+}
+
+fn states(port: &Port) -> Vec<EntryState> {
+    port.ledger.recovery_entries().map(|(_, _, state)| state).collect()
+}
+
+#[test]
+fn old_and_new_releases_wait_for_two_officers_whatever_the_version_of_the_backup() {
+    for version in [Version::V3, Version::V4, Version::V5] {
+        let mut port = Port::at(version, Some(SelectionPolicy::with_budget(0)));
+        assert_eq!(send(&mut port, BOX, cuscar("M1", COFFEE, 12)), Stage::Released);
+        restore(&mut port);
+        assert_eq!(port.leaves.last().unwrap().event.clearance(), Some(false));
+        send(&mut port, SECOND, manifest("1"));
+        assert_eq!(confirm(&mut port, "ana", &[]), Ok(Answer::AwaitsOfficer));
+        assert_eq!(confirm(&mut port, "ana", &[]), Err(RefusalReason::OwnRuling));
+        for container in [BOX, SECOND] {
+            assert_eq!(gate(&port, container), [Blocker::Frozen]);
+            assert_eq!(port.ledger.shown(&port.case(container)).stage, Stage::UnderReview);
+            assert_eq!(port.depart(container), Err(RefusalReason::NotReleased));
+        }
+        assert_eq!(alarms(&port), ["recovery:frozen"]);
+        port.check();
+        confirm(&mut port, "ben", &[]).unwrap();
+        assert!(
+            port.leaves
+                .iter()
+                .rev()
+                .take(2)
+                .all(|leaf| leaf.event.clearance() == Some(true))
+        );
+        assert!(may_leave(&port, SECOND) && port.depart(BOX).is_ok() && alarms(&port).is_empty());
+        port.check();
+    }
+}
+
+#[test]
+fn lost_holds_are_placed_again_also_on_bills_and_unknown_containers() {
+    let mut port = restored();
+    report_lost(
+        &mut port,
+        &[
+            Lost::Review(id(BOX)),
+            Lost::hold(id(SECOND)),
+            Lost::Hold(stop(Agency::Police, "B-9")),
+        ],
+    );
+    assert_eq!(
+        confirm(&mut port, "ana", &[1, 2]),
+        Err(RefusalReason::ControlOutstanding)
+    );
+    assert_eq!(hold_again(&mut port, &[1, 4]), Err(RefusalReason::InvalidArgument));
+    hold_again(&mut port, &[2]).unwrap();
+    assert_eq!(
+        states(&port),
+        [EntryState::Open, EntryState::Resolved, EntryState::Open]
+    );
+    hold_again(&mut port, &[]).unwrap();
+    confirm_twice(&mut port, &[]);
+    send(&mut port, SECOND, manifest("1"));
+    assert!(gate(&port, BOX).contains(&Blocker::Hold) && gate(&port, SECOND).contains(&Blocker::Hold));
+    assert_eq!(
+        port.ledger.stops().next().unwrap().stop.key,
+        stop(Agency::Customs, "B-9")
+    );
+    port.check();
+}
+
+#[test]
+fn a_first_confirmation_lapses_with_a_new_entry_with_time_and_with_another_restore() {
+    let mut port = restored();
+    confirm(&mut port, "ana", &[]).unwrap();
+    report_lost(&mut port, &[Lost::hold(id(BOX))]);
+    assert_eq!(confirm(&mut port, "ben", &[]), Err(RefusalReason::ControlOutstanding));
+    assert_eq!(confirm(&mut port, "ben", &[1]), Ok(Answer::AwaitsOfficer));
+    port.wait(WAITS_MS);
+    assert_eq!(confirm(&mut port, "eva", &[1]), Ok(Answer::AwaitsOfficer));
+    restore(&mut port);
+    assert_eq!(states(&port), [EntryState::Open]);
+    confirm_twice(&mut port, &[1]);
+    report_lost(&mut port, &[Lost::hold(id(BOX))]);
+    assert_eq!(
+        (states(&port), may_leave(&port, BOX)),
+        (vec![EntryState::Accepted], true)
+    );
+    assert_eq!(
+        Vec::from_iter(port.ledger.former_clusters().map(|(id, ..)| id.0[0])),
+        [1, 2]
+    );
+    port.check();
+}
+
+#[test]
+fn a_gateway_is_awaited_and_its_late_report_stops_containers_at_once() {
+    let mut port = with_import();
+    let (terminal, log_size) = ("north".parse().unwrap(), Some(1));
+    visit(&mut port, "edi", VisitCommand::ConfirmDelivery { terminal, log_size }).unwrap();
+    restore(&mut port);
+    assert_eq!(confirm(&mut port, "ana", &[]), Err(RefusalReason::ControlOutstanding));
+    confirm_twice(&mut port, &[1]);
+    report_lost(&mut port, &[Lost::hold(id(BOX))]);
+    assert_eq!(port.stage(BOX), Stage::Held);
+    assert_eq!(alarms(&port), ["recovery:late-report"]);
+    restore(&mut port);
+    report_lost(&mut port, &[]);
+    assert_eq!(states(&port), [EntryState::Resolved]);
+    port.check();
+}
+
+#[test]
+fn a_gate_out_during_the_freeze_raises_an_alarm_even_with_a_permit() {
+    let mut port = with_import();
+    permit(&mut port, false).unwrap();
+    restore(&mut port);
+    assert_eq!(permit(&mut port, false), Err(RefusalReason::ControlOutstanding));
+    assert!(matches!(
+        moves(&mut port, ReportKind::GateOut, a_move()),
+        Answer::Exit { free: false, .. }
+    ));
+    confirm_twice(&mut port, &[1]);
+    assert_eq!(alarms(&port), [format!("exit:{BOX}")]);
+    assert_eq!(gate(&port, BOX), [Blocker::UnreleasedExit]);
+    port.check();
+}
+
+#[test]
+fn a_resent_gate_out_from_before_the_restore_ends_the_visit_unless_the_container_is_listed() {
+    for (lost, alarm) in [(SECOND, "recovery:exits".to_owned()), (BOX, format!("exit:{BOX}"))] {
+        let mut port = with_import();
+        let exit = reporting(BOX, "north", ReportKind::GateOut, at(port.ledger.now(), a_move()));
+        restore(&mut port);
+        report_lost(&mut port, &[Lost::hold(id(lost))]);
+        port.external("tos", exit).unwrap();
+        assert!(alarms(&port).contains(&alarm));
+        assert_eq!(port.ledger.open_inspection(&id(BOX)).is_some(), lost == BOX);
+        port.check();
+    }
+}
+
+#[test]
+fn a_lane_epoch_outranks_those_that_the_former_cluster_gave_out_after_the_backup() {
+    let place_lane = |port: &mut Port| {
+        let key = ActorKey::Lane(SCANNING);
+        let epoch = |port: &Port| port.ledger.placement(&ActorKey::Lane(SCANNING)).unwrap().epoch;
+        let (expect, node, boot) = (epoch(port), NodeId(1), BootId(1));
+        port.cluster(ClusterCommand::Place {
+            key,
+            expect,
+            node,
+            boot,
+        })
+        .unwrap();
+        epoch(port)
+    };
+    let (mut former, mut port) = (with_import(), restored());
+    let latest = (0..100).map(|_| place_lane(&mut former)).max();
+    assert!(Some(place_lane(&mut port)) > latest);
+    port.check();
+}
+
+#[test]
+fn an_audit_finds_a_departure_during_the_freeze_and_a_confirmation_by_one_officer() {
+    let mut port = restored();
+    confirm(&mut port, "ana", &[]).unwrap();
+    let departure = Event::Departed {
+        inspection: port.case(BOX).no,
+        equipment: id(BOX),
+    };
+    let alone = Event::RecoveryConfirmed {
+        reason: "again".to_owned(),
+        accepted: Vec::new(),
+        first: "ana".parse().ok(),
+    };
+    for (event, breach) in [
+        (departure, "while releases are frozen"),
+        (alone, "without two officers"),
+    ] {
+        let (mut leaves, mut audit) = (port.leaves.clone(), Audit::default());
+        let mut forged = Leaf {
+            event,
+            ..leaves.last().unwrap().clone()
+        };
+        forged.number.0 += 1;
+        leaves.push(forged);
+        (0..).zip(&leaves).for_each(|(entry, leaf)| audit.follow(entry, leaf));
+        assert!(audit.breaches()[0].what.contains(breach));
+        assert!(
+            crate::replay::rederive(&leaves)
+                .unwrap_err()
+                .contains("the rules refuse it")
+        );
+    }
+}
+
+#[test]
+fn a_log_with_a_restore_of_an_earlier_release_rederives_without_a_freeze() {
+    let mut port = selective();
+    send(&mut port, BOX, manifest("1"));
+    let (size, root) = (port.ledger.log().size(), port.ledger.log().root());
+    let (former, cluster) = (ClusterId([1; 16]), ClusterId([2; 16]));
+    port.ledger = port.ledger.detached();
+    port.cluster(ClusterCommand::Restore {
+        cluster,
+        former,
+        size,
+        root,
+    })
+    .unwrap();
+    port.depart(BOX).unwrap();
+    port.check();
+}
+
+#[test]
+fn the_entries_of_a_recovery_keep_their_bytes() {
+    let mut port = restored();
+    let first = port.commands.len() - 1;
+    report_lost(
+        &mut port,
+        &[
+            Lost::change("a rule".to_owned()),
+            Lost::hold(id(SECOND)),
+            Lost::Review(id(THIRD)),
+        ],
+    );
+    hold_again(&mut port, &[2, 3]).unwrap();
+    confirm_twice(&mut port, &[1]);
+    let own = port
+        .leaves
+        .iter()
+        .filter(|leaf| (163..=167).contains(&to_bytes(&leaf.event)[0]));
+    let leaves = Vec::from_iter(own.map(|leaf| (format!("{}-{}", leaf.event.kind(), leaf.number.0), leaf.clone())));
+    compare("recovery-leaves.hex", &leaves);
+    let names = (1..).map(|at: u32| at.to_string());
+    compare(
+        "recovery-commands.hex",
+        &Vec::from_iter(names.zip(port.commands.split_off(first))),
+    );
+    for (name, leaf) in &leaves {
+        damage::<Leaf>(name, &leaf.bytes());
+    }
+}

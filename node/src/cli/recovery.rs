@@ -1,0 +1,358 @@
+//! `portcullis recovery`.
+
+use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
+use std::path::{Path, PathBuf};
+
+use clap::Subcommand;
+use portcullis_command::files;
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::recovery::REPORT_MAX;
+use portcullis_proto::v1;
+use portcullis_proto::v1::recovery_entry::{Kind, State};
+use serde_json::json;
+
+use super::json::to_json;
+use super::request::{RequestOptions, context, encode, report, report_with};
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure, plain};
+use crate::layout::{Column, Layout, or_dash};
+use crate::output::{Output, remark};
+use crate::time::with_day;
+
+/// `portcullis recovery`.
+#[derive(Debug, Clone, Subcommand)]
+pub enum RecoveryCommand {
+    /// Show whether releases are frozen, and list what the restore may have lost.
+    #[command(after_help = "\
+Example:
+  portcullis recovery show")]
+    Show,
+    /// Add containers that the former cluster had stopped. After the confirmation, this puts them on hold at once.
+    #[command(after_help = "\
+Examples:
+  portcullis recovery report MSKU1234565 CSQU3054383
+  portcullis recovery report --terminal T1 --file stopped.txt")]
+    Report {
+        /// Container numbers; at most 1,000 with those of the file.
+        #[arg(value_name = "CONTAINER", required_unless_present_any = ["file", "terminal"])]
+        containers: Vec<EquipmentId>,
+        /// Text file with one container number on each line.
+        #[arg(long, value_name = "FILE")]
+        file: Option<PathBuf>,
+        /// This is the terminal's complete list, so its gateway's report is no longer awaited.
+        #[arg(long, value_name = "TERMINAL")]
+        terminal: Option<String>,
+        /// Request options.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+    /// Put the listed containers and bills on hold again, including those that are not announced yet.
+    #[command(after_help = "\
+Examples:
+  portcullis recovery hold
+  portcullis recovery hold 2,5-9")]
+    Hold {
+        /// Entries of `recovery show`; by default all open ones.
+        #[arg(value_name = "ENTRIES", value_delimiter = ',', value_parser = range)]
+        entries: Vec<RangeInclusive<u16>>,
+        /// Request options.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+    /// Confirm that releases may resume. The second officer's confirmation ends the freeze.
+    #[command(after_help = "\
+Example:
+  portcullis recovery confirm --accept 1,4-6 --reason \"compared with the customs system\"")]
+    Confirm {
+        /// What you checked, kept in the log.
+        #[arg(long, value_name = "TEXT")]
+        reason: String,
+        /// Open entries of `recovery show` that need no further action. Each officer has to name all of them.
+        #[arg(long, value_name = "ENTRIES", value_delimiter = ',', value_parser = range)]
+        accept: Vec<RangeInclusive<u16>>,
+        /// Request options.
+        #[command(flatten)]
+        options: RequestOptions,
+    },
+}
+
+pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: RecoveryCommand) -> Result<Exit, Failure> {
+    match command {
+        RecoveryCommand::Show => {
+            let state = read(cluster).await?;
+            output.document(|| to_json("GetRecoveryResponse", &state), |layout| text(&state, layout))?;
+            Ok(Exit::Ok)
+        }
+        RecoveryCommand::Report {
+            containers,
+            file,
+            terminal,
+            options,
+        } => {
+            let (context, containers) = (context(&options, None)?, stopped(containers, file.as_deref())?);
+            let count = containers.len();
+            let request = v1::ReportStoppedRequest {
+                context: encode(&context),
+                terminal: terminal.unwrap_or_default(),
+                containers,
+                ..Default::default()
+            };
+            let applied = cluster.ask(&request).await?.applied;
+            let done = format!("Containers reported: {count}; see `portcullis recovery show`");
+            report(output, applied, &context, json!({ "containers": count }), &done)
+        }
+        RecoveryCommand::Hold { entries, options } => {
+            let context = context(&options, None)?;
+            let request = v1::PlaceRecoveryHoldsRequest {
+                context: encode(&context),
+                entries: numbers(entries),
+            };
+            let applied = cluster.ask(&request).await?.applied;
+            // The write stands even if this read fails.
+            let state = read(cluster).await.ok();
+            let more = json!({ "open_entries": state.as_ref().map(|state| state.open_entries) });
+            report_with(output, applied, &context, more, "The holds are in force", |layout| {
+                state.map(|state| text(&state, layout)).unwrap_or_default()
+            })
+        }
+        RecoveryCommand::Confirm {
+            reason,
+            accept,
+            options,
+        } => {
+            let context = context(&options, None)?;
+            let request = v1::ConfirmRecoveryRequest {
+                context: encode(&context),
+                reason,
+                accepted: numbers(accept),
+            };
+            let confirmed = cluster
+                .ask(&request)
+                .await
+                .map_err(|failure| match failure.field.as_deref() {
+                    Some("accepted") => failure.field("--accept"),
+                    _ => failure,
+                })?;
+            let done = match confirmed.frozen {
+                true => "Confirmed. Releases stay frozen until a second officer confirms, within 8 hours",
+                false => "Confirmed by two officers. Releases and webhooks have resumed",
+            };
+            report(
+                output,
+                confirmed.applied,
+                &context,
+                json!({ "frozen": confirmed.frozen }),
+                done,
+            )
+        }
+    }
+}
+
+async fn read(cluster: &Cluster) -> Result<v1::GetRecoveryResponse, Failure> {
+    cluster
+        .ask(&v1::GetRecoveryRequest {
+            consistency: v1::Consistency::Quorum.into(),
+            with_entries: true,
+        })
+        .await
+}
+
+fn stopped(mut containers: Vec<EquipmentId>, file: Option<&Path>) -> Result<Vec<v1::StoppedContainer>, Failure> {
+    if let Some(file) = file {
+        for (number, line) in (1..)
+            .zip(files::read_text(file)?.lines().map(str::trim))
+            .filter(|(_, line)| !line.is_empty())
+        {
+            let unreadable = |error| {
+                files::failure(file, format!("line {number}: {error}"))
+                    .next("nothing was reported; write one container number on each line")
+            };
+            containers.push(EquipmentId::new(line).map_err(unreadable)?);
+        }
+    }
+    if containers.len() > REPORT_MAX {
+        let what = format!(
+            "a report has at most {REPORT_MAX} containers, and this has {}",
+            containers.len()
+        );
+        return Err(Failure::new(Exit::Usage, what).next("nothing was reported; split the list"));
+    }
+    for odd in containers.iter().filter(|one| !one.findings().is_empty()) {
+        remark(format!(
+            "{odd} is not a valid container number; check it for a typing error."
+        ));
+    }
+    Ok(Vec::from_iter(containers.iter().map(|one| v1::StoppedContainer {
+        equipment_id: one.to_string(),
+        review_only: false,
+    })))
+}
+
+fn range(text: &str) -> Result<RangeInclusive<u16>, String> {
+    let (first, last) = text.split_once('-').unwrap_or((text, text));
+    match (first.trim().parse::<u16>(), last.trim().parse::<u16>()) {
+        (Ok(first @ 1..), Ok(last)) if first <= last => Ok(first..=last),
+        _ => Err("expected entry numbers of `recovery show`, such as 1,4-6".to_owned()),
+    }
+}
+
+fn numbers(ranges: Vec<RangeInclusive<u16>>) -> Vec<u32> {
+    Vec::from_iter(BTreeSet::from_iter(ranges.into_iter().flatten().map(u32::from)))
+}
+
+fn text(state: &v1::GetRecoveryResponse, layout: Layout) -> String {
+    let Some(former) = state.former_cluster_ids.last() else {
+        return "This cluster was never restored. Releases are not frozen.".to_owned();
+    };
+    let releases = if state.frozen {
+        "FROZEN until two officers confirm"
+    } else {
+        "not frozen"
+    };
+    let mut facts = vec![
+        ("releases", releases.to_owned()),
+        (
+            "restored",
+            format!("{} from cluster {former}", with_day(state.restored_at_ms)),
+        ),
+    ];
+    facts.extend(
+        (state.restored_until_ms > 0).then(|| ("lost", format!("changes after {}", with_day(state.restored_until_ms)))),
+    );
+    if state.redacted {
+        facts.push(("entries", "withheld: reading them needs a customs role".to_owned()));
+        return layout.facts(&facts);
+    }
+    let reporters = if state.reporters.is_empty() {
+        "nobody".to_owned()
+    } else {
+        state.reporters.join(", ")
+    };
+    facts.push(("reports from", reporters));
+    facts.push((
+        "entries",
+        format!("{} open of {}", state.open_entries, state.entries.len()),
+    ));
+    for one in &state.confirmations {
+        facts.push((
+            "confirmed",
+            format!("{} by {}: {}", with_day(one.at_ms), one.by, plain(&one.reason)),
+        ));
+    }
+    let mut parts = vec![layout.facts(&facts)];
+    parts.extend((!state.entries.is_empty()).then(|| table(&state.entries, layout)));
+    parts.extend(
+        state
+            .frozen
+            .then(|| layout.section("Next", |layout| layout.bullets(&next_steps(state)))),
+    );
+    parts.join("\n")
+}
+
+fn table(entries: &[v1::RecoveryEntry], layout: Layout) -> String {
+    const COLUMNS: [Column<'_>; 6] = [
+        Column::key("ENTRY"),
+        Column::key("STATE"),
+        Column::key("ABOUT"),
+        Column::main("NOW"),
+        Column::extra("SOURCE"),
+        Column::key("WHAT").prose(),
+    ];
+    let rows = entries.iter().map(|one| {
+        let state = match one.state() {
+            State::Open | State::Unspecified => "open",
+            State::Resolved => "resolved",
+            State::Accepted => "accepted",
+        };
+        let now = (one.kind() == Kind::Container).then_some(if one.stage.is_empty() { "unknown" } else { &one.stage });
+        vec![
+            one.number.to_string(),
+            state.to_owned(),
+            or_dash((!one.subject.is_empty()).then_some(&one.subject)),
+            or_dash(now),
+            one.source.clone(),
+            plain(&one.detail),
+        ]
+    });
+    layout.table(&COLUMNS, rows.collect())
+}
+
+fn next_steps(state: &v1::GetRecoveryResponse) -> Vec<String> {
+    let is_open = |kind| {
+        state
+            .entries
+            .iter()
+            .any(|one| one.kind() == kind && one.state() == State::Open)
+    };
+    let steps = [
+        (
+            is_open(Kind::Gateway),
+            "Point the listed terminals' gateways at this cluster; they report by themselves.",
+        ),
+        (
+            true,
+            "Add the stopped containers that customs and other agencies know of: `portcullis recovery report`.",
+        ),
+        (
+            is_open(Kind::Container) || is_open(Kind::Bill),
+            "Place the holds again: `portcullis recovery hold`.",
+        ),
+        (
+            is_open(Kind::Change),
+            "Repeat the other changes, and name their entries with --accept when you confirm.",
+        ),
+        (
+            true,
+            "Two officers confirm: `portcullis recovery confirm --reason REASON`.",
+        ),
+    ];
+    steps
+        .into_iter()
+        .filter(|(due, _)| *due)
+        .map(|(_, step)| step.to_owned())
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn entry_numbers_are_ranges_that_are_never_empty() {
+        assert_eq!(
+            numbers(["4-6", "1", "5"].map(|one| range(one).unwrap()).to_vec()),
+            [1, 4, 5, 6]
+        );
+        // An empty list would mean all entries.
+        let parts = ["", "0", "1", "9", "-", " ", "65535", "é"];
+        for seed in 0..parts.len().pow(4) {
+            let text: String = (0..4)
+                .map(|place| parts[seed / parts.len().pow(place) % parts.len()])
+                .collect();
+            assert!(
+                range(&text)
+                    .ok()
+                    .is_none_or(|read| !read.is_empty() && *read.start() > 0),
+                "{text}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_list_with_an_unreadable_line_reports_nothing() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, "msku 123456-5\r\n\r\n").unwrap();
+        assert_eq!(
+            stopped(Vec::new(), Some(file.path())).unwrap()[0].equipment_id,
+            "MSKU1234565"
+        );
+        std::fs::write(&file, "MSKU1234565\nCSQU3054383;held\n").unwrap();
+        assert!(
+            stopped(Vec::new(), Some(file.path()))
+                .unwrap_err()
+                .what
+                .starts_with("line 2")
+        );
+    }
+}

@@ -1,0 +1,224 @@
+//! A restored cluster tells nobody "released" until two officers have confirmed.
+
+use portcullis_config::policy_to_toml;
+use portcullis_domain::id::ClusterId;
+use portcullis_domain::message::ToDevice;
+use portcullis_domain::policy::{Policy, SelectionPolicy};
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::watch_response::Item;
+use portcullis_simulator::{PortOptions, PortPlan};
+use serde_json::Value;
+use tokio::net::TcpListener;
+
+use crate::support::{Attached, Cluster, DEADLINE, Finished, concluded, deadline, eventually, full_lane, portcullis};
+use crate::webhooks::scripted::Pending;
+
+const HONEST: &str = "MSKU1234565";
+const HELD: &str = "CSQU3054383";
+const UNKNOWN: &str = "TCLU1234568";
+
+async fn run(cluster: &Cluster, line: &str) -> Finished {
+    let line = format!("{line} --endpoint {} --timeout 30s", cluster.endpoint(1));
+    portcullis(&Vec::from_iter(line.split(' ')), DEADLINE).await
+}
+
+fn path(cluster: &Cluster, name: &str) -> String {
+    cluster.nodes[&1].data().with_extension(name).display().to_string()
+}
+
+async fn back_up(cluster: &Cluster) -> String {
+    let store = path(cluster, "store");
+    std::fs::create_dir_all(&store).unwrap();
+    let line = format!(
+        "cluster backup --config {} --to file://{store}",
+        cluster.nodes[&1].config.display()
+    );
+    run(cluster, &line).await.good()["id"].as_str().unwrap().to_owned()
+}
+
+/// Replaces the node by a new cluster at the same address.
+async fn restore(cluster: &mut Cluster, backup: &str) {
+    cluster.kill_all().await;
+    let (node, id) = (&cluster.nodes[&1], ClusterId(rand::random()));
+    std::fs::remove_dir_all(node.data()).unwrap();
+    let settings = std::fs::read_to_string(&node.config).unwrap();
+    std::fs::write(&node.config, settings.replace(&cluster.id.to_string(), &id.to_string())).unwrap();
+    let (config, store) = (node.config.display(), path(cluster, "store"));
+    run(
+        cluster,
+        &format!("cluster restore --config {config} --from file://{store} --backup {backup} --cluster-id {id}"),
+    )
+    .await
+    .good();
+    cluster.id = id;
+    cluster.node(1).start();
+    run(cluster, "cluster wait").await.good();
+}
+
+async fn confirm(cluster: &Cluster, officer: &str) -> Finished {
+    run(
+        cluster,
+        &format!("recovery confirm --reason compared --principal {officer}"),
+    )
+    .await
+}
+
+async fn announce(cluster: &Cluster, container: &str) -> Value {
+    run(
+        cluster,
+        &format!("announce --equipment {container} --goods tea --terminal T1"),
+    )
+    .await
+    .good()
+}
+
+async fn until(cluster: &Cluster, line: &str, pointer: &str, wanted: Value) {
+    eventually(line, async || {
+        let shown = run(cluster, line).await.stdout;
+        let json = serde_json::from_str(&shown).unwrap_or(Value::Null);
+        (json.pointer(pointer) == Some(&wanted)).then_some(()).ok_or(shown)
+    })
+    .await;
+}
+
+async fn until_stage(cluster: &Cluster, container: &str, stage: &str) {
+    until(
+        cluster,
+        &format!("inspection show {container}"),
+        "/inspection/stage",
+        stage.into(),
+    )
+    .await;
+}
+
+/// Reads up to the next event of a kind, and checks that none before it releases anything.
+async fn next_of_kind(events: &mut tonic::Streaming<pb::WatchResponse>, kind: &str) -> pb::Event {
+    let next = async {
+        loop {
+            match events.message().await.unwrap().unwrap().item {
+                Some(Item::Event(event)) if event.kind == kind => return event,
+                Some(Item::Event(event)) => assert!(
+                    !event.may_leave() && !format!("{event:?}").contains("\"released\""),
+                    "{event:?}"
+                ),
+                _ => {}
+            }
+        }
+    };
+    tokio::time::timeout(DEADLINE, next).await.unwrap()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: recovery"]
+async fn reads_streams_and_webhooks_release_only_after_the_confirmation_and_never_a_container_that_was_held() {
+    let mut cluster = Cluster::start_with_short_timeouts(1, Vec::new()).await;
+    let receiver = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}/", receiver.local_addr().unwrap());
+    cluster.node(1).stop().await;
+    cluster.node(1).configure(&format!("[webhooks]\nallow = [{url:?}]\n"));
+    cluster.node(1).start();
+    cluster.ready().await;
+    let (file, selection) = (path(&cluster, "policy.toml"), Some(SelectionPolicy::with_budget(0)));
+    std::fs::write(
+        &file,
+        policy_to_toml(&Policy {
+            selection,
+            ..Policy::first()
+        }),
+    )
+    .unwrap();
+    run(&cluster, &format!("policy activate {file} --reason no-scans"))
+        .await
+        .good();
+    for container in [HELD, HONEST] {
+        announce(&cluster, container).await;
+        until_stage(&cluster, container, "released").await;
+    }
+    run(&cluster, &format!("webhook add tos {url} --kind clearance_changed"))
+        .await
+        .good();
+    let older = back_up(&cluster).await;
+    run(&cluster, "webhook remove tos").await.good();
+    run(&cluster, &format!("hold place {HELD} --reason tip")).await.good();
+    back_up(&cluster).await;
+    restore(&mut cluster, &older).await;
+
+    until_stage(&cluster, HONEST, "under_review").await;
+    assert!(!announce(&cluster, HONEST).await.to_string().contains("released"));
+    for line in ["inspection ls", "inspection search"] {
+        let listed = run(&cluster, line).await.stdout;
+        assert!(listed.contains(HONEST) && !listed.contains("\"released\""), "{listed}");
+    }
+    let status = run(&cluster, "cluster status").await.json();
+    assert!(status["frozen"] == true && status["health"] == "degraded", "{status}");
+    let watch = pb::WatchRequest {
+        from_entry: Some(0),
+        ..Default::default()
+    };
+    let mut events = cluster
+        .inspections(1)
+        .watch(deadline(watch, DEADLINE))
+        .await
+        .unwrap()
+        .into_inner();
+    next_of_kind(&mut events, "release_suspended").await;
+
+    until(&cluster, "recovery show", "/entries/0/subject", HELD.into()).await;
+    run(&cluster, &format!("recovery report {UNKNOWN}")).await.good();
+    assert_eq!(
+        run(&cluster, "recovery hold").await.good()["open_entries"],
+        1,
+        "the removal of the webhook"
+    );
+    assert!(confirm(&cluster, "ana").await.stderr.contains("CONTROL_OUTSTANDING"));
+    assert_eq!(confirm(&cluster, "ana --accept 2").await.good()["frozen"], true);
+    assert!(confirm(&cluster, "ana --accept 2").await.stderr.contains("OWN_RULING"));
+    assert_eq!(confirm(&cluster, "ben --accept 2").await.good()["frozen"], false);
+
+    let resumed = next_of_kind(&mut events, "release_resumed").await;
+    assert!(resumed.may_leave() && resumed.equipment_id == HONEST);
+    loop {
+        let delivered = Pending::accept(&receiver).await.answer(200).await;
+        if delivered["data"]["mayLeave"] == true {
+            break assert_eq!(delivered["subject"], HONEST);
+        }
+    }
+    until_stage(&cluster, HONEST, "released").await;
+    announce(&cluster, UNKNOWN).await;
+    for container in [HELD, UNKNOWN] {
+        until(
+            &cluster,
+            &format!("inspection show {container}"),
+            "/inspection/on_hold",
+            true.into(),
+        )
+        .await;
+    }
+    until(&cluster, "cluster status", "/health", "healthy".into()).await;
+    // It would fail if the holds referred to missing notes.
+    back_up(&cluster).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: recovery"]
+async fn a_barrier_stays_closed_for_a_clean_scan_and_opens_with_the_confirmation() {
+    let mut cluster = Cluster::start_with_short_timeouts(1, vec![full_lane()]).await;
+    let backup = back_up(&cluster).await;
+    restore(&mut cluster, &backup).await;
+    let plan = PortPlan::new(7, 1, PortOptions::for_terminal("T1").unwrap());
+    let case = concluded(&cluster, &plan.visits()[0], 1).await;
+    assert_eq!(
+        (case.stage(), case.release_gate[0].kind.as_str()),
+        (pb::Stage::UnderReview, "frozen")
+    );
+    let mut controller = Attached::attach(&cluster.nodes[&1].channel, 1, "lane-1-controller", 2).await;
+    let opens = |message| match message {
+        ToDevice::Barrier { open, .. } => Some(open),
+        _ => None,
+    };
+    assert!(!controller.expect("the order during the freeze", opens).await);
+    for officer in ["ana", "ben"] {
+        confirm(&cluster, officer).await.good();
+    }
+    assert!(controller.expect("the order after it", opens).await);
+}
