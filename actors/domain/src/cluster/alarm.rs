@@ -170,7 +170,7 @@ canonical!(enum AlarmKey {
     16 => Radiation(equipment),
     20 => Witness(name), 32 => Revocation(node),
     18 => Webhook(name),
-    45 => Recovery(what),
+    39 => Recovery(what),
     12 => List(name),
     22 => Late(equipment), 23 => Manifest(equipment), 24 => Storage(equipment), 25 => Transit(equipment),
     26 => Collector(equipment), 27 => Selection, 33 => LostPersonal(records),
