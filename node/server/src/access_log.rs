@@ -160,7 +160,6 @@ impl Inner {
             Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
             Err(error) => return Err(error),
         };
-        files.retain(|name| wanted.until_ms == 0 || *name <= file_name_for(wanted.until_ms.min(YEAR_9999_MS)));
         files.sort_unstable();
         Ok(files)
     }
@@ -179,7 +178,9 @@ impl Inner {
 
     fn read(&self, wanted: &Wanted) -> std::io::Result<Vec<Look>> {
         let mut looks = Vec::new();
-        for name in self.files(wanted.since_ms)?.iter().rev() {
+        let mut files = self.files(wanted.since_ms)?;
+        files.retain(|name| wanted.until_ms == 0 || *name <= file_name_for(wanted.until_ms.min(YEAR_9999_MS)));
+        for name in files.iter().rev() {
             let bytes = std::fs::read(self.folder.join(name))?;
             let text = String::from_utf8_lossy(&bytes);
             let entries = text
