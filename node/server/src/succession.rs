@@ -87,7 +87,7 @@ impl Succession {
 pub(crate) fn refusal(node: NodeId, cluster: ClusterId) -> Status {
     let why = format!(
         "this node's cluster was superseded by cluster {cluster} when the standby {node} was promoted. Move the data \
-         directory away, and join that cluster with a new node id (docs/standby.md)"
+         directory aside for `cluster import`, and join that cluster with a new node id (docs/standby.md)"
     );
     portcullis_wire::status::denied(Code::FailedPrecondition, REASON, &why)
 }

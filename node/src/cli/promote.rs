@@ -7,13 +7,16 @@ use futures::future::join_all;
 use portcullis_client::call::call;
 use portcullis_client::channel::channel;
 use portcullis_domain::id::ClusterId;
+use portcullis_domain::ledger::Ledger;
+use portcullis_domain::recovery::Lost;
 use portcullis_proto::v1;
 use portcullis_server::backup::Promotion;
+use portcullis_server::losses;
 use serde_json::json;
 use tonic::{Code, Status};
 
 use super::backup::{failed, write_privately};
-use super::{GlobalOptions, this_node};
+use super::{GlobalOptions, standby, this_node};
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
 use crate::ownership::Owner;
@@ -30,7 +33,8 @@ pub struct PromoteArgs {
     /// Configuration file of the standby.
     #[arg(short, long, value_name = "FILE")]
     config: PathBuf,
-    /// Promote even if other nodes respond. They stop, and writes that only they have are lost.
+    /// Promote even if the standby is still copying data, or other nodes respond. Those stop, and writes that only they
+    /// have are lost.
     #[arg(long)]
     force: bool,
 }
@@ -48,15 +52,10 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Prom
     let running = call(&channel(&address), &v1::GetStatusRequest {}, PROBE_TIMEOUT)
         .await
         .ok();
-    if let Some(status) = &running {
-        let me = status.answering_node;
-        if !status.nodes.iter().any(|node| node.id == me && node.standby.is_some()) {
-            return Err(Failure::new(Exit::Precondition, format!("node-{me} is not a standby"))
-                .next("see `portcullis cluster status`; a voter that has lost its quorum needs `cluster recover`"));
-        }
-        let others = status.nodes.iter().filter(|node| node.id != me);
-        check_lost(others.map(|node| node.address.clone()).collect(), args.force).await?;
-    }
+    let gap = match &running {
+        Some(status) => check_running(status, args.force).await?,
+        None => None,
+    };
     write_privately();
     let cluster = ClusterId(rand::random());
     let promotion = Promotion::prepare(data_dir, cluster, &address)
@@ -69,6 +68,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Prom
             .filter(|(other, known)| *other != node && !known.removed);
         check_lost(others.map(|(_, known)| known.address.clone()).collect(), args.force).await?;
     }
+    losses::store(&promotion.staged(), Vec::from_iter(gap.map(Lost::change))).map_err(|error| failed(&error.into()))?;
     let owned = Owner::of(&data_dir.join("raft"))
         .map(|owner| owner.take_over(&promotion.staged()))
         .transpose();
@@ -82,13 +82,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Prom
         );
         return Err(Failure::new(Exit::Unreachable, what).next("check its log, then run `portcullis recovery show`"));
     }
-    let mut next = Vec::from_iter(running.is_none().then_some("Start the node."));
-    next.extend([
-        "Point gateways, devices and clients at this node, unless they list it already.",
-        "Releases are frozen until two officers confirm. Start with `portcullis recovery show`.",
-        "This node has the only copy: back it up, and add nodes with new IDs (`portcullis pki invite`).",
-        "Set the retention rules again, and give `portcullis log key` to the log's witnesses.",
-    ]);
+    let next = next_steps(&ledger, running.is_some());
     let (size, until_ms) = (ledger.log().size(), ledger.now().0);
     output.document(
         || {
@@ -107,11 +101,51 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Prom
                     format!("{size} entries, until {}; later writes are lost", layout.time(until_ms)),
                 ),
             ]);
-            let steps = Vec::from_iter(next.iter().map(ToString::to_string));
-            format!("{facts}\n{}", layout.section("Next", |layout| layout.bullets(&steps)))
+            format!("{facts}\n{}", layout.section("Next", |layout| layout.bullets(&next)))
         },
     )?;
     Ok(Exit::Ok)
+}
+
+fn next_steps(ledger: &Ledger, serving: bool) -> Vec<String> {
+    let mut steps = Vec::from_iter((!serving).then(|| "Start the node.".to_owned()));
+    steps.extend(ledger.webhooks().iter().map(|(name, _)| {
+        format!(
+            "Webhook {name} is suspended during the freeze. To deliver holds now: `portcullis webhook replay {name}`."
+        )
+    }));
+    let general = [
+        "Point gateways, devices and clients at this node, unless they list it already.",
+        "Releases are frozen until two officers confirm. Start with `portcullis recovery show`.",
+        "Repeat later erasures and role revocations.",
+        "`portcullis cluster status` counts the readings and personal records that had not arrived; `cluster import` recovers them.",
+        "This node has the only copy: back it up, and add nodes with new IDs (`portcullis pki invite`).",
+        "Set the retention rules again, and give `portcullis log key` to the log's witnesses.",
+    ];
+    steps.extend(general.map(str::to_owned));
+    steps
+}
+
+/// Checks a running node by its own status. Returns what it is known to lack, if `force` overrides that.
+async fn check_running(status: &v1::GetStatusResponse, force: bool) -> Result<Option<String>, Failure> {
+    let me = status.answering_node;
+    let Some(lag) = status
+        .nodes
+        .iter()
+        .find(|node| node.id == me)
+        .and_then(|node| node.standby)
+    else {
+        return Err(Failure::new(Exit::Precondition, format!("node-{me} is not a standby"))
+            .next("see `portcullis cluster status`; a voter that has lost its quorum needs `cluster recover`"));
+    };
+    let others = status.nodes.iter().filter(|node| node.id != me);
+    check_lost(others.map(|node| node.address.clone()).collect(), force).await?;
+    let behind = standby::behind_the_log(lag).join(" and ");
+    match (!behind.is_empty()).then(|| format!("The standby had not finished copying {behind}")) {
+        Some(gap) if !force => Err(Failure::new(Exit::Precondition, gap)
+            .next("promote it with --force, then recover the rest from a backup with `portcullis cluster import`")),
+        gap => Ok(gap),
+    }
 }
 
 /// Refuses while a member at one of these addresses is alive.

@@ -23,6 +23,18 @@ pub(super) fn lags(node: &v1::Node, max_ms: u64) -> bool {
         .any(|(_, ms)| ms.is_none_or(|ms| ms > max_ms))
 }
 
+/// The kinds of data that are known to be far behind the standby's own log.
+pub(super) fn behind_the_log(lag: v1::StandbyLag) -> Vec<&'static str> {
+    let is_behind = |ms: Option<u64>| {
+        lag.log_ms
+            .is_some_and(|log| ms.is_none_or(|ms| ms.saturating_sub(log) > LAG_MAX_MS))
+    };
+    parts(lag)
+        .into_iter()
+        .filter_map(|(data, ms)| is_behind(ms).then_some(data))
+        .collect()
+}
+
 /// The lag of each standby in one line; empty without one.
 pub(super) fn in_words(nodes: &[v1::Node]) -> String {
     let describe = |node: &v1::Node| {
@@ -37,6 +49,19 @@ pub(super) fn in_words(nodes: &[v1::Node]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_time_since_the_main_site_was_lost_does_not_make_a_copy_incomplete() {
+        let behind = |personal_ms, readings_ms| {
+            behind_the_log(v1::StandbyLag {
+                log_ms: Some(600_000),
+                personal_ms,
+                readings_ms,
+            })
+        };
+        assert!(behind(Some(600_400), Some(630_000)).is_empty());
+        assert_eq!(behind(None, Some(630_001)), ["personal records", "readings"]);
+    }
 
     #[test]
     fn a_standby_lags_if_any_kind_of_data_is_old_or_was_never_complete() {

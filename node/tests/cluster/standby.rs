@@ -160,6 +160,7 @@ async fn a_hung_standby_stops_nothing_and_all_data_survives_promotion_and_failba
     at(&cluster, home, "hold place MSKU1234565 --reason tip").await.good();
     // The old node remembers, although it can no longer reach the promoted one.
     assert_fails(&on(&old, "node run").await, "superseded");
+    assert_fails(&on(&old, "cluster recover").await, "superseded");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -28,6 +28,8 @@ pub async fn recover(
     address: &str,
 ) -> anyhow::Result<(NodeId, Backup)> {
     let (former, node) = owner(data_dir)?;
+    // Gateways would leave the promoted cluster for this later one.
+    crate::succession::check_not_superseded(data_dir)?;
     ensure!(is_free(to)?, "{} is not empty; move it away", to.display());
     let lock = StdDisk.lock(&data_dir.join("LOCK"));
     let _lock = lock.with_context(|| format!("{} is in use; stop the node first", data_dir.display()))?;

@@ -20,6 +20,7 @@ const WRITERS: usize = 4;
 /// Between two containers of one writer.
 const PAUSE: Duration = Duration::from_millis(80);
 const HOLD_EVERY: u32 = 5;
+const CONSIGNEE: &str = "Yarrowden Wholesale BV";
 
 /// An acknowledged write.
 pub(super) struct Write {
@@ -94,7 +95,7 @@ impl Client {
         };
         let consignee = v1::Party {
             role: v1::PartyRole::Consignee.into(),
-            identity: Some(v1::party::Identity::Value("Yarrowden Wholesale BV".to_owned())),
+            identity: Some(v1::party::Identity::Value(CONSIGNEE.to_owned())),
             ..Default::default()
         };
         let request = v1::AnnounceRequest {
@@ -132,6 +133,32 @@ impl Client {
             .with_context(|| format!("holding {container}"))?;
         self.record(container, true, response.applied);
         Ok(())
+    }
+
+    pub(super) async fn inspection(&self, container: &str) -> anyhow::Result<v1::Inspection> {
+        let request = v1::GetInspectionRequest {
+            target: Some(v1::get_inspection_request::Target::EquipmentId(container.to_owned())),
+            ..Default::default()
+        };
+        let response = self
+            .ask(&request)
+            .await
+            .with_context(|| format!("reading {container}"))?;
+        Ok(response.inspection.unwrap_or_default())
+    }
+
+    /// Whether the name that was announced can be read back.
+    pub(super) async fn has_consignee(&self, container: &str) -> anyhow::Result<bool> {
+        let request = v1::GetPartiesRequest {
+            inspection: self.inspection(container).await?.number,
+            ..Default::default()
+        };
+        Ok(self
+            .ask(&request)
+            .await?
+            .parties
+            .iter()
+            .any(|party| party.name == CONSIGNEE))
     }
 
     fn record(&self, container: &str, is_hold: bool, applied: Option<v1::Applied>) {

@@ -64,6 +64,8 @@ struct Drill {
     old: Client,
     new: Client,
     numbers: Numbers,
+    /// Containers whose announcement reached the standby without its personal record. They may need a review.
+    nameless: BTreeSet<String>,
     report: Report,
 }
 
@@ -77,6 +79,7 @@ pub(crate) async fn run(dir: &Path, delay: Duration, containers: usize) -> anyho
         sites,
         terminal: Terminal::new(dir),
         numbers: Numbers::default(),
+        nameless: BTreeSet::new(),
         report: Report {
             link_delay_ms: ms(delay),
             ..Report::default()
@@ -137,10 +140,15 @@ impl Drill {
         let began = Instant::now();
         let log_size = self.sites.promote().await?;
         self.new.announce(&self.numbers.next()).await?;
+        self.report.recovery_time_ms = ms(began.elapsed());
+        for container in containers(&self.old, |write| !write.is_hold && !is_lost(write, log_size)) {
+            if !self.new.has_consignee(&container).await? {
+                self.nameless.insert(container);
+            }
+        }
         let (report, writes) = (&mut self.report, self.old.writes.borrow());
-        report.recovery_time_ms = ms(began.elapsed());
         let before = || writes.iter().filter(|write| write.at <= link_failed);
-        let lost = || before().filter(|write| is_lost(write, log_size));
+        let lost = || before().filter(|write| is_lost(write, log_size) || self.nameless.contains(&write.container));
         (report.writes, report.writes_lost) = (before().count(), lost().count());
         report.writes_after_link_failure = writes.len() - report.writes;
         report.recovery_point_ms = lost().map(|write| ms(link_failed - write.at)).max().unwrap_or(0);
@@ -156,6 +164,7 @@ impl Drill {
             new,
             numbers,
             report,
+            ..
         } = self;
         until("the gateway reports to the frozen cluster", async || {
             let recovery = new.ask(&v1::GetRecoveryRequest::default()).await?;
@@ -249,6 +258,7 @@ impl Drill {
             stopped.extend(containers(client, |write| write.is_hold));
             ordinary.extend(containers(client, |write| !write.is_hold));
         }
+        ordinary.retain(|container| !self.nameless.contains(container));
         ordinary.retain(|container| !stopped.contains(container) && !self.old.holds.borrow().contains(container));
         self.terminal.expect(&Vec::from_iter(&ordinary), RELEASED).await?;
         self.terminal.expect(&Vec::from_iter(&stopped), DETAINED).await?;
@@ -283,12 +293,8 @@ fn containers(client: &Client, wanted: impl Fn(&Write) -> bool) -> BTreeSet<Stri
 
 /// Waits until a container's documents are screened, and returns its stage.
 async fn screened(client: &Client, container: &str) -> anyhow::Result<v1::Stage> {
-    let request = v1::GetInspectionRequest {
-        target: Some(v1::get_inspection_request::Target::EquipmentId(container.to_owned())),
-        ..Default::default()
-    };
     until(&format!("{container} is screened"), async || {
-        let stage = client.ask(&request).await?.inspection.unwrap_or_default().stage();
+        let stage = client.inspection(container).await?.stage();
         ensure!(
             matches!(stage, v1::Stage::Released | v1::Stage::UnderReview | v1::Stage::Held),
             "its stage is {stage:?}"

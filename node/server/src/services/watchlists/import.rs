@@ -121,8 +121,15 @@ pub(super) async fn import(
         // The other nodes have yet to read the files.
         let needed = needed + block_in_place(|| files.memory_to_read());
         for node in core.consensus.members().into_keys().map(NodeId) {
-            if let Some(heard) = core.heartbeats.heard(node).filter(|_| !view.ledger.is_standby(node)) {
-                memory::check_peer(needed, &heard.heartbeat.load).map_err(|shortage| too_large_for(node, shortage))?;
+            if let Some(heard) = core.heartbeats.heard(node)
+                && let Err(shortage) = memory::check_peer(needed, &heard.heartbeat.load)
+            {
+                if !view.ledger.is_standby(node) {
+                    return Err(too_large_for(node, shortage));
+                }
+                warnings.push(format!(
+                    "the list does not fit on the standby {node}: {shortage}; raise its memory limit"
+                ));
             }
         }
     }
