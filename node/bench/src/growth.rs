@@ -179,6 +179,9 @@ fn table(layout: Layout, rows: &[Row]) -> String {
     add("incremental backup, largest MB", 2, &|row| {
         row.recovery.incremental_max_mb
     });
+    add("incremental backup, MB written by the node", 1, &|row| {
+        row.recovery.incremental_node_written_mb
+    });
     add("restore until serving, s", 1, &|row| row.recovery.restore_serving_s);
     add("restore until indexed, s", 1, &|row| row.recovery.restore_indexed_s);
     let titles = Vec::from_iter(rows.iter().map(|row| row.visits.to_string()));

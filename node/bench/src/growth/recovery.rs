@@ -8,6 +8,7 @@ use tokio::time::Instant;
 
 use super::node::{DATA, Node};
 use super::traffic::Traffic;
+use crate::cpu::written_bytes;
 use crate::harness::Harness;
 
 const INCREMENTAL_BACKUPS: u32 = 8;
@@ -23,6 +24,8 @@ pub(super) struct Recovery {
     pub(super) incremental_mean_s: f64,
     pub(super) incremental_mean_mb: f64,
     pub(super) incremental_max_mb: f64,
+    /// The node's own disk writes for each incremental backup and its visits.
+    pub(super) incremental_node_written_mb: f64,
     /// From the start of `cluster restore` to a linearizable read.
     pub(super) restore_serving_s: f64,
     /// Until `cluster wait` has passed too, and a search finds the last visit.
@@ -40,7 +43,7 @@ pub(super) async fn measure(
     let mut measured = Recovery::default();
     harness.systems[0].stop().await;
     let started = Instant::now();
-    node.start(harness, dir, false).await?;
+    let pid = node.start(harness, dir, false).await?;
     traffic.wait_until_selected().await?;
     measured.restart_s = started.elapsed().as_secs_f64();
     node.cluster(dir, &["wait"]).await?;
@@ -60,6 +63,8 @@ pub(super) async fn measure(
         anyhow::Ok((started.elapsed().as_secs_f64(), bytes / 1e6))
     };
     (measured.full_backup_s, measured.full_backup_mb) = back_up().await?;
+    let written = || written_bytes(pid).context("the node has exited");
+    let before = written()?;
     for _ in 0..INCREMENTAL_BACKUPS {
         traffic.visit(VISITS_BETWEEN_BACKUPS).await?;
         let (seconds, mb) = back_up().await?;
@@ -67,6 +72,7 @@ pub(super) async fn measure(
         measured.incremental_mean_mb += mb / f64::from(INCREMENTAL_BACKUPS);
         measured.incremental_max_mb = measured.incremental_max_mb.max(mb);
     }
+    measured.incremental_node_written_mb = (written()? - before) / 1e6 / f64::from(INCREMENTAL_BACKUPS);
 
     harness.systems[0].stop().await;
     let (restored, started) = (dir.join("restored"), Instant::now());

@@ -12,6 +12,11 @@ use crate::postings;
 pub(super) const B_TREES: i32 = 1;
 pub(super) const POSTINGS: i32 = 2;
 
+/// A store with more records is not migrated while its node runs: all nodes would stall at the same moment.
+const ONLINE_RECORDS_MAX: i64 = if cfg!(test) { 100 } else { 20_000 };
+/// The free disk space that a migration requires for each record: about twice what it uses.
+const SPACE_PER_RECORD: u64 = 1_000;
+
 /// Each view with its definition in format 1 and in format 2. A query on `by_id` must give both `prefix` and `id`.
 const VIEWS: [[&str; 3]; 6] = [
     [
@@ -50,6 +55,7 @@ const VIEWS: [[&str; 3]; 6] = [
 
 /// Copies three tables, because SQLite cannot drop a key. The tables with personal bytes are not touched. Hits are rare, and keep
 /// their B-tree. The pragma keeps the triggers of other tables from following a renamed one.
+/// A table is emptied before it is dropped, because `DROP` would keep a copy of all its pages in memory.
 const REBUILD: &str = "
     PRAGMA legacy_alter_table = ON;
     ALTER TABLE record RENAME TO former;
@@ -58,17 +64,21 @@ const REBUILD: &str = "
         referenced INTEGER NOT NULL DEFAULT 0, erased INTEGER NOT NULL DEFAULT 0, dismissed INTEGER NOT NULL DEFAULT 0
     );
     INSERT OR FAIL INTO record SELECT * FROM former;
+    DELETE FROM former;
     DROP TABLE former;
     CREATE INDEX hit_by_trader ON record (trader) WHERE trader IS NOT NULL AND kind < 16;
 
+    DROP TRIGGER disappeared;
     ALTER TABLE appearance RENAME TO former;
     CREATE TABLE appearance (inspection INTEGER, trader INTEGER, PRIMARY KEY (inspection, trader)) WITHOUT ROWID;
     INSERT OR FAIL INTO appearance SELECT inspection, trader FROM former ORDER BY inspection;
+    DELETE FROM former;
     DROP TABLE former;
 
     ALTER TABLE mention RENAME TO former;
     CREATE TABLE mention (record INTEGER, pseudonym INTEGER, PRIMARY KEY (record, pseudonym)) WITHOUT ROWID;
     INSERT OR FAIL INTO mention SELECT record, pseudonym FROM former ORDER BY record;
+    DELETE FROM former;
     DROP TABLE former;
 
     DROP INDEX trader_by_pseudonym;
@@ -110,6 +120,39 @@ impl Store {
         if of(&self.db)? == POSTINGS {
             return Ok(());
         }
+        let migrated = self.migrate();
+        // Also after a failure, to free the space of the WAL.
+        migrated.and(self.checkpoint().map(drop))
+    }
+
+    /// Upgrades a small store now. A larger one is marked for [`Self::upgrade_if_scheduled`], and the result is false.
+    pub fn upgrade_or_schedule(&mut self) -> Result<bool, Error> {
+        if of(&self.db)? == POSTINGS || self.last_position()? <= ONLINE_RECORDS_MAX {
+            return self.upgrade().map(|()| true);
+        }
+        self.db
+            .execute_batch("CREATE TABLE IF NOT EXISTS upgrade_scheduled (unused)")?;
+        Ok(false)
+    }
+
+    /// Upgrades a marked store, and returns whether it did. The mark is removed first, so that a crash does not repeat at each start.
+    pub fn upgrade_if_scheduled(&mut self, free_bytes: u64) -> Result<bool, Error> {
+        let mark = "SELECT 1 FROM sqlite_schema WHERE name = 'upgrade_scheduled'";
+        if self.statements().first(mark, [], |_| Ok(()))?.is_none() {
+            return Ok(false);
+        }
+        let needed = self.last_position()?.unsigned_abs().saturating_mul(SPACE_PER_RECORD);
+        if free_bytes < needed {
+            return Err(Error::Storage(format!(
+                "its migration needs {} MB of free disk space",
+                needed.div_ceil(1_000_000)
+            )));
+        }
+        self.db.execute_batch("DROP TABLE upgrade_scheduled")?;
+        self.upgrade().map(|()| true)
+    }
+
+    fn migrate(&mut self) -> Result<(), Error> {
         let migration = self.db.transaction()?;
         postings::create(&migration)?;
         for step in [REBUILD, RECORD_INDEXES, links::COUNT_DISAPPEARANCES] {
@@ -118,8 +161,7 @@ impl Store {
         postings::create_triggers(&migration)?;
         migration.pragma_update(None, "user_version", POSTINGS)?;
         create_views(&migration)?;
-        migration.commit()?;
-        self.checkpoint().map(drop)
+        Ok(migration.commit()?)
     }
 }
 
@@ -236,6 +278,24 @@ mod tests {
         let mut store = Store::open(directory.path(), KEY).unwrap();
         assert_eq!((of(&store.db).unwrap(), store.check().unwrap()), (POSTINGS, Vec::new()));
         assert_eq!(store.get(record(3).id()).unwrap(), Lookup::Found(record(3)));
+    }
+
+    #[test]
+    fn a_large_store_is_upgraded_only_at_a_start_with_enough_space() {
+        assert!(Store::in_memory(KEY).unwrap().upgrade_or_schedule().unwrap());
+        let directory = tempfile::tempdir().unwrap();
+        let open = || Store::open(directory.path(), KEY).unwrap();
+        open().put(&Vec::from_iter((0..=u8::MAX).map(record))).unwrap();
+        assert!(
+            !open().upgrade_if_scheduled(u64::MAX).unwrap(),
+            "a rollback is still possible"
+        );
+        assert!(!open().upgrade_or_schedule().unwrap());
+        assert!(matches!(open().upgrade_if_scheduled(100_000), Err(Error::Storage(_))));
+        assert_eq!(of(&open().db).unwrap(), B_TREES);
+        assert!(open().upgrade_if_scheduled(1_000_000).unwrap());
+        assert_eq!(of(&open().db).unwrap(), POSTINGS);
+        assert!(open().upgrade_or_schedule().unwrap() && !open().upgrade_if_scheduled(0).unwrap());
     }
 
     #[test]

@@ -57,8 +57,12 @@ impl Linker {
             return;
         }
         self.upgrade_tried = true;
-        if let Err(error) = shared.replica.with(Store::upgrade).await {
-            tracing::warn!(%error, "the personal data store was not migrated to format 2; check its disk, and restart the node to retry");
+        match shared.replica.with(Store::upgrade_or_schedule).await {
+            Ok(true) => {}
+            Ok(false) => tracing::warn!(
+                "the personal data store will be migrated to format 2 at the next start; restart the nodes one at a time"
+            ),
+            Err(error) => tracing::warn!(%error, "the personal data store stays in format 1; check its disk"),
         }
     }
 }

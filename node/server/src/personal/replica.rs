@@ -176,7 +176,14 @@ impl Medium {
 
     fn open(&self) -> Result<Store, Error> {
         if self.disk.is_real() {
-            return Store::open(&self.directory, rand::random());
+            let mut store = Store::open(&self.directory, rand::random())?;
+            let free = self.disk.space(&self.directory).map_or(u64::MAX, |(free, _)| free);
+            match store.upgrade_if_scheduled(free) {
+                Ok(true) => tracing::info!("the personal data store was migrated to format 2"),
+                Ok(false) => {}
+                Err(error) => tracing::warn!(%error, "the personal data store stays in format 1; check its disk"),
+            }
+            return Ok(store);
         }
         let mut store = Store::in_memory(rand::random())?;
         let mut names = match self.disk.exists(&self.directory) {
