@@ -43,6 +43,7 @@ use tonic::Status;
 
 use self::commitments::InFlight;
 pub(crate) use self::expiry::erasures;
+pub(crate) use self::fallback::WITHHELD;
 pub(crate) use self::follow::changes_of;
 pub(crate) use self::parties::NamedParty;
 use self::peers::Peers;

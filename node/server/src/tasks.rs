@@ -112,6 +112,10 @@ pub(crate) async fn survives(work: impl Future<Output = ()>) -> bool {
 }
 
 /// Runs a long read on a thread of its own. Unlike the runtime's blocking threads, it does not delay a shutdown.
+#[allow(
+    clippy::disallowed_methods,
+    reason = "only for real files, which the simulation does not have"
+)]
 pub(crate) async fn detached<T: Send + 'static>(read: impl FnOnce() -> T + Send + 'static) -> std::io::Result<T> {
     let (done, result) = tokio::sync::oneshot::channel();
     std::thread::Builder::new().spawn(move || drop(done.send(read())))?;

@@ -128,6 +128,10 @@ fn corrupt(directory: &Path, marker: &[u8], change: impl FnOnce(&mut [u8], usize
     std::fs::write(path, bytes).unwrap();
 }
 
+fn zero_page(bytes: &mut [u8], at: usize) {
+    bytes[at / 4096 * 4096..][..4096].fill(0);
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: privacy"]
 async fn a_node_with_a_flipped_key_bit_is_reported_and_confirms_no_erasure_until_it_is_repaired() {
@@ -166,8 +170,7 @@ async fn a_node_with_a_flipped_key_bit_is_reported_and_confirms_no_erasure_until
 async fn with_a_zeroed_page_of_names_officers_still_refer_find_and_seize_but_erase_nothing() {
     let mut cluster = Cluster::start(1, Vec::new()).await;
     release_all(&cluster).await;
-    let zero = |bytes: &mut [u8], at: usize| bytes[at / 4096 * 4096..][..4096].fill(0);
-    restart(&mut cluster, 1, |store| corrupt(store, b"quillfeather", zero)).await;
+    restart(&mut cluster, 1, |store| corrupt(store, b"quillfeather", zero_page)).await;
     degraded(
         &cluster,
         "store:1:personal",
@@ -180,6 +183,7 @@ async fn with_a_zeroed_page_of_names_officers_still_refer_find_and_seize_but_era
         format!("inspection refer {container} --reason {NAME}"),
         format!("inspection examine {container} --method full --found narcotics --goods {NAME}"),
         format!("inspection adjudicate {container} seize --reason {NAME}"),
+        format!("privacy hold {container} --reason {NAME}"),
     ] {
         assert_eq!(
             at(&cluster, 1, &line).await.good()["warning"],
@@ -190,6 +194,32 @@ async fn with_a_zeroed_page_of_names_officers_still_refer_find_and_seize_but_era
     assert_eq!(stage(&cluster, container).await, "seized");
     let shown = at(&cluster, 1, &format!("inspection show {container}")).await.stdout;
     assert!(shown.contains("[withheld") && !shown.contains(NAME), "{shown}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: privacy"]
+async fn a_trader_whose_history_is_damaged_goes_to_review_until_the_store_is_salvaged() {
+    let mut cluster = Cluster::start(1, Vec::new()).await;
+    release_all(&cluster).await;
+    // The visits have the container number, followed by a timestamp.
+    let marker = [CONTAINERS[1].as_bytes(), &[1]].concat();
+    restart(&mut cluster, 1, |store| corrupt(store, &marker, zero_page)).await;
+    let announce = format!(
+        "announce --terminal T1 --declaration {}",
+        declaration(&cluster, "TGHU0000008", NAME)
+    );
+    at(&cluster, 1, &announce).await.good();
+    shows(&cluster, "inspection show TGHU0000008", "unscreened").await;
+    assert_eq!(stage(&cluster, "TGHU0000008").await, "under_review");
+    alarm(&cluster, "store:1:personal", true).await;
+
+    let aside = cluster.nodes[&1].data().with_file_name("aside");
+    restart(&mut cluster, 1, |store| std::fs::rename(store, &aside).unwrap()).await;
+    at(&cluster, 1, &format!("cluster import --from {}", aside.display()))
+        .await
+        .good();
+    repaired(&cluster, "store:1:personal").await;
+    shows(&cluster, &format!("privacy search {NAME}"), "TGHU0000008").await;
 }
 
 /// A small file system of its own.

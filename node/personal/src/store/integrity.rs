@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
-use portcullis_domain::id::{Digest, Timestamp};
+use portcullis_domain::id::Digest;
 use rusqlite::Row;
 
-use super::{Change, Store, format, read};
+use super::{Store, format};
 use crate::cells::{self, Cell, SMALL_MAX};
 use crate::error::Error;
 use crate::record::{Lookup, Record};
@@ -14,8 +14,6 @@ use crate::{files, key, mentions, postings, traders};
 
 /// A salvage ends after this many unreadable positions in a row, which is more than an inner page leads to.
 const GAP_MAX: u32 = 1 << 16;
-/// Salvaged records are stored once they have this size.
-const BATCH_BYTES: usize = 16 << 20;
 
 /// Whether the cells and their owners agree in number and in the sum of their ids. A cell without an owner is never erased.
 const CELLS_ARE_OWNED: &str = "
@@ -127,14 +125,6 @@ impl Store {
         reader.check()
     }
 
-    /// Reads a record. One that is damaged is missing.
-    pub fn peek(&self, id: Digest) -> Result<Lookup<Record>, Error> {
-        match read(&mut self.statements(), id) {
-            Err(Error::Damaged(_) | Error::Mismatch(_)) => Ok(Lookup::Missing),
-            found => found,
-        }
-    }
-
     /// Passes every intact record and every tombstone to `each`, oldest first. Returns how many damaged places it skipped.
     pub fn salvage(&self, mut each: impl FnMut(Digest, Lookup<Record>) -> Result<(), Error>) -> Result<u64, Error> {
         let (sql, mut position, mut gap, mut skipped) = (&mut self.statements(), 0_i64, 0, 0);
@@ -159,38 +149,16 @@ impl Store {
         }
         Ok(skipped)
     }
-
-    /// Copies what [`Self::salvage`] finds into another store.
-    pub fn salvage_into(&self, target: &mut Self) -> Result<u64, Error> {
-        let (mut batch, mut bytes, mut erased) = (Vec::new(), 0, Vec::new());
-        let skipped = self.salvage(|id, found| {
-            match found.found() {
-                Some(record) => {
-                    bytes += record.bytes().len();
-                    batch.push(record);
-                }
-                None => erased.push((Timestamp::ZERO, Change::Erased(id))),
-            }
-            if bytes >= BATCH_BYTES {
-                bytes = 0;
-                target.put(&std::mem::take(&mut batch))?;
-            }
-            Ok(())
-        })?;
-        target.apply(&erased, target.cursor()?)?;
-        target.put(&batch)?;
-        Ok(skipped)
-    }
 }
 
 #[cfg(test)]
 mod tests {
-    use portcullis_domain::id::InspectionNo;
+    use portcullis_domain::id::{InspectionNo, Timestamp};
     use portcullis_domain::manifest::PartyRole;
     use tempfile::TempDir;
 
     use super::*;
-    use crate::{Cursor, Kind};
+    use crate::{Change, Cursor, Kind};
 
     /// 300 parties, of which the last is erased, then a key, a photo and a document.
     fn filled() -> (TempDir, Store, Vec<Record>) {
@@ -302,7 +270,12 @@ mod tests {
                     bytes == whole || !store.check().is_ok_and(|bad| bad.is_empty()),
                     "page {page}"
                 );
-                let skipped = store.salvage_into(&mut target).unwrap();
+                let skipped = store
+                    .salvage(|id, found| match found.found() {
+                        Some(record) => target.put([&record]),
+                        None => target.apply(&[(Timestamp(1), Change::Erased(id))], Cursor::default()),
+                    })
+                    .unwrap();
                 let lacking = target.lacking(&Vec::from_iter(records.iter().map(Record::id))).unwrap();
                 assert!(lacking.is_empty() || skipped > 0, "page {page}");
             }

@@ -17,11 +17,11 @@ use tokio::time::{sleep, timeout};
 use tonic::Status;
 
 use super::parties::redacted;
-use super::{PersonalData, check_enabled};
+use super::{PersonalData, UNAVAILABLE, check_enabled};
 use crate::actor_ports::unstamped;
 
 /// Stands in the log for a text that could not be checked for names.
-const WITHHELD: &str = "[withheld: the personal data store was unavailable]";
+pub(crate) const WITHHELD: &str = "[withheld: the personal data store was unavailable]";
 /// The most notes that wait in memory. Further ones count as lost records.
 const NOTES_MAX: usize = 1024;
 const RETRY: Duration = Duration::from_secs(3);
@@ -113,9 +113,9 @@ impl PersonalData {
     }
 
     /// Tells customs that a faulty store has refused news of these containers: it might have stopped them.
-    pub(crate) async fn report_refused(&self, containers: &[EquipmentId]) {
+    pub(crate) async fn report_refused(&self, containers: &[EquipmentId], refusal: &Status) {
         let (shared, view) = (&*self.0, self.0.consensus.view());
-        if !shared.peers.any_impaired() {
+        if !refusal.message().contains(UNAVAILABLE) || !shared.peers.any_impaired() {
             return;
         }
         let mut terminals: BTreeMap<&TerminalId, BTreeMap<InspectionNo, &str>> = BTreeMap::new();
@@ -139,9 +139,10 @@ impl PersonalData {
             let mut commands = Vec::new();
             for named in Vec::from_iter(cases.values().copied()).chunks(NAMED_MAX) {
                 let detail = format!(
-                    "a message about {} was refused because a personal data store is damaged or full; unless a retry has \
+                    "a message about {} ({} in all) was refused because a personal data store is damaged or full; unless a retry has \
                      succeeded, it is not screened",
-                    named.join(", ")
+                    named.join(", "),
+                    cases.len()
                 );
                 let alarm = alarm.clone();
                 commands.push(unstamped(

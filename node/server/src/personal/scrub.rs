@@ -8,15 +8,17 @@ use portcullis_domain::id::NodeId;
 use portcullis_domain::store_fault::{StoreCondition, StoreFault, StoreKind};
 use portcullis_personal::Error;
 use tokio::sync::{Notify, watch};
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use tonic::Status;
 
 use super::{CATCH_UP_WITHIN, PersonalData, is_enabled, not_stored, unavailable};
 use crate::store_health::{FIRST_SCRUB_AFTER, scrub_interval};
 
-/// A scrub that takes longer does not fit into a request, so its result holds for [`VALID_FOR`].
+/// A scrub that takes longer does not fit into a request, so its result holds for the retries within [`VALID_FOR`].
 const QUICK: Duration = Duration::from_secs(1);
-const VALID_FOR: Duration = Duration::from_secs(3600);
+const VALID_FOR: Duration = Duration::from_secs(600);
+/// A scrub that could not read the files is reported this often, or a successful write would end the fault.
+const REPORT_EVERY: Duration = Duration::from_secs(5);
 
 #[derive(Default)]
 pub(super) struct Scrubs {
@@ -27,12 +29,14 @@ pub(super) struct Scrubs {
 struct Scrub {
     began: Instant,
     took: Duration,
+    /// An erasure asked for it.
+    requested: bool,
     result: Result<(), Error>,
 }
 
 impl Scrub {
     fn holds_at(&self, time: Instant) -> bool {
-        self.began >= time || (self.took > QUICK && time < self.began + self.took + VALID_FOR)
+        self.began >= time || (self.requested && self.took > QUICK && time < self.began + self.took + VALID_FOR)
     }
 }
 
@@ -49,9 +53,27 @@ impl PersonalData {
     }
 
     pub(super) async fn keep_scrubbed(&self) {
+        let report_failure = async {
+            loop {
+                if let Some(Scrub {
+                    result: Err(Error::Storage(cause)),
+                    ..
+                }) = &*self.0.scrubs.latest.borrow()
+                {
+                    self.0
+                        .health
+                        .report(StoreKind::Personal, StoreCondition::Unwritable, cause);
+                }
+                sleep(REPORT_EVERY).await;
+            }
+        };
+        futures::future::join(self.scrub_when_due(), report_failure).await;
+    }
+
+    async fn scrub_when_due(&self) {
         let (scrubs, health, mut pause) = (&self.0.scrubs, &self.0.health, FIRST_SCRUB_AFTER);
         loop {
-            let _ = timeout(pause, scrubs.wanted.notified()).await;
+            let mut requested = timeout(pause, scrubs.wanted.notified()).await.is_ok();
             let cursor = self.check_cursor().await;
             let began = Instant::now();
             let result = cursor.and(self.scrub().await);
@@ -59,14 +81,22 @@ impl PersonalData {
             match &result {
                 Ok(()) => health.clear(StoreKind::Personal, StoreCondition::Damaged, took),
                 Err(Error::Damaged(cause)) => health.report(StoreKind::Personal, StoreCondition::Damaged, cause),
-                Err(error) => health.report(StoreKind::Personal, StoreCondition::Unwritable, &error.to_string()),
+                Err(Error::Storage(_) | Error::Mismatch(_)) => {}
             }
             if took > QUICK {
                 // This result serves those who asked meanwhile.
-                let _ = scrubs.wanted.notified().now_or_never();
+                requested |= scrubs.wanted.notified().now_or_never().is_some();
             }
-            pause = scrub_interval(took);
-            scrubs.latest.send_replace(Some(Scrub { began, took, result }));
+            pause = match result {
+                Err(Error::Storage(_)) => REPORT_EVERY.max(20 * took),
+                _ => scrub_interval(took),
+            };
+            scrubs.latest.send_replace(Some(Scrub {
+                began,
+                took,
+                requested,
+                result,
+            }));
         }
     }
 
@@ -118,9 +148,34 @@ impl PersonalData {
     /// Refuses an erasure unless this replica can be trusted to find every record of a name.
     pub(crate) async fn check_before_erasure(&self, within: Duration) -> Result<(), Status> {
         let running = "this node is checking its personal data store before the erasure; retry, which for a large store may take minutes";
-        timeout(within, self.verified())
-            .await
-            .map_err(|_| not_stored(running))?
-            .map_err(not_stored)
+        if let Ok(verified) = timeout(within, self.verified()).await {
+            return verified.map_err(not_stored);
+        }
+        // This starts the scrubs of the other nodes, so that they can confirm the retry.
+        self.0.peers.unconfirmed(0, within.min(QUICK)).await;
+        Err(not_stored(running))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_erasure_relies_on_an_earlier_scrub_only_if_that_was_slow_recent_and_for_an_erasure() {
+        let began = Instant::now();
+        let holds = |took, requested, later| {
+            Scrub {
+                began,
+                took,
+                requested,
+                result: Ok(()),
+            }
+            .holds_at(began + later)
+        };
+        assert!(holds(QUICK, false, Duration::ZERO) && holds(2 * QUICK, true, VALID_FOR));
+        assert!(
+            !holds(QUICK, true, QUICK) && !holds(2 * QUICK, false, QUICK) && !holds(2 * QUICK, true, 2 * VALID_FOR)
+        );
     }
 }

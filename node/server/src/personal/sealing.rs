@@ -277,7 +277,7 @@ impl PersonalData {
                     .iter()
                     .filter_map(|at| container_of(&commands[*at].body).cloned()),
             );
-            Box::pin(self.report_refused(&containers)).await;
+            Box::pin(self.report_refused(&containers, &status)).await;
             sealed.failure = Some((status, affected));
         }
         sealed

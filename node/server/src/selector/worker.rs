@@ -229,6 +229,8 @@ impl Worker<'_> {
                 if with_bills && !Box::pin(held_bills::note(selector, &job.case)).await {
                     job.gathered.inputs.unscreened = true;
                 }
+                // Or a faulty store would make a trader with earlier finds look like one without.
+                job.gathered.inputs.unscreened |= awaiting && job.gathered.lacks_history && personal.fault().is_some();
                 if let Some(partners) = partners {
                     Box::pin(partners.check(personal, &job.case, awaiting, &mut job.gathered.inputs)).await;
                 }

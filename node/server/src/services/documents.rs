@@ -229,7 +229,7 @@ async fn read_and_apply(
         let items = document.messages.iter().flat_map(|message| &message.items);
         let open = items.filter(|item| item.result.applied.is_none());
         let containers = Vec::from_iter(open.filter_map(|item| item.result.equipment_id.parse().ok()));
-        Box::pin(core.personal.report_refused(&containers)).await;
+        Box::pin(core.personal.report_refused(&containers, &status)).await;
         return Err(status);
     }
     foreign::conceal(core, asked, &mut document.messages).await?;

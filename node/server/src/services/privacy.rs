@@ -19,7 +19,7 @@ use portcullis_proto::v1::privacy_service_server::PrivacyService;
 use portcullis_wire::announcement::encode_role;
 use portcullis_wire::case_list::goods_summary;
 use portcullis_wire::context::{Context, decode_context};
-use portcullis_wire::write::encode_applied;
+use portcullis_wire::write::{encode_applied, encode_warned};
 use portcullis_wire::{InvalidField, status};
 use tonic::{Request, Response, Status, Streaming};
 
@@ -167,16 +167,26 @@ impl PrivacyService for Gateway {
         let context = context(request.context)?;
         let view = newest_view(core, &asked).await.map_err(not_applied)?;
         let case = open_or_closed(core, &view, InspectionNo(request.inspection)).await?;
+        let (mut reason, mut warning) = (request.reason, None);
+        match request.held {
+            true => {
+                warning = core
+                    .personal
+                    .redact_or_withhold(&case, vec![&mut reason], asked.within)
+                    .await
+            }
+            false => reason = core.personal.redact(&case, &reason).await?,
+        }
         let command = TargetingCommand::SetLegalHold {
             inspection: case.no,
             held: request.held,
-            reason: core.personal.redact(&case, &request.reason).await?,
+            reason,
         };
         let applied = core
             .write(context.command(ExternalBody::Targeting(command)), &asked)
             .await?;
         Ok(Response::new(pb::SetLegalHoldResponse {
-            applied: Some(encode_applied(&applied)),
+            applied: Some(encode_warned(&applied, warning)),
         }))
     }
 

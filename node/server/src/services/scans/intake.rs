@@ -111,7 +111,7 @@ impl Scans {
                 && let Some(records) = personal.take()
                 && let Err(status) = self.core.personal.store(records).await
             {
-                Box::pin(self.core.personal.report_refused(&named)).await;
+                Box::pin(self.core.personal.report_refused(&named, &status)).await;
                 return Err(status);
             }
             let neighbour = named.iter().find(|other| *other != number);

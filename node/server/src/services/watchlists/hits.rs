@@ -13,11 +13,11 @@ use portcullis_domain::targeting::Action;
 use portcullis_proto::v1 as pb;
 use portcullis_wire::context::decode_context;
 use portcullis_wire::status;
-use portcullis_wire::write::encode_applied;
+use portcullis_wire::write::encode_warned;
 use tonic::Status;
 
 use super::{count, invalid};
-use crate::personal::Lookup;
+use crate::personal::{Lookup, WITHHELD, not_applied};
 use crate::selector::{HitRecord, Listed};
 use crate::services::{Asked, Core, Viewed, absent};
 
@@ -107,12 +107,16 @@ pub(super) async fn dismiss(
         return Err(invalid("hit", why));
     };
     // The listed name is close to the party's, so it must not enter the log either.
+    let lost = core.personal.get(hit.record).await.map_err(not_applied)? == Lookup::Missing;
     let listed = read(core, hit).await.listed;
     let names = [
         (listed.entry_name.as_str(), "[listed entry]"),
         (listed.matched.as_str(), "[listed entry]"),
     ];
-    let reason = core.personal.redact(&case, &request.reason).await?;
+    let reason = match lost && !request.reason.trim().is_empty() {
+        true => WITHHELD.to_owned(),
+        false => core.personal.redact(&case, &request.reason).await?,
+    };
     let body = ExternalBody::Targeting(TargetingCommand::Approve {
         action: Action::DismissHit {
             inspection: case.no,
@@ -124,7 +128,7 @@ pub(super) async fn dismiss(
     let applied = core.write(context.command(body), asked).await?;
     Ok(pb::DismissHitResponse {
         awaits_officer: applied.answer == Answer::AwaitsOfficer,
-        applied: Some(encode_applied(&applied)),
+        applied: Some(encode_warned(&applied, lost.then_some(pb::WriteWarning::TextWithheld))),
     })
 }
 
