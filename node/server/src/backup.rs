@@ -189,13 +189,20 @@ pub async fn make(data_dir: &Path, to: &Path, with_readings: bool, nodes: &dyn R
         make_private(to)?;
         copy_state(data_dir, to, runs).await?;
         let reader = open(to)?;
-        if runs {
-            gather(data_dir, &reader, node, nodes).await?;
-        }
-        let (gap, damage) = personal::survey(data_dir, &reader, |_, _| Ok(()))?;
+        let unmirrored = if runs {
+            gather(data_dir, &reader, node, nodes).await
+        } else {
+            None
+        };
+        let (gap, mut damage) = personal::survey(data_dir, &reader, |_, _| Ok(()))?;
         drop(reader);
         personal::back_up(data_dir, to)?;
-        access_log::copy(data_dir, node, to)?;
+        damage.extend(
+            access_log::copy(data_dir, node, to)
+                .err()
+                .map(access_log::incomplete)
+                .or(unmirrored),
+        );
         let backup = take(data_dir, to, cluster, node, with_readings.then_some(nodes)).await?;
         anyhow::Ok(Backup {
             personal: Some(gap),
@@ -245,13 +252,17 @@ fn make_private(folder: &Path) -> anyhow::Result<()> {
     made.with_context(|| format!("creating {}", folder.display()))
 }
 
-/// Waits for a running node to fetch the personal records that it lacks, and mirrors the access logs of the others.
-async fn gather(data_dir: &Path, reader: &HistoryReader, node: NodeId, nodes: &dyn RunningNodes) -> anyhow::Result<()> {
+/// Waits for a running node to fetch the personal records that it lacks, and mirrors the access logs of the others. Returns why that
+/// failed.
+async fn gather(data_dir: &Path, reader: &HistoryReader, node: NodeId, nodes: &dyn RunningNodes) -> Option<String> {
     if reader.ledger().holds(Rule::PersonalDataIsErasable) {
         // The node's own count misses damage that it has not found yet, so the backup counts what it reads.
         nodes.missing_personal_records(node).await;
     }
-    access_log::mirror(data_dir, node, nodes).await
+    access_log::mirror(data_dir, node, nodes)
+        .await
+        .err()
+        .map(access_log::incomplete)
 }
 
 /// Whether the folder of a node is in use, so that the node runs.

@@ -240,6 +240,7 @@ async fn into_store(
         uploaded,
         pruned,
         lost_objects,
+        readings_unverified,
         damage,
     } = made.map_err(|error| failed(&error))?;
     output.document(
@@ -247,7 +248,7 @@ async fn into_store(
             let mut told = told_of_stored(&stored);
             (told["uploaded_bytes"], told["pruned"]) = (uploaded.into(), pruned.into());
             (told["lost_objects"], told["damage"]) = (json!(lost_objects), json!(damage));
-            told["off_site"] = off_site.into();
+            (told["off_site"], told["readings_unverified"]) = (off_site.into(), readings_unverified.into());
             told
         },
         |layout| {
@@ -263,6 +264,11 @@ async fn into_store(
             ])
         },
     )?;
+    if readings_unverified > 0 {
+        remark(format!(
+            "{readings_unverified} raw readings are in the store but not verified yet; the next backup continues with them."
+        ));
+    }
     if let Some(first) = lost_objects.first() {
         remark(format!(
             "The store had lost or damaged {} of its objects, such as {first}. This backup does not rely on them, but older ones may. Check the store's disks and expiry rules.",
@@ -285,7 +291,7 @@ fn judge_personal(gap: Option<PersonalGap>, damage: &[String]) -> Exit {
     report_damage(damage);
     match gap.filter(|gap| !gap.is_complete()) {
         _ if !damage.is_empty() => remark(
-            "The backup has the log and the readable personal records, and no older backup was deleted. Back up another node. To repair this one, stop it and move `personal` out of its data directory: it refills from the other nodes, or with `portcullis cluster import`.",
+            "The backup has the log and all that was readable, and no older backup was deleted. Back up another node. To repair a personal data store, stop its node and move `personal` out of its data directory: it refills from the other nodes, or with `portcullis cluster import`.",
         ),
         Some(gap) => remark(format!(
             "The backup lacks {} personal records, because its node does. Repeat it once `portcullis cluster wait` passes.",

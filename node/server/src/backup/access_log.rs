@@ -13,6 +13,8 @@ use crate::access_log::{Look, file_name_for};
 
 /// Within a data directory, a backup directory and the cache.
 pub(super) const DIRECTORY: &str = "looks";
+/// The extension of a file of damaged lines.
+const DAMAGED: &str = "damaged";
 /// A mirror requests this much again, in case entries were written out of order.
 const OVERLAP_MS: u64 = 3_600_000;
 
@@ -53,29 +55,41 @@ pub(super) fn files(data_dir: &Path, own: NodeId) -> anyhow::Result<Vec<DayFile>
     Ok(files)
 }
 
-/// Adds lines to a day's file, in order of time and without duplicates.
+/// An error in the access log must not prevent the backup of the decision log.
+pub(super) fn incomplete(error: anyhow::Error) -> String {
+    format!("the access log is incomplete: {error:#}")
+}
+
+/// Adds lines to a day's file, in order of time and without duplicates. Damaged lines go to a file beside it.
 pub(super) fn merge(directory: &Path, day: &str, lines: &[u8]) -> anyhow::Result<()> {
     make_private(directory)?;
-    let path = directory.join(day);
-    let before = read_or_empty(&path)?;
-    let (old, new) = (String::from_utf8_lossy(&before), String::from_utf8_lossy(lines));
-    let lines = old.lines().chain(new.lines()).filter(|line| !line.is_empty());
-    let sorted: BTreeSet<_> = lines.map(|line| (time_of(line), line)).collect();
-    let merged: String = sorted.into_iter().flat_map(|(_, line)| [line, "\n"]).collect();
-    if merged.as_bytes() == before {
-        return Ok(());
+    let (path, text) = (directory.join(day), String::from_utf8_lossy(lines));
+    let (intact, damaged): (Vec<_>, Vec<_>) = text.lines().partition(|line| time_of(line).is_some());
+    for (path, new) in [(path.with_extension(DAMAGED), damaged), (path, intact)] {
+        let before = read_or_empty(&path)?;
+        let old = String::from_utf8_lossy(&before);
+        let lines = old.lines().chain(new).filter(|line| !line.is_empty());
+        let sorted: BTreeSet<_> = lines.map(|line| (time_of(line), line)).collect();
+        let merged: String = sorted.into_iter().flat_map(|(_, line)| [line, "\n"]).collect();
+        if merged.as_bytes() != before {
+            StdDisk
+                .publish(&path, merged.as_bytes())
+                .with_context(|| format!("writing {}", path.display()))?;
+        }
     }
-    StdDisk
-        .publish(&path, merged.as_bytes())
-        .with_context(|| format!("writing {}", path.display()))
+    Ok(())
 }
 
 /// Merges all access logs of a data directory or a backup directory into that of another.
 pub(super) fn copy(from: &Path, own: NodeId, to: &Path) -> anyhow::Result<()> {
-    let directory = to.join(DIRECTORY);
-    files(from, own)?
-        .iter()
-        .try_for_each(|file| merge(&directory, &file.name, &read_or_empty(&file.path)?))
+    for file in files(from, own)? {
+        let lines = [
+            read_or_empty(&file.path.with_extension(DAMAGED))?,
+            read_or_empty(&file.path)?,
+        ];
+        merge(&to.join(DIRECTORY), &file.name, &lines.join(&b'\n'))?;
+    }
+    Ok(())
 }
 
 /// Updates the mirrors of the members that respond.

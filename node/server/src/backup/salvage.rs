@@ -29,6 +29,12 @@ impl Builder {
         })
     }
 
+    /// Switches to the store format of cluster version 5.
+    pub(super) fn upgraded(mut self) -> anyhow::Result<Self> {
+        self.store.upgrade()?;
+        Ok(self)
+    }
+
     /// Adds a record, or else a tombstone.
     pub(super) fn add(&mut self, id: Digest, record: Option<Record>) -> anyhow::Result<()> {
         self.bytes += size_of::<Record>() + record.as_ref().map_or(0, |record| record.bytes().len());

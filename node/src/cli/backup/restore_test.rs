@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
+use portcullis_domain::id::Digest;
 use portcullis_server::backup;
 use portcullis_server::backup::store::Store;
 
@@ -42,12 +43,13 @@ pub(in crate::cli) async fn test_restore(output: &mut Output, args: &TestRestore
         .map(|config| config.node.data_dir)
         .or_else(|| args.data_dir.clone());
     write_privately();
-    let result = run(output, args, data_dir.as_deref()).await;
+    let mut lost = Vec::new();
+    let result = run(output, args, data_dir.as_deref(), &mut lost).await;
     if let Some(data_dir) = data_dir.filter(|data_dir| data_dir.join("meta/node").exists()) {
         let exit = result.as_ref().map_or_else(|failure| failure.exit, |exit| *exit);
         let mut recorded = backup::note_restore_test(&data_dir, now_ms(), exit == Exit::Ok);
         if exit == Exit::VerificationFailed {
-            recorded = recorded.and(Store::open(&args.from).and_then(|store| store.suspect(&data_dir)));
+            recorded = recorded.and(Store::open(&args.from).and_then(|store| store.suspect(&data_dir, &lost)));
         }
         if let Err(error) = recorded {
             remark(format!(
@@ -59,7 +61,13 @@ pub(in crate::cli) async fn test_restore(output: &mut Output, args: &TestRestore
     result
 }
 
-async fn run(output: &mut Output, args: &TestRestoreArgs, data_dir: Option<&Path>) -> Result<Exit, Failure> {
+/// Adds to `lost` the readings that the store lacks.
+async fn run(
+    output: &mut Output,
+    args: &TestRestoreArgs,
+    data_dir: Option<&Path>,
+    lost: &mut Vec<Digest>,
+) -> Result<Exit, Failure> {
     let started = Instant::now();
     let store = Store::open(&args.from).map_err(|error| failed(&error))?;
     let stored = match data_dir {
@@ -70,6 +78,9 @@ async fn run(output: &mut Output, args: &TestRestoreArgs, data_dir: Option<&Path
     let with_readings = !args.without_readings && stored.readings_through == stored.log_size;
     let restored = Box::pin(store.test_restore(&stored, with_readings, &std::env::temp_dir())).await;
     let restored = restored.map_err(|error| unreadable(&error))?;
+    if with_readings {
+        lost.extend(&restored.readings.missing);
+    }
     let passed = restored.damage.is_empty() && restored.personal.is_some_and(|gap| gap.is_complete());
     let seconds = started.elapsed().as_secs_f64();
     output.document(

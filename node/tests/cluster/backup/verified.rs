@@ -391,6 +391,47 @@ async fn erased_data_leaves_a_store_with_its_last_backup_and_the_access_log_of_e
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: backup"]
+async fn every_backup_that_two_nodes_keep_in_one_store_can_be_restored() {
+    let site = Site::start(2).await;
+    let second = format!(
+        "cluster backup --data-dir {} --to $STORE",
+        site.cluster.nodes[&2].data().display()
+    );
+    for round in 0..9 {
+        site.run(&format!("inspection note MSKU1234565 round-{round}"))
+            .await
+            .good();
+        let made: [Finished; 2] = tokio::join!(site.back_up(), site.run(&second)).into();
+        assert_eq!(
+            made.map(|made| made.good()["lost_objects"].take()),
+            [json!([]), json!([])]
+        );
+        if round % 4 == 1 {
+            std::fs::remove_dir_all(site.data().join("backup-cache")).unwrap();
+        }
+    }
+    // Node 1 cannot replace what node 2 has uploaded, but that must not fail its tests for ever.
+    Fault::FlipBit.inject(&files(&site.objects().join("looks/2"))[0]);
+    site.restore("$STORE").await;
+    assert_eq!(site.restored_access_log(), access_log(1..4));
+    let test = "cluster test-restore --data-dir $DATA --from $STORE";
+    assert_eq!(site.run(test).await.code, Some(12));
+    site.back_up().await.good();
+    site.run(test).await.good();
+    site.run(&format!("{second} --keep-days 0")).await.good();
+
+    let listed = site.run("cluster list-backups --from $STORE").await.good()["backups"].take();
+    assert_eq!(listed.as_array().unwrap().len(), 12);
+    for backup in listed.as_array().unwrap() {
+        let restored = site
+            .assert_restores_whole(&format!("$STORE --backup {}", backup["id"].as_str().unwrap()))
+            .await;
+        assert_eq!(restored["log_root"], backup["log_root"]);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: upgrade"]
 async fn a_store_of_an_earlier_release_is_shared_with_it_until_the_upgrade_and_continued_after_it() {
     for version in ["0.2.0", "0.3.0", "0.4.0"] {

@@ -10,7 +10,7 @@ use portcullis_domain::id::{Digest, NodeId};
 use super::inventory::Inventory;
 use super::stored::matches_key;
 use super::{Store, Stored};
-use crate::backup::access_log::{DIRECTORY, files, is_day, merge};
+use crate::backup::access_log::{DIRECTORY, files, incomplete, is_day, merge};
 use crate::backup::read_or_empty;
 
 /// A piece ends with the line that reaches this size.
@@ -30,11 +30,20 @@ fn pieces(file: &[u8]) -> impl Iterator<Item = &[u8]> {
     })
 }
 
-/// Uploads the pieces that the store lacks, and returns the size of all.
-pub(super) async fn upload(inventory: &Inventory<'_>, stored: &Stored, data_dir: &Path) -> anyhow::Result<u64> {
+/// Uploads the pieces that the store lacks, and returns the size of all. Adds unreadable files to `damage`.
+pub(super) async fn upload(
+    inventory: &Inventory<'_>,
+    stored: &Stored,
+    data_dir: &Path,
+    damage: &mut Vec<String>,
+) -> anyhow::Result<u64> {
     let mut bytes = 0;
-    for file in files(data_dir, NodeId(stored.node))? {
-        let content = Bytes::from(read_or_empty(&file.path)?);
+    let mut skip = |error| damage.push(incomplete(error));
+    for file in files(data_dir, NodeId(stored.node))
+        .map_err(&mut skip)
+        .unwrap_or_default()
+    {
+        let content = Bytes::from(read_or_empty(&file.path).map_err(&mut skip).unwrap_or_default());
         for (number, piece) in Vec::from_iter(pieces(&content).enumerate()) {
             let place = format!("{}{}/{}-{number}-", prefix(stored), file.name, file.node.0);
             let key = format!("{place}{}-{}", piece.len(), Digest::of(piece));
@@ -52,7 +61,22 @@ pub(super) async fn upload(inventory: &Inventory<'_>, stored: &Stored, data_dir:
             }
         }
     }
+    if inventory.suspects.is_some() {
+        quarantine(inventory, &stored.cluster).await?;
+    }
     Ok(bytes)
+}
+
+/// Moves aside the damaged pieces that this node could not replace. Their node may be gone, and every test restore would fail.
+async fn quarantine(inventory: &Inventory<'_>, cluster: &str) -> anyhow::Result<()> {
+    for (key, _) in Vec::from_iter(inventory.under(format!("{cluster}/{DIRECTORY}/"))) {
+        if let Some(piece) = inventory.store.get(key).await?.filter(|piece| !matches_key(key, piece)) {
+            inventory.put(&key.replacen('/', "/damaged/", 1), piece).await?;
+            inventory.store.delete(key).await?;
+            inventory.progress().lost.insert(key.clone());
+        }
+    }
+    Ok(())
 }
 
 impl Store {
@@ -60,7 +84,7 @@ impl Store {
     pub(super) async fn download_access_log(&self, stored: &Stored, to: &Path) -> anyhow::Result<Vec<String>> {
         // For each piece that was read, its size and whether it is intact.
         let mut read = BTreeMap::new();
-        let mut replaced = true;
+        let (mut replaced, mut doubtful) = (true, Vec::new());
         while std::mem::take(&mut replaced) {
             for key in self
                 .objects_under(&format!("{}/{DIRECTORY}", stored.cluster))
@@ -74,12 +98,25 @@ impl Store {
                 let Some(day) = day else { continue };
                 let piece = self.get(&key).await?;
                 match &piece {
+                    Some(piece) if !matches_key(&key, piece) => {
+                        doubtful.push((key.clone(), day.to_owned(), piece.clone()))
+                    }
                     Some(piece) => merge(&to.join(DIRECTORY), day, piece)?,
                     // By a running backup, with a longer version.
                     None => replaced = true,
                 }
                 let found = piece.map_or((0, true), |piece| (piece.len() as u64, matches_key(&key, &piece)));
                 read.insert(key, found);
+            }
+        }
+        for (key, day, piece) in doubtful {
+            // Another node may have uploaded the same piece.
+            let is_same = |other: &str| other.rsplit('/').next() == key.rsplit('/').next();
+            if !read
+                .iter()
+                .any(|(other, (bytes, intact))| *intact && *bytes > 0 && is_same(other))
+            {
+                merge(&to.join(DIRECTORY), &day, &piece)?;
             }
         }
         let damaged = read.iter().filter(|(_, (_, intact))| !intact);

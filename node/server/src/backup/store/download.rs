@@ -46,10 +46,16 @@ impl Store {
     pub async fn download(&self, stored: &Stored, to: &Path, with_readings: bool) -> anyhow::Result<Vec<String>> {
         make_private(to)?;
         // First, because pruning removes these objects soonest.
+        let snapshot = self.snapshot(stored).await?;
         let (copy, mut damage) = self.download_personal(stored, to).await?;
+        ensure!(
+            damage.is_empty() || self.get(&stored.key()).await?.is_some(),
+            "backup {} was pruned during the download; run the command again",
+            stored.id
+        );
         personal::back_up(copy.path(), to)?;
         drop(copy);
-        let reader = self.download_log(stored, 0, to).await?;
+        let reader = self.download_log(stored, snapshot, 0, to).await?;
         damage.extend(self.download_access_log(stored, to).await?);
         if with_readings {
             self.each_reading(stored, &reader, |batch| Ok(reader.add_readings(batch)?))
@@ -59,8 +65,14 @@ impl Store {
         Ok(damage)
     }
 
-    /// Downloads the state, and the log from a bundle on.
-    async fn download_log(&self, stored: &Stored, first_bundle: u64, to: &Path) -> anyhow::Result<HistoryReader> {
+    /// Writes the state, and downloads the log from a bundle on.
+    async fn download_log(
+        &self,
+        stored: &Stored,
+        snapshot: Bytes,
+        first_bundle: u64,
+        to: &Path,
+    ) -> anyhow::Result<HistoryReader> {
         for folder in ["meta", "snap", "tlog"] {
             make_private(&to.join(folder))?;
         }
@@ -71,7 +83,7 @@ impl Store {
                 .with_context(|| format!("writing {}", path.display()))
         };
         write("meta/node", stored.owner.as_bytes())?;
-        write(&stored.snapshot, &self.snapshot(stored).await?)?;
+        write(&stored.snapshot, &snapshot)?;
         let bundle =
             |number| async move { write(&bundle_path(number), &self.require(&stored.bundle_key(number)).await?) };
         stream::iter(first_bundle..stored.bundles)
@@ -139,7 +151,8 @@ impl Store {
         };
         Ok(Some((
             stored.id.clone(),
-            self.download_log(stored, restored.bundles(), work).await?,
+            self.download_log(stored, self.snapshot(stored).await?, restored.bundles(), work)
+                .await?,
         )))
     }
 }

@@ -6,7 +6,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::{Duration, Instant};
 
 use anyhow::ensure;
 use bytes::Bytes;
@@ -18,11 +19,14 @@ use super::Store;
 
 /// In the cache: the fingerprints of the verified objects.
 const VERIFIED: &str = "verified";
-/// In the cache: a test restore has found damage, so the next backup reads every object.
+/// In the cache: a test restore has found damage, so the next backup reads the readings whose digests this file has, and all other
+/// kinds of objects.
 pub(super) const SUSPECT: &str = "suspect";
 /// The mean size of the sample, bytes.
 const SAMPLE_OF_DIRECTORY: f64 = 256e6;
 const SAMPLE_OF_BUCKET: f64 = 2e6;
+/// The time for verifying stored readings. With an empty cache that could take days, and the log would have no backup meanwhile.
+const READINGS_BUDGET: Duration = Duration::from_secs(600);
 
 pub(super) struct Inventory<'a> {
     pub(super) store: &'a Store,
@@ -31,6 +35,9 @@ pub(super) struct Inventory<'a> {
     listed: BTreeMap<String, ObjectMeta>,
     /// The probability that a verified object is read again.
     sample: f64,
+    /// The content of [`SUSPECT`].
+    pub(super) suspects: Option<BTreeSet<Digest>>,
+    readings_deadline: OnceLock<Instant>,
     progress: Mutex<Progress>,
 }
 
@@ -41,6 +48,8 @@ pub(super) struct Progress {
     pub(super) uploaded: u64,
     /// The objects that the store had lost or damaged.
     pub(super) lost: BTreeSet<String>,
+    /// The readings that are listed, and that there was no time to verify.
+    pub(super) unverified: u64,
 }
 
 fn fingerprint(key: &str, size: u64, etag: Option<&str>) -> Option<Digest> {
@@ -57,13 +66,23 @@ fn is_reading(key: &str) -> bool {
     key.contains("/readings/")
 }
 
+fn digests_in(file: &Path) -> Option<BTreeSet<Digest>> {
+    Some(
+        std::fs::read(file)
+            .ok()?
+            .as_chunks()
+            .0
+            .iter()
+            .copied()
+            .map(Digest)
+            .collect(),
+    )
+}
+
 impl<'a> Inventory<'a> {
     pub(super) async fn take(store: &'a Store, cluster: &str, cache: &Path) -> anyhow::Result<Self> {
         let listed = store.objects_under(cluster).await?;
-        // The marker is empty, like a cache that knows nothing. Usually there is none.
-        let _ = std::fs::rename(cache.join(SUSPECT), cache.join(VERIFIED));
-        let known = std::fs::read(cache.join(VERIFIED)).unwrap_or_default();
-        let known: BTreeSet<Digest> = known.as_chunks().0.iter().copied().map(Digest).collect();
+        let known = digests_in(&cache.join(VERIFIED)).unwrap_or_default();
         let verified = listed
             .values()
             .filter_map(fingerprint_of)
@@ -80,6 +99,8 @@ impl<'a> Inventory<'a> {
             cache: cache.to_owned(),
             listed,
             sample: sample / bytes.max(sample),
+            suspects: digests_in(&cache.join(SUSPECT)),
+            readings_deadline: OnceLock::new(),
             progress: Mutex::new(Progress {
                 verified,
                 ..Progress::default()
@@ -112,7 +133,17 @@ impl<'a> Inventory<'a> {
         };
         let fingerprint = fingerprint_of(object);
         let verified = fingerprint.is_some_and(|one| self.progress().verified.contains(&one));
-        if verified && (is_reading(key) || !self.store.is_directory()) && rand::random::<f64>() >= self.sample {
+        let must_read = match is_reading(key) {
+            true => self
+                .suspects
+                .as_ref()
+                .is_some_and(|suspects| suspects.contains(&sha256)),
+            false => self.suspects.is_some() || self.store.is_directory(),
+        };
+        let is_late = is_reading(key)
+            && *self.readings_deadline.get_or_init(|| Instant::now() + READINGS_BUDGET) <= Instant::now();
+        if !must_read && (is_late || (verified && rand::random::<f64>() >= self.sample)) {
+            self.progress().unverified += u64::from(!verified);
             return Ok(true);
         }
         let intact = self
@@ -175,6 +206,44 @@ impl Drop for Inventory<'_> {
         if StdDisk.publish(&path, &verified).is_err() {
             // Without the file, the next backup reads every object.
             let _ = std::fs::remove_file(path);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn an_object_in_a_bucket_is_read_again_when_its_etag_changes_or_a_test_restore_suspects_it() {
+        let objects = std::sync::Arc::new(object_store::memory::InMemory::new());
+        let store = Store {
+            url: "memory:///".to_owned(),
+            remote: true,
+            objects,
+        };
+        let cache = tempfile::tempdir().unwrap();
+        let take = async || {
+            let mut inventory = Inventory::take(&store, "c", cache.path()).await.unwrap();
+            inventory.sample = 0.0;
+            inventory
+        };
+        // Asking for another digest shows whether the object is read.
+        let (good, other) = (Digest::of(b"good"), Digest::of(b"other"));
+        for key in ["c/tlog/0", "c/readings/1/0"] {
+            take().await.put(key, "good".into()).await.unwrap();
+            assert!(take().await.has(key, other).await.unwrap());
+            std::fs::write(cache.path().join(SUSPECT), other.0).unwrap();
+            assert!(!take().await.has(key, other).await.unwrap());
+            std::fs::remove_file(cache.path().join(SUSPECT)).unwrap();
+            assert!(take().await.has(key, good).await.unwrap());
+            store.put(key, "gooe".into()).await.unwrap();
+            assert!(!take().await.has(key, good).await.unwrap());
+
+            let late = take().await;
+            late.readings_deadline.set(Instant::now()).unwrap();
+            assert_eq!(late.has(key, good).await.unwrap(), is_reading(key));
+            assert_eq!(late.progress().unverified, u64::from(is_reading(key)));
         }
     }
 }

@@ -1,6 +1,6 @@
 //! The personal records in a store's backups, as a source for those that a restore or a cluster lacks.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use anyhow::Context as _;
@@ -12,6 +12,9 @@ use super::{Store, Stored, segments};
 use crate::backup::personal::{Incomplete, PART_BYTES, scratch_in};
 use crate::backup::salvage::Builder;
 use crate::backup::{Backup, PersonalRecords};
+
+/// The last segments change with every backup, and so are pruned soonest. This much of them is downloaded first.
+const TAIL_BYTES: usize = 4 << 20;
 
 impl Store {
     /// Writes a backup's personal data store into a new directory in `scratch`. Also returns which objects are damaged or missing.
@@ -32,10 +35,22 @@ impl Store {
             Parts::restore(&directory, name, &part).with_context(|| format!("writing to {}", directory.display()))?;
         }
         if !stored.segments.is_empty() {
-            let mut builder = Builder::create(&directory)?;
+            let mut builder = Builder::create(&directory)?.upgraded()?;
+            let (mut tail, mut bytes) = (BTreeMap::new(), 0);
+            for digest in stored.segments.iter().rev() {
+                let segment = self.get(&stored.personal_key(digest)).await?.unwrap_or_default();
+                bytes += segment.len();
+                tail.insert(digest, segment);
+                if bytes >= TAIL_BYTES {
+                    break;
+                }
+            }
             for digest in &stored.segments {
                 let key = stored.personal_key(digest);
-                let segment = self.get(&key).await?.unwrap_or_default();
+                let segment = match tail.remove(digest) {
+                    Some(segment) => segment,
+                    None => self.get(&key).await?.unwrap_or_default(),
+                };
                 let intact = matches_key(&key, &segment);
                 for (id, record) in segments::unpack(&segment).filter(|(_, record)| intact || record.is_some()) {
                     builder.add(id, record)?;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use anyhow::Context as _;
-use portcullis_domain::id::{ClusterId, NodeId};
+use portcullis_domain::id::{ClusterId, Digest, NodeId};
 
 use super::inventory::SUSPECT;
 use super::{Store, Stored};
@@ -60,13 +60,14 @@ impl Store {
         Ok(restored)
     }
 
-    /// Makes the next backup of a data directory read every object that it relies on.
+    /// Makes the next backup of a data directory read these readings, and all other kinds of objects that it relies on.
     ///
     /// # Errors
     /// When the data directory cannot be written.
-    pub fn suspect(&self, data_dir: &Path) -> anyhow::Result<()> {
+    pub fn suspect(&self, data_dir: &Path, readings: &[Digest]) -> anyhow::Result<()> {
         let cache = self.cache(data_dir);
         make_private(&cache)?;
-        std::fs::write(cache.join(SUSPECT), []).with_context(|| format!("writing to {}", cache.display()))
+        let digests: Vec<u8> = readings.iter().flat_map(|digest| digest.0).collect();
+        std::fs::write(cache.join(SUSPECT), digests).with_context(|| format!("writing to {}", cache.display()))
     }
 }

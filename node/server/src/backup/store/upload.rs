@@ -13,7 +13,7 @@ use portcullis_consensus::{Disk as _, HistoryReader, StdDisk, StoredReadings};
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_domain::version::Version;
 
-use super::inventory::Inventory;
+use super::inventory::{Inventory, SUSPECT};
 use super::segments::Packer;
 use super::stored::{DELTAS, FILES};
 use super::{AT_ONCE, Store, Stored, access_log, prune, state};
@@ -33,6 +33,8 @@ pub struct Made {
     pub pruned: usize,
     /// The objects that the store had lost or damaged. This backup has replaced them, does not need them, or counts them as missing.
     pub lost_objects: Vec<String>,
+    /// The readings in the store that there was no time to verify. The next backup continues with them.
+    pub readings_unverified: u64,
     /// What is damaged in the data directory.
     pub damage: Vec<String>,
 }
@@ -66,8 +68,9 @@ impl Store {
         inventory.progress().lost.extend(catalog.damaged);
         let runs = write_down(data_dir, cluster, node, nodes).await?;
         let (reader, snapshot, state) = read_state(data_dir, runs).await?;
+        let mut damage = Vec::new();
         if runs {
-            gather(data_dir, &reader, node, nodes).await?;
+            damage.extend(gather(data_dir, &reader, node, nodes).await);
         }
         let (log_size, root) = reader.head();
         let mut stored = Stored {
@@ -99,17 +102,25 @@ impl Store {
             previous,
             inventory: &inventory,
         };
-        let damage = source.add_personal(&mut stored).await?;
+        damage.extend(source.add_personal(&mut stored).await?);
         source.add_log(&stored).await?;
         if with_readings {
             source.add_readings(&mut stored, runs, nodes).await?;
         }
-        stored.access_log_bytes = access_log::upload(&inventory, &stored, data_dir).await?;
+        stored.access_log_bytes = access_log::upload(&inventory, &stored, data_dir, &mut damage).await?;
         match stored.format {
             FILES => inventory.put(&stored.state_key(), state.clone()).await?,
             _ => stored.state = Some(state::upload(&inventory, &stored, previous, &state).await?),
         }
         self.commit(&inventory, &stored).await?;
+        if inventory
+            .suspects
+            .as_ref()
+            .is_some_and(|readings| with_readings || readings.is_empty())
+        {
+            // If it stays, the next backup merely reads more.
+            let _ = std::fs::remove_file(cache.join(SUSPECT));
+        }
         if stored.state.is_some() {
             state::remember(&cache, &data_dir.join(&stored.snapshot), &state);
         }
@@ -128,6 +139,7 @@ impl Store {
             stored,
             uploaded: progress.uploaded,
             pruned,
+            readings_unverified: progress.unverified,
             lost_objects: progress.lost.iter().cloned().collect(),
             damage,
         })
