@@ -288,7 +288,7 @@ fn next_steps(state: &v1::GetRecoveryResponse) -> Vec<String> {
     let steps = [
         (
             is_open(Kind::Gateway),
-            "Point the listed terminals' gateways at this cluster; they report by themselves.",
+            "Point EDI gateways at this cluster. Ask other terminals for their lists: `portcullis recovery report --terminal`.",
         ),
         (
             true,

@@ -163,17 +163,24 @@ async fn reads_streams_and_webhooks_release_only_after_the_confirmation_and_neve
         .into_inner();
     next_of_kind(&mut events, "release_suspended").await;
 
-    until(&cluster, "recovery show", "/entries/0/subject", HELD.into()).await;
-    run(&cluster, &format!("recovery report {UNKNOWN}")).await.good();
+    until(&cluster, "recovery show", "/entries/2/subject", HELD.into()).await;
+    run(&cluster, &format!("recovery report {UNKNOWN} --terminal T1"))
+        .await
+        .good();
     assert_eq!(
         run(&cluster, "recovery hold").await.good()["open_entries"],
-        1,
-        "the removal of the webhook"
+        2,
+        "the webhook, and its removal"
     );
     assert!(confirm(&cluster, "ana").await.stderr.contains("CONTROL_OUTSTANDING"));
-    assert_eq!(confirm(&cluster, "ana --accept 2").await.good()["frozen"], true);
-    assert!(confirm(&cluster, "ana --accept 2").await.stderr.contains("OWN_RULING"));
-    assert_eq!(confirm(&cluster, "ben --accept 2").await.good()["frozen"], false);
+    assert_eq!(confirm(&cluster, "ana --accept 2,4").await.good()["frozen"], true);
+    assert!(
+        confirm(&cluster, "ana --accept 2,4")
+            .await
+            .stderr
+            .contains("OWN_RULING")
+    );
+    assert_eq!(confirm(&cluster, "ben --accept 2,4").await.good()["frozen"], false);
 
     let resumed = next_of_kind(&mut events, "release_resumed").await;
     assert!(resumed.may_leave() && resumed.equipment_id == HONEST);

@@ -159,7 +159,12 @@ pub(crate) fn encode_lost(lost: &Lost) -> pb::RecoveryEntry {
         Lost::Gateway(one) => (
             Kind::Gateway,
             one.to_string(),
-            "the report of this terminal's gateway".to_owned(),
+            "the terminal's report of stopped containers".to_owned(),
+        ),
+        Lost::Webhook(name) => (
+            Kind::Change,
+            String::new(),
+            format!("the restore suspended a webhook; tell its receiver of the freeze with `webhook replay {name}`"),
         ),
         Lost::Change(what) => (Kind::Change, String::new(), what.clone()),
     };
@@ -178,11 +183,11 @@ pub fn freeze_clearance(ledger: &Ledger, shown: &mut pb::Event) {
     }
 }
 
-/// The same for streams and webhooks, whose receivers may act on the kind or the details: during the freeze, an event that would
-/// let a container go says only that it may not leave. `shown` is `event` as written for its reader.
+/// The same for streams and webhooks, whose receivers may act on the kind or the details: such an event
+/// says only that its container may not leave. `shown` is `event` as written for its reader.
 pub fn freeze_event(ledger: &Ledger, event: &Event, shown: &mut pb::Event) {
     freeze_clearance(ledger, shown);
-    if ledger.is_frozen() && event.permits_exit() {
+    if ledger.is_frozen_at(EntryNo(shown.entry)) && event.permits_exit() {
         let names_container = !shown.inspections.is_empty();
         let kind = if names_container { CLEARANCE_CHANGED } else { WITHHELD };
         (shown.kind, shown.may_leave) = (kind.to_owned(), names_container.then_some(false));

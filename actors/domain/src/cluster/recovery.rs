@@ -3,7 +3,7 @@
 use imbl::Vector;
 
 use crate::base::codec::canonical;
-use crate::base::id::{Digest, EntryNo, Principal, TerminalId, Timestamp};
+use crate::base::id::{Digest, EntryNo, Principal, TerminalId, Timestamp, WebhookName};
 use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::TEXT_MAX;
 use crate::screening::visit::{Agency, StopKey, StopTarget};
@@ -24,13 +24,17 @@ pub enum Lost {
     Hold(StopKey),
     /// A container awaited an officer.
     Review(EquipmentId),
-    /// Whatever this terminal's gateway has not reported yet.
+    /// Whatever this terminal or its gateway has not reported yet.
     Gateway(TerminalId),
     /// Another change, which a person has to repeat.
     Change(String),
+    /// A suspended webhook, whose receiver knows neither of the restore nor of the freeze.
+    Webhook(WebhookName),
 }
 
-canonical!(enum Lost { 1 => Hold(key), 2 => Review(equipment), 3 => Gateway(terminal), 4 => Change(what) });
+canonical!(enum Lost {
+    1 => Hold(key), 2 => Review(equipment), 3 => Gateway(terminal), 4 => Change(what), 5 => Webhook(name)
+});
 
 impl Lost {
     /// Customs' hold on a container.
@@ -54,7 +58,7 @@ impl Lost {
         match self {
             Self::Hold(key) => Some(key.target.clone()),
             Self::Review(equipment) => Some(StopTarget::Container(equipment.clone())),
-            Self::Gateway(_) | Self::Change(_) => None,
+            Self::Gateway(_) | Self::Change(_) | Self::Webhook(_) => None,
         }
     }
 }

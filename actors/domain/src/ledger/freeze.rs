@@ -4,6 +4,7 @@
 //! clients see a cleared container as under review, because those of 0.4.0 act on the stage.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use imbl::Vector;
@@ -88,14 +89,19 @@ impl Ledger {
 
     /// Whether a container's last report is a resent exit from the former cluster's time, and nobody has listed it as stopped.
     pub(super) fn left_before_restore(&self, case: &Inspection) -> bool {
-        let target = Some(StopTarget::Container(case.equipment.clone()));
+        let bills = case.possible_bills();
+        let is_about_it = |entry: &Entry| match entry.lost.target() {
+            Some(StopTarget::Container(equipment)) => equipment == case.equipment,
+            Some(StopTarget::Bill(number)) => bills.iter().any(|bill| bill.may_be(&number)),
+            None => false,
+        };
         self.recovery()
             .zip(case.reports.last())
             .is_some_and(|(recovery, last)| {
                 last.report.kind.is_exit()
                     && last.at == self.now
                     && last.report.moved_at().is_some_and(|at| at < recovery.at)
-                    && recovery.entries.iter().all(|entry| entry.lost.target() != target)
+                    && !recovery.entries.iter().any(is_about_it)
             })
     }
 
@@ -162,7 +168,10 @@ impl Ledger {
                 former,
             });
         }
-        let mut own = Vec::from_iter(self.terminals_with_gateway().cloned().map(Lost::Gateway));
+        let real = self.cases.from(InspectionNo(0)).filter(|case| !case.is_simulated());
+        let terminals = BTreeSet::from_iter(real.map(|case| &case.terminal).chain(self.terminals_with_gateway()));
+        let mut own = Vec::from_iter(terminals.into_iter().cloned().map(Lost::Gateway));
+        own.extend(self.webhooks.by_name.keys().cloned().map(Lost::Webhook));
         let permitted = self.cases.from(InspectionNo(0)).filter(|case| has_unused_permit(case));
         for case in Vec::from_iter(permitted.cloned()) {
             self.overtake_permit(case.no);

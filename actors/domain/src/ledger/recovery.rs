@@ -6,6 +6,7 @@ use std::sync::Arc;
 use super::reports::Request;
 use super::validation::{check_reason, refuse};
 use super::{Decision, Ledger};
+use crate::auth::webhook::Suspension;
 use crate::base::id::{EntryNo, Principal, TerminalId};
 use crate::cluster::alarm::{AlarmKey, RecoveryAlarm};
 use crate::cluster::recovery::{Confirmation, ENTRIES_MAX, Entry, EntryState, HOLD_NOTE, Lost, Recovery};
@@ -70,9 +71,12 @@ impl Ledger {
                 StopTarget::Container(equipment) => detains(equipment) || self.has_stop(key),
                 StopTarget::Bill(_) => self.has_stop(key) || self.has_stop(&of_customs(key.target.clone())),
             },
-            Lost::Review(equipment) => {
-                detains(equipment) || matches!(stage(equipment), Some(Stage::UnderReview | Stage::Held))
-            }
+            // A review here may have a lesser cause than the one that was lost.
+            Lost::Review(equipment) => detains(equipment),
+            Lost::Webhook(name) => self
+                .webhooks
+                .get(name)
+                .is_none_or(|one| one.suspended != Some(Suspension::Restored)),
             Lost::Gateway(terminal) => self.recovery().is_some_and(|one| one.reported.contains(terminal)),
             Lost::Change(_) => false,
         }
@@ -169,8 +173,6 @@ impl Ledger {
             Outcome::Applied(applied) => applied,
             refused @ Outcome::Refused(_) => return refused,
         };
-        // A hold on a bill may resolve the entries of its containers.
-        wanted.sort_by_key(|lost| !matches!(lost.target(), Some(StopTarget::Bill(_))));
         for lost in wanted {
             let Some(target) = lost.target().filter(|_| !self.has_made_good(&lost)) else {
                 continue;

@@ -8,6 +8,7 @@ use anyhow::Context as _;
 use portcullis_consensus::{HistoryReader, StdDisk};
 use portcullis_domain::codec::from_bytes;
 use portcullis_domain::event::{Event, Leaf};
+use portcullis_domain::gate::Blocker;
 use portcullis_domain::id::{ClusterId, InspectionNo};
 use portcullis_domain::inspection::{Inspection, Ruling, Stage};
 use portcullis_domain::ledger::Ledger;
@@ -112,9 +113,11 @@ impl Undone {
         self.newer_backup = Some(id);
         self.lost = lost_holds(restored.ledger(), newer.ledger());
         for (case, before) in stopped(restored.ledger(), newer.ledger()) {
-            self.lost.push(match case.stage {
-                Stage::Held | Stage::Seized => Lost::hold(case.equipment.clone()),
-                _ => Lost::Review(case.equipment.clone()),
+            self.lost.extend(match case.stage {
+                Stage::Held | Stage::Seized => Some(Lost::hold(case.equipment.clone())),
+                // Its hold is listed, and lifting that has to release it.
+                _ if newer.ledger().release_gate(case) == [Blocker::Stop] => None,
+                _ => Some(Lost::Review(case.equipment.clone())),
             });
             self.containers.push(Stopped {
                 equipment_id: case.equipment.to_string(),
@@ -157,12 +160,12 @@ impl Undone {
         steps.push(format!(
             "Repeat every `portcullis privacy erase`, legal hold, rule, watch-list import and webhook change after {since}."
         ));
-        steps.push("Two officers end the freeze: `portcullis recovery confirm --reason REASON`.".to_owned());
         steps.extend(self.suspended_webhooks.iter().map(|name| {
             format!(
-                "Webhook {name} is suspended until then. To deliver holds earlier: `portcullis webhook replay {name}`."
+                "Webhook {name} is suspended. Resume it at once, so that its receiver learns of the freeze: `portcullis webhook replay {name}`."
             )
         }));
+        steps.push("Two officers end the freeze: `portcullis recovery confirm --reason REASON`.".to_owned());
         steps
     }
 

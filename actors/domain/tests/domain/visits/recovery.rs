@@ -19,9 +19,11 @@ fn restore(port: &mut Port) {
     port.cluster(ClusterCommand::RestoreFrozen { cluster, until }).unwrap();
 }
 
+/// Entry 1 is the terminal, which has reported.
 fn restored() -> Port {
     let mut port = with_import();
     restore(&mut port);
+    report_lost(&mut port, &[]);
     port
 }
 
@@ -69,6 +71,8 @@ fn old_and_new_releases_wait_for_two_officers_whatever_the_version_of_the_backup
         assert_eq!(send(&mut port, BOX, cuscar("M1", COFFEE, 12)), Stage::Released);
         restore(&mut port);
         assert_eq!(port.leaves.last().unwrap().event.clearance(), Some(false));
+        assert_eq!(confirm(&mut port, "ana", &[]), Err(RefusalReason::ControlOutstanding));
+        report_lost(&mut port, &[]);
         send(&mut port, SECOND, manifest("1"));
         assert_eq!(confirm(&mut port, "ana", &[]), Ok(Answer::AwaitsOfficer));
         assert_eq!(confirm(&mut port, "ana", &[]), Err(RefusalReason::OwnRuling));
@@ -95,6 +99,8 @@ fn old_and_new_releases_wait_for_two_officers_whatever_the_version_of_the_backup
 #[test]
 fn lost_holds_are_placed_again_also_on_bills_and_unknown_containers() {
     let mut port = restored();
+    // This review does not stand for the lost one.
+    port.refer(BOX, Channel::Examination).unwrap();
     report_lost(
         &mut port,
         &[
@@ -104,14 +110,19 @@ fn lost_holds_are_placed_again_also_on_bills_and_unknown_containers() {
         ],
     );
     assert_eq!(
-        confirm(&mut port, "ana", &[1, 2]),
+        confirm(&mut port, "ana", &[2, 3]),
         Err(RefusalReason::ControlOutstanding)
     );
-    assert_eq!(hold_again(&mut port, &[1, 4]), Err(RefusalReason::InvalidArgument));
-    hold_again(&mut port, &[2]).unwrap();
+    assert_eq!(hold_again(&mut port, &[2, 5]), Err(RefusalReason::InvalidArgument));
+    hold_again(&mut port, &[3]).unwrap();
     assert_eq!(
         states(&port),
-        [EntryState::Open, EntryState::Resolved, EntryState::Open]
+        [
+            EntryState::Resolved,
+            EntryState::Open,
+            EntryState::Resolved,
+            EntryState::Open
+        ]
     );
     hold_again(&mut port, &[]).unwrap();
     confirm_twice(&mut port, &[]);
@@ -130,16 +141,17 @@ fn a_first_confirmation_lapses_with_a_new_entry_with_time_and_with_another_resto
     confirm(&mut port, "ana", &[]).unwrap();
     report_lost(&mut port, &[Lost::hold(id(BOX))]);
     assert_eq!(confirm(&mut port, "ben", &[]), Err(RefusalReason::ControlOutstanding));
-    assert_eq!(confirm(&mut port, "ben", &[1]), Ok(Answer::AwaitsOfficer));
+    assert_eq!(confirm(&mut port, "ben", &[2]), Ok(Answer::AwaitsOfficer));
     port.wait(WAITS_MS);
-    assert_eq!(confirm(&mut port, "eva", &[1]), Ok(Answer::AwaitsOfficer));
+    assert_eq!(confirm(&mut port, "eva", &[2]), Ok(Answer::AwaitsOfficer));
     restore(&mut port);
-    assert_eq!(states(&port), [EntryState::Open]);
-    confirm_twice(&mut port, &[1]);
+    report_lost(&mut port, &[]);
+    assert_eq!(states(&port), [EntryState::Resolved, EntryState::Open]);
+    confirm_twice(&mut port, &[2]);
     report_lost(&mut port, &[Lost::hold(id(BOX))]);
     assert_eq!(
         (states(&port), may_leave(&port, BOX)),
-        (vec![EntryState::Accepted], true)
+        (vec![EntryState::Resolved, EntryState::Accepted], true)
     );
     assert_eq!(
         Vec::from_iter(port.ledger.former_clusters().map(|(id, ..)| id.0[0])),
@@ -170,12 +182,13 @@ fn a_gate_out_during_the_freeze_raises_an_alarm_even_with_a_permit() {
     let mut port = with_import();
     permit(&mut port, false).unwrap();
     restore(&mut port);
+    report_lost(&mut port, &[]);
     assert_eq!(permit(&mut port, false), Err(RefusalReason::ControlOutstanding));
     assert!(matches!(
         moves(&mut port, ReportKind::GateOut, a_move()),
         Answer::Exit { free: false, .. }
     ));
-    confirm_twice(&mut port, &[1]);
+    confirm_twice(&mut port, &[2]);
     assert_eq!(alarms(&port), [format!("exit:{BOX}")]);
     assert_eq!(gate(&port, BOX), [Blocker::UnreleasedExit]);
     port.check();
@@ -183,14 +196,27 @@ fn a_gate_out_during_the_freeze_raises_an_alarm_even_with_a_permit() {
 
 #[test]
 fn a_resent_gate_out_from_before_the_restore_ends_the_visit_unless_the_container_is_listed() {
-    for (lost, alarm) in [(SECOND, "recovery:exits".to_owned()), (BOX, format!("exit:{BOX}"))] {
+    let bill = StopTarget::Bill(with_import().case(BOX).routing().bills[0].number.clone());
+    let [other, own] = [SECOND, BOX].map(|one| StopTarget::Container(id(one)));
+    for (target, stays) in [(other, false), (own, true), (bill, true)] {
+        let alarm = if stays {
+            format!("exit:{BOX}")
+        } else {
+            "recovery:exits".to_owned()
+        };
         let mut port = with_import();
         let exit = reporting(BOX, "north", ReportKind::GateOut, at(port.ledger.now(), a_move()));
         restore(&mut port);
-        report_lost(&mut port, &[Lost::hold(id(lost))]);
+        report_lost(
+            &mut port,
+            &[Lost::Hold(StopKey {
+                target,
+                agency: Agency::Customs,
+            })],
+        );
         port.external("tos", exit).unwrap();
         assert!(alarms(&port).contains(&alarm));
-        assert_eq!(port.ledger.open_inspection(&id(BOX)).is_some(), lost == BOX);
+        assert_eq!(port.ledger.open_inspection(&id(BOX)).is_some(), stays);
         port.check();
     }
 }
@@ -271,7 +297,7 @@ fn a_log_with_a_restore_of_an_earlier_release_rederives_without_a_freeze() {
 #[test]
 fn the_entries_of_a_recovery_keep_their_bytes() {
     let mut port = restored();
-    let first = port.commands.len() - 1;
+    let first = port.commands.len() - 2;
     report_lost(
         &mut port,
         &[
@@ -280,8 +306,8 @@ fn the_entries_of_a_recovery_keep_their_bytes() {
             Lost::Review(id(THIRD)),
         ],
     );
-    hold_again(&mut port, &[2, 3]).unwrap();
-    confirm_twice(&mut port, &[1]);
+    hold_again(&mut port, &[3, 4]).unwrap();
+    confirm_twice(&mut port, &[2]);
     let own = port
         .leaves
         .iter()
