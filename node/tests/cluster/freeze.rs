@@ -124,7 +124,8 @@ async fn reads_streams_and_webhooks_release_only_after_the_confirmation_and_neve
         policy_to_toml(&Policy {
             selection,
             ..Policy::first()
-        }),
+        })
+        .unwrap(),
     )
     .unwrap();
     run(&cluster, &format!("policy activate {file} --reason no-scans"))
