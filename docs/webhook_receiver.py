@@ -27,10 +27,16 @@ except ImportError as error:
     sys.exit(f"{error.name or error} is missing; install it with: pip install standardwebhooks cloudevents")
 
 BODY_MAX = 4 << 20
+# These end a clearance without stopping the container.
+ROUTINE = {"announced", "departed", "withdrawn", "visit_closed", "release_suspended"}
 SCHEMA = """
 CREATE TABLE IF NOT EXISTS seen (id TEXT PRIMARY KEY);
 CREATE TABLE IF NOT EXISTS clearance (container TEXT PRIMARY KEY, may_leave INTEGER NOT NULL, sequence TEXT NOT NULL);
 CREATE TABLE IF NOT EXISTS restores (former TEXT PRIMARY KEY, size INTEGER NOT NULL, sequence TEXT NOT NULL);
+-- Containers without a clearance that nobody has stopped.
+CREATE TABLE IF NOT EXISTS waiting (container TEXT PRIMARY KEY);
+-- Containers whose stop a restore has lost, with the new cluster's latest decision.
+CREATE TABLE IF NOT EXISTS lost (container TEXT PRIMARY KEY, may_leave INTEGER NOT NULL);
 """
 
 
@@ -76,26 +82,39 @@ class Gate:
         """Records a restore, and returns the containers whose stop the new cluster has lost."""
         former, size = f"urn:portcullis:{details['formerClusterId']}", int(details["formerSize"])
         self.db.execute("REPLACE INTO restores VALUES (?, ?, ?)", [former, size, sequence])
-        stopped = self.db.execute("SELECT container, sequence FROM clearance WHERE NOT may_leave ORDER BY container")
-        return [container for container, stop in stopped if entry_of(stop) >= size]
+        stopped = self.db.execute(
+            "SELECT container, sequence FROM clearance WHERE NOT may_leave AND container NOT IN waiting ORDER BY container"
+        )
+        lost = [container for container, stop in stopped if entry_of(stop) >= size]
+        self.db.executemany("REPLACE INTO lost VALUES (?, 0)", [[container] for container in lost])
+        return lost
+
+    def clear(self, container: str) -> bool:
+        """Lets the new cluster decide about a container whose stop it had lost. Returns False for any other container."""
+        with self.lock, self.db:
+            for (may_leave,) in self.db.execute("SELECT may_leave FROM lost WHERE container = ?", [container]):
+                self.db.execute("UPDATE clearance SET may_leave = ? WHERE container = ?", [may_leave, container])
+            return self.db.execute("DELETE FROM lost WHERE container = ?", [container]).rowcount > 0
 
     def apply(self, event: BaseCloudEvent) -> str:
         data = event.get_data()
         if not isinstance(data, dict) or "mayLeave" not in data:
             return "none"
+        container, may_leave, sequence = event.get_subject(), data["mayLeave"], event.get_extension("sequence")
+        before = self.db.execute("SELECT may_leave, sequence FROM clearance WHERE container = ?", [container]).fetchone()
+        could_leave, last_sequence = before or (True, "")
         # The sequence also protects a receiver that has lost ids, or that gets the events of a second webhook.
-        changed = self.db.execute(
-            """INSERT INTO clearance VALUES (:container, :may_leave, :sequence) ON CONFLICT (container)
-               DO UPDATE SET may_leave = :may_leave, sequence = :sequence WHERE sequence < :sequence""",
-            {
-                "container": event.get_subject(),
-                "may_leave": data["mayLeave"],
-                "sequence": event.get_extension("sequence"),
-            },
-        ).rowcount
-        if not changed:
+        if sequence <= last_sequence:
             return "outdated"
-        return "release" if data["mayLeave"] else "hold"
+        if event.get_type().removeprefix("portcullis.event.") not in ROUTINE:
+            self.db.execute("DELETE FROM waiting WHERE container = ?", [container])
+        elif could_leave:
+            self.db.execute("REPLACE INTO waiting VALUES (?)", [container])
+        is_lost = self.db.execute("UPDATE lost SET may_leave = ? WHERE container = ?", [may_leave, container]).rowcount
+        self.db.execute("REPLACE INTO clearance VALUES (?, ?, ?)", [container, may_leave and not is_lost, sequence])
+        if not may_leave:
+            return "hold"
+        return "withheld" if is_lost else "release"
 
 
 def handler(gate: Gate, secret_file: Path) -> type[BaseHTTPRequestHandler]:
@@ -133,11 +152,17 @@ def handler(gate: Gate, secret_file: Path) -> type[BaseHTTPRequestHandler]:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--port", type=int, default=8099)
-    parser.add_argument("--secret-file", type=Path, required=True, help="the webhook's secret, whsec_...")
+    mode = parser.add_mutually_exclusive_group(required=True)
+    mode.add_argument("--secret-file", type=Path, help="the webhook's secret, whsec_...")
+    mode.add_argument("--clear", nargs="+", metavar="CONTAINER", help="stop withholding these releases after a restore, and exit")
     parser.add_argument("--database", type=Path, default=Path("gate.db"))
     parser.add_argument("--certificate", type=Path, help="PEM file with the server's key and certificate chain")
     args = parser.parse_args()
     try:
+        if args.clear:
+            gate = Gate(args.database)
+            unknown = [container for container in args.clear if not gate.clear(container)]
+            sys.exit(f"{args.database} has no lost hold on {', '.join(unknown)}" if unknown else 0)
         Webhook(args.secret_file.read_text().strip())
         server = ThreadingHTTPServer(("127.0.0.1", args.port), handler(Gate(args.database), args.secret_file))
         if args.certificate:

@@ -37,6 +37,7 @@ struct Lineage {
     id: String,
     former: Vec<String>,
     restored_at_ms: u64,
+    frozen: bool,
 }
 
 /// The durable state.
@@ -53,14 +54,14 @@ impl Choice {
         self.left.contains(id) || self.current.former.contains(id)
     }
 
-    /// Of two restores of one cluster, the later one succeeds the other.
+    /// Of two restores of one cluster, the later one succeeds the other, unless officers have put that one into service.
     fn is_successor(&self, other: &Lineage) -> bool {
         let current = &self.current;
         let is_later_sibling =
             other.restored_at_ms > current.restored_at_ms && other.former.iter().any(|id| current.former.contains(id));
         other.id != current.id
             && !self.is_former(&other.id)
-            && (current.id.is_empty() || other.former.contains(&current.id) || is_later_sibling)
+            && (current.id.is_empty() || other.former.contains(&current.id) || (is_later_sibling && current.frozen))
     }
 
     fn switch_to(&mut self, other: &Lineage) {
@@ -71,14 +72,19 @@ impl Choice {
 
     /// Moves on to the last successor among `seen`.
     fn advance(&mut self, seen: &[Lineage]) {
-        while let Some(next) = seen.iter().find(|one| self.is_successor(one)) {
-            self.switch_to(next);
-        }
+        // A node that is still catching up knows less.
+        let progress = |one: &Lineage| (one.former.len(), !one.frozen);
         for one in seen {
-            // A node that is still catching up knows only a part of its lineage.
-            if one.id == self.current.id && one.former.len() > self.current.former.len() {
+            if one.id == self.current.id && progress(one) > progress(&self.current) {
                 self.current = one.clone();
             }
+        }
+        while let Some(next) = seen
+            .iter()
+            .filter(|one| self.is_successor(one))
+            .min_by_key(|one| one.frozen)
+        {
+            self.switch_to(next);
         }
     }
 }
@@ -96,6 +102,12 @@ impl Site {
             id: id.to_owned(),
             cluster: Cluster::new(addresses, timeout)?.only(id.parse::<ClusterId>().map_err(invalid)?),
         })
+    }
+
+    /// The size of the log with every write so far.
+    pub(crate) async fn log_size(&self) -> Result<u64, Failure> {
+        let consistency = v1::Consistency::Lease.into();
+        Ok(self.cluster.ask(&v1::GetHeadRequest { consistency }).await?.size)
     }
 
     /// The cluster's lineage and freeze, by a linearizable read.
@@ -151,6 +163,7 @@ impl Endpoint {
                 id: response.cluster_id,
                 former: response.former_cluster_ids,
                 restored_at_ms: response.restored_at_ms,
+                frozen: response.frozen,
             });
         }
         last.failure.is_none()
@@ -365,6 +378,7 @@ mod tests {
             id: former.pop().unwrap(),
             former,
             restored_at_ms,
+            frozen: restored_at_ms > 0,
         }
     }
 
@@ -393,6 +407,21 @@ mod tests {
         assert_eq!(choice.current.id, "A");
         choice.advance(&[lineage("AB", 2)]);
         assert_eq!(choice.current.id, "B");
+    }
+
+    #[test]
+    fn a_later_restore_of_the_former_cluster_does_not_replace_a_confirmed_one() {
+        let confirmed = Lineage {
+            frozen: false,
+            ..lineage("AB", 1)
+        };
+        for known in [lineage("A", 0), lineage("AB", 1)] {
+            let mut choice = Choice::default();
+            choice.advance(&[known]);
+            choice.advance(&[lineage("AC", 2), lineage("AB", 1), confirmed.clone()]);
+            choice.advance(&[lineage("AC", 2)]);
+            assert_eq!(choice.current, confirmed);
+        }
     }
 
     #[test]

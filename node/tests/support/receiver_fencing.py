@@ -22,14 +22,14 @@ SECRET = "whsec_" + "A" * 32
 
 def deliver(directory: Path, cluster: str, entry: int, data: dict[str, Any]) -> tuple[int, Any]:
     """Starts a receiver on the directory's database for one delivery. Returns its status and what it printed."""
-    kind = "restored" if "restored" in data else "concluded"
+    kind = data.get("kind", "concluded")
     event_id, now = f"{cluster}-{entry}", datetime.now(UTC)
     event = {
         "specversion": "1.0",
         "id": event_id,
         "source": f"urn:portcullis:{cluster}",
         "type": f"portcullis.event.{kind}",
-        "subject": "MSKU1234565",
+        "subject": data.get("equipmentId", "MSKU1234565"),
         "sequence": f"{'abc'.index(cluster):013}-{entry:020}",
         "data": data,
     }
@@ -50,10 +50,12 @@ def deliver(directory: Path, cluster: str, entry: int, data: dict[str, Any]) -> 
 
 def main() -> None:
     release, hold = {"mayLeave": True}, {"mayLeave": False}
-    restored = {"restored": {"formerClusterId": "a", "formerSize": "10"}}
+    restored = {"kind": "restored", "restored": {"formerClusterId": "a", "formerSize": "10"}}
+    ordinary = {"equipmentId": "CSQU3054383"}
     steps: list[tuple[str, int, dict[str, Any], int, str]] = [
         ("a", 9, release, 204, "release"),
         ("a", 10, hold, 204, "hold"),
+        ("a", 12, {**ordinary, **hold, "kind": "announced"}, 204, "hold"),
         ("b", 10, restored, 204, "restored"),
         # The new cluster replays restored entries under their old source.
         ("a", 9, release, 204, "duplicate"),
@@ -61,13 +63,19 @@ def main() -> None:
         ("a", 11, release, 410, "refused"),
         ("c", 10, restored, 204, "restored"),
         ("b", 11, release, 410, "refused"),
-        ("c", 11, release, 204, "release"),
+        ("c", 11, {**release, "kind": "release_resumed"}, 204, "withheld"),
+        ("c", 12, {**ordinary, **release}, 204, "release"),
     ]
     with tempfile.TemporaryDirectory() as directory:
         for cluster, entry, data, expected, effect in steps:
             status, line = deliver(Path(directory), cluster, entry, data)
             assert (status, line["effect"]) == (expected, effect), line
             assert line.get("lost_holds") == (["MSKU1234565"] if effect == "restored" else None), line
+        gate = RECEIVER["Gate"](Path(directory) / "gate.db")
+        stopped = "SELECT container FROM clearance WHERE NOT may_leave"
+        assert gate.db.execute(stopped).fetchall() == [("MSKU1234565",)]
+        assert gate.clear("MSKU1234565") and not gate.clear("CSQU3054383")
+        assert not gate.db.execute(stopped).fetchall()
 
 
 if __name__ == "__main__":

@@ -22,7 +22,7 @@ use super::answer::Answer;
 use super::journal::{self, Submission};
 use super::outbox::Outbox;
 use super::partners::Partner;
-use super::submit::{Submitted, log_size, resubmit_lost, submit};
+use super::submit::{Submitted, resubmit_lost, submit};
 use super::{Gateway, PROCESSED, REJECTED};
 use crate::fence::Site;
 use crate::state::{at, create_private, sync, write_durably};
@@ -300,7 +300,7 @@ async fn take(
                     departed: departed(&response),
                     at_ms: time::now(),
                     cluster: site.id.clone(),
-                    log_size: log_size(site).await.map_err(stays)?,
+                    log_size: site.log_size().await.map_err(stays)?,
                     settled_in: String::new(),
                 };
                 journal::append(&home, &submission)?;

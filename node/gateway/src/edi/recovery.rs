@@ -16,6 +16,8 @@ use crate::fence::Site;
 
 /// The API's limit for one request.
 const CONTAINERS_MAX: usize = 1_000;
+/// So many container numbers fit into the text of an entry.
+const NAMED_MAX: usize = 8;
 
 /// What this process has reported to the current cluster.
 #[derive(Default)]
@@ -74,7 +76,7 @@ impl Reporter {
         }
         for (terminal, knows_former) in terminals {
             if recovery.frozen && !failed.contains(&terminal) && !self.finished.contains(&terminal) {
-                finish(site, &terminal, knows_former).await?;
+                finish(gateway, site, &terminal, knows_former).await?;
                 self.finished.insert(terminal);
             }
         }
@@ -118,8 +120,8 @@ impl Reporter {
                 Some(why) => {
                     self.rejected.extend(containers.iter().map(|container| key(container)));
                     let detail = format!(
-                        "the former cluster had stopped {list}, and this one rejects the report ({why}). Each gets \
-                         a release only after a hold on it was placed and lifted"
+                        "the former cluster had stopped {list}, and this one rejects the report ({why}). Correct that \
+                         and restart the gateway, or have officers place and lift a hold on each that may leave"
                     );
                     ("stops_kept", detail)
                 }
@@ -130,10 +132,28 @@ impl Reporter {
     }
 }
 
+/// One entry for all lost selections for a scan, since a hold on each would stop ordinary cargo. Empty if there are none.
+fn lost_scans(gateway: &Gateway<'_>, terminal: &str) -> String {
+    let mut containers = BTreeSet::new();
+    let outboxes = gateway.outboxes.iter().map(RefCell::borrow);
+    for outbox in outboxes.filter(|outbox| outbox.partner.terminal == terminal) {
+        containers.extend(outbox.stops().unreported().map(|(container, _)| container.clone()));
+    }
+    match containers.len() {
+        0 => String::new(),
+        count => format!(
+            "Selections for a scan at {terminal} may be lost ({count}, including {}). Keep the gateway running: it \
+             reports each container that would be released unscanned.",
+            Vec::from_iter(containers.into_iter().take(NAMED_MAX)).join(", ")
+        ),
+    }
+}
+
 /// Tells the cluster that a terminal's report is complete. An empty report from a new state directory would mislead officers.
-async fn finish(site: &Site, terminal: &str, knows_former: bool) -> Result<(), Failure> {
+async fn finish(gateway: &Gateway<'_>, site: &Site, terminal: &str, knows_former: bool) -> Result<(), Failure> {
     let request = v1::ReportStoppedRequest {
         terminal: terminal.to_owned(),
+        lost: lost_scans(gateway, terminal),
         ..Default::default()
     };
     let problem = match knows_former {
@@ -143,8 +163,8 @@ async fn finish(site: &Site, terminal: &str, knows_former: bool) -> Result<(), F
     remark(match problem {
         None => format!("The cluster is frozen: {terminal} gets no release until two officers confirm the recovery."),
         Some(why) => format!(
-            "The cluster is frozen, and the stops at {terminal} cannot be reported: {why}. Get the terminal's list of \
-             stopped containers, and have an officer run `portcullis recovery report`."
+            "The cluster is frozen, and the stops at {terminal} cannot be reported: {why}. Correct that and restart \
+             the gateway, or have an officer enter the terminal's own list with `portcullis recovery report`."
         ),
     });
     Ok(())

@@ -26,7 +26,7 @@ use tokio::time::timeout;
 use super::outbox::{Changes, Outbox, Sent};
 use super::partners::Scope;
 use super::recovery::Reporter;
-use super::stops::{Kind, Moment, Seen, Stops};
+use super::stops::{Kind, Moment, Seen, Stops, required_sensors};
 use super::{Gateway, context};
 use crate::fence::Site;
 
@@ -142,13 +142,18 @@ impl Follower {
             self.alarm_changed = &alarmed ^ &self.alarmed;
             self.alarmed = alarmed;
         }
+        let log_size = if latest.is_empty() {
+            head.size
+        } else {
+            site.log_size().await?
+        };
         // A successor may have appeared during the reads.
         if gateway.fence.site()?.id != site.id {
             return Ok(());
         }
         let at = Moment {
             now_ms: time::now(),
-            log_size: head.size,
+            log_size,
             frozen: recovery.frozen,
         };
         // One partner's full disk does not keep holds from the others.
@@ -374,7 +379,8 @@ fn differences(outbox: &Outbox, latest: &Latest, alarmed: &BTreeSet<String>, at:
             Some(one) => Seen::of(one, status, open),
             None => Seen::Unknown,
         };
-        if !stops.observe(container, seen, at) {
+        let sensors = inspection.as_ref().map(required_sensors).unwrap_or_default();
+        if !stops.observe(container, seen, sensors, at) {
             if matches!(seen, Seen::Cleared { .. }) {
                 withheld.insert(container.clone());
             }

@@ -1,6 +1,6 @@
 //! The containers that a partner was last told to stop. They outlive the cluster that stopped them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use portcullis_edifact::Status;
 use portcullis_proto::v1;
@@ -28,8 +28,27 @@ struct Stop {
     unreported: bool,
     /// Since when the container has no open visit.
     absent_since_ms: Option<u64>,
-    /// The size of the current cluster's log when its visit ended there.
-    ended_at_size: Option<u64>,
+    /// The current cluster's log has the stop at this size; none if it was not seen there.
+    log_size: Option<u64>,
+    /// The sensors that its scan requires.
+    sensors: BTreeSet<String>,
+}
+
+impl Stop {
+    fn new(kind: Kind) -> Self {
+        Self {
+            kind,
+            unreported: false,
+            absent_since_ms: None,
+            log_size: None,
+            sensors: BTreeSet::new(),
+        }
+    }
+}
+
+pub(super) fn required_sensors(inspection: &v1::Inspection) -> BTreeSet<String> {
+    let built_in = inspection.required_sensors().map(|one| one.as_str_name().to_owned());
+    built_in.chain(inspection.required_sensor_kinds.clone()).collect()
 }
 
 /// What the current cluster says about a container.
@@ -59,23 +78,18 @@ pub(super) struct Stops {
 }
 
 impl Stops {
+    /// Adds a stop of which only the kind is known.
     pub(super) fn insert(&mut self, container: &str, kind: Kind) {
-        let stop = Stop {
-            kind,
-            unreported: false,
-            absent_since_ms: None,
-            ended_at_size: None,
-        };
-        self.containers.insert(container.to_owned(), stop);
+        self.containers.insert(container.to_owned(), Stop::new(kind));
     }
 
-    /// Carries the stops over to another cluster, except those of visits whose end it has in its log.
+    /// Carries the stops over to another cluster. Those that its log may lack become unreported.
     pub(super) fn carry_over(&mut self, to: &v1::GetRecoveryResponse) {
         let kept = kept_entries(to, &self.cluster);
-        self.containers.retain(|_, stop| {
-            stop.unreported = true;
-            stop.ended_at_size.take().is_none_or(|size| size > kept)
-        });
+        for stop in self.containers.values_mut() {
+            stop.log_size = stop.log_size.filter(|size| *size <= kept);
+            stop.unreported = stop.log_size.is_none();
+        }
         self.cluster.clone_from(&to.cluster_id);
         self.knows_former = true;
     }
@@ -92,7 +106,7 @@ impl Stops {
     }
 
     /// Records a container's state. Returns whether the partner may be told; if not, its last stop stands.
-    pub(super) fn observe(&mut self, container: &str, seen: Seen, at: Moment) -> bool {
+    pub(super) fn observe(&mut self, container: &str, seen: Seen, sensors: BTreeSet<String>, at: Moment) -> bool {
         let kind = match seen {
             Seen::Stopped(kind) => Some(kind),
             Seen::Ended { detained: true } => Some(Kind::Detained),
@@ -100,22 +114,32 @@ impl Stops {
         };
         let is_absent = matches!(seen, Seen::Unknown | Seen::Ended { .. });
         if let Some(stop) = self.containers.get_mut(container) {
-            let is_met =
-                kind >= Some(stop.kind) || (stop.kind == Kind::Scan && seen == Seen::Cleared { scanned: true });
+            let is_met = match seen {
+                Seen::Stopped(Kind::Scan) | Seen::Cleared { scanned: true } => {
+                    stop.kind == Kind::Scan && stop.sensors.is_subset(&sensors)
+                }
+                _ => kind >= Some(stop.kind),
+            };
             if !is_met && (stop.unreported || at.frozen || seen == Seen::Unknown) {
                 stop.absent_since_ms = is_absent.then(|| stop.absent_since_ms.unwrap_or(at.now_ms));
                 return false;
             }
         }
         match kind {
-            Some(kind) => self.insert(container, kind),
+            Some(kind) => {
+                let stop = Stop {
+                    log_size: Some(at.log_size),
+                    sensors,
+                    ..Stop::new(kind)
+                };
+                self.containers.insert(container.to_owned(), stop);
+            }
             None if is_absent => {}
             None => drop(self.containers.remove(container)),
         }
         // A restore can bring the visit back as it was before its stop.
         if let Some(stop) = self.containers.get_mut(container).filter(|_| is_absent) {
             stop.absent_since_ms.get_or_insert(at.now_ms);
-            stop.ended_at_size.get_or_insert(at.log_size);
         }
         true
     }
@@ -131,6 +155,7 @@ impl Stops {
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Moment {
     pub(super) now_ms: u64,
+    /// From after the reads.
     pub(super) log_size: u64,
     pub(super) frozen: bool,
 }
@@ -177,7 +202,7 @@ mod tests {
             ..Stops::default()
         };
         for (step, seen) in (1..).zip(states) {
-            assert!(stops.observe("C", *seen, at(10 * step, false)));
+            assert!(stops.observe("C", *seen, [].into(), at(10 * step, false)));
         }
         stops.carry_over(&v1::GetRecoveryResponse {
             cluster_id: "B".to_owned(),
@@ -199,12 +224,12 @@ mod tests {
             ended,
             CLEARED,
         ] {
-            assert!(!stops.observe("C", seen, at(6, false)), "{seen:?}");
+            assert!(!stops.observe("C", seen, [].into(), at(6, false)), "{seen:?}");
         }
         stops.mark_reported("C");
-        assert!(!stops.observe("C", CLEARED, at(7, true)));
-        assert!(!stops.observe("C", Seen::Unknown, at(8, false)));
-        assert!(stops.observe("C", CLEARED, at(9, false)));
+        assert!(!stops.observe("C", CLEARED, [].into(), at(7, true)));
+        assert!(!stops.observe("C", Seen::Unknown, [].into(), at(8, false)));
+        assert!(stops.observe("C", CLEARED, [].into(), at(9, false)));
     }
 
     #[test]
@@ -213,28 +238,42 @@ mod tests {
             let mut stops = restored(&[Seen::Stopped(kind)], 5);
             let scanned = stops
                 .clone()
-                .observe("C", Seen::Cleared { scanned: true }, at(6, false));
+                .observe("C", Seen::Cleared { scanned: true }, [].into(), at(6, false));
             assert_eq!(scanned, kind == Kind::Scan);
-            assert!(!stops.observe("C", CLEARED, at(6, false)));
-            assert!(stops.observe("C", Seen::Stopped(kind), at(7, true)));
-            assert!(stops.observe("C", CLEARED, at(8, false)));
+            assert!(!stops.observe("C", CLEARED, [].into(), at(6, false)));
+            assert!(stops.observe("C", Seen::Stopped(kind), [].into(), at(7, true)));
+            assert!(stops.observe("C", CLEARED, [].into(), at(8, false)));
         }
     }
 
     #[test]
-    fn a_closed_seizure_is_reported_only_if_the_restore_reopens_it_and_ordinary_cargo_never() {
+    fn a_stop_is_reported_only_if_the_restored_log_lacks_it_and_ordinary_cargo_never() {
         let count = |states: &[Seen], kept| restored(states, kept).unreported().count();
         let seized = [CLEARED, Seen::Ended { detained: true }];
         assert_eq!([count(&seized, 19), count(&seized, 20)], [1, 0]);
+        let held_again = [Seen::Stopped(Kind::Detained); 2];
+        assert_eq!([count(&held_again, 19), count(&held_again, 20)], [1, 0]);
         assert_eq!(count(&[Seen::Waiting], 5), 0);
         assert_eq!(count(&[Seen::Stopped(Kind::Review), CLEARED], 5), 0);
+    }
+
+    #[test]
+    fn a_radiation_pass_does_not_meet_a_lost_selection_for_an_x_ray() {
+        let (mut stops, scanned) = (Stops::default(), Seen::Cleared { scanned: true });
+        let sensors = |names: &str| names.split(' ').map(str::to_owned).collect();
+        stops.observe("C", Seen::Stopped(Kind::Scan), sensors("radiation xray"), at(10, false));
+        stops.carry_over(&v1::GetRecoveryResponse::default());
+        for seen in [Seen::Stopped(Kind::Scan), scanned] {
+            assert!(!stops.observe("C", seen, sensors("radiation"), at(6, false)));
+        }
+        assert!(stops.observe("C", scanned, sensors("radiation xray"), at(7, false)));
     }
 
     #[test]
     fn only_stops_without_an_open_visit_expire() {
         for (seen, left) in [(Seen::Unknown, 0), (CLEARED, 1)] {
             let mut stops = restored(&[Seen::Stopped(Kind::Detained)], 5);
-            stops.observe("C", seen, at(6, false));
+            stops.observe("C", seen, [].into(), at(6, false));
             stops.expire(HISTORY_MS - 1);
             assert_eq!(stops.unreported().count(), 1);
             stops.expire(HISTORY_MS);

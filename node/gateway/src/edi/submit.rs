@@ -62,12 +62,6 @@ pub(super) async fn submit(
     }
 }
 
-/// The size of the log with every write so far.
-pub(super) async fn log_size(site: &Site) -> Result<u64, Failure> {
-    let consistency = v1::Consistency::Lease.into();
-    Ok(site.cluster.ask(&v1::GetHeadRequest { consistency }).await?.size)
-}
-
 /// Submits the lost files that have a copy, in their order, and names the others. It is idempotent.
 pub(super) async fn resubmit_lost(
     gateway: &Gateway<'_>,
@@ -84,7 +78,7 @@ pub(super) async fn resubmit_lost(
     for one in all.iter_mut().filter(|one| is_unsettled(one)) {
         if one.is_lost(&recovery) {
             if let Some(summary) = resubmit(site, partner, home, one, &mut wait).await? {
-                (one.cluster, one.log_size) = (site.id.clone(), log_size(site).await?);
+                (one.cluster, one.log_size) = (site.id.clone(), site.log_size().await?);
                 one.settled_in.clear();
                 gateway.report(&partner.name, &one.file, "resubmitted", &summary, json!({}))?;
                 continue;
