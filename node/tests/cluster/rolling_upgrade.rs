@@ -332,8 +332,8 @@ async fn a_cluster_mixed_with_0_4_0_elects_and_transfers_leadership_in_both_dire
         write(&cluster).await;
         cluster.node(2).kill().await;
         cluster.node(voter).start();
-        assert_eq!(cluster.leader().await, winner);
         write(&cluster).await;
+        assert_eq!(cluster.leader().await, winner);
         cluster.node(2).start();
         at(&all, "cluster wait").await.good();
     }
