@@ -42,8 +42,9 @@ impl Node {
     pub(super) async fn start(&self, harness: &mut Harness, dir: &Path, bootstrap: bool) -> anyhow::Result<u32> {
         // Not a complete configuration, whose newer keys an older binary would refuse.
         let (config, address) = (dir.join("node.toml"), &self.address);
+        let data = serde_json::to_string(&dir.join(DATA)).context("--dir: expected a UTF-8 path")?;
         let text =
-            format!("[cluster]\nbootstrap = {bootstrap}\n[node]\nid = 1\ndata_dir = '{DATA}'\nlisten = '{address}'\n");
+            format!("[cluster]\nbootstrap = {bootstrap}\n[node]\nid = 1\ndata_dir = {data}\nlisten = '{address}'\n");
         std::fs::create_dir_all(dir)
             .and_then(|()| std::fs::write(&config, text))
             .with_context(|| format!("writing {}", config.display()))?;

@@ -304,8 +304,7 @@ mod tests {
             let mut store = Store::in_memory(KEY).unwrap();
             store.upgrade().unwrap();
             (0..200).for_each(|seed| step(&mut store, seed));
-            let change =
-                "UPDATE posting SET value = -1 WHERE (space, key, value) = (SELECT * FROM lookup WHERE space = ?)";
+            let change = "UPDATE posting SET value = -1 WHERE space = ?1 AND (key, value) = (SELECT key, value FROM lookup WHERE space = ?1)";
             assert_eq!(store.db.execute(change, [space]).unwrap(), 1);
             assert!(matches!(store.check(), Err(Error::Damaged(_))), "space {space}");
         }
