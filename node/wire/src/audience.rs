@@ -411,7 +411,14 @@ mod tests {
             samples::reconciliation_events().split_off(1),
         ]
         .concat();
-        let confidential = Vec::from_iter(targeting.iter().map(Event::kind));
+        let of_recovery = ["recovery_reported", "recovery_confirmed"];
+        for event in samples::events()
+            .iter()
+            .filter(|event| of_recovery.contains(&event.kind()))
+        {
+            assert_eq!(Audience::Logistics.disclosure(event), Disclosure::Withheld);
+        }
+        let confidential = Vec::from_iter(targeting.iter().map(Event::kind).chain(of_recovery));
         for event in samples::events()
             .into_iter()
             .filter(|event| !confidential.contains(&event.kind()))

@@ -115,6 +115,7 @@ impl Undone {
         for (case, before) in stopped(restored.ledger(), newer.ledger()) {
             self.lost.extend(match case.stage {
                 Stage::Held | Stage::Seized => Some(Lost::hold(case.equipment.clone())),
+                _ if case.targeting.hold.is_some() => Some(Lost::hold(case.equipment.clone())),
                 // Its hold is listed, and lifting that has to release it.
                 _ if newer.ledger().release_gate(case) == [Blocker::Stop] => None,
                 _ => Some(Lost::Review(case.equipment.clone())),
@@ -172,7 +173,10 @@ impl Undone {
     /// The section with what is known to be undone, if there is anything.
     pub(super) fn text(&self, layout: Layout) -> Option<String> {
         let containers = self.containers.iter().map(|one| {
-            let restored = one.restored_stage.unwrap_or("unknown");
+            let restored = match one.restored_stage {
+                Some("released") => "released, but frozen",
+                stage => stage.unwrap_or("unknown"),
+            };
             format!("{} was {}, and is now {restored}", one.equipment_id, one.stage)
         });
         let changes = self
