@@ -118,13 +118,14 @@ async fn restart(cluster: &mut Cluster, node: u64, change: impl FnOnce(&Path)) {
     cluster.ready().await;
 }
 
-/// Changes the database, given the first offset of `marker` in it.
-fn corrupt(directory: &Path, marker: &[u8], change: impl FnOnce(&mut [u8], usize)) {
+/// Changes the database, at each offset of `marker` in it.
+fn corrupt(directory: &Path, marker: &[u8], change: impl Fn(&mut [u8], usize)) {
     assert!(Store::open(directory, KEY).unwrap().checkpoint().unwrap());
     let path = directory.join("records.sqlite");
     let mut bytes = std::fs::read(&path).unwrap();
-    let offset = bytes.windows(marker.len()).position(|window| window == marker).unwrap();
-    change(&mut bytes, offset);
+    let offsets = Vec::from_iter((0..bytes.len()).filter(|at| bytes[*at..].starts_with(marker)));
+    assert!(!offsets.is_empty());
+    offsets.into_iter().for_each(|offset| change(&mut bytes, offset));
     std::fs::write(path, bytes).unwrap();
 }
 
@@ -167,10 +168,10 @@ async fn a_node_with_a_flipped_key_bit_is_reported_and_confirms_no_erasure_until
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: privacy"]
-async fn with_a_zeroed_page_of_names_officers_still_refer_find_and_seize_but_erase_nothing() {
+async fn with_zeroed_pages_of_names_officers_still_refer_find_and_seize_but_erase_nothing() {
     let mut cluster = Cluster::start(1, Vec::new()).await;
     release_all(&cluster).await;
-    restart(&mut cluster, 1, |store| corrupt(store, b"quillfeather", zero_page)).await;
+    restart(&mut cluster, 1, |store| corrupt(store, NAME.as_bytes(), zero_page)).await;
     degraded(
         &cluster,
         "store:1:personal",
@@ -302,10 +303,13 @@ async fn on_a_full_volume_holds_take_effect_and_their_notes_are_stored_later() {
         page.contains("its note is not stored yet") && page.contains("informant"),
         "{page}"
     );
-    assert_eq!(
-        [stage(&cluster, first).await, stage(&cluster, second).await],
-        ["held", "held"]
-    );
+    for container in [first, second] {
+        let case = &at(&cluster, 1, &format!("inspection show {container}")).await.good()["inspection"];
+        assert!(
+            case["may_leave"] == false && case["release_gate"][0]["kind"] == "hold",
+            "{case}"
+        );
+    }
 
     let amend = format!(
         "inspection amend {third} --timeout 3s --declaration {}",
@@ -338,6 +342,14 @@ async fn damaged_logs_are_reported_indexes_are_rebuilt_and_open_inspections_are_
             .ok_or_else(String::new)
     })
     .await;
+    // A backup takes a snapshot. Without one, the node would write the bundle again from its Raft log.
+    at(
+        &cluster,
+        1,
+        &format!("cluster backup --data-dir {0} --to {0}.backup", data.display()),
+    )
+    .await
+    .good();
     let (whole, day) = (std::fs::read(&bundle).unwrap(), data.join("looks/2026-01-01.jsonl"));
     restart(&mut cluster, 1, |_| {
         std::fs::remove_file(&bundle).unwrap();
