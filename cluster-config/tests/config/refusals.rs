@@ -80,7 +80,7 @@ fn a_key_under_the_wrong_heading_is_sent_to_the_right_one() {
     assert_eq!(
         problem_after_least("[cluster]\nheartbeat_ms = 100\n"),
         "node.toml:4:1: cluster.heartbeat_ms: unknown key; did you mean raft.heartbeat_ms? \
-         Valid keys in [cluster]: name, id, bootstrap, peers, join, locodes"
+         Valid keys in [cluster]: name, id, bootstrap, peers, join, standby, locodes"
     );
 }
 
