@@ -162,7 +162,7 @@ impl Store {
         records.retain(|key, _| key.ends_with(".json"));
         let mut catalog = Catalog::default();
         for key in records.into_keys() {
-            match self.get(&key).await?.map(|record| Stored::decode(&key, &record)) {
+            match self.get(&key).await?.map(|record| Stored::parse(&key, &record)) {
                 Some(Ok(stored)) => catalog.backups.push(stored),
                 Some(Err(Unreadable::Damaged)) => catalog.damaged.push(key),
                 Some(Err(Unreadable::Newer)) => {

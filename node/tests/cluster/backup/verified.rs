@@ -114,17 +114,22 @@ impl Site {
     /// With a personal record that has [`NAME`].
     async fn start(nodes: u64) -> Self {
         let site = Self::of(Cluster::start_with_short_timeouts(nodes, vec![full_lane()]).await);
-        site.run("announce --equipment MSKU1234565 --goods pipes").await.good();
-        site.run(&format!("inspection note MSKU1234565 {NAME}")).await.good();
-        site.run("cluster wait").await.good();
+        site.add_note().await;
         site
+    }
+
+    async fn add_note(&self) {
+        self.run("announce --equipment MSKU1234565 --goods pipes").await.good();
+        self.run(&format!("inspection note MSKU1234565 {NAME}")).await.good();
+        self.run("cluster wait").await.good();
     }
 
     /// With readings, and a full bundle of the log.
     async fn with_history() -> Self {
-        let site = Self::start(1).await;
+        let site = Self::of(Cluster::start(1, vec![full_lane()]).await);
         let plan = PortPlan::new(7, 1, PortOptions::for_terminal("T1").unwrap());
         concluded(&site.cluster, &plan.visits()[0], 1).await;
+        site.add_note().await;
         while site.cluster.head().await.size < 4_200 {
             site.announce(50).await;
         }
@@ -449,13 +454,17 @@ async fn a_store_of_an_earlier_release_is_shared_with_it_until_the_upgrade_and_c
             serde_json::from_slice::<Value>(&ended.stdout).unwrap()
         };
         site.announce(3).await;
-        let mut made = vec![run_old("cluster backup --data-dir $DATA --to $STORE").await];
         let full = run_old("cluster backup --data-dir $DATA --to $WORK/full").await;
-        made.push(site.back_up().await.good());
-        assert_eq!(
-            run_old("cluster check-backup --from $STORE").await["log_root"],
-            made[1]["log_root"]
-        );
+        let mut made = Vec::new();
+        // 0.2.0 writes only directories.
+        if version != "0.2.0" {
+            made.push(run_old("cluster backup --data-dir $DATA --to $STORE").await);
+            made.push(site.back_up().await.good());
+            assert_eq!(
+                run_old("cluster check-backup --from $STORE").await["log_root"],
+                made[1]["log_root"]
+            );
+        }
 
         let node = site.cluster.node(1);
         node.stop().await;

@@ -78,12 +78,12 @@ pub(super) enum Unreadable {
 }
 
 impl Stored {
-    pub(super) fn encode(&self) -> serde_json::Result<String> {
+    pub(super) fn to_json(&self) -> serde_json::Result<String> {
         let fields = &serde_json::to_string(self)?[1..];
         Ok(format!("{CHECKSUM}{}\",{fields}", Digest::of(fields.as_bytes())))
     }
 
-    pub(super) fn decode(key: &str, record: &[u8]) -> Result<Self, Unreadable> {
+    pub(super) fn parse(key: &str, record: &[u8]) -> Result<Self, Unreadable> {
         let text = std::str::from_utf8(record).map_err(|_| Unreadable::Damaged)?;
         let value: serde_json::Value = serde_json::from_str(text).map_err(|_| Unreadable::Damaged)?;
         let intact = match text.strip_prefix(CHECKSUM).and_then(|rest| rest.split_once("\",")) {
@@ -174,10 +174,10 @@ mod tests {
         let old =
             br#"{"format":1,"id":"7-8-1","cluster":"c","node":1,"made_ms":8,"log_size":7,"log_root":"r","owner":"o",
             "snapshot":"snap/7.snap","bundles":0,"readings_through":7,"missing":[]}"#;
-        let decode = |record: &[u8]| Stored::decode("c/backups/7-8-1.json", record);
+        let decode = |record: &[u8]| Stored::parse("c/backups/7-8-1.json", record);
         let mut stored = decode(old).unwrap();
         stored.format = DELTAS;
-        let record = stored.encode().unwrap().into_bytes();
+        let record = stored.to_json().unwrap().into_bytes();
         assert_eq!(decode(&record).as_ref(), Ok(&stored));
         for bit in 0..record.len() * 8 {
             let mut flipped = record.clone();
@@ -185,6 +185,6 @@ mod tests {
             assert_eq!(decode(&flipped), Err(Unreadable::Damaged), "{bit}");
         }
         stored.format += 1;
-        assert_eq!(decode(stored.encode().unwrap().as_bytes()), Err(Unreadable::Newer));
+        assert_eq!(decode(stored.to_json().unwrap().as_bytes()), Err(Unreadable::Newer));
     }
 }

@@ -147,7 +147,7 @@ impl Store {
 
     /// Writes the record, and withdraws it if an object has gone meanwhile, through an expiry rule or another node's pruning.
     async fn commit(&self, inventory: &Inventory<'_>, stored: &Stored) -> anyhow::Result<()> {
-        inventory.put(&stored.key(), stored.encode()?.into()).await?;
+        inventory.put(&stored.key(), stored.to_json()?.into()).await?;
         let mut needed: BTreeSet<String> = stored.prunable_keys().collect();
         needed.extend((0..stored.bundles).map(|number| stored.bundle_key(number)));
         for kind in ["personal", "state", "tlog"] {
