@@ -153,6 +153,15 @@ async fn a_node_with_a_flipped_key_bit_is_reported_and_confirms_no_erasure_until
         &["node-3", "pseudonym key", "move `personal`"],
     )
     .await;
+    // The command may miss the moment in which node 3 leads.
+    at(&cluster, 1, "cluster transfer-leader 3 --timeout 10s").await;
+    eventually("node 3 hands leadership on", async || {
+        let said = cluster.nodes[&3].said();
+        (said.contains("whose personal data store works") && cluster.leader().await != 3)
+            .then_some(())
+            .ok_or(said)
+    })
+    .await;
     let erased = at(&cluster, 1, ERASE).await;
     assert_eq!(
         (erased.code, &erased.json()["faulty_nodes"]),
