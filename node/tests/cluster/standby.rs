@@ -116,6 +116,7 @@ async fn a_hung_standby_stops_nothing_and_all_data_survives_promotion_and_failba
     let erased = run(&[
         "privacy",
         "erase",
+        "--force",
         ERASED,
         "--reason",
         "request",

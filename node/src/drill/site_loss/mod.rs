@@ -296,7 +296,10 @@ async fn screened(client: &Client, container: &str) -> anyhow::Result<v1::Stage>
     until(&format!("{container} is screened"), async || {
         let stage = client.inspection(container).await?.stage();
         ensure!(
-            matches!(stage, v1::Stage::Released | v1::Stage::UnderReview | v1::Stage::Held),
+            matches!(
+                stage,
+                v1::Stage::Released | v1::Stage::Queued | v1::Stage::UnderReview | v1::Stage::Held
+            ),
             "its stage is {stage:?}"
         );
         Ok(stage)
