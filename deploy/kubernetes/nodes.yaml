@@ -115,7 +115,7 @@ spec:
             periodSeconds: 5
           resources:
             # Enough to hold and to replace watch lists of 500,000 entries in all; see docs/watchlists.md.
-            requests: { cpu: "1", memory: 1Gi }
+            requests: { cpu: "1", memory: 2Gi }
             limits: { memory: 3Gi }
           securityContext:
             allowPrivilegeEscalation: false
