@@ -255,6 +255,8 @@ impl Frame {
     /// The number behind a view's name.
     fn badge(&self, view: View) -> Markup {
         let (id, count) = match view {
+            // The status then counts every released container as under review.
+            View::Queue if self.status.frozen => ("queue-count", 0),
             View::Queue => ("queue-count", self.count(&[pb::Stage::UnderReview, pb::Stage::Held])),
             View::Alarms => ("alarm-count", self.alarms.len() as u64),
             _ => return Markup::default(),

@@ -305,7 +305,8 @@ mod tests {
     use super::*;
 
     /// Texts for codes that the contract explains in English.
-    const OF_CODES: [&str; 8] = [
+    const OF_CODES: [&str; 9] = [
+        "recovery-detail-",
         "scan-flaw-",
         "substance-",
         "finding-",

@@ -12,7 +12,7 @@ use crate::Backend;
 use crate::api_client::ApiClient;
 use crate::controls::{Draft, FRESH, Problem, REASON_MAX, address, bill_address, done, forbidden, form_page, notice};
 use crate::frame::{Frame, RECOVERY, View, failed, refused, request_field, sentence};
-use crate::language::{phrase, say};
+use crate::language::{of_code, phrase, say};
 use crate::words::{capital, container, dated, person, stage};
 
 const PLACE: &str = "RecoveryService/PlaceRecoveryHolds";
@@ -177,7 +177,10 @@ fn entry(entry: &pb::RecoveryEntry) -> Markup {
             @if entry.state() == State::Accepted { span.tag { (say!("recovery-accepted")) } }
             span.m { (say!("recovery-source", who = person(&entry.source))) }
         }
-        p lang="en" { (sentence(&entry.detail)) }
+        @match of_code("recovery-detail", &entry.detail.replace([' ', '\''], "-"), "") {
+            Some(detail) => p { (detail) },
+            None => p lang="en" { (sentence(&entry.detail)) },
+        }
     }
 }
 

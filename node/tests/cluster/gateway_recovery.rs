@@ -238,7 +238,16 @@ async fn recover_in_the_console(sites: &Sites, stopped: &[&str]) {
     let german = sites
         .https(RECOVERY, BEN, "/recovery", &["--header", "Accept-Language: de"])
         .await;
-    assert_has(&german, &["Freigaben sind gesperrt.", "5 Sperren setzen"]);
+    assert_has(
+        &german,
+        &[
+            "Freigaben sind gesperrt.",
+            "5 Sperren setzen",
+            "War gesperrt",
+            "Wartete auf",
+            "Die Meldung des",
+        ],
+    );
     assert!(!sites.https(RECOVERY, GATEWAY, "/recovery", &[]).await.contains(HELD));
 
     assert_has(
@@ -391,20 +400,13 @@ async fn a_gateway_that_was_down_until_after_the_confirmation_keeps_its_stops_an
     assert_eq!(sites.releases(&[HELD, LATE_HELD]), 2, "only those before the holds");
     assert!(sites.codes(ORDINARY).ends_with('4'));
 
-    // A hold that two officers lift is over for the gateway too.
+    // A hold that two officers lift is over for the gateway too. The scan that it ordered remains.
     for officer in [ANA, BEN] {
         sites
             .ok(RECOVERY, officer, &format!("hold lift {HELD} --reason checked"))
             .await;
     }
-    sites
-        .ok(
-            RECOVERY,
-            BEN,
-            &format!("inspection adjudicate {HELD} release --reason checked"),
-        )
-        .await;
-    sites.told(&[HELD], '4').await;
+    sites.told(&[HELD], '5').await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -420,7 +422,7 @@ async fn a_scanner_gateway_submits_the_lost_scans_again_and_none_to_the_former_c
         let (show, file) = (format!("inspection show {container}"), format!("{container}.png"));
         sites.logs(&file).await;
         let case = sites.shows(node, BEN, &show, "signed_by_gateway").await;
-        assert_eq!(case.stdout.matches("signed_by_gateway").count(), 1);
+        assert_eq!(case.json()["inspection"]["scans"].as_array().unwrap().len(), 1);
     };
     let scan = async |sites: &Sites, node, container: &str| {
         let image = include_bytes!("../../../docs/samples/honest.png");
