@@ -72,6 +72,10 @@ pub async fn find(
                 continue;
             };
             if *expected != candidate {
+                // Behind a proxy, a member that has only just joined responds at both addresses.
+                if probe_node_id(expected, cluster, &connector).await == Some(node) {
+                    continue;
+                }
                 tracing::warn!(
                     node = %NodeId(node), expected, found = candidate,
                     "a member is not at its recorded address; if this persists, correct the address in its \
