@@ -6,6 +6,7 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
+use std::time::{Duration, Instant};
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use portcullis_command::client::Cluster;
@@ -35,6 +36,8 @@ const BACKLOG_MAX: u64 = 5_000;
 /// The same for so many changed containers.
 const READS_MAX: usize = 500;
 const CONCURRENT_READS: usize = 8;
+/// Detained containers are read again this often while the log grows.
+const RECHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// Events that change the status or the terminal without setting `may_leave`.
 const ALSO_RELEVANT: [&str; 10] = [
     "observed",
@@ -60,6 +63,8 @@ pub(super) struct Follower {
     /// Whether the cluster was frozen in the last round.
     frozen: bool,
     reporter: Reporter,
+    /// When the detained containers were last read, and the log size then.
+    rechecked: Option<(Instant, u64)>,
     /// The endpoint that serves the events.
     node: usize,
     /// The terminals for which the gateway may not confirm deliveries. Asking again would raise a security alarm.
@@ -112,7 +117,10 @@ impl Follower {
         }
         let (mut latest, mut failure) = (Latest::new(), None);
         let wanted = match named.filter(|named| named.len() <= READS_MAX) {
-            Some(named) => &named | &self.alarm_changed,
+            Some(named) => {
+                let lifted = self.lifted(cluster, &outboxes, head.size).await?;
+                &(&named | &lifted) | &self.alarm_changed
+            }
             None => {
                 latest = open_inspections(cluster).await?;
                 let mut closed = BTreeSet::new();
@@ -183,6 +191,35 @@ impl Follower {
         }
         self.position = (!has_reported).then_some((head.cluster_id, head.size));
         Ok(())
+    }
+
+    /// The containers that are no longer detained. Terminal systems get no event for a hold that ends without a release.
+    async fn lifted(
+        &mut self,
+        cluster: &Cluster,
+        outboxes: &[&RefCell<Outbox>],
+        log_size: u64,
+    ) -> Result<BTreeSet<String>, Failure> {
+        let mut detained = BTreeSet::new();
+        if self
+            .rechecked
+            .is_none_or(|(at, size)| size != log_size && at.elapsed() >= RECHECK_INTERVAL)
+        {
+            self.rechecked = Some((Instant::now(), log_size));
+            for outbox in outboxes {
+                detained.extend(outbox.borrow().stops().detained().cloned());
+            }
+        }
+        let reads = stream::iter(detained).map(|container: String| async move {
+            let found = inspection(cluster, Target::EquipmentId(container.clone())).await?;
+            Ok::<_, Failure>(
+                found
+                    .filter(|one| status_of(one) != Status::Detained)
+                    .map(|_| container),
+            )
+        });
+        let lifted = reads.buffer_unordered(CONCURRENT_READS).try_collect::<Vec<_>>().await?;
+        Ok(lifted.into_iter().flatten().collect())
     }
 
     /// Tells the cluster how much of the log a terminal's outboxes reflect.

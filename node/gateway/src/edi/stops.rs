@@ -99,6 +99,13 @@ impl Stops {
         unreported.map(|(container, stop)| (container, stop.kind))
     }
 
+    /// The containers that are on hold or seized in an open visit.
+    pub(super) fn detained(&self) -> impl Iterator<Item = &String> {
+        self.containers.iter().filter_map(|(container, stop)| {
+            (stop.kind == Kind::Detained && stop.absent_since_ms.is_none()).then_some(container)
+        })
+    }
+
     pub(super) fn mark_reported(&mut self, container: &str) {
         if let Some(stop) = self.containers.get_mut(container) {
             stop.unreported = false;
