@@ -633,7 +633,7 @@ async fn handing_leadership_over_fails_no_request() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn handing_leadership_to_a_node_that_has_died_ends_as_soon_as_another_one_leads() {
+async fn handing_leadership_to_a_node_that_has_died_ends_with_the_next_election() {
     let mut cluster = Cluster::of(3).await;
     let leader = cluster.leader().await;
     let (dead, other) = ((leader + 1) % 3, (leader + 2) % 3);
@@ -649,9 +649,15 @@ async fn handing_leadership_to_a_node_that_has_died_ends_as_soon_as_another_one_
         // It waits at the old leader and goes on to the new one.
         propose(node, up(7)),
     );
-    let now = Some(other as u64 + 1);
-    assert_eq!(transferred, Err(ChangeError::NotLeader { leader: now }));
-    assert_eq!(node.leadership().borrow().leader, now);
+    // Either survivor can win.
+    let now = node.leadership().borrow().leader;
+    if now == Some(other as u64 + 1) {
+        assert_eq!(transferred, Err(ChangeError::NotLeader { leader: now }));
+    } else {
+        assert_eq!(now, Some(leader as u64 + 1));
+        let reelected = matches!(&transferred, Err(ChangeError::Refused(why)) if why.contains("elected again"));
+        assert!(reelected, "{transferred:?}");
+    }
     assert!(matches!(written, Ok(Outcome::Applied(_))), "{written:?}");
 }
 

@@ -199,7 +199,7 @@ impl Consensus {
     /// [`ChangeError::Refused`] when the other node is no voter or too far behind; this node leads on. Once it has begun to hand
     /// over it takes neither reads nor writes for the rest of its term, and sends no heartbeats: if the other node does not take
     /// the lead, the voters elect somebody after their election timeout, whom [`ChangeError::NotLeader`] names, or
-    /// [`ChangeError::NotTaken`] comes first.
+    /// [`ChangeError::NotTaken`] comes first. If they elect this node again, the error is [`ChangeError::Refused`].
     pub fn transfer_leader(&self, to: u64, patience: Duration) -> BoxFuture<'_, Result<Duration, ChangeError>> {
         Box::pin(async move {
             let deadline = Instant::now() + patience;
@@ -210,7 +210,7 @@ impl Consensus {
             };
             let since = Instant::now();
             let mut leadership = self.leadership();
-            let leader = leadership.borrow().leader;
+            let leadership::Leadership { leader, term } = *leadership.borrow();
             if leader == Some(to) {
                 return Ok(Duration::ZERO);
             }
@@ -227,9 +227,12 @@ impl Consensus {
                 .await
                 .map_err(|fatal| ChangeError::Stopped(fatal.to_string()))?;
             let own = self.node();
-            let led_by_another = leadership.wait_for(|now| now.leader.is_some_and(|leader| leader != own));
-            match timeout_at(deadline, led_by_another).await {
+            let elected = leadership.wait_for(|now| now.leader.is_some_and(|leader| leader != own || now.term > term));
+            match timeout_at(deadline, elected).await {
                 Ok(Ok(now)) if now.leader == Some(to) => Ok(since.elapsed()),
+                Ok(Ok(now)) if now.leader == Some(own) => Err(ChangeError::Refused(format!(
+                    "node {to} did not take over, and node {own} was elected again; check that node {to} is running"
+                ))),
                 Ok(Ok(now)) => Err(ChangeError::NotLeader { leader: now.leader }),
                 Ok(Err(_)) => Err(ChangeError::Stopped("it was shut down".to_owned())),
                 Err(_) => Err(ChangeError::NotTaken { to, waited: patience }),
