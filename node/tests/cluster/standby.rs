@@ -75,22 +75,31 @@ async fn off_site(node: &Node) -> Value {
     findings.find(|finding| finding["about"] == "off-site copy").unwrap()["state"].clone()
 }
 
+/// The voters, once all actors run on them. Those of a lost site move when its nodes have timed out.
 async fn voters(cluster: &Cluster, node: u64) -> Vec<u64> {
-    let status = cluster
-        .status_of(node)
-        .get_status(pb::GetStatusRequest {})
-        .await
-        .unwrap()
-        .into_inner();
-    let voters = Vec::from_iter(status.nodes.iter().filter(|node| node.voter).map(|node| node.id));
-    assert!(
-        status
-            .placements
-            .iter()
-            .all(|actor| !actor.live || voters.contains(&actor.node)),
-        "{status:?}"
-    );
-    voters
+    eventually("only voters run actors", async || {
+        let status = cluster
+            .status_of(node)
+            .get_status(pb::GetStatusRequest {})
+            .await
+            .unwrap()
+            .into_inner();
+        let hosts = Vec::from_iter(
+            status
+                .placements
+                .iter()
+                .filter(|actor| actor.live)
+                .map(|actor| actor.node),
+        );
+        assert!(
+            status.nodes.iter().all(|node| node.voter || !hosts.contains(&node.id)),
+            "{status:?}"
+        );
+        let voters = Vec::from_iter(status.nodes.iter().filter(|node| node.voter).map(|node| node.id));
+        let settled = hosts.iter().all(|host| voters.contains(host));
+        settled.then_some(voters).ok_or(format!("actors are on {hosts:?}"))
+    })
+    .await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
