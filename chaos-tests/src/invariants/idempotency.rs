@@ -57,7 +57,7 @@ fn check_same_response(source: &str, request: &str, calls: &[&Operation], one_bo
         }
         match first {
             None => first = Some(&call.told),
-            Some(first) if *first == call.told => {}
+            Some(first) if without_warning(first) == without_warning(&call.told) => {}
             Some(first) => found.add(format!(
                 "request {request} of {source} was answered {}, and when it was repeated {}",
                 brief(first),
@@ -65,6 +65,22 @@ fn check_same_response(source: &str, request: &str, calls: &[&Operation], one_bo
             )),
         }
     }
+}
+
+/// `Applied.warning` describes the personal data store during one attempt, and is not part of the cached outcome.
+fn without_warning(told: &Told) -> Told {
+    use prost::Message as _;
+    /// The key of field 1, which is `Applied` in the response to a write.
+    const KEY: u8 = 0x0a;
+
+    if let Told::Applied(bytes) = told
+        && let Some(mut rest) = bytes.strip_prefix(&[KEY])
+        && let Ok(mut applied) = portcullis_proto::v1::Applied::decode_length_delimited(&mut rest)
+        && applied.warning.take().is_some()
+    {
+        return Told::Applied([&[KEY][..], &applied.encode_length_delimited_to_vec(), rest].concat());
+    }
+    told.clone()
 }
 
 fn brief(told: &Told) -> String {
@@ -87,6 +103,15 @@ mod tests {
     #[test]
     fn a_clean_run_passes() {
         assert_eq!(judge(&sample::run()), [""; 0]);
+    }
+
+    #[test]
+    fn only_the_warning_is_left_out_of_the_comparison() {
+        let told = |bytes| Told::Applied(hex::decode(bytes).unwrap());
+        assert_eq!(
+            without_warning(&told("0a0808c40110a301180110c401")),
+            told("0a0608c40110a30110c401")
+        );
     }
 
     #[test]

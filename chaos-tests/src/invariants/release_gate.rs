@@ -34,9 +34,11 @@ pub(super) fn check(record: &Record, replayed: &Replayed) -> Violations {
                 }
             }
             Event::Profiled { .. } | Event::Reported { .. } => {}
-            Event::Selected { selection, stage, .. } => {
+            Event::Selected {
+                selection, stage, hold, ..
+            } => {
                 // A hold from before the announcement has a container selected at once.
-                let on_hold = *stage == Stage::Held || selection.grounds.contains(&Ground::Hold);
+                let on_hold = hold.is_some() || *stage == Stage::Held || selection.grounds.contains(&Ground::Hold);
                 // A hold that outlasted an earlier visit adds no ground if the carried controls already have a scan.
                 let is_carried = |ground: &Ground| matches!(ground, Ground::Carried(_));
                 let carried = *stage != Stage::Released && selection.grounds.iter().any(is_carried);

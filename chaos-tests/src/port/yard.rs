@@ -44,7 +44,12 @@ pub(super) async fn admit_exports(mut client: Client) {
     let shared = client.shared.clone();
     loop {
         client.pause(shared.options.pause * 2).await;
-        for case in client.at_stages(&[Profiled, Queued, Released, UnderReview]).await {
+        // It reads one page, on which a long review queue would hide the waiting exports.
+        let stages: &[_] = match shared.is_calm() {
+            true => &[Profiled],
+            false => &[Profiled, Queued, Released, UnderReview],
+        };
+        for case in client.at_stages(stages).await {
             let visit = case.equipment_id.parse().ok();
             let visit = visit.and_then(|equipment| shared.plan.visit(&equipment));
             let is_due = !shared.is_calm() || case.stage() == Profiled;
