@@ -18,6 +18,7 @@ mod replica_status;
 mod scrub;
 mod sealing;
 mod serve;
+mod withheld;
 mod writes;
 
 use std::collections::BTreeMap;
@@ -51,6 +52,7 @@ use self::refill::Shortfall;
 use self::replica::Replica;
 pub(crate) use self::sealing::Target;
 pub(crate) use self::serve::ReplicaService;
+pub(crate) use self::withheld::{OtherForm, examination_texts};
 use crate::heartbeat::Heartbeats;
 use crate::store_health::StoreHealth;
 use crate::tasks::supervise;

@@ -183,7 +183,7 @@ fn only_part(body: &mut ExternalBody, ended: Vec<Party>) -> Option<Sensitive<'_>
 }
 
 /// The inspection and the reason of a command that stops a container.
-fn stop_of(body: &mut ExternalBody) -> Option<(InspectionNo, &mut String)> {
+pub(super) fn stop_of(body: &mut ExternalBody) -> Option<(InspectionNo, &mut String)> {
     match body {
         ExternalBody::Adjudicate {
             inspection,

@@ -304,12 +304,7 @@ impl<'a> Change<'a> {
     ) -> Result<Option<pb::WriteWarning>, Status> {
         let (personal, stops) = (&self.core.personal, !examination.finds.is_empty());
         let notes = (!notes.trim().is_empty()).then(|| notes.into_bytes());
-        let mut texts = vec![&mut examination.new_seal];
-        texts.extend(correction);
-        for find in &mut examination.finds {
-            texts.extend([&mut find.goods, &mut find.hiding_place]);
-            texts.extend(find.quantity.as_mut().map(|quantity| &mut quantity.unit));
-        }
+        let texts = crate::personal::examination_texts(examination, correction);
         if stops {
             let withheld = self.redact_or_withhold(texts).await;
             let Some(notes) = notes else { return Ok(withheld) };

@@ -22,7 +22,7 @@ use crate::actor_ports::unstamped;
 use crate::clock::PortTime;
 use crate::custody::whereabouts_before;
 use crate::heartbeat::Heartbeats;
-use crate::personal::PersonalData;
+use crate::personal::{OtherForm, PersonalData};
 use crate::telemetry::collector::Collector;
 use crate::telemetry::trace::Traces;
 
@@ -66,9 +66,26 @@ impl Core {
         let started = tokio::time::Instant::now();
         let mut sealed = self.personal.seal(&mut [&mut command], asked.within).await;
         sealed.refusal(0).map_or(Ok(()), Err)?;
-        let warning = sealed.warning(0);
+        let (mut warning, other_form) = (sealed.warning(0), OtherForm::of(&mut command));
         let left = asked.within.saturating_sub(started.elapsed());
-        let applied = self.propose_within(CommandBody::External(command), asked, left).await;
+        let mut applied = self.propose_within(CommandBody::External(command), asked, left).await;
+        let id_is_taken = applied
+            .as_ref()
+            .is_err_and(|status| status.code() == tonic::Code::AlreadyExists);
+        match other_form.filter(|_| id_is_taken) {
+            // With its id taken, it can only fetch the cached response.
+            Some(OtherForm::Withheld(first)) => {
+                let left = asked.within.saturating_sub(started.elapsed());
+                applied = Box::pin(self.propose_within(CommandBody::External(*first), asked, left)).await;
+                warning = Some(pb::WriteWarning::TextWithheld);
+            }
+            Some(OtherForm::Unknown) => {
+                applied = Err(portcullis_wire::status::unknown(
+                    "the request id is known, but its text cannot be compared without the personal data store; retry later",
+                ));
+            }
+            None => {}
+        }
         sealed.store_if_overtaken().await;
         if !applied
             .as_ref()
