@@ -114,7 +114,7 @@ spec:
             httpGet: { path: /readyz, port: portcullis, scheme: HTTPS }
             periodSeconds: 5
           resources:
-            # Enough to hold and to replace watch lists of 500,000 entries in all; see docs/watchlists.md.
+            # Enough to hold and to replace watch lists of 500,000 entries in all; see docs/reference/watch-lists.md.
             requests: { cpu: "1", memory: 2Gi }
             limits: { memory: 3Gi }
           securityContext:

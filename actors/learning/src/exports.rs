@@ -17,7 +17,7 @@ use crate::site_images::{self, Examples, SiteError};
 /// The lowest and the highest JPEG quality.
 const QUALITY: (f64, f64) = (65.0, 95.0);
 /// The simulated loads are more cluttered than real ones, so the calibration that they give is too cautious. This factor on the
-/// log-likelihood ratio sets the operating point; it was chosen on real scans (docs/evaluate.md).
+/// log-likelihood ratio sets the operating point; it was chosen on real scans (docs/measurements.md).
 const STEEPER: f64 = 1.7;
 /// No likelihood ratio from simulated scans is trusted beyond this.
 const RATIO_MAX: u32 = 200;

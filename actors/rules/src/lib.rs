@@ -1,4 +1,5 @@
-//! The compiler for targeting rules: from a typed subset of CEL to a [`Condition`]. The manual is `docs/targeting.md`.
+//! The compiler for targeting rules: from a typed subset of CEL to a [`Condition`].
+//! The manual is `docs/reference/rule-language.md`.
 //!
 //! The `cel` crate only parses. Its interpreter has no type check and no step budget, and is not deterministic, so
 //! [`portcullis_domain::targeting`] evaluates.

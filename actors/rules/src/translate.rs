@@ -348,7 +348,7 @@ impl Translator<'_> {
             }
             Err(_) => match closest(text, VISIBLE_FINDINGS.iter().map(|code| (code.as_str(), code))) {
                 Some(code) => format!("unknown finding code {text:?}; did you mean \"{code}\"?"),
-                None => format!("unknown finding code {text:?}; docs/targeting.md lists the codes"),
+                None => format!("unknown finding code {text:?}; docs/reference/rule-fields.md lists the codes"),
             },
         };
         Err(self.error(node, message))

@@ -1,4 +1,4 @@
-//! Reproduces the measurements in `docs/watchlists.md`.
+//! Reproduces the measurements in `docs/measurements.md`.
 //!
 //! - `measure names QUERIES LIST...` checks each line of QUERIES against the lists. It prints the hits on standard output,
 //!   and hit rates and timings on standard error.

@@ -83,7 +83,9 @@ pub(super) async fn run(
             true => {
                 Failure::new(Exit::Error, "the cluster has no scan of this period").next("widen --since and --until")
             }
-            false => files::failure(from, "the folder has no readable scan").next("see docs/commissioning.md"),
+            false => {
+                files::failure(from, "the folder has no readable scan").next("see docs/reference/training-data.md")
+            }
         });
     }
     let said = format!("Exported {} scans to {}.\n", scans.len(), to.display());

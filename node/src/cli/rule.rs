@@ -43,7 +43,7 @@ Examples:
 Example:
   portcullis rule test \"goods.exists(g, g.hs_code.startsWith('08') && g.origin == 'EC')\" --since 2026-12-01")]
     Test {
-        /// The condition, in a subset of CEL; see docs/targeting.md.
+        /// The condition, in a subset of CEL; see docs/reference/rule-language.md.
         expression: String,
         /// Which inspections; by default all.
         #[command(flatten)]
@@ -75,7 +75,7 @@ Example:
 pub struct AddRuleArgs {
     /// A name without spaces, such as fruit-ec.
     name: String,
-    /// The condition, in a subset of CEL; see docs/targeting.md and `rule fields`.
+    /// The condition, in a subset of CEL; see docs/reference/rule-language.md and `rule fields`.
     expression: String,
     /// The control for a container that matches.
     #[arg(long, value_enum, ignore_case = true)]
@@ -190,7 +190,7 @@ fn check_expression(expression: &str) -> Result<(), Failure> {
         remark(error.excerpt(expression));
         Failure::new(Exit::Error, error.to_string())
             .field("expression")
-            .next("`portcullis rule fields` lists the fields, and docs/targeting.md the operators")
+            .next("`portcullis rule fields` lists the fields, and docs/reference/rule-language.md the operators")
     })
 }
 

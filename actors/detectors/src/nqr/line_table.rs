@@ -1,6 +1,6 @@
 //! The table of resonance lines: the built-in rows of `lines.csv`, and those that a port adds.
 //!
-//! `docs/nqr.md` describes the columns and the sources.
+//! `docs/reference/detectors.md` describes the columns and the sources.
 
 use std::ops::RangeInclusive;
 use std::sync::LazyLock;

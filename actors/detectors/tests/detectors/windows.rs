@@ -127,7 +127,7 @@ fn real_shadows_raise_no_alarm_and_a_compact_source_is_held_whatever_is_declared
 }
 
 #[test]
-#[allow(clippy::print_stdout, reason = "the figures of docs/radiation.md")]
+#[allow(clippy::print_stdout, reason = "the figures of docs/measurements.md")]
 fn real_windows_find_a_weakened_source_more_often_than_gross_counts() {
     let (Some(quiet), Some(loud)) = (passes("S2-C0-NONE"), passes("S2-C3-NORM2")) else {
         return;

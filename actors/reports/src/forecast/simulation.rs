@@ -74,7 +74,8 @@ fn at(hours: f64) -> Timestamp {
     Timestamp((START.0 as f64 + hours * HOUR_MS as f64) as u64)
 }
 
-/// Eight weekly liner services and a truck gate, in the order of announcement. docs/forecast.md lists the assumptions.
+/// Eight weekly liner services and a truck gate, in the order of announcement.
+/// docs/contributing/evaluation.md lists the assumptions.
 pub(super) fn vessel_calls(seed: u64, weeks: u32) -> Vec<Arrival> {
     let (mut dice, mut arrivals) = (Dice(ChaCha8Rng::seed_from_u64(seed)), Vec::new());
     let services = [(); 8].map(|()| (dice.between(0.0, 168.0), dice.between(100.0, 400.0)));

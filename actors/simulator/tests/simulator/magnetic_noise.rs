@@ -123,7 +123,7 @@ fn the_drift_of_real_sensors_is_not_taken_for_weapons_and_hides_few() {
 }
 
 #[test]
-#[ignore = "manual: prints the figures of docs/interpreters.md; takes a minute"]
+#[ignore = "manual: prints the figures of docs/measurements.md; takes a minute"]
 #[allow(clippy::print_stdout, reason = "the figures are its result")]
 fn measure_recorded_magnetic_noise() {
     const PASSES: usize = 100;

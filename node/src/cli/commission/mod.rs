@@ -185,7 +185,7 @@ fn algorithms(base: &Policy, new: Option<&Model>) -> Vec<Model> {
 pub(super) fn open(directory: &Path) -> Result<FolderSource, Failure> {
     FolderSource::open(directory).map_err(|error| {
         files::failure(directory, error.to_string())
-            .next("docs/commissioning.md describes the directory and labels.csv")
+            .next("docs/reference/training-data.md describes the directory and labels.csv")
     })
 }
 

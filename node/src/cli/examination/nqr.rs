@@ -40,7 +40,7 @@ pub struct OrderNqrArgs {
 pub struct RecordNqrArgs {
     #[command(flatten)]
     target: TargetArg,
-    /// The instrument's readings of one package (JSON Lines); see docs/nqr.md.
+    /// The instrument's readings of one package (JSON Lines); see docs/reference/detectors.md.
     #[arg(value_name = "FILE")]
     readings: PathBuf,
     /// Which package was in the coil.
@@ -83,7 +83,7 @@ pub(super) async fn record(cluster: &Cluster, output: &mut Output, args: &Record
             source += &format!(", of the added lines {}", Digest::of(&bytes));
             LineTable::extended(&bytes).map_err(|error| {
                 files::failure(file, error.to_string())
-                    .next("correct the table (docs/nqr.md lists its columns), or leave out --lines")
+                    .next("correct the table (docs/reference/detectors.md lists its columns), or leave out --lines")
             })?
         }
     };

@@ -228,7 +228,7 @@ pub struct PolicyLearnArgs {
     /// Train on a scenario with known statistics (TOML); see cluster-config/worlds.
     #[arg(long, visible_alias = "scenario", value_name = "FILE", required_unless_present_any = ["outcomes", "lanes"])]
     pub world: Option<PathBuf>,
-    /// Train on inspection outcomes (JSON Lines); see docs/evaluate.md.
+    /// Train on inspection outcomes (JSON Lines); see docs/reference/training-data.md.
     #[arg(long, value_name = "FILE", conflicts_with = "world")]
     pub outcomes: Option<PathBuf>,
     /// Train on simulated lanes with every detector.

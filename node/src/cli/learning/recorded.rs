@@ -18,7 +18,7 @@ use crate::output::{Output, remark};
 /// `portcullis evaluate recorded`.
 #[derive(Debug, Clone, Args)]
 pub struct EvaluateRecordedArgs {
-    /// Directory with labels.csv (or labels.xlsx) and the files that it names; see docs/evaluate.md.
+    /// Directory with labels.csv (or labels.xlsx) and the files that it names; see docs/reference/training-data.md.
     #[arg(value_name = "DIR")]
     pub dir: PathBuf,
     /// Score only rows with this detector name in the `set` column. Repeatable.
@@ -38,7 +38,7 @@ pub(super) fn evaluate(output: &mut Output, args: &EvaluateRecordedArgs) -> Resu
     let scorer = server.as_ref().map(|server| server as &dyn Scorer);
     let file = labels_file(&args.dir)?;
     let mut labels = labels::read(&files::read(&file)?).map_err(|error| {
-        files::failure(&file, error.to_string()).next("see the columns in docs/evaluate.md, under Recorded files")
+        files::failure(&file, error.to_string()).next("see the columns in docs/reference/training-data.md")
     })?;
     if let Some(unknown) = args
         .sets

@@ -45,7 +45,7 @@ Examples:
         #[command(flatten)]
         period: Period,
         /// Take the results from this file (JSON Lines) instead of the cluster's examination records; see
-        /// docs/examinations.md.
+        /// docs/reference/training-data.md.
         #[arg(long, value_name = "FILE", requires = "to", conflicts_with_all = ["since", "until"])]
         exams: Option<PathBuf>,
         /// File to write the outcomes of scanned containers to, with their evidence.

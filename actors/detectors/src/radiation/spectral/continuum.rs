@@ -1,7 +1,7 @@
 //! Whether harmless nuclides owe their fit to a continuum that is not theirs.
 //!
 //! A fit may scale and bend a template's scatter, so a heavily shielded natural nuclide can imitate the bremsstrahlung of a beta
-//! emitter. Only its lines show that it is there. The thresholds are empirical: see `docs/radiation.md`.
+//! emitter. Only its lines show that it is there. The thresholds are empirical: see `docs/adr/radiation.md`.
 
 use super::fit::{Fit, Observation};
 use super::model::OF_BACKGROUND;

@@ -7,8 +7,8 @@
 //!  "evidence":[{"modality":"manifest","ability":"clear","weights":{"undeclared":-1000}},
 //!              {"modality":"radiography","ability":"clear","sample":2,"weights":{"narcotics":-4200,"undeclared":-3100}}]}
 //! ```
-//! (here on three lines to be read). Weights are milli-decibans; families that are not named weigh 0. `docs/evaluate.md` describes
-//! every field.
+//! (here on three lines to be read). Weights are milli-decibans; families that are not named weigh 0.
+//! `docs/reference/training-data.md` describes every field.
 //!
 //! # Why the chance of selection matters
 //! Released containers are mostly never opened, so what a port knows comes from those that something spoke against. Counted as they
