@@ -157,6 +157,11 @@ pub(crate) fn language() -> Language {
     READER.try_with(|reader| reader.language).unwrap_or(Language::English)
 }
 
+/// Whether the text is for a browser's request, and not for a file that a command writes.
+pub(crate) fn is_request() -> bool {
+    READER.try_with(|_| ()).is_ok()
+}
+
 /// Formats an integer with the thousands separator of the reader's language.
 pub(crate) fn number(value: u64) -> String {
     let between = match language() {
@@ -307,6 +312,26 @@ pub(crate) fn in_german<T>(act: impl FnOnce() -> T) -> T {
 }
 
 #[cfg(test)]
+pub(crate) fn in_english<T>(act: impl FnOnce() -> T) -> T {
+    let reader = Reader {
+        language: Language::English,
+        zone: OnceLock::new(),
+    };
+    READER.sync_scope(reader, act)
+}
+
+/// A term of the code or the API in a text, for which `docs/glossary.md` has the users' word. Variables and selectors do not count.
+#[cfg(test)]
+pub(crate) fn internal_term(text: &str) -> Option<&'static str> {
+    // Starts of words; a space at the end makes it a whole word.
+    const TERMS: &str = "adjudicat|adrift|announc|conclude|conclusion|db |deciban|decibel|engine |honest|innocent|ledger|\
+        proposal|release gate|ruling|second look|stands |tier|unannounced";
+    let words = text.split(|sign: char| !sign.is_alphanumeric() && !matches!(sign, '$' | '['));
+    let words = format!(" {} ", Vec::from_iter(words).join(" ").to_lowercase());
+    TERMS.split('|').find(|term| words.contains(&format!(" {term}")))
+}
+
+#[cfg(test)]
 mod tests {
     use std::collections::{BTreeMap, BTreeSet};
     use std::path::PathBuf;
@@ -453,6 +478,17 @@ mod tests {
         assert_eq!(shown.matches("ana").count(), 1);
         assert_eq!(say!("log-entries", count = 1_234_u64), "1,234 entries");
         assert_eq!(in_german(|| say!("log-entries", count = 1_234_u64)), "1.234 Einträge");
+    }
+
+    #[test]
+    fn english_texts_have_no_internal_terms() {
+        assert_eq!(internal_term("Rulings by officers"), Some("ruling"));
+        assert_eq!(internal_term("above { $decibels } dB."), Some("db "));
+        assert_eq!(internal_term("[announced] You would { $ruling } at the frontier"), None);
+        for line in Language::English.source().lines().filter(|line| !line.starts_with('#')) {
+            let text = line.split_once(" =").map_or(line, |(_, text)| text);
+            assert_eq!(internal_term(text), None, "see docs/glossary.md: {line}");
+        }
     }
 
     #[test]

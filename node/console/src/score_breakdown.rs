@@ -264,7 +264,7 @@ fn sum(sum: &pb::FamilyExplanation, open: bool) -> Markup {
             table.sum {
                 tr.ax {
                     th scope="row" { span.vh { (say!("thresholds")) } }
-                    td.r.s.m { "dB" }
+                    td.r.s.m { (say!("score-unit")) }
                     td.t {
                         svg height="30" {
                             @if sum.review_milli_decibans != sum.exam_milli_decibans {
@@ -361,7 +361,7 @@ mod tests {
         };
         let shown = sum(&one, true).into_string();
         let place = |text: &str| shown.find(text).unwrap_or_else(|| panic!("{text}: {shown}"));
-        assert!(place("+30.0") < place("−2.0") && place("−2.0") < place("20.0 dB above"));
+        assert!(place("+30.0") < place("−2.0") && place("−2.0") < place("20.0 points above"));
         // The last step ends where the sum does.
         assert!(shown.contains(&format!("x1=\"{}\" x2=\"{}\" y1=\"16\"", at(8_000), at(8_000))));
         assert!(shown.contains("No contribution: NQR coil"));

@@ -147,7 +147,7 @@ def seize(ana: Officer, container: str, case: str) -> None:
         ana.page.locator(f"#results a[href='{case}']").first.click()
     ana.page.emulate_media(media="print")
     printed = ana.page.inner_text("body")
-    assert "Open before release" in printed, printed
+    assert "Open release conditions" in printed, printed
     for part in ["Seized", "Prohibited goods found", "cocaine", f"Note {MARKUP}", ana.page.text_content(".who")]:
         assert part and part in printed, f"{part}: {printed}"
     assert "Check and sign" not in printed and ana.page.pdf().startswith(b"%PDF")
@@ -242,7 +242,7 @@ def look_around(ana: Officer, case: str) -> None:
     ana.visit(case)
     ana.press("Deutsch")
     ana.sees("#decide", "Ihre Entscheidung")
-    ana.sees("#gate", "Offen vor der Freigabe")
+    ana.sees("#gate", "Offene Freigabebedingungen")
     ana.check()
     ana.press("English")
 

@@ -1,4 +1,5 @@
 //! Translates the English texts that the node puts into a report, with the catalogue `texts/de/reports.po`.
+//! On English pages, `texts/en/reports.po` replaces their internal terms.
 
 use std::sync::LazyLock;
 
@@ -7,8 +8,9 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::report_cell::Content;
 
 use crate::catalogue::Catalogue;
-use crate::language::{Language, language};
+use crate::language::{Language, is_request, language};
 
+const ENGLISH: &str = include_str!("../../texts/en/reports.po");
 const GERMAN: &str = include_str!("../../texts/de/reports.po");
 /// What the compliance report has in place of an empty value.
 pub(super) const NOT_RECORDED: &str = "not recorded";
@@ -80,10 +82,7 @@ impl Render for Text {
 
 /// A text that the program wrote, such as a title, a definition or a note.
 pub(super) fn fixed(text: &str) -> Text {
-    match language() {
-        Language::English => Text::verbatim(text),
-        Language::German => german(text).map_or_else(|| Text::english(text), Text::verbatim),
-    }
+    translated(text).map_or_else(|| Text::english(text), Text::verbatim)
 }
 
 /// A row's label. Names stay as they are.
@@ -97,9 +96,6 @@ pub(super) fn row_title(section: &pb::ReportSection, row: &pb::ReportRow) -> Tex
 
 /// The text in a cell. Names, reasons and commands stay as they are.
 pub(super) fn cell_text(row: &pb::ReportRow, column: &pb::ReportColumn, text: &str) -> Text {
-    if language() == Language::English {
-        return Text::verbatim(text);
-    }
     // The one fixed text that can stand in place of a name.
     let default = match (column.id.as_str(), row.id.as_str()) {
         ("terminal" | "owner" | "reason" | "condition" | "command" | "log_event", _)
@@ -130,14 +126,19 @@ fn list(text: &str) -> Text {
     let of_entries = is_entry(text);
     let items = text.split("; ").map(|item| match of_entries && !is_entry(item) {
         true => Some(item.to_owned()),
-        false => german(item),
+        false => translated(item),
     });
     let items: Option<Vec<String>> = items.collect();
     items.map_or_else(|| Text::english(text), |items| Text::verbatim(items.join("; ")))
 }
 
-fn german(text: &str) -> Option<String> {
-    CATALOGUE.get(text)
+fn translated(text: &str) -> Option<String> {
+    static REWORDED: LazyLock<Catalogue> = LazyLock::new(|| Catalogue::read(ENGLISH));
+    match language() {
+        Language::German => CATALOGUE.get(text),
+        Language::English if is_request() => REWORDED.reword(text).or_else(|| Some(text.to_owned())),
+        Language::English => Some(text.to_owned()),
+    }
 }
 
 #[cfg(test)]
@@ -147,7 +148,7 @@ mod tests {
 
     use super::*;
     use crate::catalogue::entries;
-    use crate::language::in_german;
+    use crate::language::{in_english, in_german, internal_term};
 
     /// The string literals of the code under a path that writes reports, with `{}` for each format argument.
     fn literals(path: &Path) -> Vec<String> {
@@ -210,6 +211,22 @@ mod tests {
             .filter(|text| is_sentence(text.as_str()) && !EXEMPT.iter().any(|start| text.starts_with(start)))
             .collect();
         assert!(missing.is_empty(), "not in reports.po: {missing:#?}");
+    }
+
+    #[test]
+    fn english_pages_reword_internal_terms_and_commands_do_not() {
+        let known: BTreeSet<_> = entries(GERMAN).map(|(source, _)| source).collect();
+        for source in &known {
+            let text = source.replace("{}", "1.5");
+            let shown = in_english(|| fixed(&text).plain);
+            assert_eq!(internal_term(&shown), None, "reword in en/reports.po: {source}");
+            assert_eq!(shown.matches("1.5").count(), text.matches("1.5").count(), "{shown}");
+            assert_eq!(fixed(&text).plain, text);
+        }
+        for (source, _) in entries(ENGLISH) {
+            assert!(known.contains(&source), "no longer in the reports: {source}");
+        }
+        assert_eq!(in_english(|| fixed("1.5").plain), "1.5");
     }
 
     #[test]

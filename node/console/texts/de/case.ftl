@@ -32,7 +32,7 @@ family-weapons = Waffen
 family-people = Personen
 family-undeclared = Falschanmeldung
 # Sie folgen auf „Dieser Container“.
-stage-announced = ist angekündigt
+stage-announced = ist vorgemeldet
 stage-profiled = ist noch nicht an der Reihe
 stage-awaiting-manifest = wartet auf sein Manifest
 stage-queued = wartet auf die Durchleuchtung
@@ -176,7 +176,7 @@ practice = Übung
 what-would-you-do = Was würden Sie tun?
 show-what-was-decided = Zeigen, wie entschieden wurde
 you-would = Sie würden: { $ruling }
-engine-had-proposed = Der Vorschlag der Anlage war: { $tier }.
+engine-had-proposed = Die Empfehlung war: { $tier }.
 next-case = Nächster Fall
 
 ## Richtlinien
@@ -187,7 +187,7 @@ chart-examined = Container in der Beschau
 
 ## Kopfzeile des Falls
 
-status-announced = Angekündigt
+status-announced = Vorgemeldet
 status-awaiting-manifest = Wartet auf das Manifest
 status-awaiting-scan = Wartet auf Durchleuchtung
 status-scanning = Wird durchleuchtet
@@ -240,7 +240,7 @@ control-ground = { $kind ->
     [random] Zufallsstichprobe
     [risk] Risikowert der Anmeldung
     [referral] Anordnung
-    [carried] frühere Ankündigung
+    [carried] frühere Vormeldung
    *[other] { $kind }
 }
 screening-result = Ergebnis der Kontrolle: { $result }
@@ -310,16 +310,16 @@ step-radiation = Die Strahlenschutzanweisung befolgen, bevor jemand den Containe
 step-decide = Freigeben oder beschlagnahmen.
 step-on-hold = Dem Grund der Sperre nachgehen. Vor einer Freigabe müssen zwei Personen sie aufheben.
 step-second-officer = Eine weitere Person muss entscheiden (Vier-Augen-Prinzip).
-step-observed = Hier keiner. Die Spur beobachtet nur; das Ergebnis ist ein Vorschlag, und das bisherige Verfahren des Hafens entscheidet.
+step-observed = Hier keiner. Die Spur beobachtet nur; das Ergebnis ist nur eine Empfehlung, und das bisherige Verfahren des Hafens entscheidet.
 step-open-examination = Beschauformular
 likelihood = Wahrscheinlichkeit
 case-links = Zu diesem Fall
-proposal = Vorschlag
+proposal = Empfehlung
 due-to-leave = Abfahrt spätestens
 
 ## Offen vor der Freigabe
 
-release-gate = Offen vor der Freigabe
+release-gate = Offene Freigabebedingungen
 release-gate-closed-by = Zu erledigen durch:
 release-gate-hit = Treffer prüfen
 release-gate-find = Fall mit dem Fund
@@ -397,16 +397,16 @@ goods-value = Wert
 code = Warennummer
 origin = Ursprung
 declaration-reference = Referenz
-announced-by = Angekündigt von
+announced-by = Vorgemeldet von
 size-and-type = Größe und Typ
 dispatched-from = Versendungsland
 
 ## Berechnung
 
-score-breakdown = Berechnung
-ten-decibels-mean = Werte in Dezibel vergleichen Hinweise innerhalb einer Gefahr. Zwischen Gefahren ist nur die Wahrscheinlichkeit vergleichbar
+score-breakdown = Risikowert
+ten-decibels-mean = Zehn Punkte mehr bedeuten die zehnfache Chance. Zwischen Gefahren ist nur die Wahrscheinlichkeit vergleichbar
 all-reasons = Alle Gründe
-past-threshold = { $family }: Wahrscheinlichkeit { $chance }, { $decibels } dB über der Schwelle.
+past-threshold = { $family }: Wahrscheinlichkeit { $chance }, { $decibels } Punkte über der Schwelle.
 decisive-evidence = Ausschlaggebend: { $sources }.
 rescan = Die erste Durchleuchtung war nicht eindeutig; eine zweite wurde angeordnet: { $source }.
 what-was-unseen = Grenzen der Messungen
@@ -421,8 +421,9 @@ source-incomplete = Unvollständig.
 not-weighed = Nicht in die Bewertung eingegangen: bitte selbst beurteilen
 before-anything = Grundrate
 sum = Summe
-past-exam = { $decibels } dB darüber
-below-exam = { $decibels } dB darunter
+score-unit = Punkte
+past-exam = { $decibels } Punkte darüber
+below-exam = { $decibels } Punkte darunter
 exam-begins = Beschau ab { $decibels }
 nothing-from = Kein Beitrag: { $sources }
 raw-score = Rohwert: { $score }
@@ -530,7 +531,7 @@ documents-kind = { $kind ->
     [refused] Abgelehntes Dokument
    *[other] { $kind }
 }
-record-policy = Ergebnis und Richtlinie
+record-policy = Empfehlung und Richtlinie
 record-printed = Gedruckt
 what-happened = Verlauf
 trace = Trace-ID
@@ -552,8 +553,8 @@ finding-EQUIPMENT_ID_SHAPE = Die Nummer hat nicht die Form von ISO 6346.
 finding-EQUIPMENT_CATEGORY = Den Kennbuchstaben gibt es weder in ISO 6346 noch in EN 13044.
 finding-CHECK_DIGIT_WRONG = Die Prüfziffer ist nicht die von ISO 6346.
 finding-CHECK_DIGIT_MISSING = Die Nummer hat keine Prüfziffer.
-finding-ANNOUNCED_BY_ANOTHER = Eine andere Stelle hat denselben Container angekündigt.
-finding-MANIFEST_DIFFERS = Eine spätere Ankündigung nennt andere Waren.
+finding-ANNOUNCED_BY_ANOTHER = Eine andere Stelle hat denselben Container vorgemeldet.
+finding-MANIFEST_DIFFERS = Eine spätere Vormeldung nennt andere Waren.
 finding-GOODS_DIFFER = Jemand hat andere Waren angemeldet, als von dem Container bekannt sind.
 finding-PLAN_DIFFERS = Ein Stauplan oder eine Löschliste widerspricht dem Manifest.
 finding-GOODS_LATE = Waren wurden angemeldet, als der Container schon auf der Spur stand oder beurteilt war.
@@ -627,7 +628,7 @@ finding-AXLE_SILENT = Eine Achse auf der Straße wiegt nichts, oder alle wiegen 
 finding-AXLE_OVERLOADED = Eine Achse, eine Achsgruppe oder das ganze Fahrzeug ist schwerer als erlaubt.
 finding-LOAD_UNEVEN = Die Ladung liegt weiter an einem Ende als üblich.
 finding-MASS_OVER_RATING = Container und Waren wiegen mehr, als ein solcher Container darf.
-finding-OCR_MISMATCH = Die gelesene Containernummer ist nicht die angekündigte.
+finding-OCR_MISMATCH = Die gelesene Containernummer ist nicht die vorgemeldete.
 finding-OCR_UNCERTAIN = Die Containernummer war nur zum Teil oder unsicher zu lesen.
 finding-OCR_UNREADABLE = Keine Containernummer war zu lesen.
 finding-SEAL_DIFFERS = Die Nummer auf dem Verschluss ist keine der angemeldeten.
@@ -639,9 +640,9 @@ finding-READING_REFUSED = Eine Messung wurde zurückgewiesen und zählt nicht.
 finding-DEVICE_LOST = Ein Gerät der Spur fehlte bei dieser Durchfahrt.
 finding-CLOCK_OFF = Die Aufnahmezeit passt nicht zur Uhr des Hafens.
 finding-READING_STRAY = Eine schon bekannte oder zu einem anderen Container gehörende Messung kam und blieb außen vor.
-finding-EVIDENCE_AFTER_CONCLUSION = Nach dem Vorschlag kamen noch Messwerte.
+finding-EVIDENCE_AFTER_CONCLUSION = Nach der Empfehlung kamen noch Messwerte.
 finding-PASSES_EXHAUSTED = Zu viele Durchfahrten brachen ab.
-finding-DOCUMENT_UNVERIFIED = Die Ankündigung nennt keine Prüfsumme des Dokuments, aus dem sie stammt.
+finding-DOCUMENT_UNVERIFIED = Die Vormeldung nennt keine Prüfsumme des Dokuments, aus dem sie stammt.
 finding-SIMULATED = Es ist eine Übung: Diesen Container gibt es nicht.
 finding-LEFT_UNRELEASED = Der Container hat den Hafen verlassen und durfte es nicht.
 finding-HIDDEN_IN_EXERCISE = Was wirklich in einer Übung ist; zu lesen nach der Entscheidung.

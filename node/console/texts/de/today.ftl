@@ -2,8 +2,8 @@
 today = Heute
 today-trends = Die Balken zeigen die letzten sieben Zeiträume von 24 Stunden
 today-trend = Letzte 24 h: { $last }. Mittel davor: { $mean }
-today-no-trends = Verläufe, Funde und Freigabedaueren sind gerade nicht verfügbar.
-today-no-reports = Trends und Freigabedaueren gelten für den ganzen Hafen; Ihre Rolle sieht sie nicht.
+today-no-trends = Verläufe, Funde und Freigabedauern sind gerade nicht verfügbar.
+today-no-reports = Trends und Freigabedauern gelten für den ganzen Hafen; Ihre Rolle sieht sie nicht.
 today-backlog = Rückstand
 backlog-threat = Verdacht: { $family }
 backlog-evidence = Fehlende oder unklare Messergebnisse

@@ -32,7 +32,7 @@ family-weapons = Weapons
 family-people = People
 family-undeclared = Undeclared goods
 # They follow "This container".
-stage-announced = is announced
+stage-announced = has a pre-arrival notice
 stage-profiled = is not due yet
 stage-awaiting-manifest = is awaiting its manifest
 stage-queued = is awaiting a scan
@@ -147,7 +147,7 @@ spectrum-shows = Gamma spectrum of the container against the empty lane
 key-container = container
 count-rate-shows = Gamma count rate during the pass, against the empty lane
 screening-report = Screening report
-not-checked = This verdict covers only the files given. Not checked: { $sources }.
+not-checked = This result covers only the files given. Not checked: { $sources }.
 drift-times-show = Drift times of the ions on the swab, against a clean swab
 positive-ions = positive ions
 negative-ions = negative ions
@@ -176,7 +176,7 @@ practice = Practice
 what-would-you-do = What would you do?
 show-what-was-decided = Show what was decided
 you-would = You would { $ruling }
-engine-had-proposed = The engine had proposed { $tier }.
+engine-had-proposed = The recommendation was: { $tier }.
 next-case = Next case
 
 ## Policies
@@ -187,7 +187,7 @@ chart-examined = Containers examined
 
 ## Headline
 
-status-announced = Announced
+status-announced = Notified
 status-awaiting-manifest = Awaiting manifest
 status-awaiting-scan = Awaiting scan
 status-scanning = Being scanned
@@ -234,7 +234,7 @@ control-ground = { $kind ->
     [random] random sample
     [risk] declaration risk score
     [referral] officer's referral
-    [carried] earlier announcement
+    [carried] earlier pre-arrival notice
    *[other] { $kind }
 }
 screening-result = Screening result: { $result }
@@ -302,16 +302,16 @@ step-radiation = follow the radiation safety instruction before anyone examines 
 step-decide = release or seize it.
 step-on-hold = follow up the reason for the hold. A release needs two officers to lift it.
 step-second-officer = another officer has to decide (four-eyes approval).
-step-observed = nothing here. The lane is observe-only, so the result is a proposal and the port's other process decides.
+step-observed = nothing here. The lane is observe-only, so the result is only a recommendation and the port's other process decides.
 step-open-examination = Examination form
 likelihood = Threat likelihood
 case-links = On this case
-proposal = Proposal
+proposal = Recommendation
 due-to-leave = Due out
 
 ## Release gate
 
-release-gate = Open before release
+release-gate = Open release conditions
 release-gate-closed-by = Closed by:
 release-gate-hit = Review the hit
 release-gate-find = Case with the find
@@ -389,16 +389,16 @@ goods-value = Value
 code = HS code
 origin = Origin
 declaration-reference = Reference
-announced-by = Announced by
+announced-by = Notified by
 size-and-type = Size and type
 dispatched-from = Dispatched from
 
 ## Score breakdown
 
-score-breakdown = Score breakdown
-ten-decibels-mean = Scores in decibels compare evidence within one threat. Only the likelihood compares between threats
+score-breakdown = Risk score
+ten-decibels-mean = Ten more points mean ten times the odds. To compare different threats, use the likelihood
 all-reasons = All reasons
-past-threshold = { $family }: { $chance } likely, { $decibels } dB above the threshold.
+past-threshold = { $family }: { $chance } likely, { $decibels } points above the threshold.
 decisive-evidence = Decisive evidence: { $sources }.
 rescan = The first scan was inconclusive, so a rescan was ordered: { $source }.
 what-was-unseen = Limits of the evidence
@@ -413,8 +413,9 @@ source-incomplete = Incomplete.
 not-weighed = Not included in the score: assess it yourself
 before-anything = Base rate
 sum = Total
-past-exam = { $decibels } dB above
-below-exam = { $decibels } dB below
+score-unit = points
+past-exam = { $decibels } points above
+below-exam = { $decibels } points below
 exam-begins = examination from { $decibels }
 nothing-from = No contribution: { $sources }
 raw-score = Raw score: { $score }
@@ -522,7 +523,7 @@ documents-kind = { $kind ->
     [refused] Refused document
    *[other] { $kind }
 }
-record-policy = Conclusion and policy
+record-policy = Recommendation and policy
 record-printed = Printed
 what-happened = Timeline
 trace = Trace ID
@@ -572,3 +573,11 @@ scan-awaited = waits for a scan at this terminal
 scan-identify = Assign to a container
 scan-right-container = The container that this scan shows
 scan-identified = The scan is now recorded with this container.
+
+## Findings whose meaning in the API has an internal term
+
+finding-ANNOUNCED_BY_ANOTHER = Another source sent a pre-arrival notice for the same container.
+finding-MANIFEST_DIFFERS = A later pre-arrival notice has a different manifest.
+finding-EVIDENCE_AFTER_CONCLUSION = Evidence arrived after the recommendation.
+finding-DOCUMENT_UNVERIFIED = The pre-arrival notice has no digest of its source document.
+finding-ROUTE_CHANGED = The container's route differs from its pre-arrival notice.

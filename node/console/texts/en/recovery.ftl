@@ -22,7 +22,7 @@ recovery-unknown = No open visit
 recovery-accept = Accept entry { $number }: no further action
 recovery-hold = Hold again
 recovery-holds-title = 1. Place the holds again
-recovery-holds-means = Puts each open container and bill on hold, even if it is not announced yet. Lifting a hold takes two officers. Record seizures again on the case page.
+recovery-holds-means = Puts each open container and bill on hold, even if it has no pre-arrival notice yet. Lifting a hold takes two officers. Record seizures again on the case page.
 recovery-hold-all = { $count ->
     [one] Place 1 hold
    *[other] Place { $count } holds

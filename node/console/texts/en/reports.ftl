@@ -21,7 +21,7 @@ report-fairness-basis = { $containers ->
     }
 report-fairness-lasting = Lasting: { $lasting }, among { $containers } containers.
 report-next-shift = Next shift, from { $start } UTC
-report-announced = Announced
+report-announced = Notified
 report-arrivals = Expected arrivals
 report-lanes-needed = Lanes needed
 report-officers-needed = Officers needed
@@ -32,7 +32,7 @@ report-seized = Seized
 report-not-recorded = Items not recorded
 report-policies = Policies
 report-models = Models
-report-rulings = Rulings by officers
+report-rulings = Decisions by officers
 report-open-alarms = Unacknowledged alarms
 report-nothing = Nothing to show for this period.
 report-sparse-rows = { $count ->
