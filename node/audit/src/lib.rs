@@ -1,4 +1,4 @@
-//! Audit packs, and their verification without a cluster (P8, P16). `docs/audit.md` describes the format.
+//! Audit packs, and their verification without a cluster (P8, P16). `docs/reference/log.md` has the format.
 //!
 //! A [`Writer`] builds a pack. [`verify`] checks one: signatures and proofs with `portcullis-tlog`, decisions by replaying them
 //! through the ledger, and invariants with the independent checks of `portcullis_domain::audit`.

@@ -17,7 +17,10 @@ use tokio::process::Command;
 use crate::certified::{Port, refused};
 use crate::support::{Cluster, DEADLINE, Finished, announce, eventually, free_port, program};
 
-const MANUAL: &str = include_str!("../../../docs/log.md");
+const MANUAL: &str = concat!(
+    include_str!("../../../docs/audit.md"),
+    include_str!("../../../docs/reference/log.md")
+);
 const GO_PATH: &str = "/usr/share/gocode";
 
 /// An auditor's directory, and the node that they ask.

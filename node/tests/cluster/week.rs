@@ -1,4 +1,4 @@
-//! A port's week, as `docs/visits.md` tells it: two terminals with mTLS, each with its EDI gateway and its webhook.
+//! A port's week under `docs/reference/visits.md`: two terminals with mTLS, each with its EDI gateway and its webhook.
 
 pub(crate) mod harness;
 pub(crate) mod messages;
