@@ -110,7 +110,7 @@ enum Action {
     /// An officer checks the documents.
     #[value(alias = "document_check")]
     DocumentCheck = v1::Channel::DocumentCheck as isize,
-    /// A scan in a lane.
+    /// A scan, in a lane or by an installed scanner.
     Scan = v1::Channel::Scan as isize,
     /// A physical examination.
     Examination = v1::Channel::Examination as isize,

@@ -43,7 +43,7 @@ const LISTED_MAX: usize = 10;
 #[command(group = ArgGroup::new("input").args(["from", "from_cluster"]).required(true))]
 pub struct CommissionArgs {
     /// Directory of X-ray images, portal records (N42.42) and declarations, with an optional labels.csv. With labels, only
-    /// the listed files are used; without, all are presumed honest.
+    /// the listed files are used; without, all are presumed compliant.
     #[arg(long, value_name = "DIR", conflicts_with_all = ["since", "until", "limit"])]
     pub from: Option<PathBuf>,
     /// Use the cluster's stored readings, with examination results as real finds, and analysts' verdicts and marks.
@@ -61,7 +61,7 @@ pub struct CommissionArgs {
     /// Replace an earlier result in that directory.
     #[arg(long)]
     pub replace: bool,
-    /// Share of honest containers that may be held for review or exam, in percent.
+    /// Share of compliant containers that may be held for review or exam, in percent.
     #[arg(long, value_name = "PERCENT", default_value = "10", value_parser = parse_hold_rate)]
     pub hold_rate: f64,
     /// Policy (TOML) for everything that is not trained; by default the cluster's active policy with --from-cluster, and

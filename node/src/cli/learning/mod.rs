@@ -254,10 +254,10 @@ pub struct PolicyLearnArgs {
     /// Name of the policy; by default that of the scenario or file.
     #[arg(long)]
     pub name: Option<String>,
-    /// Share of innocent containers that may be reviewed, in percent.
+    /// Share of compliant containers that may be reviewed, in percent.
     #[arg(long, value_name = "PERCENT", default_value_t = 10.0)]
     pub review: f64,
-    /// Share of innocent containers that may be examined, in percent.
+    /// Share of compliant containers that may be examined, in percent.
     #[arg(long, value_name = "PERCENT", default_value_t = 2.0)]
     pub exam: f64,
     /// Share of all containers that may be rescanned before referral to an officer, in percent; 0 disables rescans.
