@@ -42,7 +42,7 @@ async fn a_scan_over_http_releases_a_container_a_later_pass_holds_it_and_a_copie
     run(&demo, &["policy", "activate", &policy, "--reason", "test"]).await;
     run(&demo, &["announce", "--declaration", &declaration]).await;
 
-    let mut blocks = include_str!("../../../docs/scanners.md").split("```");
+    let mut blocks = include_str!("../../../docs/reference/scanner-records.md").split("```");
     let request = blocks.find(|block| block.contains("curl http")).unwrap();
     let request = request.replace("http://127.0.0.1:7401", &demo.endpoints[0]);
     let response = Command::new("bash")

@@ -15,4 +15,5 @@ mod image_models;
 mod judging;
 mod packages;
 mod screening;
+mod tour;
 mod watchlist;

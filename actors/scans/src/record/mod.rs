@@ -47,7 +47,7 @@ pub enum RecordError {
     UnknownLayout,
 }
 
-/// Where the values of a record are. `docs/scanners.md` describes the keys.
+/// Where the values of a record are. `docs/reference/scanner-records.md` describes the keys.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Mapping {

@@ -87,13 +87,14 @@ impl Scanner {
 }
 
 pub(super) fn read_mapping(file: &Path) -> Result<Mapping, Failure> {
-    let wrong = |why| files::failure(file, why).next("correct the mapping; see docs/scanners.md");
+    let wrong = |why| files::failure(file, why).next("correct the mapping; see docs/reference/scanner-records.md");
     Mapping::parse(&files::read_text(file)?).map_err(wrong)
 }
 
 impl Settings {
     pub(super) fn load(file: &Path) -> Result<Self, Failure> {
-        let wrong = |why: String| files::failure(file, why).next("correct the file; see docs/scanners.md");
+        let wrong =
+            |why: String| files::failure(file, why).next("correct the file; see docs/reference/scanner-records.md");
         let written = toml::from_str::<WrittenFile>(&files::read_text(file)?);
         let written = written.map_err(|error| wrong(error.to_string().trim_end().to_owned()))?;
         let base = std::path::absolute(file)

@@ -1,0 +1,114 @@
+//! The manual's tour, as a reader types it.
+//!
+//! Every `sh` block runs, with the test's own directory and port. A `text` block after it is an excerpt of its output,
+//! in which `...` stands for anything.
+
+use std::path::Path;
+
+use tokio::process::Command;
+use tokio::time::timeout;
+
+use crate::support::{DEADLINE, Demo, PROGRAM, eventually, portcullis};
+
+const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
+const START: &str = "portcullis demo --dir /tmp/tour --port 7501\n";
+
+struct Step<'a> {
+    commands: &'a str,
+    excerpt: &'a str,
+}
+
+fn steps(page: &str) -> Vec<Step<'_>> {
+    let mut steps: Vec<Step<'_>> = Vec::new();
+    for block in page.split("```").skip(1).step_by(2) {
+        match block.split_once('\n').unwrap() {
+            ("sh", commands) => steps.push(Step { commands, excerpt: "" }),
+            ("text", excerpt) => steps.last_mut().unwrap().excerpt = excerpt,
+            (language, _) => panic!("a block in {language:?} would go untested"),
+        }
+    }
+    steps
+}
+
+/// Whether the output has the excerpt's parts in order, however it is wrapped and aligned.
+fn shows(output: &str, excerpt: &str) -> bool {
+    let unwrapped = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
+    let mut parts = excerpt.lines().flat_map(|line| line.split("...")).map(unwrapped);
+    parts
+        .try_fold(unwrapped(output).as_str(), |rest, part| Some(rest.split_once(&part)?.1))
+        .is_some()
+}
+
+/// Runs commands with the output format of a terminal. Fails if one does, or if they do not print the excerpt.
+async fn run(commands: &str, excerpt: &str) -> Result<(), String> {
+    let binaries = Path::new(PROGRAM).parent().unwrap().display();
+    let mut shell = Command::new("sh");
+    shell
+        .args(["-ec", &format!("exec 2>&1\n{commands}")])
+        .current_dir(ROOT)
+        .env_clear()
+        .env("PATH", format!("{binaries}:{}", std::env::var("PATH").unwrap()))
+        .envs([("PORTCULLIS_OUTPUT", "table"), ("USER", "reader")])
+        .kill_on_drop(true);
+    let ended = timeout(3 * DEADLINE, shell.output()).await.unwrap().unwrap();
+    let output = String::from_utf8_lossy(&ended.stdout);
+    (ended.status.success() && shows(&output, excerpt))
+        .then_some(())
+        .ok_or_else(|| format!("{commands}\nshould print\n{excerpt}\n{}:\n{output}", ended.status))
+}
+
+#[tokio::test]
+#[ignore = "slow: demo"]
+async fn the_tour_leads_from_a_copied_scan_to_a_seizure_and_cleans_up() {
+    let page = std::fs::read_to_string(format!("{ROOT}/docs/tour.md")).unwrap();
+    let steps = steps(&page);
+    let [start, steps @ .., clean_up] = &steps[..] else {
+        panic!("the tour has no commands");
+    };
+    assert_eq!(start.commands, START);
+    let scratch = tempfile::tempdir().unwrap();
+    let dir = scratch.path().join("tour");
+    // The demo's own defaults, which `Demo` would replace.
+    let demo = Demo::start(&dir, &["--history", "36", "--speed", "6"]).await;
+    let endpoint = demo.endpoints[0].clone();
+    let local = |text: &str| {
+        text.replace("/tmp/tour", dir.to_str().unwrap())
+            .replace("http://127.0.0.1:7501", &endpoint)
+    };
+    for line in start.excerpt.lines() {
+        demo.line(&local(line)).await;
+    }
+
+    let mut exports = String::new();
+    for step in steps {
+        let (commands, excerpt) = (local(&format!("{exports}{}", step.commands)), local(step.excerpt));
+        // A case changes some time after a file is copied, so a reader looks again. Nothing else is repeated.
+        if step.commands.lines().all(|line| line.starts_with("portcullis show ")) {
+            eventually("the case", async || run(&commands, &excerpt).await).await;
+        } else if let Err(why) = run(&commands, &excerpt).await {
+            panic!("{why}");
+        }
+        exports.extend(
+            step.commands
+                .split_inclusive('\n')
+                .filter(|line| line.starts_with("export ")),
+        );
+    }
+
+    demo.line(&format!("MSKU1234565.png is MSKU1234565: {endpoint}/case/"))
+        .await;
+    let shown = portcullis(&["show", "MSKU1234565", "--endpoint", &endpoint], DEADLINE).await;
+    let case = &shown.good()["inspection"];
+    assert_eq!(case["stage"], "seized");
+    assert_ne!(case["may_leave"], true);
+    assert_eq!(case["scans"].as_array().unwrap().len(), 1);
+    assert!(
+        std::fs::read_to_string(dir.join("case.html"))
+            .unwrap()
+            .contains("Cs-137")
+    );
+
+    demo.interrupt().await;
+    run(&local(clean_up.commands), "").await.unwrap();
+    assert!(!dir.exists());
+}
