@@ -45,7 +45,7 @@ class View:
 
 
 class Scan:
-    """A side view at its highest energy. The arguments are the tensors of docs/external-algorithms.md."""
+    """A side view at its highest energy. The arguments are the tensors of docs/reference/protocols.md."""
 
     def __init__(self, image: NDArray[np.uint16], pixel_mm: Floats, containers: Floats) -> None:
         if image.dtype != np.uint16 or image.ndim != 4 or len(image) != 1 or image.size == 0:

@@ -1,4 +1,4 @@
-//! Inputs to tensors, and tensors to a validated result. `docs/external-algorithms.md` has the contract.
+//! Inputs to tensors, and tensors to a validated result. `docs/reference/protocols.md` has the contract.
 
 use bytes::Bytes;
 use portcullis_detectors::algorithm::{Cause, Failure, Image, Input, Model, Output, REGIONS_MAX, Region};

@@ -68,7 +68,7 @@ impl ModelServerArgs {
             client.ready(model).map_err(|failure| {
                 let url = self.model_server.as_deref().unwrap_or_default();
                 Failure::new(Exit::Precondition, format!("cannot use {model} at {url}: {failure}"))
-                    .next("see docs/external-algorithms.md, under Failures")
+                    .next("see docs/reference/protocols.md, under Inference failures")
             })?;
         }
         Ok(Some(client))

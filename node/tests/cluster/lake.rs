@@ -147,7 +147,7 @@ async fn agrees_with_the_report(engine: &str, module: &str) {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let lines = String::from_utf8(output.stdout).unwrap();
     let results: Vec<Value> = lines.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
-    let [counts, days, devices, corrections] = &results[..] else {
+    let [devices, counts, days, corrections] = &results[..] else {
         panic!("{lines}")
     };
 
@@ -189,7 +189,7 @@ async fn the_documented_sql_gives_the_counts_of_the_kpi_report_in_duckdb() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "manual: needs pyspark and Java; docs/lake.md has the command"]
+#[ignore = "manual: needs Java 17, and PORTCULLIS_TEST_PYTHON set to a Python with pyspark"]
 async fn the_documented_sql_gives_the_counts_of_the_kpi_report_in_spark() {
     agrees_with_the_report("spark", "pyspark").await;
 }

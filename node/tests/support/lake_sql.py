@@ -1,4 +1,4 @@
-"""Runs the SQL of docs/lake.md over the directory `lake`, and prints the rows of each SELECT as one line of JSON.
+"""Runs the SQL of the manual over the directory `lake`, and prints the rows of each SELECT as one line of JSON.
 
     lake_sql.py duckdb|spark
 """
@@ -8,7 +8,8 @@ import re
 import sys
 from pathlib import Path
 
-MANUAL = (Path(__file__).parents[3] / "docs/lake.md").read_text()
+PAGES = ["docs/lake.md", "docs/reference/lake-queries.md"]
+MANUAL = "".join((Path(__file__).parents[3] / page).read_text() for page in PAGES)
 
 
 def duckdb():
@@ -35,7 +36,9 @@ def spark():
 
 def main(engine):
     run = {"duckdb": duckdb, "spark": spark}[engine]()
-    for block in re.findall(r"```sql\n(.*?)```", MANUAL, re.DOTALL):
+    blocks = re.findall(r"```sql\n *(.*?)```", MANUAL, re.DOTALL)
+    # The engine's views come first, whichever page has them.
+    for block in sorted(blocks, key=lambda block: not block.startswith("-- ")):
         only = re.match(r"-- (DuckDB|Spark)\n", block)
         if only and only[1].lower() != engine:
             continue

@@ -106,7 +106,7 @@ impl Settings {
         let text = files::read_text(file)?;
         let base = file.parent().unwrap_or(Path::new(""));
         Self::parse(&text, base)
-            .map_err(|why| files::failure(file, why).next("correct the partner file; see docs/edifact.md"))
+            .map_err(|why| files::failure(file, why).next("correct the partner file; see docs/reference/edifact.md"))
     }
 
     /// Relative paths start at `base`.
