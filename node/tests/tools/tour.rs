@@ -11,7 +11,7 @@ use tokio::time::timeout;
 use crate::support::{DEADLINE, Demo, PROGRAM, eventually, portcullis};
 
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
-const START: &str = "portcullis demo --dir /tmp/tour --port 7501\n";
+const START: &str = "portcullis demo --dir /tmp/tour --port 7501";
 
 struct Step<'a> {
     commands: &'a str,
@@ -65,11 +65,12 @@ async fn the_tour_leads_from_a_copied_scan_to_a_seizure_and_cleans_up() {
     let [start, steps @ .., clean_up] = &steps[..] else {
         panic!("the tour has no commands");
     };
-    assert_eq!(start.commands, START);
+    let mut options = Vec::from_iter(start.commands.strip_prefix(START).unwrap().split_whitespace());
     let scratch = tempfile::tempdir().unwrap();
     let dir = scratch.path().join("tour");
     // The demo's own defaults, which `Demo` would replace.
-    let demo = Demo::start(&dir, &["--history", "36", "--speed", "6"]).await;
+    options.extend(["--history", "36", "--speed", "6"]);
+    let demo = Demo::start(&dir, &options).await;
     let endpoint = demo.endpoints[0].clone();
     let local = |text: &str| {
         text.replace("/tmp/tour", dir.to_str().unwrap())
