@@ -264,6 +264,10 @@ fn advice(refusal: &Refusal, code: Code, call: CallKind<'_>) -> Vec<String> {
         "WRONG_STAGE" | "NOT_RELEASED" | "ALREADY_CONCLUDED" => {
             "check the container's stage: portcullis inspection show CONTAINER"
         }
+        "OWN_RULING" => {
+            "ask another officer. Officers count as one if they recently logged in through the same account, or with links \
+             from the same administrator; one who uses only a certificate does not"
+        }
         "INVALID_ARGUMENT" => "correct the value and retry",
         "ENTRY_BEYOND_HEAD" => "check the size of the log: portcullis log head",
         reason if reason.starts_with("TOKEN_") || reason.starts_with("RESUME_TOKEN_") => {
@@ -317,6 +321,13 @@ mod tests {
             "error: it cannot be [WRONG_STAGE]\n  where: inspection\n  write: refused, without any effect\n  \
              next:  check the container's stage: portcullis inspection show CONTAINER"
         );
+    }
+
+    #[test]
+    fn a_refused_second_approval_explains_who_counts_as_the_same_officer() {
+        let status = status(Code::FailedPrecondition, "OWN_RULING", &[("write", "refused")], false);
+        let message = Failure::of_status(&status, CallKind::Write("id-1")).to_string();
+        assert!(message.contains("links from the same administrator"), "{message}");
     }
 
     #[test]
