@@ -1,4 +1,5 @@
 //! Links and file names in the documentation resolve, and no page has a machine-specific path. Errors name page and line.
+//! The manual is complete and stays short.
 
 use std::path::Path;
 
@@ -18,6 +19,50 @@ fn documents_name_only_what_is_there() {
     let pages = files.iter().filter_map(|(path, text)| Some((path, text.as_deref()?)));
     let faults: Vec<String> = pages.flat_map(|(path, text)| faults(path, text, &files)).collect();
     assert!(faults.is_empty(), "\n{}", faults.join("\n"));
+}
+
+/// The pages of the users' manual, by their paths below `docs/`.
+fn manual() -> Vec<(String, String)> {
+    let mut files = Files::new();
+    collect(&crate::root().join("docs"), "", &mut files);
+    files
+        .into_iter()
+        .filter(|(path, _)| !path.starts_with("adr/") && !path.starts_with("contributing/"))
+        .filter_map(|(path, text)| Some((path, text?)))
+        .collect()
+}
+
+fn read(path: &str) -> String {
+    std::fs::read_to_string(crate::root().join(path)).unwrap()
+}
+
+#[test]
+fn the_table_of_contents_has_every_page_of_the_manual() {
+    let contents = read("docs/SUMMARY.md");
+    for (path, _) in manual() {
+        let listed = path == "SUMMARY.md" || contents.contains(&format!("]({path})"));
+        assert!(listed, "add {path} to docs/SUMMARY.md");
+    }
+}
+
+#[test]
+fn the_guides_have_at_most_45_000_words() {
+    let guides = manual().into_iter().filter(|(path, _)| !path.starts_with("reference/"));
+    let others = ["README.md", "CHANGELOG.md", "deploy/README.md"].map(read);
+    let pages = guides.map(|(_, text)| text).chain(others);
+    let words: usize = pages.map(|text| text.split_whitespace().count()).sum();
+    assert!(words <= 45_000, "{words} words; see Documentation in CONTRIBUTING.md");
+}
+
+#[test]
+fn only_the_upgrade_guide_has_notes_on_cluster_versions() {
+    for (path, text) in manual() {
+        let text = text.to_lowercase().replace('\n', " ");
+        let mut mentions = text.split("cluster version ").skip(1);
+        let has_note = mentions.any(|rest| rest.starts_with(char::is_numeric));
+        let may = path == "upgrading.md" || path.starts_with("reference/");
+        assert!(may || !has_note, "move the version note of {path} to upgrading.md");
+    }
 }
 
 #[test]
