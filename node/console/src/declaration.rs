@@ -61,7 +61,7 @@ fn table(items: &[pb::GoodsItem]) -> Markup {
             tbody {
                 @for item in items {
                     tr {
-                        td { (item.description) @if let Some(number) = item.dangerous_goods { " " span.hazard { (format!("UN {number:04}")) } } }
+                        td { (item.description) @if let Some(number) = item.dangerous_goods { " " span.hazard.nw { (format!("UN {number:04}")) } } }
                         td data-label=(say!("code")) { (item.commodity_code) }
                         td data-label=(say!("origin")) { (item.origin) }
                         td.r data-label=(say!("packages")) { @if let Some(packages) = item.packages { (number(packages.into())) } }

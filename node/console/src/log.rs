@@ -114,7 +114,7 @@ fn whole(found: &pb::GetEntryResponse) -> Markup {
         section.rule {
             header { h2 { (say!("what-it-says")) } span.s.m { @if !said.redacted() { (say!("so-many-bytes", count = found.leaf.len())) ", " } "SHA-256 " code { (hex(&found.leaf_hash)) } } }
             @if said.redacted() { p.m { (say!("entry-redacted")) } }
-            pre tabindex="0" { (said.detail_json) }
+            @if said.detail_json != "{}" { pre tabindex="0" { (said.detail_json) } }
         }
     }
 }
