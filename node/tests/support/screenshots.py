@@ -150,6 +150,7 @@ def casework(album: Album, demo: Demo, officer: Officer) -> None:
     acknowledge_alarms(officer)
     resize(officer, WIDE, 1000)
     officer.visit(f"/case/{case}")
+    assert "Selected for examination" not in page.inner_text("#headline"), "the random sample drew this case; run again"
     album.crop("case", page, ".lead", "#decide")
     album.crop("scanners", page, "#scans")
     page.get_by_role("radio", name="Refer for examination").check()
