@@ -6,7 +6,7 @@
 //! once, so that a file is not mended line by line.
 //!
 //! [`NodeConfig::load`] is the entry point. Each key is declared once, in its section's module under `schema`;
-//! `REFERENCE.md` is generated from that. `shape` is the file as serde sees it; `validate` turns it into
+//! `docs/reference/configuration.md` is generated from that. `shape` is the file as serde sees it; `validate` turns it into
 //! [`NodeConfig`].
 
 mod check;

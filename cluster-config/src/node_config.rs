@@ -25,7 +25,7 @@ use crate::schema::visits::VisitsSection;
 use crate::schema::webhooks::WebhooksSection;
 use crate::schema::witnesses::WitnessSection;
 
-/// Everything that one node is told when it starts. `REFERENCE.md` explains each key, its range and its default.
+/// Everything that one node is told when it starts. `docs/reference/configuration.md` explains each key, its range and its default.
 #[derive(Debug, Clone, PartialEq)]
 pub struct NodeConfig {
     /// The cluster.

@@ -7,7 +7,7 @@ use crate::overlay::OTHER_VARIABLES;
 use crate::schema::FILE;
 use crate::table::{Kind, Preset, Table};
 
-/// `REFERENCE.md`, as it must be.
+/// `docs/reference/configuration.md`, as it must be.
 #[must_use]
 pub fn reference() -> String {
     let mut text = String::from(INTRODUCTION);
@@ -24,10 +24,11 @@ pub fn reference() -> String {
 }
 
 const INTRODUCTION: &str = "\
-<!-- Generated from src/schema.rs and checked by a test. Regenerate with: UPDATE_REFERENCE=1 cargo test -p portcullis-config reference -->
+<!-- Generated from cluster-config/src/schema.rs and checked by a test. Regenerate with: UPDATE_REFERENCE=1 cargo test --workspace reference -->
+
 # Configuration of a node
 
-A node reads one TOML file; `examples/` has templates. There are four layers, and each overrides the previous one:
+A node reads one TOML file; `cluster-config/examples/` has templates. There are four layers, and each overrides the previous one:
 
 1. the defaults below;
 2. the file;

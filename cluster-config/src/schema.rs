@@ -1,4 +1,4 @@
-//! All configuration keys, one module per section: the source of range checks, suggestions and `REFERENCE.md`.
+//! All configuration keys, one module per section: the source of range checks, suggestions and `docs/reference/configuration.md`.
 //!
 //! A module declares its keys with the macros of [`crate::macros`], and has the checks that a range cannot express.
 

@@ -17,6 +17,7 @@ use portcullis_domain::manifest::{Announcement, Manifest};
 use portcullis_domain::policy::Policy;
 use portcullis_domain::routing::{ArrivalMode, Bill, Direction, Routing, VesselCall};
 use portcullis_domain::visit::Closure;
+use portcullis_test_support::ReferencePage;
 
 use crate::cursor::PORTS;
 use crate::rows::{INSPECTIONS, OUTCOMES, TABLES, VISITS};
@@ -375,25 +376,12 @@ async fn the_second_of_two_overlapping_exports_is_refused() {
 }
 
 #[test]
-fn the_manual_lists_exactly_the_columns_and_their_types() {
-    let manual = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/lake.md")).unwrap();
+fn the_reference_lists_exactly_the_columns_and_their_types() {
+    let mut page = ReferencePage::open("export-columns.md");
     for table in TABLES.into_iter().chain([&PORTS]) {
-        let section = manual
-            .split("\n#")
-            .find(|text| text.starts_with(&format!("## {}\n", table.name)));
-        let mut listed = BTreeMap::new();
-        for line in section.unwrap().lines().filter(|line| line.starts_with("| `")) {
-            let cells: Vec<_> = line.split('|').map(str::trim).collect();
-            listed.extend(
-                cells[1]
-                    .split(", ")
-                    .map(|name| (name.trim_matches('`'), cells[2].to_owned())),
-            );
-        }
-        let columns = table
-            .columns
-            .iter()
-            .map(|(name, kind)| (*name, format!("{kind:?}").to_lowercase()));
-        assert_eq!(listed, columns.collect::<BTreeMap<_, _>>(), "{}", table.name);
+        let columns = table.columns.iter();
+        let rows = columns.map(|(name, kind)| [format!("`{name}`"), format!("{kind:?}").to_lowercase()]);
+        page.table(table.name, ["Column", "Type"], rows);
     }
+    page.check();
 }

@@ -102,7 +102,7 @@ Examples:
     ///
     /// The containers use separate lanes and a separate terminal, so no real container passes a simulated detector.
     /// They move no barrier and are excluded from statistics. Containers that the engine does not release join the
-    /// officers' queue like any other case; their true contents are shown after the ruling. With TLS, this requires the
+    /// officers' queue like any other case; their true contents are shown after the decision. With TLS, this requires the
     /// operator and device roles.
     #[command(after_help = "\
 Examples:
@@ -125,8 +125,8 @@ pub enum ClientCommand {
     Cluster(ClusterCommand),
     /// Screen one container from its files, without a cluster.
     ///
-    /// Runs a lane's interpreters and fusion rule on the given files, prints the verdict with its reasons, and lists
-    /// what was not checked. The exit code is 0 for every verdict.
+    /// Analyses the given files as a lane would, prints the recommendation with its reasons, and lists
+    /// what was not checked. The exit code is 0 for every recommendation.
     #[command(after_help = "\
 Examples:
   portcullis screen --image scan.png --size-type 45G1 --report case.html
@@ -134,7 +134,7 @@ Examples:
     Screen(ScreenArgs),
     /// Train an image model and a policy on a port's own scans, and report how well they do.
     ///
-    /// Needs no seizures: threats are projected into honest scans, and sources are injected into quiet portal passes.
+    /// Needs no seizures: threats are projected into compliant scans, and sources are injected into quiet portal passes.
     /// Works from 30 scans. See docs/commissioning.md.
     #[command(after_help = "\
 Examples:

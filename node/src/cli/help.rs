@@ -9,7 +9,7 @@ use crate::layout::Layout;
 /// A command's name and its summary of at most 26 characters.
 type Entry = (&'static str, &'static str);
 
-const GROUPS: [(&str, &[Entry]); 6] = [
+pub(super) const GROUPS: [(&str, &[Entry]); 6] = [
     (
         "Getting started",
         &[

@@ -35,7 +35,7 @@ Examples:
         /// The bill and the agency.
         #[command(flatten)]
         scope: HoldScope,
-        /// Why. Kept in the personal data store; terminal systems do not see it.
+        /// Reason, kept in the personal data store; terminal systems do not see it.
         #[arg(long, value_name = "TEXT")]
         reason: String,
         /// Request options.

@@ -147,13 +147,13 @@ Example:
         #[command(flatten)]
         options: RequestOptions,
     },
-    /// Amend the announcement of a container.
+    /// Amend the pre-arrival notice of a container.
     #[command(after_help = "\
 Examples:
   portcullis inspection amend MSKU1234565 --terminal T2 --priority 5
   portcullis inspection amend MSKU1234565 --declaration corrected.xml")]
     Amend(AmendArgs),
-    /// Withdraw the announcement of a container that will not arrive.
+    /// Withdraw the pre-arrival notice of a container that will not arrive.
     Withdraw {
         /// Container ID.
         container: String,

@@ -78,13 +78,13 @@ Example:
     Verify(VerifyArgs),
     /// Write the log as static tiles (c2sp.org/tlog-tiles), or bring them up to date.
     Tiles {
-        /// The directory.
+        /// Directory for the tiles.
         #[arg(long, value_name = "DIR")]
         to: PathBuf,
     },
     /// Replace the key that signs checkpoints.
     RotateKey {
-        /// Why; recorded in the log.
+        /// Reason, kept in the log.
         #[arg(long)]
         reason: String,
         /// Proceed even if the old key cannot endorse the new one, because no node has its secret.

@@ -57,6 +57,8 @@ mod readings;
 mod reasons;
 mod recordings;
 mod recovery;
+#[cfg(test)]
+mod reference;
 mod replay;
 mod report;
 mod request;

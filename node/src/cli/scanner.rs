@@ -33,7 +33,7 @@ enum ScannerCommand {
 Example:
   portcullis scanner add north --terminal T1 --quiet 12h")]
     Add {
-        /// Its name.
+        /// Name of the scanner.
         name: String,
         /// The terminal or site where it stands.
         #[arg(long)]
@@ -54,7 +54,7 @@ Example:
     Ls,
     /// Remove a scanner. Its scans stay.
     Remove {
-        /// Its name.
+        /// Name of the scanner.
         name: String,
         #[command(flatten)]
         options: RequestOptions,

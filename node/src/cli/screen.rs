@@ -59,7 +59,7 @@ pub struct ScreenArgs {
     /// Where its external algorithms run.
     #[command(flatten)]
     pub server: ModelServerArgs,
-    /// Write an HTML page with the verdict, the marked image and the spectrum.
+    /// Write an HTML page with the recommendation, the marked image and the spectrum.
     #[arg(long, value_name = "FILE")]
     pub report: Option<PathBuf>,
     /// Also print what each source saw, and every finding. JSON always has them.

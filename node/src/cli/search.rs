@@ -67,7 +67,7 @@ pub struct SearchArgs {
     direction: Vec<Direction>,
     #[command(flatten)]
     period: Period,
-    /// Tier that the engine concluded. Repeat or separate with commas.
+    /// The engine's recommendation. Repeat or separate with commas.
     #[arg(long, value_enum, ignore_case = true, value_delimiter = ',')]
     tier: Vec<Tier>,
     /// What has become of the container. Repeat or separate with commas.
@@ -119,7 +119,7 @@ enum Tier {
 
 #[derive(Debug, Clone, Copy, ValueEnum)]
 enum Outcome {
-    /// No conclusion yet.
+    /// No recommendation yet.
     Pending = v1::InspectionOutcome::Pending as isize,
     /// Under review, or held for an examination.
     Held = v1::InspectionOutcome::Held as isize,
@@ -127,7 +127,7 @@ enum Outcome {
     Released = v1::InspectionOutcome::Released as isize,
     /// Seized by customs.
     Seized = v1::InspectionOutcome::Seized as isize,
-    /// The announcement was withdrawn.
+    /// The pre-arrival notice was withdrawn.
     Withdrawn = v1::InspectionOutcome::Withdrawn as isize,
     /// Scanned on an observe-only lane.
     Observed = v1::InspectionOutcome::Observed as isize,

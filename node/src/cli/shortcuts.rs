@@ -8,7 +8,7 @@ use super::{ClientCommand, ClusterCommand, InspectionCommand, Ruling, ShellComma
 use crate::output::{FileFormat, Format};
 
 /// Subcommands that also work without their parent.
-const TOP_LEVEL: [(&str, &str); 6] = [
+pub(super) const TOP_LEVEL: [(&str, &str); 6] = [
     ("cluster", "status"),
     ("inspection", "queue"),
     ("inspection", "ls"),

@@ -190,6 +190,9 @@ pub(crate) fn remedy(alarm: &pb::Alarm) -> String {
 }
 
 #[cfg(test)]
+mod reference;
+
+#[cfg(test)]
 mod tests {
     use super::*;
 

@@ -35,7 +35,7 @@ pub struct ExamineArgs {
     nothing_found: bool,
     #[command(flatten)]
     finds: FindArgs,
-    /// Duration of the examination.
+    /// Duration of the examination, in minutes.
     #[arg(long, value_name = "N")]
     minutes: Option<u32>,
     /// Time of the examination, such as 2026-12-01T08:00+01:00; UTC without an offset. By default now.

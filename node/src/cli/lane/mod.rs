@@ -45,7 +45,7 @@ Example:
   portcullis lane show 3 > lane-3.toml
   portcullis lane define --file lane-3.toml")]
     Define {
-        /// File with `[[lanes]]` tables (cluster-config/REFERENCE.md), such as a node's configuration file.
+        /// File with `[[lanes]]` tables, such as a node's configuration file; see docs/reference/configuration.md.
         #[arg(long, value_name = "FILE")]
         file: PathBuf,
         /// Request options.
@@ -119,14 +119,14 @@ Example:
         #[command(flatten)]
         options: RequestOptions,
     },
-    /// Make a lane observe-only: it records and proposes, but sends no barrier orders and releases nothing.
+    /// Make a lane observe-only: it records and recommends, but sends no barrier orders and releases nothing.
     #[command(after_help = "\
 Example:
   portcullis lane observe 3 --reason \"trial beside the present process\"")]
     Observe(ModeArgs),
     /// Make an observe-only lane release and hold containers.
     Enforce(ModeArgs),
-    /// Replay a recorded radiation scan of a container on an open lane.
+    /// Replay a recorded portal pass or X-ray image of a container on an open lane.
     ///
     /// The command acts as the lane's radiation portal, its X-ray scanner, or both: it signs the recorded samples and sends them as the
     /// devices would.

@@ -64,7 +64,7 @@ Examples:
         #[command(flatten)]
         options: RequestOptions,
     },
-    /// Show the shadow or canary run with its disagreements, the candidates and the checkpoints.
+    /// Show the shadow or canary run with its disagreements, the candidates and the requirements for activation.
     Rollout,
     /// End the shadow or canary run.
     Stop {
@@ -90,9 +90,9 @@ Example:
         #[command(flatten)]
         options: RequestOptions,
     },
-    /// Set the checkpoints that a policy must pass before a canary or activation. This replaces all of them.
+    /// Set the requirements that a policy must meet before a canary or activation. This replaces all of them.
     ///
-    /// Lowering a checkpoint raises an alarm that another person has to acknowledge.
+    /// Lowering a requirement raises an alarm that another person has to acknowledge.
     #[command(after_help = "\
 Example:
   portcullis policy require --evaluation --shadow 7d --second-approver --reason \"change control\"")]

@@ -1,0 +1,124 @@
+//! The generated pages of `docs/reference/`: compared with the code, or rewritten if `UPDATE_REFERENCE` is set.
+
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+
+const UPDATE: &str = "UPDATE_REFERENCE=1 cargo test --workspace reference";
+const START: &str = "<!-- generated: ";
+const END: &str = "<!-- end -->";
+/// Stands in a cell that neither the code nor the page has a text for.
+const UNWRITTEN: &str = "UNWRITTEN";
+
+/// A reference page. The code fills each block between `<!-- generated: NAME -->` and `<!-- end -->`.
+///
+/// Like assertions, its methods panic if the page does not fit.
+#[derive(Debug)]
+pub struct ReferencePage {
+    path: PathBuf,
+    found: String,
+    wanted: String,
+    filled: usize,
+}
+
+impl ReferencePage {
+    /// Reads a file of `docs/reference/`.
+    pub fn open(file: &str) -> Self {
+        let path = Path::new(env!("CARGO_MANIFEST_DIR"))
+            .join("../../docs/reference")
+            .join(file);
+        let found = std::fs::read_to_string(&path).unwrap_or_default();
+        Self {
+            path,
+            wanted: found.clone(),
+            found,
+            filled: 0,
+        }
+    }
+
+    /// Replaces a page that has no blocks.
+    pub fn replace(&mut self, text: String) {
+        self.wanted = text;
+    }
+
+    /// Fills a block with Markdown.
+    pub fn fill(&mut self, block: &str, text: &str) {
+        let range = self.range(block);
+        self.wanted.replace_range(range, &format!("\n\n{}\n\n", text.trim()));
+        self.filled += 1;
+    }
+
+    /// Fills a block that is one table with exactly these rows, whose first cell is their key.
+    ///
+    /// The page may have more columns than `columns`. Those are written in the page and kept, and every row needs them.
+    pub fn table<const N: usize>(
+        &mut self,
+        block: &str,
+        columns: [&str; N],
+        rows: impl IntoIterator<Item = [String; N]>,
+    ) {
+        let lines = Vec::from_iter(self.wanted[self.range(block)].trim().lines());
+        let old: Vec<Vec<&str>> = lines
+            .iter()
+            .map(|line| line.split('|').map(str::trim).skip(1).collect())
+            .collect();
+        let fits = old.len() >= 2 && columns.iter().all(|column| old[0].contains(column));
+        assert!(fits, "{}: {block} needs a table with {columns:?}", self.path.display());
+        let mut text = lines[..2].join("\n");
+        for row in rows {
+            let written = old.iter().find(|cells| cells.first() == Some(&row[0].as_str()));
+            text.push_str("\n|");
+            for (at, title) in old[0].iter().enumerate().filter(|(_, title)| !title.is_empty()) {
+                let cell = match columns.iter().position(|column| column == title) {
+                    Some(column) => row[column].as_str(),
+                    None => written.and_then(|cells| cells.get(at).copied()).unwrap_or(UNWRITTEN),
+                };
+                text.push_str(&format!(" {cell} |"));
+            }
+        }
+        self.fill(block, &text);
+    }
+
+    /// Fails unless the file is up to date and complete.
+    pub fn check(self) {
+        let path = self.path.display();
+        assert_eq!(
+            self.wanted.matches(START).count(),
+            self.filled,
+            "{path} has a block that nothing fills"
+        );
+        if self.found != self.wanted {
+            assert!(
+                std::env::var_os("UPDATE_REFERENCE").is_some(),
+                "{path} is out of date: run {UPDATE}"
+            );
+            std::fs::write(&self.path, &self.wanted).expect("the page is writable");
+        }
+        assert!(
+            !self.wanted.contains(UNWRITTEN),
+            "{path} has a new row: write its cells that say {UNWRITTEN}"
+        );
+    }
+
+    fn range(&self, block: &str) -> Range<usize> {
+        let marker = format!("{START}{block} -->");
+        let start = self.wanted.find(&marker).map(|at| at + marker.len());
+        let range = start.and_then(|start| Some(start..start + self.wanted[start..].find(END)?));
+        range.unwrap_or_else(|| panic!("{} needs a section with {marker} and {END}", self.path.display()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_table_follows_the_code_and_keeps_what_was_written() {
+        let with =
+            |rows: &str| format!("Text\n{START}t -->\n\n| Key | Note | Type |\n|---|---|---|\n{rows}\n\n{END}\n");
+        let mut page = ReferencePage::open("none");
+        page.replace(with("| gone | old | int |\n| a | kept | int |"));
+        let rows = [["a", "text"], ["new", "bool"]].map(|row| row.map(str::to_owned));
+        page.table("t", ["Key", "Type"], rows);
+        assert_eq!(page.wanted, with("| a | kept | text |\n| new | UNWRITTEN | bool |"));
+    }
+}

@@ -1,0 +1,66 @@
+//! Generates `docs/reference/alarms.md`: the domain's alarms, with the console's priorities and remedies.
+
+use std::collections::BTreeSet;
+
+use portcullis_domain::alarm::AlarmKey;
+use portcullis_domain::codec::{CodecError, from_bytes, to_bytes};
+use portcullis_proto::v1 as pb;
+use portcullis_test_support::ReferencePage;
+
+use super::{rank, remedy};
+
+/// Alarms of every kind and every fixed name. The codec is the only complete list, so this tries subjects on each of its tags.
+fn samples() -> Vec<AlarmKey> {
+    let ids = [
+        Vec::new(),
+        to_bytes(&1_u32),
+        to_bytes(&1_u64),
+        to_bytes(&"A1".to_owned()),
+    ];
+    let mut subjects = ids.to_vec();
+    for id in &ids {
+        subjects.extend((0..=u8::MAX).map(|variant| [id.as_slice(), &[variant]].concat()));
+    }
+    let mut all = Vec::new();
+    for tag in 0..=u8::MAX {
+        let decode = |subject: &[u8]| from_bytes::<AlarmKey>(&[&[tag][..], subject].concat());
+        if !matches!(decode(&[]), Err(CodecError::UnknownTag { .. })) {
+            let before = all.len();
+            all.extend(subjects.iter().filter_map(|subject| decode(subject).ok()));
+            assert!(all.len() > before, "add a subject for the alarm with tag {tag}");
+        }
+    }
+    all
+}
+
+/// Such as `exit:CONTAINER` or `recovery:frozen`, with the placeholders that the parser's error message has.
+fn pattern(key: &AlarmKey) -> String {
+    let usage = "".parse::<AlarmKey>().unwrap_err().to_string();
+    let prefix = format!("{}:", key.kind());
+    let subject = usage
+        .split([' ', ','])
+        .find_map(|word| word.strip_prefix(prefix.as_str()));
+    let subject = subject.unwrap_or_else(|| panic!("{prefix} is missing from: {usage}"));
+    match subject.starts_with('<') && subject != "<kind>" {
+        true => format!("{prefix}{}", subject.replace(['<', '>'], "").to_uppercase()),
+        false => key.to_string(),
+    }
+}
+
+#[test]
+fn every_alarm_is_listed_with_its_priority_and_remedy() {
+    let names = BTreeSet::from_iter(samples().iter().map(pattern));
+    let alarms = Vec::from_iter(names.into_iter().map(|name| pb::Alarm {
+        name,
+        ..pb::Alarm::default()
+    }));
+    let mut page = ReferencePage::open("alarms.md");
+    for priority in BTreeSet::from_iter(alarms.iter().map(rank)) {
+        let rows = alarms.iter().filter(|alarm| rank(alarm) == priority).map(|alarm| {
+            assert!(!remedy(alarm).is_empty(), "{} has no remedy", alarm.name);
+            [format!("`{}`", alarm.name), remedy(alarm)]
+        });
+        page.table(&format!("priority {priority}"), ["Alarm", "What to do"], rows);
+    }
+    page.check();
+}
