@@ -16,7 +16,7 @@ Example:
     #[command(after_help = "\
 Examples:
   portcullis node join node-4.token --dir node-4
-  portcullis node run --config node-4/node.toml  for later starts")]
+  portcullis node run --config ./node-4/node.toml  for later starts")]
     Join(NodeJoinArgs),
     /// Configure the system service from a token created by `pki cluster --tokens` or `pki invite`.
     #[command(after_help = "\

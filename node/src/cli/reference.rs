@@ -101,7 +101,8 @@ fn option_row(option: &Arg) -> String {
                 codes(values.iter().map(|value| value.get_name()))
             ));
         }
-        let default = codes(option.get_default_values().iter().map(|value| value.to_string_lossy()));
+        let defaults = option.get_default_values().iter().map(|value| value.to_string_lossy());
+        let default = codes(defaults.filter(|value| !value.is_empty() && !option.is_hide_default_value_set()));
         text.extend((!default.is_empty()).then(|| format!("Default: {default}.")));
     }
     text.extend(

@@ -29,7 +29,7 @@ pub struct ReportArgs {
     /// kpi: compare with a second period that starts on this date.
     #[arg(long, value_name = "DATE", value_parser = Moment::start)]
     compare_since: Option<Moment>,
-    /// kpi: the last day of that period.
+    /// kpi: the last day of that period. With only one end given, it is as long as the first period.
     #[arg(long, value_name = "DATE", value_parser = Moment::end)]
     compare_until: Option<Moment>,
     /// kpi: only these lanes. Repeat or separate with commas.

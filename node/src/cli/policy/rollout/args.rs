@@ -14,7 +14,7 @@ pub enum RolloutCommand {
     /// Store a policy, its models and its evaluation as a candidate, without running it.
     #[command(after_help = "\
 Example:
-  portcullis policy propose site/policy.toml --evaluation site/report.json")]
+  portcullis policy propose ./site/policy.toml --evaluation ./site/report.json")]
     Propose {
         /// The candidate.
         #[command(flatten)]
@@ -26,7 +26,7 @@ Example:
     /// Run a candidate with its models on live containers, without effect. `policy rollout` lists the disagreements.
     #[command(after_help = "\
 Example:
-  portcullis policy shadow site/policy.toml --evaluation site/report.json")]
+  portcullis policy shadow ./site/policy.toml --evaluation ./site/report.json")]
     Shadow {
         /// The candidate.
         #[command(flatten)]
@@ -41,8 +41,8 @@ Example:
     /// Let a candidate decide a share of containers, or a lane. It rolls back when its hold rate leaves the band.
     #[command(after_help = "\
 Examples:
-  portcullis policy canary site/policy.toml --share 10 --hold-rate 2..15
-  portcullis policy canary site/policy.toml --lane 3 --evaluation site/report.json")]
+  portcullis policy canary ./site/policy.toml --share 10 --hold-rate 2..15
+  portcullis policy canary ./site/policy.toml --lane 3 --evaluation ./site/report.json")]
     #[command(group(ArgGroup::new("scope").args(["share", "lane"]).required(true).multiple(true)))]
     Canary {
         /// The candidate.
@@ -78,7 +78,7 @@ Examples:
     /// Approve a candidate, so that another person can activate it or start its canary.
     #[command(after_help = "\
 Example:
-  portcullis policy approve site/policy.toml --reason \"read the report and the disagreements\"")]
+  portcullis policy approve ./site/policy.toml --reason \"read the report and the disagreements\"")]
     Approve {
         /// Policy file (TOML), or the digest of a policy in the cluster (8 digits are enough).
         #[arg(value_name = "FILE|DIGEST")]
