@@ -51,8 +51,14 @@ pub struct Taken {
 /// Asks the members at these addresses until one of them gives an answer that counts.
 ///
 /// # Errors
-/// When the cluster refuses; silence and a missing leader are waited out.
+/// When the cluster refuses, or there is no other node to ask; silence and a missing leader are waited out.
 pub async fn join(applicant: &Applicant, at: &[PeerAddress], connector: &Connector) -> anyhow::Result<Taken> {
+    if at.iter().all(|address| address.to_string() == applicant.address) {
+        bail!(
+            "node.data_dir holds no cluster, and cluster.join names no other node. If its disk is not mounted, mount it. \
+             If the data is lost, restore a backup (docs/recovery.md)"
+        );
+    }
     let mut said = String::new();
     loop {
         for address in at {
@@ -144,6 +150,21 @@ mod tests {
     use portcullis_domain::outcome::Refusal;
 
     use super::*;
+
+    #[tokio::test]
+    async fn a_single_node_that_lost_its_data_fails_at_once_and_names_the_restore() {
+        let applicant = Applicant {
+            cluster: None,
+            incarnation: Incarnation([1; 16]),
+            address: "127.0.0.1:7401".to_owned(),
+            node: Some(NodeId(1)),
+            standby: false,
+        };
+        let connector: Connector = std::sync::Arc::new(|_, _| panic!("it called itself"));
+        let itself = [applicant.address.parse().unwrap()];
+        let error = join(&applicant, &itself, &connector).await.unwrap_err();
+        assert!(error.to_string().contains("restore a backup"), "{error}");
+    }
 
     #[test]
     fn a_node_retries_while_the_cluster_is_starting_and_gives_up_on_a_used_id() {
