@@ -59,7 +59,7 @@ section! {
         pub zone: Option<String> {
             Text, Absent("a zone of its own"),
             "The node's failure domain, such as a site, room or availability zone: 1 to 64 letters, digits, `-`, `_` \
-             or `.`. Replicas of a raw reading go to different zones. Takes effect from cluster version 3 on.",
+             or `.`. Replicas of a raw reading go to different zones.",
         }
     }
 }

@@ -304,7 +304,7 @@ fn next_steps(state: &v1::GetRecoveryResponse) -> Vec<String> {
         ),
         (
             true,
-            "Two officers confirm: `portcullis recovery confirm --reason REASON`.",
+            "Two officers confirm: `portcullis recovery confirm --reason REASON`, with --accept for the entries that stay open.",
         ),
     ];
     steps

@@ -277,7 +277,7 @@ fn a_headline_gives_the_current_status_a_decisive_source_and_the_hidden_object()
 }
 
 #[test]
-#[ignore = "manual: takes two minutes; see docs/measurements.md"]
+#[ignore = "manual: takes two minutes"]
 fn in_two_hundred_cases_nine_of_ten_first_marks_are_on_the_hidden_object() {
     let tally = check(45, 200);
     assert!(

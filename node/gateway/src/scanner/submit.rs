@@ -187,7 +187,7 @@ fn describe(output: &mut Output, name: &str, mut record: v1::ScanRecord, shown: 
         let row = |file: &v1::ScanFile| {
             let kind = file.kind().as_str_name().trim_start_matches("KIND_").replace('_', " ");
             let state = match (file.stored, file.size) {
-                (true, _) => "sent",
+                (true, _) => "would be sent",
                 (false, 0) => "missing",
                 (false, _) => "stays at the scanner",
             };

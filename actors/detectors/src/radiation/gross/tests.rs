@@ -301,7 +301,7 @@ fn percent_held(site: Site, sources: &[Source], manifest: &Manifest, passes: u64
 }
 
 #[test]
-#[ignore = "manual: prints the figures of docs/measurements.md; takes a minute or two"]
+#[ignore = "manual: prints measurements; takes a minute or two"]
 fn measure_alarms() {
     const STRENGTHS: [f64; 6] = [0.15, 0.25, 0.35, 0.5, 0.7, 1.0];
     let rule = STRENGTHS.map(|strength| {
@@ -324,7 +324,7 @@ fn measure_alarms() {
 }
 
 #[test]
-#[ignore = "manual: prints the figures of docs/measurements.md"]
+#[ignore = "manual: prints measurements"]
 fn measure_fertiliser() {
     const POINTS: [f64; 4] = [0.0, 0.5, 1.0, 2.0];
     println!("declared fertiliser with Cs-137 of {POINTS:?} times the background in it");
