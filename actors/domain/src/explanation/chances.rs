@@ -98,12 +98,13 @@ mod tests {
     }
 
     #[test]
-    fn without_a_table_nothing_is_claimed_and_wide_scores_do_no_harm() {
+    fn without_a_table_a_score_is_taken_as_odds_and_wide_scores_do_no_harm() {
         let bare = Policy {
             calibration: Vec::new(),
             ..Policy::first()
         };
-        assert_eq!(of_family(&bare, &Weights::ZERO, ThreatFamily::People), 0);
+        let one_to_ten = Weights([-90_000; 6]).with(ThreatFamily::People, -10_000);
+        assert_eq!(of_family(&bare, &one_to_ten, ThreatFamily::People), 90_909);
         let wide = Weights([i32::MIN, i32::MAX, 0, 0, 0, 0]);
         assert_eq!(of_family(&policy(), &wide, ThreatFamily::ALL[0]), 0);
         assert_eq!(of_family(&policy(), &wide, ThreatFamily::ALL[1]), 900_000);

@@ -160,6 +160,26 @@ pub struct CalibrationPoint {
 
 canonical!(struct CalibrationPoint { score, ppm });
 
+/// The calibration that takes a score as the odds that it stands for.
+fn plain_odds() -> [CalibrationPoint; 13] {
+    [
+        (-50_000, 10),
+        (-40_000, 100),
+        (-30_000, 999),
+        (-20_000, 9_901),
+        (-15_000, 30_653),
+        (-10_000, 90_909),
+        (-5_000, 240_253),
+        (0, 500_000),
+        (5_000, 759_747),
+        (10_000, 909_091),
+        (15_000, 969_347),
+        (20_000, 990_099),
+        (30_000, 999_001),
+    ]
+    .map(|(score, ppm)| CalibrationPoint { score, ppm })
+}
+
 /// Which learned model weighs the manifest for a family, in place of rules.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ManifestModel {
@@ -273,12 +293,16 @@ impl Policy {
     }
 
     /// Probability in millionths that a score stands for: linear between the points, flat beyond them.
+    /// Without a calibration, the score is taken as odds.
     pub fn probability_ppm(&self, score: i32) -> u32 {
-        let after = self.calibration.partition_point(|point| point.score <= score);
-        match (
-            after.checked_sub(1).and_then(|i| self.calibration.get(i)),
-            self.calibration.get(after),
-        ) {
+        let odds = plain_odds();
+        let points: &[CalibrationPoint] = if self.calibration.is_empty() {
+            &odds
+        } else {
+            &self.calibration
+        };
+        let after = points.partition_point(|point| point.score <= score);
+        match (after.checked_sub(1).and_then(|i| points.get(i)), points.get(after)) {
             (None, None) => 0,
             (Some(last), None) => last.ppm,
             (None, Some(first)) => first.ppm,
@@ -401,23 +425,7 @@ impl Policy {
                 exam_margin: 6_000,
             },
             passes_max: 8,
-            calibration: [
-                (-50_000, 10),
-                (-40_000, 100),
-                (-30_000, 999),
-                (-20_000, 9_901),
-                (-15_000, 30_653),
-                (-10_000, 90_909),
-                (-5_000, 240_253),
-                (0, 500_000),
-                (5_000, 759_747),
-                (10_000, 909_091),
-                (15_000, 969_347),
-                (20_000, 990_099),
-                (30_000, 999_001),
-            ]
-            .map(|(score, ppm)| CalibrationPoint { score, ppm })
-            .to_vec(),
+            calibration: plain_odds().to_vec(),
             watch: None,
             manifest_models: Vec::new(),
             two_officers: Vec::new(),
