@@ -25,6 +25,8 @@ const WITHIN: Duration = Duration::from_secs(30);
 const REFUSED_WITHIN: Duration = Duration::from_secs(20);
 /// Enough for several snapshots and a bundle of 4096 entries: each write is announced and profiled.
 const WRITES: u64 = 2200;
+/// Entries in a bundle.
+const LEAVES: u64 = 4096;
 /// Writes under way at the same time.
 const AT_ONCE: usize = 128;
 /// The node that is hurt.
@@ -187,6 +189,10 @@ async fn a_damaged_folder_is_refused_with_a_remedy_or_repaired_and_never_served(
         account,
     );
     fill(&cluster, &load).await;
+    // Profiles lag behind the writes. A node that starts from a snapshot before the bundle's end does not read its file.
+    while cluster.agree(WITHIN).await.unwrap().size < LEAVES {
+        settle(&mut cluster, &load).await;
+    }
     // Of the two that are on disk after the first round, the older one may have been begun before it.
     settle(&mut cluster, &load).await;
     settle(&mut cluster, &load).await;
@@ -310,7 +316,6 @@ async fn a_damaged_bundle_is_never_served_and_fetched_again_once_it_is_moved_awa
     load: &Load,
     data: &Path,
 ) {
-    const LEAVES: u64 = 4096;
     const PAGE: usize = 256;
     cluster.node(VICTIM).stop().await;
     let bundle = files(&data.join("tlog")).unwrap().swap_remove(0);
