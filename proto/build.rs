@@ -23,6 +23,9 @@ const ADDED_METHODS: [&str; 11] = [
     "withdraw_cause",
 ];
 
+/// Messages that were released with `Eq` and `Hash`, which prost stops deriving once a message has a list of messages.
+const RELEASED_WITH_EQ: [&str; 2] = ["DriftSpectrum", "Node"];
+
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     // Asked when it runs: a script that was built in another checkout would look there.
     let folder = std::env::var_os("CARGO_MANIFEST_DIR").ok_or("cargo says where the crate is")?;
@@ -38,7 +41,11 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     std::fs::write(out.join("messages.bin"), messages(&descriptors).encode_to_vec())?;
     std::fs::write(out.join("calls.rs"), calls(&descriptors))?;
     std::fs::write(out.join("event_kinds.rs"), format!("&{:?}", event_kinds(&descriptors)))?;
-    tonic_prost_build::configure().bytes(".").compile_fds(descriptors)?;
+    let mut generator = tonic_prost_build::configure().bytes(".");
+    for message in RELEASED_WITH_EQ {
+        generator = generator.message_attribute(format!(".{PACKAGE}.{message}"), "#[derive(Eq, Hash)]");
+    }
+    generator.compile_fds(descriptors)?;
     let generated = out.join(format!("{PACKAGE}.rs"));
     std::fs::write(&generated, with_default_bodies(std::fs::read_to_string(&generated)?)?)?;
     Ok(())
