@@ -248,7 +248,10 @@ fn matches_request(leaf: &Leaf, request: &Request, answer: &[u8]) -> bool {
                 pb::Ruling::Seize => Some(Ruling::Seize),
                 pb::Ruling::Unspecified => None,
             };
-            asked.inspection == inspection.0 && wanted == Some(*ruling) && asked.reason == *reason
+            // A stop takes effect even if no node can redact its reason. A release never does.
+            let withheld =
+                *ruling != Ruling::Release && reason == "[withheld: the personal data store was unavailable]";
+            asked.inspection == inspection.0 && wanted == Some(*ruling) && (asked.reason == *reason || withheld)
         }
         // The first of two rulings is secret until the second one is made.
         (Request::Adjudicate(asked), Event::RulingSealed { inspection, .. }) => {
