@@ -66,6 +66,7 @@ versions! {
     3 V3 "0.3.0" "Policies have tagged sections, and all recorded evidence is weighed.",
     4 V4 "0.4.0" "Every release passes one gate.",
     5 V5 "0.5.0" "Scans and reports are records of their own.",
+    6 V6 "0.6.0" "Open to change until 0.6.0 is released. Its rules are those of version 5 so far.",
 }
 
 rules! {
