@@ -111,28 +111,21 @@ fn the_domain_stays_pure() {
     }
 }
 
-/// Only the simulation can be built with mutants, and only on request: `portcullis-domain` has the feature,
-/// `portcullis-sim` passes it on, and no manifest turns it on.
+/// Mutation points reach a build only through dev-dependencies, or through a feature that the command names.
 #[test]
 fn nothing_that_is_shipped_is_built_with_mutants() {
-    for directory in members().iter().map(String::as_str).chain([""]) {
-        let path = root().join(directory).join("Cargo.toml");
-        let text = std::fs::read_to_string(&path).unwrap();
-        let named: Vec<&str> = text
-            .lines()
-            .map(str::trim)
-            .filter(|line| line.contains("mutants"))
-            .collect();
-        let allowed: &[&str] = match directory {
-            "actors/domain" => &["mutants = []"],
-            "chaos-tests/sim" => &[
-                "mutants = [\"portcullis-domain/mutants\"]",
-                "required-features = [\"mutants\"]",
-            ],
-            _ => &[],
-        };
-        assert_eq!(named, allowed, "{}", path.display());
-    }
+    let has_mutants = |edges: &str| {
+        let tree = std::process::Command::new(env!("CARGO"))
+            .args(["tree", "--workspace", "--locked", "--offline", "--edges", edges])
+            .args(["--prefix", "none", "--format", "{f}"])
+            .current_dir(root())
+            .output()
+            .unwrap();
+        assert!(tree.status.success(), "{}", String::from_utf8_lossy(&tree.stderr));
+        String::from_utf8_lossy(&tree.stdout).contains("mutants")
+    };
+    assert!(!has_mutants("normal,build"), "`cargo build` compiles the mutants");
+    assert!(has_mutants("normal,build,dev"), "mutation tests need a second build");
 }
 
 #[test]
