@@ -1,100 +1,208 @@
-//! Plays the scenario scripts of `tests/scenarios/`, one story of the port a file, and compares what came of each
-//! command with what the file says.
-//!
-//! A script is plain text. Lines that start with `#` are prose; every other line that is not indented is a command; the
-//! lines under it, indented by four spaces, are what it led to: the outcome with the event and its key facts, then
-//! inspections and lanes that changed. At the end of each story the decision log is replayed and has to lead to the same
+//! Plays the scripts in `tests/scenarios/` against the ledger, at every cluster version from the one that a script was
+//! written for to [`Version::NEWEST`]. Each run ends with a replay of the decision log, which must give the same
 //! inspections, lanes and root.
 //!
-//! When behaviour changes on purpose, run `PORTCULLIS_BLESS=1 cargo test -p portcullis-domain scenarios`: it rewrites the files with what
-//! really comes of the commands. Read the difference before keeping it.
+//! # Syntax
+//!
+//! ```text
+//! # A comment.
+//! COMMAND
+//!     its result: the outcome and event, then the inspections and lanes that changed
+//!   since RULE
+//!     its whole result from `Rule::since()` on
+//!   since RULE: COMMAND
+//!     the result of a command that replaces it from `Rule::since()` on
+//! since RULE: COMMAND
+//!     the result of an extra command, which earlier versions skip
+//! ```
+//!
+//! `Story::tell` lists the commands. Command numbers that the pinned transcript lacks are written as `c80+1`.
+//!
+//! # Versions
+//!
+//! Without its `since` clauses a script is the *pinned transcript*. It starts at version 1, ends at the *pinned
+//! version*, and is compared byte for byte, because old logs are applied again and must give the same results.
+//!
+//! At a later version the cluster is founded at that version. If the script upgrades the cluster itself, that upgrade
+//! leads to the later version instead: `finish upgrade` from version 1, `activate version` from the preceding one.
+//! Results are translated back to the script's version and command numbers. Entry numbers and fusion shards are not
+//! compared, and are written as `_`. Every other difference needs a `since` clause that names the [`Rule`] behind it,
+//! and must begin at exactly that rule's version.
+//!
+//! # Changing a rule
+//!
+//! Add an empty `since RULE` clause under each command that the new rule affects, run
+//! `PORTCULLIS_BLESS=1 cargo test -p portcullis-domain scenarios` to fill in the results, and review the diff. Blessing
+//! rewrites the pinned transcript, and each clause from the run at its rule's version. It never adds a clause, so a
+//! difference between versions that no rule explains still fails.
+//!
+//! [`Rule`]: portcullis_domain::version::Rule
 
 use std::path::Path;
 
-use crate::story;
+use portcullis_domain::version::Version;
+
+use self::script::{Script, Step};
+use crate::story::Story;
+use crate::story::versions::{Translation, mask_positions};
+
+mod script;
 
 #[test]
-fn every_story_goes_as_it_is_written() {
+fn every_scenario_matches_its_script_at_every_version() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/scenarios");
     let bless = std::env::var_os("PORTCULLIS_BLESS").is_some();
-    let mut scripts: Vec<_> = std::fs::read_dir(&folder)
-        .expect("the folder of scripts is there")
-        .map(|entry| entry.expect("the folder can be listed").path())
-        .filter(|path| path.extension().is_some_and(|end| end == "txt"))
+    let mut paths: Vec<_> = std::fs::read_dir(&folder)
+        .unwrap()
+        .map(|entry| entry.unwrap().path())
+        .filter(|path| path.extension().is_some_and(|extension| extension == "txt"))
         .collect();
-    scripts.sort();
-    assert!(!scripts.is_empty(), "there are no scripts in {folder:?}");
+    paths.sort();
+    assert!(!paths.is_empty(), "there are no scripts in {folder:?}");
 
     let mut failures = Vec::new();
-    for path in scripts {
-        let name = path
-            .file_stem()
-            .map(|stem| stem.to_string_lossy().into_owned())
-            .unwrap_or_default();
-        let written = std::fs::read_to_string(&path)
-            .expect("a script can be read")
-            .replace("\r\n", "\n");
-        match story::play(&written) {
-            Err(failure) => failures.push(format!("{name}: {failure}")),
-            Ok(told) if told == written => {}
-            Ok(told) if bless => {
-                std::fs::write(&path, told).expect("a script can be rewritten");
+    for path in paths {
+        let name = path.file_name().unwrap().to_string_lossy();
+        let written = std::fs::read_to_string(&path).unwrap().replace("\r\n", "\n");
+        match check(&written, bless) {
+            Ok(actual) if actual == written => {}
+            Ok(actual) if bless => {
+                std::fs::write(&path, actual).unwrap();
                 eprintln!("{name}: rewritten");
             }
-            Ok(told) => failures.push(format!(
-                "{name} goes another way (- as written, + as it went):\n{}",
-                difference(&written, &told)
-            )),
+            Ok(_) => failures.push(format!("{name}: white space differs")),
+            Err(failure) => failures.push(format!("{name}: {failure}")),
         }
     }
     assert!(
         failures.is_empty(),
-        "{}\nSet PORTCULLIS_BLESS=1 to rewrite the scripts if this is what should happen.",
+        "{}\n\nIf a new rule causes this, add `since RULE` under the command and set PORTCULLIS_BLESS=1.",
         failures.join("\n\n")
     );
 }
 
-/// Lines that differ, each with its number and the command above it. Both texts have the same commands in the same
-/// order, so they are compared command by command.
-fn difference(written: &str, told: &str) -> String {
-    let blocks = |text: &str| {
-        let mut blocks: Vec<(String, Vec<String>)> = Vec::new();
-        for line in text.lines() {
-            match (line.strip_prefix("    "), blocks.last_mut()) {
-                (Some(result), Some((_, results))) => results.push(result.to_owned()),
-                _ => blocks.push((line.to_owned(), Vec::new())),
-            }
-        }
-        blocks
-    };
-    let mut out = Vec::new();
-    let mut line = 1;
-    for ((command, expected), (_, found)) in blocks(written).into_iter().zip(blocks(told)) {
-        if expected != found {
-            out.push(format!("  line {line}: {command}"));
-            let (missing, added) = (
-                expected.iter().filter(|one| !found.contains(one)),
-                found.iter().filter(|one| !expected.contains(one)),
-            );
-            out.extend(missing.map(|one| format!("  -     {one}")));
-            out.extend(added.map(|one| format!("  +     {one}")));
-        }
-        line += 1 + expected.len();
+/// Plays a script at its pinned version and all later ones. Returns its text, which `bless` updates.
+fn check(text: &str, bless: bool) -> Result<String, String> {
+    let mut script = Script::parse(text)?;
+    let pinned = play(&mut script, Version::V1, Translation::identity(), bless)?;
+    let mut variants = script.steps.iter().flat_map(|step| &step.variants);
+    if let Some(early) = variants.find(|variant| variant.rule.is_some() && variant.since() <= pinned) {
+        return Err(format!(
+            "line {}: the rule already holds at the pinned version",
+            early.line
+        ));
     }
-    if out.is_empty() {
-        out.push("  only white space or the order of lines differs".to_owned());
+    for &version in Version::ALL.iter().filter(|version| **version > pinned) {
+        let commands = script.steps.iter().filter_map(Step::pinned_command);
+        let translation = Translation::new(commands, pinned, version);
+        let context = |failure| format!("at version {}: {failure}", version.number());
+        if play(&mut script, version, translation, bless).map_err(context)? != version {
+            return Err(context("the cluster did not reach this version".to_owned()));
+        }
     }
-    out.join("\n")
+    Ok(script.to_string())
 }
 
+/// Plays the variants that apply at `version`, where version 1 selects the pinned transcript. Returns the version at
+/// which the cluster ends.
+fn play(script: &mut Script, version: Version, translation: Translation, bless: bool) -> Result<Version, String> {
+    let comparable = |lines: &[String]| match version {
+        Version::V1 => lines.to_vec(),
+        _ => lines.iter().map(|line| mask_positions(line)).collect(),
+    };
+    let mut story = Story::new(translation);
+    let mut failures = Vec::new();
+    for step in &mut script.steps {
+        let Some((index, command)) = step.at(version) else {
+            continue;
+        };
+        let variant = &step.variants[index];
+        let heading = format!("line {}: {command}", variant.line);
+        let actual = match story.play(command, step.pinned_command().is_none()) {
+            Ok(lines) => comparable(&lines),
+            Err(failure) => {
+                failures.push(format!("{heading}: {failure}"));
+                return Err(failures.join("\n"));
+            }
+        };
+        let expected = comparable(&variant.result);
+        let begins_here = variant.since() == version;
+        let previous = step.variants[..index].last().filter(|_| variant.command.is_none());
+        if begins_here && previous.is_some_and(|previous| comparable(&previous.result) == actual) {
+            failures.push(format!("{heading}: the rule does not change the result"));
+        } else if bless && begins_here {
+            step.variants[index].result = actual;
+        } else if expected != actual {
+            failures.push(format!("{heading}\n{}", difference(&expected, &actual)));
+        }
+    }
+    failures.extend(story.check_replay().err());
+    match failures.is_empty() {
+        true => story.version(),
+        false => Err(failures.join("\n")),
+    }
+}
+
+/// Lists the lines that are only expected (`-`) and those that are only in the actual result (`+`).
+fn difference(expected: &[String], actual: &[String]) -> String {
+    let missing = expected.iter().filter(|line| !actual.contains(line));
+    let added = actual.iter().filter(|line| !expected.contains(line));
+    let mut lines: Vec<_> = missing.map(|line| format!("  - {line}")).collect();
+    lines.extend(added.map(|line| format!("  + {line}")));
+    match lines.is_empty() {
+        true => "  the order or number of lines differs".to_owned(),
+        false => lines.join("\n"),
+    }
+}
+
+/// A script whose last command is refused from version 2 on.
+const ADD_POLICY: &str = "\
+found
+    applied c1, entry 0: founded by cluster: policy first
+add policy strict
+    applied c2, entry 1: policy_added by customs via customs: strict
+";
+
 #[test]
-fn a_line_that_is_not_in_the_language_is_named_with_its_number() {
-    let failure = story::play("# prose\nfound\nteleport MSKU1234565\n").unwrap_err();
+fn an_unknown_command_is_reported_with_its_line_number() {
+    let failure = check("# comment\nfound\nteleport MSKU1234565\n", true).unwrap_err();
     assert!(failure.starts_with("line 3:"), "{failure}");
 }
 
 #[test]
-fn a_difference_names_the_command_and_both_results() {
-    let shown = difference("found\n    a\n    b\nwait 5s\n", "found\n    a\n    c\nwait 5s\n");
-    assert_eq!(shown, "  line 1: found\n  -     b\n  +     c");
+fn a_mismatch_shows_the_command_and_both_results() {
+    assert_eq!(
+        check("found\n    refused\n", false).unwrap_err(),
+        "line 1: found\n  - refused\n  + applied c1, entry 0: founded by cluster: policy first"
+    );
+}
+
+#[test]
+fn blessing_fills_in_a_clause() {
+    let empty = format!("{ADD_POLICY}  since PoliciesAreAdopted\n");
+    assert!(check(&empty, false).is_err());
+    let blessed = check(&empty, true).unwrap();
+    assert!(blessed.starts_with(&format!("{empty}    refused ")), "{blessed}");
+    assert_eq!(check(&blessed, false), Ok(blessed));
+}
+
+#[test]
+fn blessing_rejects_unexplained_differences_and_wrong_clauses() {
+    for (clauses, expected) in [
+        ("", "at version 2: line 3: add policy strict\n  - applied"),
+        ("  since ReleasesAreGated\n", "at version 2: line 3:"),
+        ("  since NoSuchRule\n", "is not a rule"),
+        (
+            "  since PoliciesAreAdopted\n  since ReleasesAreGated\n",
+            "does not change",
+        ),
+        (
+            "  since ReleasesAreGated\n  since PoliciesAreAdopted\n",
+            "ascending order",
+        ),
+        ("  since PoliciesAreAdopted\nfinish upgrade\n", "already holds"),
+    ] {
+        let failure = check(&format!("{ADD_POLICY}{clauses}"), true).unwrap_err();
+        assert!(failure.contains(expected), "{clauses:?}: {failure}");
+    }
 }

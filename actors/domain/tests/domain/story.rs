@@ -1,8 +1,7 @@
-//! The line language of the scenario scripts: a command a line, and under it, indented by four spaces, what came of it.
-//! The commands are listed in `Story::tell`; `at +5s` in any of them lets time pass first.
+//! Runs the commands of the scenario scripts against a ledger. `Story::tell` lists them; `at +5s` in any command
+//! advances the clock first.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::fmt::Write as _;
 
 use portcullis_domain::codec::{from_bytes, to_bytes};
 use portcullis_domain::command::{
@@ -33,39 +32,15 @@ use portcullis_domain::rebuilding::rebuild;
 use portcullis_domain::rescan::LookAgain;
 use portcullis_domain::version::Version;
 
+use self::versions::Translation;
+
 mod telling;
+pub(crate) mod versions;
 
 type Failure = String;
 
 /// When the stories begin: 2026-01-01T00:00:00Z.
 const START: Timestamp = Timestamp(1_767_225_600_000);
-
-/// Plays a script and gives it back with what really came of each command.
-///
-/// # Errors
-/// A line that is not in the language, with its number; a promise that does not hold at the end.
-pub(crate) fn play(script: &str) -> Result<String, Failure> {
-    let mut story = Story::new();
-    let mut told = String::new();
-    for (index, line) in script.lines().enumerate() {
-        if line.starts_with("    ") {
-            continue;
-        }
-        told.push_str(line.trim_end());
-        told.push('\n');
-        if line.trim().is_empty() || line.starts_with('#') {
-            continue;
-        }
-        let lines = story
-            .tell(line)
-            .map_err(|failure| format!("line {}: {line:?}: {failure}", index + 1))?;
-        for line in lines {
-            let _ = writeln!(told, "    {line}");
-        }
-    }
-    story.check_promises()?;
-    Ok(told)
-}
 
 /// What an engine means to conclude.
 #[derive(Clone)]
@@ -75,7 +50,9 @@ struct Proposal {
     verdict: Verdict,
 }
 
-struct Story {
+/// One run of a script.
+pub(crate) struct Story {
+    translation: Translation,
     ledger: Ledger,
     leaves: Vec<Leaf>,
     now: Timestamp,
@@ -267,8 +244,9 @@ fn actor_key(text: &str) -> Result<ActorKey, Failure> {
 }
 
 impl Story {
-    fn new() -> Self {
+    pub(crate) fn new(translation: Translation) -> Self {
         Self {
+            translation,
             ledger: Ledger::new(),
             leaves: Vec::new(),
             now: START,
@@ -282,6 +260,25 @@ impl Story {
             requests: 0,
             last: None,
         }
+    }
+
+    /// Runs one command and returns its result in the script's numbering. An `extra` command is one that the pinned
+    /// transcript does not have.
+    pub(crate) fn play(&mut self, command: &str, extra: bool) -> Result<Vec<String>, Failure> {
+        let before = self.ledger.number();
+        let lines = self.tell(command)?;
+        let latest = self.ledger.number();
+        if extra {
+            for number in before.0 + 1..=latest.0 {
+                self.translation.add_extra(CommandNo(number));
+            }
+        }
+        Ok(lines.iter().map(|line| self.translation.result(line, latest)).collect())
+    }
+
+    /// The active cluster version.
+    pub(crate) fn version(&self) -> Result<Version, Failure> {
+        Version::of(self.ledger.version()).ok_or_else(|| "the cluster is not founded".to_owned())
     }
 
     fn tell(&mut self, line: &str) -> Result<Vec<String>, Failure> {
@@ -301,25 +298,19 @@ impl Story {
             }
             "let" => self.remember(&mut words),
             "port" => self.port(),
-            "found" => {
-                let policy = self.policy("first", &mut words)?.into();
-                words.finish()?;
-                let cluster = ClusterId([7; 16]);
-                self.cluster(ClusterCommand::Found { cluster, policy })
-            }
+            "found" => self.found(words),
             "node" => self.node(words),
             "join" | "enrol" | "drain" | "undrain" | "remove" | "detach" | "restore" => self.membership(&verb, words),
             "place" | "hand" => self.place(&verb, words),
             "activate" if words.plain.front().is_some_and(|word| word == "version") => {
                 words.expect("version")?;
-                let version = words.parse("version")?;
+                let version = self.translation.version(words.parse("version")?);
                 self.cluster(ClusterCommand::ActivateVersion { version })
             }
             "finish" => {
                 words.expect("upgrade")?;
-                // Stories are pinned to a version, so that its rules stay tested when a newer one comes.
                 let number = words.option("to").map_or(Ok(2), |to| parse(&to, "to"))?;
-                let version = Version::of(number).ok_or("no such version")?;
+                let version = Version::of(self.translation.version(number)).ok_or("no such version")?;
                 self.external(words, "operations", ExternalBody::FinishUpgrade { version })
             }
             "add" if words.plain.front().is_some_and(|word| word == "model") => {
@@ -340,7 +331,7 @@ impl Story {
                 self.external(words, "operations", body)
             }
             "announce" => self.announce(words),
-            "adjudicate" => self.adjudicate(words),
+            "adjudicate" | "decide" => self.adjudicate(&verb, words),
             "depart" => {
                 let equipment = equipment(&words.next("container")?)?;
                 self.external(words, "gate", ExternalBody::ReportDeparture { equipment })
@@ -537,6 +528,23 @@ impl Story {
 
     // Commands of the cluster.
 
+    /// Founds the cluster and, as a new cluster does, takes it to its initial version at once.
+    fn found(&mut self, mut words: Words) -> Result<Vec<String>, Failure> {
+        let policy = self.policy("first", &mut words)?.into();
+        words.finish()?;
+        let cluster = ClusterId([7; 16]);
+        let lines = self.cluster(ClusterCommand::Found { cluster, policy })?;
+        let version = self.translation.initial();
+        if self.ledger.version() < version.number() {
+            let found = self.last.take();
+            let words = Words::of("request initial-version");
+            self.external(words, "operations", ExternalBody::FinishUpgrade { version })?;
+            self.translation.add_extra(self.ledger.number());
+            self.last = found;
+        }
+        Ok(lines)
+    }
+
     fn node(&mut self, mut words: Words) -> Result<Vec<String>, Failure> {
         let node: NodeId = words.parse("node")?;
         let way = words.next("up or down")?;
@@ -550,7 +558,10 @@ impl Story {
                     Some(text) => Some(BootId(self.number(&text)?)),
                     None => known,
                 };
-                let version = words.option("version").map_or(Ok(1), |v| parse(&v, "version"))?;
+                let version = match words.option("version") {
+                    Some(text) => self.translation.version(parse(&text, "version")?),
+                    None => self.translation.initial().number(),
+                };
                 ClusterCommand::NodeUp {
                     node,
                     boot,
@@ -570,7 +581,7 @@ impl Story {
     }
 
     /// `join ADDRESS folder=N [node=ID]`, `enrol ID ADDRESS folder=N`, `drain ID`, `undrain ID`, `remove ID`, `detach`,
-    /// `restore as N`.
+    /// `restore as N [frozen]`.
     fn membership(&mut self, verb: &str, mut words: Words) -> Result<Vec<String>, Failure> {
         let folder = |words: &mut Words| -> Result<Incarnation, Failure> {
             let text = words.option("folder").ok_or("expected folder=N")?;
@@ -589,8 +600,13 @@ impl Story {
             "restore" => {
                 words.expect("as")?;
                 let cluster = ClusterId([words.parse("a number")?; 16]);
+                let frozen = words.flag("frozen");
                 words.finish()?;
                 let former = self.ledger.former().ok_or("this ledger is not detached")?;
+                if frozen {
+                    let until = self.now;
+                    return self.cluster(ClusterCommand::RestoreFrozen { cluster, until });
+                }
                 let (size, root) = (self.ledger.log().size(), self.ledger.log().root());
                 self.cluster(ClusterCommand::Restore {
                     cluster,
@@ -821,7 +837,8 @@ impl Story {
         self.external(words, "tos", ExternalBody::Announce(announcement))
     }
 
-    fn adjudicate(&mut self, mut words: Words) -> Result<Vec<String>, Failure> {
+    /// `decide` sends the command that supports a second officer, `adjudicate` its predecessor.
+    fn adjudicate(&mut self, verb: &str, mut words: Words) -> Result<Vec<String>, Failure> {
         let inspection = self.case(&words.next("container")?)?.no;
         let ruling = words.next("a ruling")?;
         let ruling = [Ruling::Release, Ruling::Hold, Ruling::Seize]
@@ -829,10 +846,20 @@ impl Story {
             .find(|known| known.as_str() == ruling)
             .ok_or("a ruling is release, hold or seize")?;
         let reason = words.because.take().unwrap_or_default();
-        let body = ExternalBody::Adjudicate {
-            inspection,
-            ruling,
-            reason,
+        let body = match verb {
+            "decide" => ExternalBody::Decide {
+                inspection,
+                ruling,
+                reason,
+                facts: CommandNo(0),
+                alone: false,
+                salt: [1; 16],
+            },
+            _ => ExternalBody::Adjudicate {
+                inspection,
+                ruling,
+                reason,
+            },
         };
         self.external(words, "customs", body)
     }
@@ -1197,13 +1224,20 @@ impl Story {
     // Applying and telling.
 
     fn apply(&mut self, body: CommandBody) -> Application {
+        let first = self.ledger.number().0 + 1;
         let application = self.ledger.apply(Command {
             at: self.now,
             traceparent: String::new(),
             body: body.clone(),
         });
-        if let Some(entry) = &application.entry {
-            let leaf = entry.leaf();
+        // Each additional entry takes a command number of its own.
+        let own = application.entry.as_ref().map_or(first, |entry| entry.leaf().number.0);
+        for number in (first..=self.ledger.number().0).filter(|number| *number != own) {
+            self.translation.add_extra(CommandNo(number));
+        }
+        let mut entries = Vec::from_iter(application.entry.iter().chain(&application.alarms));
+        entries.sort_by_key(|entry| entry.no);
+        for leaf in entries.into_iter().map(LogEntry::leaf) {
             if let Event::Announced {
                 inspection,
                 announcement,
@@ -1217,7 +1251,6 @@ impl Story {
             }
             self.leaves.push(leaf);
         }
-        self.leaves.extend(application.alarms.iter().map(LogEntry::leaf));
         self.last = Some((body, application.outcome.clone()));
         application
     }
@@ -1226,6 +1259,9 @@ impl Story {
         let before = self.ledger.clone();
         let application = self.apply(body);
         let mut lines = vec![self.outcome(&application)];
+        for leaf in application.alarms.iter().map(LogEntry::leaf) {
+            lines.push(format!("also {}{}", leaf.event.kind(), self.facts(&leaf.event)));
+        }
         for case in self.ledger.changed_since(before.number()) {
             let was = before.inspection(case.no).map(|was| was.stage);
             if was == Some(case.stage) {
@@ -1235,6 +1271,9 @@ impl Story {
                 Some(was) => format!("{}: {was} -> {}", case.equipment, case.stage),
                 None => format!("{}: {}", case.equipment, case.stage),
             });
+            if case.stage == Stage::Released && !self.ledger.may_leave(case) {
+                lines.push(self.barrier(case));
+            }
         }
         for case in before.inspections_from(InspectionNo(0)) {
             if self.ledger.inspection(case.no).is_none() {
@@ -1258,8 +1297,8 @@ impl Story {
         lines
     }
 
-    /// What holds at the end of every story, whatever it was about.
-    fn check_promises(&self) -> Result<(), Failure> {
+    /// Checks that the decision log re-derives, and that replaying it gives the same root, inspections and lanes.
+    pub(crate) fn check_replay(&self) -> Result<(), Failure> {
         crate::replay::rederive(&self.leaves)?;
         let mut replayed = Ledger::new();
         for leaf in &self.leaves {

@@ -300,7 +300,11 @@ impl Story {
     /// What a barrier is told: open only for what is committed as free to leave.
     pub(super) fn barrier(&self, case: &Inspection) -> String {
         match case.stage {
-            Stage::Released => format!("{}: open", case.equipment),
+            _ if self.ledger.may_leave(case) => format!("{}: open", case.equipment),
+            Stage::Released => {
+                let gate = self.ledger.release_gate(case);
+                format!("{}: stay closed, the release gate has {gate:?}", case.equipment)
+            }
             other => format!("{}: stay closed, it is {other}", case.equipment),
         }
     }

@@ -1,0 +1,129 @@
+//! Plays a script at a later cluster version than it was written for, and keeps its results comparable.
+
+use std::collections::BTreeSet;
+
+use portcullis_domain::id::CommandNo;
+use portcullis_domain::version::Version;
+
+/// Translates cluster versions and command numbers between a script and a run of it.
+pub(crate) struct Translation {
+    /// The version at which the pinned transcript ends.
+    pinned: Version,
+    /// The version at which this run ends.
+    target: Version,
+    /// The version at which this run's cluster is founded.
+    initial: Version,
+    /// The commands of this run that the pinned transcript does not have.
+    extra: BTreeSet<CommandNo>,
+}
+
+impl Translation {
+    /// Plays the script exactly as it is written.
+    pub(crate) fn identity() -> Self {
+        Self::new([], Version::V1, Version::V1)
+    }
+
+    pub(crate) fn new<'a>(commands: impl IntoIterator<Item = &'a str>, pinned: Version, target: Version) -> Self {
+        let initial = commands.into_iter().find_map(|command| {
+            if command.starts_with("finish upgrade") {
+                Some(Version::V1)
+            } else if command.starts_with("activate version") {
+                // This command advances by exactly one version.
+                Version::of(1 + target.number() - pinned.number())
+            } else {
+                None
+            }
+        });
+        Self {
+            pinned,
+            target,
+            initial: initial.unwrap_or(target),
+            extra: BTreeSet::new(),
+        }
+    }
+
+    pub(super) fn initial(&self) -> Version {
+        self.initial
+    }
+
+    fn offset(&self) -> u32 {
+        self.target.number() - self.pinned.number()
+    }
+
+    /// Maps a version number in a command to this run. Versions below the pinned one stay as they are.
+    pub(super) fn version(&self, written: u32) -> u32 {
+        match written >= self.pinned.number() {
+            true => written + self.offset(),
+            false => written,
+        }
+    }
+
+    /// Records a command number that the pinned transcript does not have. The pinned run is never renumbered.
+    pub(super) fn add_extra(&mut self, command: CommandNo) {
+        if self.offset() > 0 {
+            self.extra.insert(command);
+        }
+    }
+
+    /// Rewrites a result line with the script's versions and command numbers. Numbers above `latest` are made up by the
+    /// script, and stay as they are.
+    pub(super) fn result(&self, line: &str, latest: CommandNo) -> String {
+        let upgrades = self.initial != self.target;
+        let line = match upgrades {
+            true => line.replace(self.target.program(), self.pinned.program()),
+            false => line.to_owned(),
+        };
+        replace_numbers(&line, |before, number| {
+            let is_version =
+                before.ends_with("version ") || (before.contains("version_activated") && before.ends_with(": "));
+            // Inspection numbers and epochs are command numbers too.
+            if [" c", " e", "insp-"].iter().any(|prefix| before.ends_with(prefix)) {
+                (number <= latest.0).then(|| self.command_number(number))
+            } else if upgrades && is_version && number >= u64::from(self.target.number()) {
+                Some((number - u64::from(self.offset())).to_string())
+            } else {
+                None
+            }
+        })
+    }
+
+    /// An extra command is numbered after the last pinned one: `80+1`.
+    fn command_number(&self, number: u64) -> String {
+        let pinned = number - self.extra.range(..=CommandNo(number)).count() as u64;
+        let consecutive = (0..=number).rev().take_while(|no| self.extra.contains(&CommandNo(*no)));
+        match consecutive.count() {
+            0 => pinned.to_string(),
+            count => format!("{pinned}+{count}"),
+        }
+    }
+}
+
+/// Replaces with `_` the values that depend on the position in the log: entry numbers, and the fusion shard of an
+/// inspection with that shard's epoch.
+pub(crate) fn mask_positions(line: &str) -> String {
+    replace_numbers(line, |before, _| {
+        let is_entry = before.ends_with("entry ") || (before.contains("restored by") && before.ends_with("from "));
+        let is_shard_epoch = before.strip_suffix(" e").is_some_and(|actor| {
+            actor
+                .trim_end_matches(|c: char| c.is_ascii_digit())
+                .ends_with("fusion/")
+        });
+        (is_entry || is_shard_epoch || before.ends_with("fusion/")).then(|| "_".to_owned())
+    })
+}
+
+/// Calls `replacement` with each whole number in `line` and the text before it. `None` keeps the number.
+fn replace_numbers(line: &str, replacement: impl Fn(&str, u64) -> Option<String>) -> String {
+    let mut out = String::new();
+    let mut done = 0;
+    while let Some(offset) = line[done..].find(|c: char| c.is_ascii_digit()) {
+        let start = done + offset;
+        let rest = &line[start..];
+        let word = &rest[..rest.find(|c: char| !c.is_ascii_alphanumeric()).unwrap_or(rest.len())];
+        let replaced = word.parse().ok().and_then(|number| replacement(&line[..start], number));
+        out.push_str(&line[done..start]);
+        out.push_str(replaced.as_deref().unwrap_or(word));
+        done = start + word.len();
+    }
+    out + &line[done..]
+}
