@@ -3,10 +3,12 @@
 suites.py choose [--all | NAME...]    prints the suites to run, in order
 suites.py needs NAME...               prints their prerequisites
 suites.py run [--budget] NAME...      runs them, and prints what was left out
+
+With --budget, the first name is the rotating suite, as `choose` prints it.
 """
 
-import hashlib
 import json
+import math
 import os
 import re
 import signal
@@ -14,20 +16,22 @@ import subprocess
 import sys
 import time
 import tomllib
+import zlib
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
 
-# All in seconds. Suites that recent commits touch get the first part of the budget, and the others rotate through the rest.
+# In seconds.
 BUDGET = 720
-TOUCHED_BUDGET = 480
 # A run within the budget that takes this long has hung.
 TIMEOUT = 1080
-# A changed line loses half its weight with every ten later commits, so no base commit is needed.
-HALF_LIFE = 10
+# CI knows no base commit, so changes count by their age in commits.
+HALF_LIFE = 2
 HISTORY = 50
+# The commits by which a lap of the rotation exceeds the number of rotating suites; see `rotation`.
+LAP_EXCESS = (math.sqrt(5) - 1) / 2
 
 
 @dataclass(frozen=True)
@@ -37,6 +41,7 @@ class Suite:
     paths: tuple[str, ...] = ()
     needs: tuple[str, ...] = ()
     commands: tuple[str, ...] = ()
+    always: bool = False
 
 
 @dataclass(frozen=True)
@@ -52,45 +57,73 @@ def output(*command: str) -> str:
 
 
 def git(*arguments: str) -> str:
-    """Empty outside a repository, such as in a source archive; then all suites rotate."""
-    return subprocess.run(["git", *arguments], cwd=ROOT, check=False, capture_output=True, text=True).stdout
+    """Empty in a source archive, even one that was unpacked inside another repository."""
+    if not (ROOT / ".git").exists():
+        return ""
+    return output("git", "-c", "core.quotePath=false", *arguments)
 
 
 def load() -> dict[str, Suite]:
-    """The suites, with times scaled by how long this run's default tier took. Their tests' files count among their paths."""
+    """The suites. The files of their tests count among their paths."""
     table = tomllib.loads((ROOT / ".ci/suites.toml").read_text(encoding="utf-8"))
-    recorded = table["default"]["seconds"]
-    scale = float(os.environ.get("DEFAULT_TIER_SECONDS", recorded)) / recorded
+    tests = re.findall(r'^(.+):#\[ignore = "slow: (.+)"', git("grep", "-o", r'#\[ignore = "slow: .*"', "--", "*.rs"), re.MULTILINE)
     suites = {}
     for name, one in table["suites"].items():
-        tests = git("grep", "-lF", f'#[ignore = "slow: {name}"]', "--", "*.rs").split()
-        paths = (*one["paths"], *tests)
-        suites[name] = Suite(name, one["seconds"] * scale, paths, tuple(one.get("needs", ())), tuple(one.get("commands", ())))
+        paths = (*one["paths"], *sorted({file for file, suite in tests if suite == name}))
+        needs, commands = tuple(one.get("needs", ())), tuple(one.get("commands", ()))
+        suites[name] = Suite(name, one["seconds"], paths, needs, commands, one.get("always", False))
     return suites
 
 
-def weigh(log: str) -> dict[str, float]:
-    """Changed lines by file, weighted by age, from `git log --numstat --format=%x00`."""
-    weights: dict[str, float] = {}
-    for age, commit in enumerate(log.split("\0")[1:]):
-        for added, removed, path in re.findall(r"^([\d-]+)\t([\d-]+)\t(.+)$", commit, re.MULTILINE):
-            # A binary file has no line counts.
-            lines = 1 if added == "-" else int(added) + int(removed)
-            weights[path] = weights.get(path, 0) + lines * 0.5 ** (age / HALF_LIFE)
-    return weights
+def recent_changes() -> list[list[str]]:
+    """The changed files of each recent commit, newest first. The oldest commit of a shallow clone counts as changing none."""
+    log = git("-c", "log.showRoot=false", "log", f"-{HISTORY}", "--no-renames", "--name-only", "--format=%x00")
+    return [commit.strip().splitlines() for commit in log.split("\0")[1:]]
 
 
-def choose(suites: Sequence[Suite], weights: Mapping[str, float], commit: str) -> list[Suite]:
-    """Fills the budget: the most touched suites first, then the others in an order that the commit decides."""
-    touched = {suite: sum(weight for path, weight in weights.items() if path.startswith(suite.paths)) for suite in suites}
-    by_weight = sorted((suite for suite in suites if touched[suite] > 0), key=lambda suite: -touched[suite])
-    shuffled = sorted(suites, key=lambda suite: hashlib.sha256(f"{commit} {suite.name}".encode()).digest())
-    chosen: list[Suite] = []
-    for candidates, budget in ((by_weight, TOUCHED_BUDGET), (shuffled, BUDGET)):
-        for suite in candidates:
-            if suite not in chosen and sum(one.seconds for one in chosen) + suite.seconds <= budget:
-                chosen.append(suite)
+def commit_number() -> int:
+    """The number of commits. Without the full history, an arbitrary number that the commit decides, or else the clock."""
+    shallow = git("rev-parse", "--is-shallow-repository").strip()
+    if shallow == "false":
+        return int(git("rev-list", "--count", "HEAD"))
+    return zlib.crc32(git("rev-parse", "HEAD").encode()) if shallow else int(time.time())
+
+
+def rotation(suites: Sequence[Suite], number: int) -> tuple[int, list[Suite]]:
+    """The lap of the rotation at a commit number, and the rotating suites, starting with the one whose turn it is.
+
+    A lap takes slightly more commits than there are suites, so consecutive commits skip no suite. Its length is irrational, so
+    runs at any fixed distance in commits reach every suite too, which `number % len(rotating)` would not guarantee.
+    """
+    rotating = [suite for suite in suites if not suite.always]
+    lap, turn = divmod(math.floor(number * len(rotating) / (len(rotating) + LAP_EXCESS)), len(rotating))
+    return lap, rotating[turn:] + rotating[:turn]
+
+
+def urgency(suite: Suite, changes: Sequence[Sequence[str]]) -> float:
+    """Zero for an untouched suite. The size of a change does not count, because a one-line edit can be the dangerous one.
+
+    A suite that many commits touch has probably run lately, so it yields to one that is rarely touched.
+    """
+    ages = [age for age, files in enumerate(changes) if any(file.startswith(suite.paths) for file in files)]
+    return math.pow(0.5, ages[0] / HALF_LIFE) / math.sqrt(len(ages)) if ages else 0
+
+
+def choose(suites: Sequence[Suite], changes: Sequence[Sequence[str]], number: int) -> list[Suite]:
+    """The rotating suite and those that always run; then, while they fit, the touched suites and the next in the rotation."""
+    _, (first, *others) = rotation(suites, number)
+    chosen = [first, *(suite for suite in suites if suite.always)]
+    for suite in sorted(others, key=lambda suite: -urgency(suite, changes)):
+        if sum(one.seconds for one in chosen) + suite.seconds <= BUDGET:
+            chosen.append(suite)
     return chosen
+
+
+def may_start(suite: Suite, finished: Sequence[Suite], elapsed: float) -> bool:
+    """Whether a suite fits the rest of the budget, at the pace of the finished ones. The first and the always-run suites do."""
+    if suite.always or not finished:
+        return True
+    return elapsed + suite.seconds * elapsed / sum(one.seconds for one in finished) <= BUDGET
 
 
 def targets() -> list[Target]:
@@ -134,7 +167,7 @@ def run(suites: Mapping[str, Suite], names: Sequence[str], budgeted: bool) -> bo
     results: dict[str, tuple[bool, float]] = {}
     for name in names:
         start = time.monotonic()
-        if budgeted and start - began + suites[name].seconds > BUDGET:
+        if budgeted and not may_start(suites[name], [suites[one] for one in results], start - began):
             continue
         print(f"\n== slow suite {name}", flush=True)
         commands = [
@@ -146,7 +179,7 @@ def run(suites: Mapping[str, Suite], names: Sequence[str], budgeted: bool) -> bo
         passed = [succeeds(command, began + TIMEOUT - time.monotonic() if budgeted else None) for command in commands]
         results[name] = (bool(passed) and all(passed), time.monotonic() - start)
 
-    print("\nseconds  expected  slow suite")
+    print("\nseconds  recorded  slow suite")
     for name, (ok, seconds) in results.items():
         print(f"{seconds:7.0f}  {suites[name].seconds:8.0f}  {name}{'' if ok else '  FAILED'}")
     if left_out := [name for name in suites if name not in results]:
@@ -168,8 +201,7 @@ def main(action: str, arguments: list[str]) -> int:
     elif arguments:
         print(*(suites if flag in arguments else names))
     else:
-        weights = weigh(git("log", f"-{HISTORY}", "--no-renames", "--numstat", "--format=%x00"))
-        print(*(suite.name for suite in choose(list(suites.values()), weights, git("rev-parse", "HEAD"))))
+        print(*(suite.name for suite in choose(list(suites.values()), recent_changes(), commit_number())))
     return 0
 
 

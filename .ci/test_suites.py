@@ -1,39 +1,144 @@
 """How the slow suites are chosen. .ci/run runs these tests."""
 
+import subprocess
+import tempfile
 import time
+import tomllib
 import unittest
+from dataclasses import replace
+from pathlib import Path
+from unittest import mock
 
-from suites import BUDGET, TOUCHED_BUDGET, Suite, choose, succeeds, weigh
+import mutants
+from suites import (
+    BUDGET,
+    ROOT,
+    Suite,
+    choose,
+    commit_number,
+    git,
+    load,
+    may_start,
+    recent_changes,
+    rotation,
+    succeeds,
+)
 
+REAL = list(load().values())
 SUITES = [Suite(f"suite-{number}", 100, (f"area-{number}/",)) for number in range(30)]
+DEFAULT = tomllib.loads((ROOT / ".ci/suites.toml").read_text(encoding="utf-8"))["default"]
 
 
 def names(chosen):
     return [suite.name for suite in chosen]
 
 
+def in_every_window(runs, length):
+    """The items that occur in every `length` consecutive runs."""
+    return set.intersection(*(set().union(*runs[start : start + length]) for start in range(len(runs) - length + 1)))
+
+
 class Choice(unittest.TestCase):
-    def test_a_changed_line_loses_half_its_weight_in_ten_commits(self):
-        log = "\0\n3\t1\ta.rs\n-\t-\tb c.png\n" + "\0\n" * 9 + "\0\n8\t0\ta.rs\n"
-        self.assertEqual(weigh(log), {"a.rs": 8, "b c.png": 1})
+    def test_every_suite_runs_in_any_30_consecutive_commits_even_on_a_very_slow_machine(self):
+        runs = []
+        for number in range(2000):
+            finished = []
+            for suite in choose(REAL, [["actors/src/a.rs", "node/consensus/a.rs"]], number):
+                if may_start(suite, finished, BUDGET):
+                    finished.append(suite)
+            runs.append(names(finished))
+        self.assertEqual(in_every_window(runs, 30), set(names(REAL)))
+        self.assertEqual(in_every_window(runs, 1), {"access", "recovery", "upgrade"})
 
-    def test_the_most_touched_suites_run_first(self):
-        chosen = choose(SUITES, {"area-7/a.rs": 5, "area-21/a.rs": 4, "area-21/b.rs": 4}, "commit")
-        self.assertEqual(names(chosen)[:2], ["suite-21", "suite-7"])
+    def test_no_fixed_number_of_commits_between_runs_starves_a_suite(self):
+        for suites in (REAL, SUITES[:24]):
+            rotating = {suite.name for suite in suites if not suite.always}
+            for stride in range(1, 100):
+                for name in rotating:
+                    first = (rotation(suites, run * stride)[1][0].name for run in range(100_000))
+                    self.assertTrue(name in first, f"{name} starves at a stride of {stride}")
 
-    def test_more_suites_do_not_lengthen_a_run(self):
-        for count in (8, 30):
-            seconds = sum(suite.seconds for suite in choose(SUITES[:count], {}, "commit"))
-            self.assertTrue(BUDGET - 100 < seconds <= BUDGET, seconds)
+    def test_the_most_urgent_suite_fits_the_budget_beside_any_rotating_one(self):
+        for suite in REAL:
+            suites = [replace(one, paths=("touched",) if one is suite else ()) for one in REAL]
+            for number in range(30):
+                chosen = choose(suites, [["touched"]], number)
+                self.assertIn(suite.name, names(chosen))
+                self.assertLessEqual(sum(one.seconds for one in chosen), BUDGET)
 
-    def test_every_suite_gets_its_turn_while_others_are_touched_all_the_time(self):
-        weights = {f"area-{number}/a.rs": 100 - number for number in range(20)}
-        runs = [names(choose(SUITES, weights, f"commit-{number}")) for number in range(100)]
-        self.assertEqual({name for run in runs for name in run}, set(names(SUITES)))
-        self.assertTrue(all(run[: TOUCHED_BUDGET // 100] == names(SUITES[:4]) for run in runs))
+    def test_one_changed_file_outranks_many_older_or_habitual_changes(self):
+        habitual = [f"area-7/{number}.rs" for number in range(50)]
+        changes = [["area-21/a.rs", *habitual], habitual, [], [], ["area-9/a.rs"]]
+        self.assertEqual(names(choose(SUITES, changes, 0))[:5], ["suite-0", "suite-21", "suite-7", "suite-9", "suite-1"])
 
-    def test_a_commit_always_chooses_the_same_suites(self):
-        self.assertEqual(choose(SUITES, {}, "commit"), choose(SUITES[::-1], {}, "commit"))
+    def test_the_pace_of_the_finished_suites_decides_whether_another_starts(self):
+        self.assertTrue(may_start(SUITES[5], SUITES[:3], 500))
+        self.assertFalse(may_start(SUITES[5], SUITES[:3], 600))
+
+
+class History(unittest.TestCase):
+    def test_shallow_clones_and_source_archives_still_rotate(self):
+        with tempfile.TemporaryDirectory() as directory:
+            full, shallow = Path(directory, "full"), Path(directory, "shallow")
+            archive = full / "archive"
+            archive.mkdir(parents=True)
+            identity = ["-c", "user.name=test", "-c", "user.email=test@example.org", "-c", "commit.gpgSign=false"]
+
+            def run(*arguments):
+                subprocess.run(["git", *identity, *arguments], cwd=full, check=True, capture_output=True)
+
+            run("init")
+            numbers = set()
+            for name in "abc":
+                (full / name).touch()
+                run("add", name)
+                run("commit", "-m", name)
+                run("clone", "--depth=1", full.as_uri(), shallow / name)
+                with mock.patch("suites.ROOT", shallow / name):
+                    numbers.add(commit_number())
+                    self.assertEqual(recent_changes(), [[]])
+            self.assertEqual(len(numbers), 3)
+            with mock.patch("suites.ROOT", full):
+                self.assertEqual((commit_number(), recent_changes()), (3, [["c"], ["b"], []]))
+            with mock.patch("suites.ROOT", archive), mock.patch("time.time", return_value=77):
+                self.assertEqual((commit_number(), recent_changes()), (77, []))
+
+
+@unittest.skipUnless((ROOT / ".git").exists(), "a source archive has no list of tracked files")
+class Paths(unittest.TestCase):
+    # Prose and data. The default tier checks the manual, and compares golden files.
+    NOT_SOURCE = (".md", ".png", ".svg", ".txt", ".gitignore", "LICENSE-APACHE", "LICENSE-MIT")
+
+    def setUp(self):
+        self.files = git("ls-files").splitlines()
+        self.prefixes = (*DEFAULT["paths"], *(path for suite in REAL for path in suite.paths))
+
+    def test_every_source_file_selects_a_suite_or_is_listed_for_the_default_tier(self):
+        sources = [file for file in self.files if not file.endswith(self.NOT_SOURCE) and not file.startswith("docs/samples/")]
+        uncovered = [file for file in sources if not file.startswith(self.prefixes)]
+        self.assertCountEqual(uncovered, DEFAULT["untested"], "add the file to the paths that test it, in .ci/suites.toml")
+
+    def test_every_prefix_matches_a_tracked_file(self):
+        self.assertEqual([prefix for prefix in self.prefixes if not any(file.startswith(prefix) for file in self.files)], [])
+
+
+class Mutants(unittest.TestCase):
+    def test_consecutive_laps_take_every_mutant(self):
+        all_names = [str(number) for number in range(17 * mutants.MUTANTS_PER_RUN - 1)]
+        self.assertEqual(in_every_window([mutants.due(all_names, lap) for lap in range(200)], 17), set(all_names))
+
+    def test_a_surviving_mutant_or_a_broken_simulation_fails(self):
+        with tempfile.TemporaryDirectory() as directory:
+            simulation = Path(directory, "simulation")
+            simulation.write_text("""#!/bin/sh
+                echo '{"violations": ["P1"]}'
+                case "$2 $4" in "caught 3") exit 12 ;; broken*) exit 1 ;; esac""")
+            simulation.chmod(0o755)
+            self.assertTrue(mutants.all_caught(str(simulation), {"caught": "P1"}, 3))
+            self.assertFalse(mutants.all_caught(str(simulation), {"caught": "P1"}, 2))
+            self.assertFalse(mutants.all_caught(str(simulation), {"survivor": "P1", "caught": "P1"}, 3))
+            with self.assertRaises(subprocess.CalledProcessError):
+                mutants.all_caught(str(simulation), {"broken": "P1"}, 3)
 
 
 class Commands(unittest.TestCase):

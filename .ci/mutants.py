@@ -1,0 +1,89 @@
+"""Runs the simulation with a few of its mutants, and fails if one survives. The slow suite `mutants`.
+
+Without names, it takes the next mutants with every lap of the suites' rotation.
+"""
+
+import argparse
+import json
+import os
+import subprocess
+import sys
+from collections.abc import Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+
+from suites import commit_number, load, output, rotation
+
+MUTANTS_PER_RUN = 4
+# The simulation's exit code for a violated invariant.
+VIOLATED = 12
+# The seeds to try first, by a mutant's name or else by its invariant. docs/contributing/simulation.md says which seeds have which workload.
+FIRST_SEEDS = {
+    "P15": (6, 12, 9, 3),
+    "P19": (6, 12, 9, 3),
+    "P21": (6, 8, 2, 4),
+    "P22": (6,),
+    "canary-lowers-nuclear": (1, 5, 9),
+    "gate-overlooks-image-review": (15, 30),
+    "gate-overlooks-nqr-alarm": (12, 9),
+    "gate-overlooks-nqr-check": (12, 9),
+    "image-not-reviewed": (15, 30),
+}
+
+
+def build() -> str:
+    """Returns the simulation's executable. Only its own crate is compiled, as the test build has the other mutation points."""
+    command = "cargo test --locked --no-run --quiet --message-format=json -p portcullis-sim --test simulation --features mutants"
+    artifacts = map(json.loads, output(*command.split()).splitlines())
+    return next(str(one["executable"]) for one in artifacts if one.get("executable") and one["target"]["name"] == "portcullis-sim")
+
+
+def due(names: Sequence[str], lap: int) -> list[str]:
+    return [names[(lap * MUTANTS_PER_RUN + offset) % len(names)] for offset in range(MUTANTS_PER_RUN)]
+
+
+def is_caught(simulation: str, name: str, seeds: Sequence[int]) -> bool:
+    for seed in seeds:
+        command = [simulation, "--mutant", name, "--seed", str(seed)]
+        result = subprocess.run(command, check=False, stdout=subprocess.PIPE, text=True)
+        if result.returncode == VIOLATED:
+            print(f"{name}: caught by seed {seed}: {json.loads(result.stdout)['violations'][0][:120]}", flush=True)
+            return True
+        result.check_returncode()
+    print(f"{name}: SURVIVED seeds {list(seeds)}", flush=True)
+    return False
+
+
+def all_caught(simulation: str, invariants: Mapping[str, str], seed_count: int) -> bool:
+    """`invariants` has the mutants to run, each with the invariant that it violates."""
+
+    def run(name: str) -> bool:
+        first = FIRST_SEEDS.get(name) or FIRST_SEEDS.get(invariants[name], ())
+        seeds = list(dict.fromkeys([*first, *range(1, seed_count + 1)]))
+        return is_caught(simulation, name, seeds[:seed_count])
+
+    with ThreadPoolExecutor(os.cpu_count()) as pool:
+        return all(list(pool.map(run, invariants)))
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("names", nargs="*", metavar="NAME")
+    parser.add_argument("--all", action="store_true", help="run every mutant")
+    parser.add_argument("--seeds", type=int, default=6, help="the seeds that a mutant may take (default: %(default)s)")
+    args = parser.parse_args()
+
+    simulation = build()
+    invariants = {one["name"]: one["promise"] for one in map(json.loads, output(simulation, "--list-mutants").splitlines())}
+    if unknown := [name for name in args.names if name not in invariants]:
+        parser.error(f"there is no mutant {unknown[0]}")
+    lap, _ = rotation(list(load().values()), commit_number())
+    names = list(invariants) if args.all else args.names or due(list(invariants), lap)
+    if all_caught(simulation, {name: invariants[name] for name in names}, args.seeds):
+        return 0
+    print("error: a mutant survived. If `python3 .ci/mutants.py --seeds 40 NAME` catches it, add that seed to FIRST_SEEDS there.")
+    print("Otherwise the checks or the workload have a gap.")
+    return 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
