@@ -1,4 +1,4 @@
-//! Runs the external algorithms of a pass.
+//! Runs external algorithms on the readings of a pass.
 
 use futures::future::join_all;
 use portcullis_detectors::algorithm::{Algorithm, Failure, Input};
@@ -9,21 +9,21 @@ use portcullis_domain::reading::ReadingContent;
 use crate::block_in_place::block_in_place;
 use crate::ports::Algorithms;
 
-/// The readings of one sensor, and the algorithms that wait for them.
+/// One sensor's readings and the external algorithms that score them.
 #[derive(Debug)]
 pub struct AlgorithmInput {
-    /// Those that read this sensor.
+    /// The algorithms that take this sensor as input.
     pub algorithms: Vec<Algorithm>,
-    /// The sensor's own evidence.
+    /// The evidence from the sensor's built-in interpreter.
     pub sensor: Evidence,
-    /// Its readings.
+    /// The sensor's readings.
     pub contents: Vec<ReadingContent>,
 }
 
-/// One piece of evidence for each algorithm and sensor, whether it succeeded or not. All run at once, so the longest timeout
-/// bounds the time.
+/// Runs every algorithm on its sensor's readings, and returns one piece of evidence for each, even if it failed. They
+/// run concurrently, so the longest timeout bounds the total time.
 pub async fn evaluate(servers: &dyn Algorithms, manifest: &Manifest, sensors: Vec<AlgorithmInput>) -> Vec<Evidence> {
-    let of_sensor = |readings: AlgorithmInput| async move {
+    let evaluate_sensor = |readings: AlgorithmInput| async move {
         let AlgorithmInput {
             algorithms,
             sensor,
@@ -31,12 +31,17 @@ pub async fn evaluate(servers: &dyn Algorithms, manifest: &Manifest, sensors: Ve
         } = readings;
         let input = block_in_place(|| Input::of(&contents, sensor.modality, manifest));
         drop(contents);
-        join_all(algorithms.iter().map(|one| run(servers, one, &sensor, &input))).await
+        join_all(
+            algorithms
+                .iter()
+                .map(|algorithm| run_algorithm(servers, algorithm, &sensor, &input)),
+        )
+        .await
     };
-    join_all(sensors.into_iter().map(of_sensor)).await.concat()
+    join_all(sensors.into_iter().map(evaluate_sensor)).await.concat()
 }
 
-async fn run(
+async fn run_algorithm(
     servers: &dyn Algorithms,
     algorithm: &Algorithm,
     sensor: &Evidence,

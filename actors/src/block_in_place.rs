@@ -1,9 +1,11 @@
-//! Long calculations, done without holding up what else the node does.
+//! Runs CPU-heavy work without stalling other tasks on the async runtime.
 
 use tokio::runtime::{Handle, RuntimeFlavor};
 
-/// Does work that takes milliseconds: tasks that wait on the same thread go on on another one meanwhile. To hand them over costs some
-/// microseconds. In a simulation, where everything has one thread, the work is simply done.
+/// Runs `work`, which may take milliseconds, after moving this worker's other tasks to another thread.
+///
+/// The handover costs a few microseconds. On a single-threaded runtime, as in the simulation, `work` is called
+/// directly.
 pub fn block_in_place<T>(work: impl FnOnce() -> T) -> T {
     match Handle::try_current().map(|runtime| runtime.runtime_flavor()) {
         Ok(RuntimeFlavor::MultiThread) => tokio::task::block_in_place(work),
@@ -11,9 +13,9 @@ pub fn block_in_place<T>(work: impl FnOnce() -> T) -> T {
     }
 }
 
-/// The same for work that is long only at times.
-pub(crate) fn block_in_place_if<T>(long: bool, work: impl FnOnce() -> T) -> T {
-    if long { block_in_place(work) } else { work() }
+/// Like [`block_in_place`], but skips the handover unless `is_slow` is set.
+pub(crate) fn block_in_place_if<T>(is_slow: bool, work: impl FnOnce() -> T) -> T {
+    if is_slow { block_in_place(work) } else { work() }
 }
 
 #[cfg(test)]
@@ -24,18 +26,18 @@ mod tests {
     use super::*;
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-    async fn other_tasks_go_on_while_one_calculates() {
-        let (done, other) = mpsc::channel();
+    async fn other_tasks_run_during_blocking_work() {
+        let (sender, receiver) = mpsc::channel();
         let calculation = tokio::spawn(async move {
-            // On the only worker, so that nobody but this task's successor can run it.
-            tokio::spawn(async move { done.send(()).unwrap() });
-            block_in_place(|| other.recv_timeout(Duration::from_secs(20)))
+            // There is only one worker, so this task can run only if the worker is handed to another thread.
+            tokio::spawn(async move { sender.send(()).unwrap() });
+            block_in_place(|| receiver.recv_timeout(Duration::from_secs(20)))
         });
         assert_eq!(calculation.await.unwrap(), Ok(()));
     }
 
     #[tokio::test]
-    async fn with_a_single_thread_it_is_done_in_place() {
+    async fn runs_inline_on_a_single_threaded_runtime() {
         assert_eq!(block_in_place(|| 7), 7);
     }
 }

@@ -1,5 +1,7 @@
-//! The commands of one actor under one placement: numbered from 1, proposed in tasks of their own, retried under the same
-//! number until they are answered.
+//! Numbers, proposes and retries an actor's commands.
+//!
+//! Sequence numbers start at 1 in each placement epoch. Each command is proposed in its own task and retried under the
+//! same number until it has an outcome. The ledger deduplicates by that number, so retries are idempotent.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,174 +19,182 @@ use tracing::{Instrument as _, debug};
 
 use crate::ports::{ProposeError, Proposer};
 
-/// The ledger remembers this many outcomes of an actor, so no more may be under way.
+/// The ledger keeps this many outcomes per actor for deduplication, so no more commands may be in flight.
 pub(crate) const IN_FLIGHT_MAX: usize = 64;
 
-const RETRY: Backoff = Backoff::new(Duration::from_millis(20), Duration::from_secs(2));
-/// What an actor had in hand when it ended is asked about for so long.
-const LAST_WORD: Duration = Duration::from_secs(5);
+const RETRY_BACKOFF: Backoff = Backoff::new(Duration::from_millis(20), Duration::from_secs(2));
+/// How long in-flight commands are still retried after their actor has stopped.
+const SHUTDOWN_GRACE: Duration = Duration::from_secs(5);
 
-/// Where outcomes go.
-pub(crate) type Deliver = Arc<dyn Fn(Sequence, Result<Outcome, Unanswerable>) + Send + Sync>;
+/// Receives the final result of each command.
+pub(crate) type OutcomeCallback = Arc<dyn Fn(Sequence, Result<Outcome, PermanentFailure>) + Send + Sync>;
 
-/// A command that will not be applied however often it is proposed, such as one that is too large.
+/// A command that no retry can get applied, for example because it is too large.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[error("this command can never be applied: {0}")]
-pub(crate) struct Unanswerable(String);
+pub(crate) struct PermanentFailure(String);
 
-/// What an answer means to the actor.
+/// The result of matching an outcome to a pending command.
 #[derive(Debug)]
-pub(crate) enum Settled<T> {
-    /// It is in the log, and soon in the local replica.
+pub(crate) enum Resolution<T> {
+    /// The command is committed and will soon be visible in the local replica.
     Applied,
-    /// It has no effect.
+    /// The command had no effect. Carries its tag.
     Refused(T, Refusal),
-    /// Not one of ours.
+    /// No pending command has this sequence number.
     Unknown,
 }
 
-struct Open<T> {
-    ticket: T,
-    /// Set once it is applied; it stays open until the local replica shows it.
+struct PendingCommand<T> {
+    tag: T,
+    /// Set once the command is applied. It stays pending until the local replica reaches this number.
     applied: Option<CommandNo>,
 }
 
-/// The commands of one actor under one placement.
+/// The commands of one actor in one placement epoch. Each carries a tag of type `T` that identifies its purpose to the
+/// actor.
+///
+/// Dropping the stream ends all retries after [`SHUTDOWN_GRACE`].
 pub(crate) struct CommandStream<T> {
     key: ActorKey,
     epoch: Epoch,
-    next: u64,
-    open: BTreeMap<u64, Open<T>>,
+    next_sequence: u64,
+    pending: BTreeMap<u64, PendingCommand<T>>,
     proposer: Arc<dyn Proposer>,
-    deliver: Deliver,
-    ended: CancellationToken,
+    on_outcome: OutcomeCallback,
+    dropped: CancellationToken,
 }
 
 impl<T> CommandStream<T> {
-    pub(crate) fn new(key: ActorKey, epoch: Epoch, proposer: Arc<dyn Proposer>, deliver: Deliver) -> Self {
+    pub(crate) fn new(key: ActorKey, epoch: Epoch, proposer: Arc<dyn Proposer>, on_outcome: OutcomeCallback) -> Self {
         Self {
             key,
             epoch,
-            next: 1,
-            open: BTreeMap::new(),
+            next_sequence: 1,
+            pending: BTreeMap::new(),
             proposer,
-            deliver,
-            ended: CancellationToken::new(),
+            on_outcome,
+            dropped: CancellationToken::new(),
         }
     }
 
-    /// Another command may be sent now.
+    /// Returns whether another command may be submitted. [`IN_FLIGHT_MAX`] limits both the number of pending commands
+    /// and the distance from the oldest one without an outcome.
     pub(crate) fn has_room(&self) -> bool {
         let oldest = self
-            .open
+            .pending
             .iter()
-            .find(|(_, open)| open.applied.is_none())
+            .find(|(_, command)| command.applied.is_none())
             .map(|(sequence, _)| *sequence);
-        let span = oldest.map_or(0, |oldest| self.next - oldest);
-        self.open.len() < IN_FLIGHT_MAX && span < IN_FLIGHT_MAX as u64
+        let span = oldest.map_or(0, |oldest| self.next_sequence - oldest);
+        self.pending.len() < IN_FLIGHT_MAX && span < IN_FLIGHT_MAX as u64
     }
 
-    /// Sends a command; the ticket says what it is about. False if there is no room: ask again when something settled.
-    pub(crate) fn submit(&mut self, body: ActorBody, ticket: T, traceparent: &str) -> bool {
+    /// Starts proposing a command. Returns `false` if there is no room; try again once a pending command has completed.
+    pub(crate) fn submit(&mut self, body: ActorBody, tag: T, traceparent: &str) -> bool {
         if !self.has_room() {
             return false;
         }
-        let sequence = Sequence(self.next);
-        self.next += 1;
-        self.open.insert(sequence.0, Open { ticket, applied: None });
+        let sequence = Sequence(self.next_sequence);
+        self.next_sequence += 1;
+        self.pending.insert(sequence.0, PendingCommand { tag, applied: None });
         let command = ActorCommand {
             key: self.key.clone(),
             epoch: self.epoch,
             sequence,
             body,
         };
-        let task = propose(
+        let task = propose_with_retries(
             Arc::clone(&self.proposer),
             command,
             traceparent.to_owned(),
-            Arc::clone(&self.deliver),
-            self.ended.clone(),
+            Arc::clone(&self.on_outcome),
+            self.dropped.clone(),
         );
         tokio::spawn(task.in_current_span());
         true
     }
 
-    /// Takes an answer in.
-    pub(crate) fn settle(&mut self, sequence: Sequence, outcome: Outcome) -> Settled<T> {
+    /// Records the outcome of a command.
+    pub(crate) fn resolve(&mut self, sequence: Sequence, outcome: Outcome) -> Resolution<T> {
         match outcome {
-            Outcome::Applied(applied) => match self.open.get_mut(&sequence.0) {
-                Some(open) => {
-                    open.applied = Some(applied.number);
-                    Settled::Applied
+            Outcome::Applied(applied) => match self.pending.get_mut(&sequence.0) {
+                Some(command) => {
+                    command.applied = Some(applied.number);
+                    Resolution::Applied
                 }
-                None => Settled::Unknown,
+                None => Resolution::Unknown,
             },
-            Outcome::Refused(refusal) => match self.open.remove(&sequence.0) {
-                Some(open) => Settled::Refused(open.ticket, refusal),
-                None => Settled::Unknown,
+            Outcome::Refused(refusal) => match self.pending.remove(&sequence.0) {
+                Some(command) => Resolution::Refused(command.tag, refusal),
+                None => Resolution::Unknown,
             },
         }
     }
 
-    /// Closes the commands whose effects the local replica shows.
-    pub(crate) fn seen(&mut self, number: CommandNo) {
-        self.open
-            .retain(|_, open| open.applied.is_none_or(|applied| applied > number));
+    /// Removes the commands applied up to `number`, the local replica's position.
+    pub(crate) fn prune_applied(&mut self, number: CommandNo) {
+        self.pending
+            .retain(|_, command| command.applied.is_none_or(|applied| applied > number));
     }
 
-    /// What commands are under way about, answered or not, as long as the local replica does not show them.
+    /// Returns the tags of the commands that are in flight, or applied but not yet visible in the local replica.
     pub(crate) fn pending(&self) -> impl Iterator<Item = &T> {
-        self.open.values().map(|open| &open.ticket)
+        self.pending.values().map(|command| &command.tag)
     }
 }
 
 impl<T> Drop for CommandStream<T> {
     fn drop(&mut self) {
-        self.ended.cancel();
+        self.dropped.cancel();
     }
 }
 
-/// Proposes until there is an answer. What an actor had in hand when it ended is asked about for a little longer: if it
-/// was replaced, the command is fenced, and that is then on record; if the process stops in good order, it still counts.
-async fn propose(
+/// Proposes a command until it has an outcome, fails permanently, or the proposer stops.
+///
+/// Retries continue for [`SHUTDOWN_GRACE`] after the actor has stopped. If the actor was replaced, the ledger then
+/// fences the command and records that; after a graceful shutdown, the command still takes effect.
+async fn propose_with_retries(
     proposer: Arc<dyn Proposer>,
     command: ActorCommand,
     traceparent: String,
-    deliver: Deliver,
-    ended: CancellationToken,
+    on_outcome: OutcomeCallback,
+    dropped: CancellationToken,
 ) {
     let sequence = command.sequence;
-    let mut backoff = RETRY;
-    let mut until: Option<Instant> = None;
+    let mut backoff = RETRY_BACKOFF;
+    let mut deadline: Option<Instant> = None;
     loop {
-        let answer = proposer
+        let result = proposer
             .propose(CommandBody::Actor(command.clone()), traceparent.clone())
             .await;
-        let pause = match answer {
-            Ok(outcome) => return deliver(sequence, Ok(outcome)),
+        let delay = match result {
+            Ok(outcome) => return on_outcome(sequence, Ok(outcome)),
             Err(ProposeError::Stopped) => return,
             Err(ProposeError::NotApplied { reason, retry_after }) if retry_after.is_zero() => {
-                return deliver(sequence, Err(Unanswerable(reason)));
+                return on_outcome(sequence, Err(PermanentFailure(reason)));
             }
             Err(error) => {
                 debug!(%sequence, %error, "command has no outcome yet");
                 portcullis_domain::mutant!(RetriesStop, return);
-                let wait = backoff.next_delay();
+                let backoff_delay = backoff.next_delay();
                 match error {
-                    ProposeError::NotApplied { retry_after, .. } => retry_after.max(wait).min(RETRY.max()),
-                    _ => wait,
+                    ProposeError::NotApplied { retry_after, .. } => {
+                        retry_after.max(backoff_delay).min(RETRY_BACKOFF.max())
+                    }
+                    _ => backoff_delay,
                 }
             }
         };
-        if until.is_none() {
+        if deadline.is_none() {
             tokio::select! {
-                () = tokio::time::sleep(pause) => {}
-                () = ended.cancelled() => until = Some(Instant::now() + LAST_WORD),
+                () = tokio::time::sleep(delay) => {}
+                () = dropped.cancelled() => deadline = Some(Instant::now() + SHUTDOWN_GRACE),
             }
         } else {
-            tokio::time::sleep(pause).await;
+            tokio::time::sleep(delay).await;
         }
-        if until.is_some_and(|until| Instant::now() >= until) {
+        if deadline.is_some_and(|deadline| Instant::now() >= deadline) {
             return;
         }
     }
@@ -201,24 +211,24 @@ mod tests {
     use super::*;
     use crate::ports::BoxFuture;
 
-    /// Notes what is proposed and answers as told.
-    struct Script {
-        seen: Mutex<Vec<u64>>,
-        answer: fn(usize) -> Result<Outcome, ProposeError>,
+    /// Records the proposed sequence numbers, and responds according to the number of calls so far.
+    struct ScriptedProposer {
+        proposed: Mutex<Vec<u64>>,
+        respond: fn(usize) -> Result<Outcome, ProposeError>,
     }
 
-    impl Proposer for Script {
+    impl Proposer for ScriptedProposer {
         fn propose(&self, body: CommandBody, _: String) -> BoxFuture<'_, Result<Outcome, ProposeError>> {
             Box::pin(async move {
                 let CommandBody::Actor(command) = body else {
                     panic!("an actor's command was expected")
                 };
                 let count = {
-                    let mut seen = self.seen.lock().unwrap();
-                    seen.push(command.sequence.0);
-                    seen.len()
+                    let mut proposed = self.proposed.lock().unwrap();
+                    proposed.push(command.sequence.0);
+                    proposed.len()
                 };
-                (self.answer)(count)
+                (self.respond)(count)
             })
         }
     }
@@ -231,18 +241,21 @@ mod tests {
         })
     }
 
-    type Outcomes = Arc<Mutex<Vec<(Sequence, Result<Outcome, Unanswerable>)>>>;
+    type Outcomes = Arc<Mutex<Vec<(Sequence, Result<Outcome, PermanentFailure>)>>>;
 
-    fn stream(answer: fn(usize) -> Result<Outcome, ProposeError>) -> (CommandStream<u32>, Arc<Script>, Outcomes) {
-        let script = Arc::new(Script {
-            seen: Mutex::default(),
-            answer,
+    fn stream(
+        respond: fn(usize) -> Result<Outcome, ProposeError>,
+    ) -> (CommandStream<u32>, Arc<ScriptedProposer>, Outcomes) {
+        let proposer = Arc::new(ScriptedProposer {
+            proposed: Mutex::default(),
+            respond,
         });
         let outcomes = Outcomes::default();
         let sink = Arc::clone(&outcomes);
-        let deliver: Deliver = Arc::new(move |sequence, outcome| sink.lock().unwrap().push((sequence, outcome)));
-        let stream = CommandStream::new(ActorKey::Fusion(0), Epoch(5), script.clone(), deliver);
-        (stream, script, outcomes)
+        let on_outcome: OutcomeCallback =
+            Arc::new(move |sequence, outcome| sink.lock().unwrap().push((sequence, outcome)));
+        let stream = CommandStream::new(ActorKey::Fusion(0), Epoch(5), proposer.clone(), on_outcome);
+        (stream, proposer, outcomes)
     }
 
     fn body() -> ActorBody {
@@ -252,8 +265,8 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_command_is_asked_again_under_its_number_until_it_is_answered() {
-        let (mut stream, script, outcomes) = stream(|count| {
+    async fn retries_under_the_same_sequence_number_until_there_is_an_outcome() {
+        let (mut stream, proposer, outcomes) = stream(|count| {
             if count < 4 {
                 Err(ProposeError::Unknown)
             } else {
@@ -262,13 +275,13 @@ mod tests {
         });
         assert!(stream.submit(body(), 1, ""));
         tokio::time::sleep(Duration::from_secs(5)).await;
-        assert_eq!(*script.seen.lock().unwrap(), [1, 1, 1, 1]);
+        assert_eq!(*proposer.proposed.lock().unwrap(), [1, 1, 1, 1]);
         assert_eq!(*outcomes.lock().unwrap(), [(Sequence(1), Ok(applied(9)))]);
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_command_that_can_never_be_applied_is_given_back_after_one_try() {
-        let (mut stream, script, outcomes) = stream(|_| {
+    async fn permanent_failure_is_reported_without_a_retry() {
+        let (mut stream, proposer, outcomes) = stream(|_| {
             Err(ProposeError::NotApplied {
                 reason: "too large".to_owned(),
                 retry_after: Duration::ZERO,
@@ -276,60 +289,60 @@ mod tests {
         });
         stream.submit(body(), 1, "");
         tokio::time::sleep(Duration::from_secs(5)).await;
-        assert_eq!(*script.seen.lock().unwrap(), [1]);
-        let given_up = Err(Unanswerable("too large".to_owned()));
-        assert_eq!(*outcomes.lock().unwrap(), [(Sequence(1), given_up)]);
+        assert_eq!(*proposer.proposed.lock().unwrap(), [1]);
+        let failure = Err(PermanentFailure("too large".to_owned()));
+        assert_eq!(*outcomes.lock().unwrap(), [(Sequence(1), failure)]);
     }
 
     #[tokio::test(start_paused = true)]
-    async fn no_more_commands_are_under_way_than_the_ledger_remembers() {
+    async fn in_flight_commands_are_limited_to_the_deduplication_window() {
         let (mut stream, ..) = stream(|_| Err(ProposeError::Unknown));
-        let taken = (0..100).filter(|ticket| stream.submit(body(), *ticket, "")).count();
-        assert_eq!(taken, IN_FLIGHT_MAX);
-        // Answers to later ones do not make room as long as the first is open.
+        let accepted = (0..100).filter(|tag| stream.submit(body(), *tag, "")).count();
+        assert_eq!(accepted, IN_FLIGHT_MAX);
+        // Outcomes of later commands free no room while the first is still in flight.
         for sequence in 2..=64 {
             assert!(matches!(
-                stream.settle(Sequence(sequence), applied(sequence)),
-                Settled::Applied
+                stream.resolve(Sequence(sequence), applied(sequence)),
+                Resolution::Applied
             ));
         }
-        stream.seen(CommandNo(64));
+        stream.prune_applied(CommandNo(64));
         assert!(!stream.has_room());
-        stream.settle(Sequence(1), applied(65));
-        stream.seen(CommandNo(65));
+        stream.resolve(Sequence(1), applied(65));
+        stream.prune_applied(CommandNo(65));
         assert!(stream.has_room());
     }
 
     #[tokio::test(start_paused = true)]
-    async fn an_applied_command_stays_pending_until_the_replica_shows_it() {
+    async fn applied_command_stays_pending_until_the_replica_has_it() {
         let (mut stream, ..) = stream(|_| Ok(applied(7)));
         stream.submit(body(), 42, "");
-        stream.settle(Sequence(1), applied(7));
-        stream.seen(CommandNo(6));
+        stream.resolve(Sequence(1), applied(7));
+        stream.prune_applied(CommandNo(6));
         assert_eq!(stream.pending().copied().collect::<Vec<_>>(), [42]);
-        stream.seen(CommandNo(7));
+        stream.prune_applied(CommandNo(7));
         assert_eq!(stream.pending().count(), 0);
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_refusal_gives_the_ticket_back() {
+    async fn refusal_returns_the_tag() {
         let (mut stream, ..) = stream(|_| Err(ProposeError::Stopped));
         stream.submit(body(), 42, "");
         let refusal = Refusal::new(RefusalReason::WrongStage, "inspection", "gone");
-        let settled = stream.settle(Sequence(1), Outcome::Refused(refusal));
-        assert!(matches!(settled, Settled::Refused(42, _)));
+        let resolution = stream.resolve(Sequence(1), Outcome::Refused(refusal));
+        assert!(matches!(resolution, Resolution::Refused(42, _)));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_an_actor_had_in_hand_when_it_ended_is_asked_about_for_a_while_and_not_for_ever() {
-        let (mut stream, script, _) = stream(|_| Err(ProposeError::Unknown));
+    async fn retries_end_after_the_shutdown_grace_period() {
+        let (mut stream, proposer, _) = stream(|_| Err(ProposeError::Unknown));
         stream.submit(body(), 1, "");
         tokio::time::sleep(Duration::from_millis(1)).await;
         drop(stream);
-        tokio::time::sleep(LAST_WORD * 2).await;
-        let asked = script.seen.lock().unwrap().len();
-        assert!((3..20).contains(&asked), "{asked}");
-        tokio::time::sleep(LAST_WORD * 2).await;
-        assert_eq!(script.seen.lock().unwrap().len(), asked);
+        tokio::time::sleep(SHUTDOWN_GRACE * 2).await;
+        let attempts = proposer.proposed.lock().unwrap().len();
+        assert!((3..20).contains(&attempts), "{attempts}");
+        tokio::time::sleep(SHUTDOWN_GRACE * 2).await;
+        assert_eq!(proposer.proposed.lock().unwrap().len(), attempts);
     }
 }

@@ -1,57 +1,61 @@
-//! How a host of actors is configured. Times of the port are milliseconds of its clock; times of the cluster are real.
+//! Host configuration.
+//!
+//! Fields in milliseconds use port time ([`Clock`](crate::Clock)), which a simulation may accelerate. `Duration` fields
+//! use real time.
 
 use std::time::Duration;
 
 use portcullis_domain::id::{BootId, NodeId};
 use portcullis_domain::reading::CAPTURE_OFF_MAX_MS;
 
-/// Which process this is.
+/// Identifies one run of a node's process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Identity {
-    /// The node.
+pub struct ProcessIdentity {
+    /// The node id, which is stable across restarts.
     pub node: NodeId,
-    /// This start of it.
+    /// The boot id, which is new for each start of the process.
     pub boot: BootId,
 }
 
-/// How a host is configured.
+/// Timeouts and limits of a [`Host`](crate::Host).
 #[derive(Debug, Clone)]
 pub struct HostConfig {
-    /// Which process this is.
-    pub identity: Identity,
-    /// Relative capacity for actors; 0 carries none.
+    /// The identity of this process.
+    pub identity: ProcessIdentity,
+    /// This node's share of actors, relative to other nodes. With 0 it hosts none.
     pub capacity: u32,
-    /// Highest cluster version that this process speaks.
+    /// The highest cluster version that this process supports.
     pub version: u32,
-    /// A node that has not been heard of for so long gets no new actors, and keeps those it has.
+    /// After this long without a heartbeat, a node receives no new actors but keeps its current ones.
     pub suspect_after: Duration,
-    /// A node that has not been heard of for so long is declared down by the leader.
+    /// After this long without a heartbeat, the leader declares a node down.
     pub down_after: Duration,
-    /// From call-up to arrival, port time.
+    /// Timeout for a called-up container to arrive at its lane, in port time.
     pub call_up_ms: u64,
-    /// A pass may take this many times the lane's usual time.
+    /// Timeout of a pass, as a multiple of the lane's usual pass duration.
     pub pass_factor: u64,
-    /// How long a container that stands before a lane waits for its manifest to be weighed, port time.
+    /// How long a container that has arrived at a lane waits for its manifest to be scored, in port time.
     pub standing_ms: u64,
-    /// How long a container that stands before a lane waits for sensors that are not attached, port time.
+    /// How long a container that has arrived at a lane waits for missing sensors to attach, in port time.
     pub sensors_ms: u64,
-    /// How far the capture time of a reading may be off, port time.
+    /// Maximum clock skew of a reading's capture time, in port time.
     pub capture_off_ms: u64,
-    /// No deadline of the port is shorter than this in real time: a fast clock must not outrun the cluster.
+    /// Lower bound in real time for every port-time timeout, so that an accelerated clock cannot expire one before the
+    /// cluster has had time to react.
     pub least_wait: Duration,
-    /// The most bytes of readings that one pass may bring.
+    /// Maximum total size of the readings of one pass.
     pub pass_bytes_max: usize,
-    /// Messages that may wait for one actor.
+    /// Mailbox capacity of each actor, in messages.
     pub mailbox: usize,
-    /// Messages of one device that may wait.
+    /// Maximum number of queued messages per device.
     pub device_mailbox: usize,
-    /// How long a stopping actor may take to finish its message.
+    /// Shutdown timeout per actor. An actor that has not finished its current message by then is killed.
     pub stop_within: Duration,
 }
 
 impl HostConfig {
-    /// The usual configuration of a process.
-    pub fn new(identity: Identity) -> Self {
+    /// Returns the default configuration for a process.
+    pub fn new(identity: ProcessIdentity) -> Self {
         Self {
             identity,
             capacity: 100,

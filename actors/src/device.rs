@@ -1,7 +1,7 @@
-//! Devices at the door: attaching to a lane, checking what they send, and handing it to the lane's actor.
+//! Device connections: verifies a device's readings and forwards its messages to the lane actor.
 //!
-//! Signatures are checked here, on the task of the device's connection, so that a lane with many sensors is not slowed
-//! down by cryptography, and a flood of forgeries costs the forger's connection only.
+//! Signatures are verified on the connection's own task. A lane with many sensors is therefore not slowed down by
+//! cryptography, and a flood of forged readings only slows the connection that sends them.
 
 use std::fmt;
 use std::sync::Arc;
@@ -14,33 +14,33 @@ use portcullis_domain::reading::{SignedReading, Untaken};
 use thiserror::Error;
 use tokio::sync::{Semaphore, mpsc};
 
-use crate::bounded::BoundedRef;
 use crate::lane::{DeviceInput, LaneMessage};
+use crate::mailbox::BoundedRef;
 use crate::ports::{BoxFuture, ReadingDecoder};
-use crate::shell::Signal;
-use crate::source::Authentic;
+use crate::runner::Signal;
+use crate::sensor_session::VerifiedReading;
 
-/// A device that wants to be part of a lane.
+/// A device's request to attach to a lane.
 #[derive(Debug)]
 pub struct Attachment {
-    /// Which lane.
+    /// The lane to attach to.
     pub lane: LaneId,
-    /// Which device.
+    /// The device's id in the lane's definition.
     pub device: DeviceId,
-    /// Grows with each start of the device.
+    /// The device's boot counter, which increases with each restart.
     pub boot: u64,
-    /// To the device. A device that does not take its messages is detached; when the lane gives the device up, the
-    /// channel is closed.
+    /// The channel for messages to the device. A device that lets it fill up is detached. The lane closes it when it
+    /// detaches the device.
     pub outgoing: mpsc::Sender<ToDevice>,
 }
 
-/// Why a device is not taken.
+/// A device could not be attached.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[error("{reason}: {detail}")]
 pub struct AttachRefused {
-    /// What the device is told.
+    /// The reason code sent to the device.
     pub reason: DeviceReason,
-    /// For a person.
+    /// A human-readable explanation.
     pub detail: String,
 }
 
@@ -53,57 +53,61 @@ impl AttachRefused {
     }
 }
 
-/// The lane has given the device up; attach again.
+/// The lane has detached the device, which must attach again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 #[error("the lane has detached the device; attach again")]
-pub struct PortClosed;
+pub struct ConnectionClosed;
 
-/// A device's way into its lane. Dropping it detaches the device.
-pub struct DevicePort {
+/// An attached device's connection to its lane actor, returned by [`Host::attach`](crate::Host::attach).
+///
+/// It is valid until the lane actor stops or detaches the device. Dropping it detaches the device.
+pub struct DeviceConnection {
+    /// Unique per host. Lets the lane ignore messages from a connection that has been replaced.
     pub(crate) id: u64,
     pub(crate) device: DeviceId,
-    /// None if the configured key is no Ed25519 key: nothing verifies then.
+    /// `None` if the configured key is not a valid Ed25519 key, in which case every reading is rejected.
     pub(crate) key: Option<VerifyingKey>,
     pub(crate) decoder: Arc<dyn ReadingDecoder>,
     pub(crate) lane: BoundedRef<Signal<LaneMessage>>,
-    /// Each device has its own permits, so that none keeps the others from being heard.
+    /// Each device has its own mailbox permits, so that it cannot starve the others.
     pub(crate) permits: Arc<Semaphore>,
 }
 
-impl fmt::Debug for DevicePort {
+impl fmt::Debug for DeviceConnection {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "DevicePort({} {})", self.device, self.id)
+        write!(f, "DeviceConnection({} {})", self.device, self.id)
     }
 }
 
-impl DevicePort {
-    /// Hands over what the device said. Waits while too much of it is unheard, which is how the device is slowed down.
+impl DeviceConnection {
+    /// Forwards a message from the device to the lane. Applies backpressure by waiting while too many of the device's
+    /// messages are queued.
     ///
     /// # Errors
-    /// When the lane's actor is gone.
-    pub fn deliver(&self, message: FromDevice, traceparent: String) -> BoxFuture<'_, Result<(), PortClosed>> {
+    /// If the lane actor has stopped.
+    pub fn deliver(&self, message: FromDevice, traceparent: String) -> BoxFuture<'_, Result<(), ConnectionClosed>> {
         Box::pin(async move {
             let permit = Arc::clone(&self.permits)
                 .acquire_owned()
                 .await
-                .map_err(|_| PortClosed)?;
+                .map_err(|_| ConnectionClosed)?;
             let input = match message {
-                FromDevice::Reading(signed) => self.check(signed),
+                FromDevice::Reading(signed) => self.verify_and_decode(signed),
                 FromDevice::Arrived { equipment } => DeviceInput::Arrived(equipment),
                 FromDevice::PassEnded { inspection, pass } => DeviceInput::PassEnded(inspection, pass),
             };
             let message = LaneMessage::Input {
                 device: self.device.clone(),
-                port: self.id,
+                connection_id: self.id,
                 input,
             };
             self.lane
-                .tell_with(permit, Signal::Message(message), traceparent)
-                .map_err(|_| PortClosed)
+                .send_with_permit(permit, Signal::Message(message), traceparent)
+                .map_err(|_| ConnectionClosed)
         })
     }
 
-    fn check(&self, signed: SignedReading) -> DeviceInput {
+    fn verify_and_decode(&self, signed: SignedReading) -> DeviceInput {
         let verified = self
             .key
             .as_ref()
@@ -114,27 +118,27 @@ impl DevicePort {
                 "the signature of this reading does not match the key of {}",
                 self.device
             );
-            return DeviceInput::Unfit(Untaken::new(DeviceReason::SignatureInvalid, detail));
+            return DeviceInput::InvalidReading(Untaken::new(DeviceReason::SignatureInvalid, detail));
         }
         match self.decoder.decode(&signed.body) {
-            Ok(reading) => DeviceInput::Reading(Box::new(Authentic { signed, reading })),
-            Err(detail) => DeviceInput::Unfit(Untaken::new(DeviceReason::ReadingUnreadable, detail)),
+            Ok(reading) => DeviceInput::Reading(Box::new(VerifiedReading { signed, reading })),
+            Err(detail) => DeviceInput::InvalidReading(Untaken::new(DeviceReason::ReadingUnreadable, detail)),
         }
     }
 }
 
-impl Drop for DevicePort {
+impl Drop for DeviceConnection {
     fn drop(&mut self) {
         let message = LaneMessage::Detach {
             device: self.device.clone(),
-            port: self.id,
+            connection_id: self.id,
         };
-        // An actor that is gone has no devices.
-        let _ = self.lane.tell_bounded_elsewhere(Signal::Message(message));
+        // If the actor has stopped, there is nothing to detach from.
+        let _ = self.lane.send_without_permit(Signal::Message(message));
     }
 }
 
-/// The key that a device's readings are checked with.
-pub(crate) fn key_of(spec: &DeviceSpec) -> Option<VerifyingKey> {
+/// Returns the key that verifies a device's readings, or `None` if the configured bytes are not a valid key.
+pub(crate) fn verifying_key(spec: &DeviceSpec) -> Option<VerifyingKey> {
     VerifyingKey::from_bytes(&spec.public_key).ok()
 }

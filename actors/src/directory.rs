@@ -1,4 +1,4 @@
-//! Which actors run on this node, and under which placement.
+//! The registry of actors running on this node.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
@@ -9,116 +9,116 @@ use portcullis_domain::placement::ActorKey;
 use ractor::{ActorCell, ActorId};
 use thiserror::Error;
 
-use crate::bounded::{BoundedRef, Class, NotTaken};
 use crate::fusion::FusionMessage;
 use crate::lane::LaneMessage;
+use crate::mailbox::{BoundedRef, MessageClass, SendError};
 use crate::placement::PlacementMessage;
+use crate::runner::Signal;
 use crate::scheduler::SchedulerMessage;
-use crate::shell::Signal;
 use crate::wake_flag::WakeFlag;
 
-/// Why a message was not taken in.
+/// A message could not be delivered to a local actor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
-pub enum Refused {
-    /// The actor runs here under another placement.
+pub enum DeliveryError {
+    /// The actor runs on this node, but under a different epoch than the message is addressed to.
     #[error("the actor runs on this node under {current}")]
     WrongEpoch {
-        /// That one.
+        /// The epoch of the running actor.
         current: Epoch,
     },
-    /// Too many messages wait for it.
+    /// The actor's mailbox is full.
     #[error("the actor's mailbox is full")]
     Overloaded,
-    /// It does not run here, or does not take such messages.
+    /// The actor does not run on this node, or does not accept this type of message.
     #[error("the actor does not run on this node")]
     NotHere,
 }
 
-impl From<NotTaken> for Refused {
-    fn from(error: NotTaken) -> Self {
+impl From<SendError> for DeliveryError {
+    fn from(error: SendError) -> Self {
         match error {
-            NotTaken::Overloaded => Self::Overloaded,
-            NotTaken::Gone => Self::NotHere,
+            SendError::Overloaded => Self::Overloaded,
+            SendError::Stopped => Self::NotHere,
         }
     }
 }
 
-/// How an actor is addressed, by kind.
+/// A typed reference to an actor's mailbox.
 #[derive(Clone)]
-pub(crate) enum Address {
+pub(crate) enum ActorAddress {
     Lane(BoundedRef<Signal<LaneMessage>>),
     Fusion(BoundedRef<Signal<FusionMessage>>),
     Scheduler(BoundedRef<Signal<SchedulerMessage>>),
     Placement(BoundedRef<Signal<PlacementMessage>>),
 }
 
-/// An actor that runs here.
+/// A handle to a local actor, valid for one placement epoch.
 #[derive(Clone)]
-pub(crate) struct Entry {
+pub(crate) struct ActorHandle {
     pub(crate) epoch: Epoch,
     pub(crate) cell: ActorCell,
-    pub(crate) address: Address,
+    pub(crate) address: ActorAddress,
     pub(crate) wake_flag: Arc<WakeFlag>,
 }
 
-impl Entry {
-    /// Wakes the actor, unless it is about to look anyway.
+impl ActorHandle {
+    /// Wakes the actor, unless a wake-up is already queued.
     pub(crate) fn wake(&self, changed: &[InspectionNo]) {
         if !self.wake_flag.raise(changed) {
             return;
         }
-        // One that is gone is noticed by its supervisor.
+        // Sending fails only if the actor has terminated, which the reconciler handles.
         let _ = match &self.address {
-            Address::Lane(to) => to.tell_bounded_elsewhere(Signal::Wake),
-            Address::Fusion(to) => to.tell_bounded_elsewhere(Signal::Wake),
-            Address::Scheduler(to) => to.tell_bounded_elsewhere(Signal::Wake),
-            Address::Placement(to) => to.tell_bounded_elsewhere(Signal::Wake),
+            ActorAddress::Lane(actor) => actor.send_without_permit(Signal::Wake),
+            ActorAddress::Fusion(actor) => actor.send_without_permit(Signal::Wake),
+            ActorAddress::Scheduler(actor) => actor.send_without_permit(Signal::Wake),
+            ActorAddress::Placement(actor) => actor.send_without_permit(Signal::Wake),
         };
     }
 }
 
-/// The actors of this node.
+/// The local actors by key. Clones share the same registry, and only the reconciler adds or removes actors.
 #[derive(Clone, Default)]
-pub(crate) struct Directory {
-    entries: Arc<RwLock<BTreeMap<ActorKey, Entry>>>,
-    /// Devices that are not attached to their lanes, as these say.
-    absent: Arc<Mutex<BTreeMap<LaneId, Vec<DeviceId>>>>,
+pub(crate) struct ActorDirectory {
+    entries: Arc<RwLock<BTreeMap<ActorKey, ActorHandle>>>,
+    /// The unattached devices that each lane actor last reported.
+    absent_devices: Arc<Mutex<BTreeMap<LaneId, Vec<DeviceId>>>>,
 }
 
-impl Directory {
-    pub(crate) fn say_absent(&self, lane: LaneId, devices: Vec<DeviceId>) {
-        let mut absent = self.absent.lock().unwrap_or_else(PoisonError::into_inner);
-        absent.insert(lane, devices);
+impl ActorDirectory {
+    pub(crate) fn report_absent_devices(&self, lane: LaneId, devices: Vec<DeviceId>) {
+        let mut absent_devices = self.absent_devices.lock().unwrap_or_else(PoisonError::into_inner);
+        absent_devices.insert(lane, devices);
     }
 
-    /// Devices of lanes that run here and are not attached.
-    pub(crate) fn absent(&self) -> Vec<DeviceId> {
-        let absent = self.absent.lock().unwrap_or_else(PoisonError::into_inner);
+    /// Returns the unattached devices of the lanes that run on this node.
+    pub(crate) fn absent_devices(&self) -> Vec<DeviceId> {
+        let absent_devices = self.absent_devices.lock().unwrap_or_else(PoisonError::into_inner);
         let entries = self.read();
-        let here = absent
+        let local_lanes = absent_devices
             .iter()
             .filter(|(lane, _)| entries.contains_key(&ActorKey::Lane(**lane)));
-        here.flat_map(|(_, devices)| devices.iter().cloned()).collect()
+        local_lanes.flat_map(|(_, devices)| devices.iter().cloned()).collect()
     }
 
-    fn read(&self) -> RwLockReadGuard<'_, BTreeMap<ActorKey, Entry>> {
+    fn read(&self) -> RwLockReadGuard<'_, BTreeMap<ActorKey, ActorHandle>> {
         self.entries.read().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn write(&self) -> RwLockWriteGuard<'_, BTreeMap<ActorKey, Entry>> {
+    fn write(&self) -> RwLockWriteGuard<'_, BTreeMap<ActorKey, ActorHandle>> {
         self.entries.write().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(crate) fn insert(&self, key: ActorKey, entry: Entry) {
+    pub(crate) fn insert(&self, key: ActorKey, entry: ActorHandle) {
         self.write().insert(key, entry);
     }
 
-    pub(crate) fn remove(&self, key: &ActorKey) -> Option<Entry> {
+    pub(crate) fn remove(&self, key: &ActorKey) -> Option<ActorHandle> {
         self.write().remove(key)
     }
 
-    /// Takes an actor that ended off the list, if it is still on it.
-    pub(crate) fn remove_ended(&self, id: ActorId) -> Option<(ActorKey, Entry)> {
+    /// Removes a terminated actor. Returns `None` if it was already removed.
+    pub(crate) fn remove_by_id(&self, id: ActorId) -> Option<(ActorKey, ActorHandle)> {
         let mut entries = self.write();
         let key = entries
             .iter()
@@ -128,41 +128,43 @@ impl Directory {
         Some((key, entry))
     }
 
-    pub(crate) fn get(&self, key: &ActorKey) -> Option<Entry> {
+    pub(crate) fn get(&self, key: &ActorKey) -> Option<ActorHandle> {
         self.read().get(key).cloned()
     }
 
-    /// All of them, by key.
-    pub(crate) fn all(&self) -> Vec<(ActorKey, Entry)> {
+    /// Returns a snapshot of all local actors, sorted by key.
+    pub(crate) fn all(&self) -> Vec<(ActorKey, ActorHandle)> {
         self.read()
             .iter()
             .map(|(key, entry)| (key.clone(), entry.clone()))
             .collect()
     }
 
-    /// Hands a message to the actor it is for.
-    pub(crate) fn deliver(&self, envelope: Envelope) -> Result<(), Refused> {
-        let entry = self.get(&envelope.to).ok_or(Refused::NotHere)?;
+    /// Queues a message for its recipient without blocking.
+    pub(crate) fn deliver(&self, envelope: Envelope) -> Result<(), DeliveryError> {
+        let entry = self.get(&envelope.to).ok_or(DeliveryError::NotHere)?;
         if entry.epoch != envelope.to_epoch {
-            return Err(Refused::WrongEpoch { current: entry.epoch });
+            return Err(DeliveryError::WrongEpoch { current: entry.epoch });
         }
         let traceparent = envelope.traceparent;
-        let told = match (&entry.address, envelope.message) {
-            (Address::Lane(to), Message::Steer(steer)) => {
-                to.try_tell(Class::Control, Signal::Message(LaneMessage::Steer(steer)), traceparent)
-            }
-            (Address::Fusion(to), Message::Feature(feature)) => to.try_tell(
-                Class::Ordinary,
+        let result = match (&entry.address, envelope.message) {
+            (ActorAddress::Lane(actor), Message::Steer(steer)) => actor.try_send(
+                MessageClass::Control,
+                Signal::Message(LaneMessage::Steer(steer)),
+                traceparent,
+            ),
+            (ActorAddress::Fusion(actor), Message::Feature(feature)) => actor.try_send(
+                MessageClass::Ordinary,
                 Signal::Message(FusionMessage::Feature(feature)),
                 traceparent,
             ),
-            (Address::Scheduler(to), Message::LaneLoad(load)) => to.try_tell(
-                Class::Ordinary,
+            (ActorAddress::Scheduler(actor), Message::LaneLoad(load)) => actor.try_send(
+                MessageClass::Ordinary,
                 Signal::Message(SchedulerMessage::Load(load)),
                 traceparent,
             ),
-            _ => return Err(Refused::NotHere),
+            _ => return Err(DeliveryError::NotHere),
         };
-        told.map_err(Refused::from)
+        result.map_err(DeliveryError::from)
     }
 }

@@ -1,4 +1,7 @@
-//! The actor of a fusion shard: has manifests weighed, proposes conclusions, and tells lanes when enough is known.
+//! The fusion actor, one per shard of the inspections.
+//!
+//! Scores manifests, proposes conclusions from the recorded evidence, and notifies a lane when a pass has gathered
+//! enough evidence to stop early.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -20,147 +23,155 @@ use tracing::{debug, info};
 
 use crate::block_in_place::block_in_place;
 use crate::models::Models;
-use crate::shell::{Context, Halt, Role};
+use crate::runner::{ActorBehaviour, ActorContext, ExitReason};
 
-/// Passes that are watched at a time; a shard has its 64th of the lanes' work, so this is never reached in a port.
-const WATCHED_MAX: usize = 1024;
-/// Besides what it is told, the shard looks for itself this often at what changed.
-const LOOK_AGAIN: Duration = Duration::from_secs(1);
-/// A container waits so long for the assessment by a canary, and is then concluded under the active policy.
+/// Limit on tracked passes. A shard sees one 64th of all passes, so a real port never reaches it.
+const TRACKED_PASSES_MAX: usize = 1024;
+/// Fallback in case a change notification is missed.
+const LEDGER_POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// How long a container waits to be assessed by a canary (a candidate policy on trial) before it is concluded under the
+/// active policy.
 const CANARY_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// What reaches a fusion shard.
 #[derive(Debug)]
 pub(crate) enum FusionMessage {
-    /// What a sensor knows.
+    /// One sensor's interim result after a sample of a running pass.
     Feature(Feature),
 }
 
-/// What a shard is started with.
-pub(crate) struct Sharing {
-    /// Which one it is.
+pub(crate) struct FusionArgs {
     pub(crate) shard: u8,
-    /// Of all shards of the node.
+    /// Shared by all actors on this node.
     pub(crate) models: Arc<Models>,
 }
 
-/// The actor.
+/// Handles the inspections whose number maps to one shard.
+///
+/// Lives for one placement epoch and rebuilds its work list from the ledger on start. Interim results are lost on a
+/// restart, which at worst lets a pass run to its end.
 pub(crate) struct FusionActor {
-    context: Context<Self>,
+    context: ActorContext<Self>,
     shard: u8,
     models: Arc<Models>,
-    /// Up to which command the changes of the ledger were looked at here, and when.
-    seen: CommandNo,
-    seen_at: Instant,
-    /// The policy that was active then.
+    /// The last command covered by the fallback poll.
+    polled_through: CommandNo,
+    polled_at: Instant,
+    /// The active policy at the last poll.
     policy: Option<Digest>,
-    /// Inspections that may need something.
-    due: BTreeSet<InspectionNo>,
-    watched: BTreeMap<InspectionNo, Watched>,
-    /// Since when containers wait for the canary.
-    assessing: BTreeMap<InspectionNo, Instant>,
+    /// Inspections that may need a command. They are rechecked on every wake-up.
+    to_check: BTreeSet<InspectionNo>,
+    tracked_passes: BTreeMap<InspectionNo, TrackedPass>,
+    /// When each container started waiting for the canary.
+    canary_wait_started: BTreeMap<InspectionNo, Instant>,
 }
 
-/// A pass under way, as far as features tell.
-struct Watched {
+/// A running pass, reconstructed from the interim results that have reached this shard.
+struct TrackedPass {
     lane: LaneId,
     lane_epoch: Epoch,
     pass: PassNo,
-    expected: u32,
-    sources: BTreeMap<DeviceId, SourceFeatures>,
-    /// No sample up to here was enough.
-    checked: SampleNo,
-    stopped: bool,
+    expected_sensors: u32,
+    sensors: BTreeMap<DeviceId, SensorProgress>,
+    /// The stopping rule was not met at any sample up to this one.
+    checked_through: SampleNo,
+    stop_sent: bool,
 }
 
-/// What one sensor has said.
-struct SourceFeatures {
+/// The interim results of one sensor in a pass.
+struct SensorProgress {
     evidence: Evidence,
-    through: SampleNo,
-    last: bool,
+    last_sample: SampleNo,
+    ended: bool,
 }
 
-impl Role for FusionActor {
+impl ActorBehaviour for FusionActor {
     type Message = FusionMessage;
-    type Ticket = InspectionNo;
-    type Setup = Sharing;
+    type CommandTag = InspectionNo;
+    type Args = FusionArgs;
 
-    fn start(context: Context<Self>, Sharing { shard, models }: Sharing) -> Self {
+    fn start(context: ActorContext<Self>, FusionArgs { shard, models }: FusionArgs) -> Self {
         let ledger = context.ledger();
-        let due = needy(&ledger, shard, context.now()).collect();
+        let to_check = inspections_to_check(&ledger, shard, context.now()).collect();
         Self {
             context,
             shard,
             models,
-            seen: ledger.number(),
-            seen_at: Instant::now(),
-            policy: active(&ledger),
-            due,
-            watched: BTreeMap::new(),
-            assessing: BTreeMap::new(),
+            polled_through: ledger.number(),
+            polled_at: Instant::now(),
+            policy: active_policy_digest(&ledger),
+            to_check,
+            tracked_passes: BTreeMap::new(),
+            canary_wait_started: BTreeMap::new(),
         }
     }
 
-    fn context(&mut self) -> &mut Context<Self> {
+    fn context(&mut self) -> &mut ActorContext<Self> {
         &mut self.context
     }
 
-    fn wake(&mut self, changed: BTreeSet<InspectionNo>) -> Result<(), Halt> {
-        self.due.extend(changed);
-        if self.seen_at.elapsed() >= LOOK_AGAIN {
-            // Whatever was missed, such as a change around the moment this actor started.
+    fn on_wake(&mut self, changed: BTreeSet<InspectionNo>) -> Result<(), ExitReason> {
+        self.to_check.extend(changed);
+        if self.polled_at.elapsed() >= LEDGER_POLL_INTERVAL {
+            // Catch up on missed changes, such as one made while this actor was starting.
             let ledger = self.context.ledger();
             let shard = self.shard;
-            let missed = ledger.changed_since(self.seen).map(|case| case.no);
-            self.due.extend(missed.filter(|no| shard_of(*no) == shard));
-            // Another policy may allow fewer passes, which changes what to do about a case that itself has not changed.
-            if self.policy != active(&ledger) {
+            let missed = ledger.changed_since(self.polled_through).map(|case| case.no);
+            self.to_check
+                .extend(missed.filter(|inspection_no| shard_of(*inspection_no) == shard));
+            // A new policy may allow fewer passes, which affects inspections that have not changed themselves.
+            if self.policy != active_policy_digest(&ledger) {
                 let now = self.context.now();
-                block_in_place(|| self.due.extend(needy(&ledger, shard, now)));
-                self.policy = active(&ledger);
+                block_in_place(|| self.to_check.extend(inspections_to_check(&ledger, shard, now)));
+                self.policy = active_policy_digest(&ledger);
             }
-            // Those that were closed since are not among the changed ones.
-            self.watched.retain(|no, _| ledger.inspection(*no).is_some());
-            self.assessing.retain(|no, _| {
+            // `changed_since` does not return closed inspections.
+            self.tracked_passes
+                .retain(|inspection_no, _| ledger.inspection(*inspection_no).is_some());
+            self.canary_wait_started.retain(|inspection_no, _| {
                 ledger
-                    .inspection(*no)
+                    .inspection(*inspection_no)
                     .is_some_and(|case| ledger.awaits_assessment(case))
             });
-            self.seen = ledger.number();
-            self.seen_at = Instant::now();
+            self.polled_through = ledger.number();
+            self.polled_at = Instant::now();
         }
-        self.work();
+        self.submit_due_commands();
         Ok(())
     }
 
-    fn receive(&mut self, message: FusionMessage) -> Result<(), Halt> {
+    fn on_message(&mut self, message: FusionMessage) -> Result<(), ExitReason> {
         match message {
-            FusionMessage::Feature(feature) => self.watch(feature),
+            FusionMessage::Feature(feature) => self.handle_feature(feature),
         }
         Ok(())
     }
 
-    fn refused(&mut self, inspection: InspectionNo, _: Refusal) -> Result<(), Halt> {
-        // Whatever it was about, the ledger knows better by now; looked at again at the next change or second.
-        self.due.insert(inspection);
+    fn on_refusal(&mut self, inspection: InspectionNo, _: Refusal) -> Result<(), ExitReason> {
+        // The command was based on outdated state. Recheck on the next wake-up, which is at most a second away.
+        self.to_check.insert(inspection);
         Ok(())
     }
 }
 
-fn active(ledger: &Ledger) -> Option<Digest> {
+fn active_policy_digest(ledger: &Ledger) -> Option<Digest> {
     ledger.policy().map(|(digest, _)| digest)
 }
 
-/// The inspections of a shard that it has something to do about.
-fn needy(ledger: &Ledger, shard: u8, now: Timestamp) -> impl Iterator<Item = InspectionNo> {
+/// Scans the ledger for the shard's inspections that need a command now, or may need one without changing first.
+fn inspections_to_check(ledger: &Ledger, shard: u8, now: Timestamp) -> impl Iterator<Item = InspectionNo> {
     ledger
         .inspections_from(InspectionNo(0))
-        .filter(move |case| shard_of(case.no) == shard && (needs(ledger, case, now) || waits_again(case)))
+        .filter(move |case| {
+            shard_of(case.no) == shard && (needs_command(ledger, case, now) || needs_periodic_check(case))
+        })
         .map(|case| case.no)
 }
 
-/// Whether a shard has something to do about an inspection.
-fn needs(ledger: &Ledger, case: &Inspection, now: Timestamp) -> bool {
+/// Returns whether the shard must score the inspection's manifest or conclude it.
+///
+/// A container is concluded after a complete pass. It is concluded without one if it has used up its passes, if its
+/// rescan (`second_look`) can no longer happen, or if its submitted scans replace the pass.
+fn needs_command(ledger: &Ledger, case: &Inspection, now: Timestamp) -> bool {
     match case.stage {
         Stage::Announced => true,
         Stage::InPass { .. } => case.pass_complete,
@@ -178,112 +189,129 @@ fn needs(ledger: &Ledger, case: &Inspection, now: Timestamp) -> bool {
     }
 }
 
-/// Whether it waits for a second look, or for further sensors than its scans have. That can end without any change of the case.
-fn waits_again(case: &Inspection) -> bool {
+/// Returns whether the container is waiting for a rescan, or for sensors that its submitted scans lack. Either wait can
+/// end without a change to the inspection, so no notification would arrive.
+fn needs_periodic_check(case: &Inspection) -> bool {
     let is_scanned = !case.scans.is_empty() && !case.is_unannounced();
     (case.second_look.is_some() || is_scanned) && case.is_before_pass()
 }
 
 impl FusionActor {
-    fn work(&mut self) {
+    /// Submits the next command for each inspection in `to_check` that needs one.
+    fn submit_due_commands(&mut self) {
         let ledger = self.context.ledger();
         let now = self.context.now();
         let pending: BTreeSet<InspectionNo> = self.context.commands.pending().copied().collect();
-        for no in std::mem::take(&mut self.due) {
-            let Some(case) = ledger.inspection(no) else {
-                // Closed.
-                self.watched.remove(&no);
+        for inspection_no in std::mem::take(&mut self.to_check) {
+            let Some(case) = ledger.inspection(inspection_no) else {
+                // The inspection has been closed.
+                self.tracked_passes.remove(&inspection_no);
                 continue;
             };
-            self.forget_unless_running(case);
-            if !needs(&ledger, case, now) {
-                if waits_again(case) {
-                    self.due.insert(no);
+            self.untrack_finished_pass(case);
+            if !needs_command(&ledger, case, now) {
+                if needs_periodic_check(case) {
+                    self.to_check.insert(inspection_no);
                 }
                 continue;
             }
-            if self.waits_for_canary(&ledger, case) || pending.contains(&no) || !self.context.commands.has_room() {
-                self.due.insert(no);
+            if self.waits_for_canary(&ledger, case)
+                || pending.contains(&inspection_no)
+                || !self.context.commands.has_room()
+            {
+                self.to_check.insert(inspection_no);
                 continue;
             }
             let body = if case.stage == Stage::Announced {
-                debug!(inspection = %no, "weighing the manifest");
+                debug!(inspection = %inspection_no, "scoring the manifest");
                 Some(ActorBody::Profile {
-                    inspection: no,
+                    inspection: inspection_no,
                     evidence: manifest_evidence(case, &self.models.of(&ledger).manifests),
                 })
             } else {
-                conclusion(&ledger, case)
+                conclusion_command(&ledger, case)
             };
             match body {
                 Some(body) => {
-                    self.context.submit(body, no);
-                    // Until the local replica shows it, so that a refusal is not forgotten.
-                    self.due.insert(no);
+                    self.context.submit(body, inspection_no);
+                    // Keep checking until the local replica shows the effect, so that a refused command is retried.
+                    self.to_check.insert(inspection_no);
                 }
                 None => {
-                    self.due.insert(no);
+                    self.to_check.insert(inspection_no);
                 }
             }
         }
     }
 
+    /// Returns whether the conclusion must still wait for the canary's assessment. The first call starts the timeout.
     fn waits_for_canary(&mut self, ledger: &Ledger, case: &Inspection) -> bool {
         ledger.awaits_assessment(case)
-            && self.assessing.entry(case.no).or_insert_with(Instant::now).elapsed() < CANARY_TIMEOUT
+            && self
+                .canary_wait_started
+                .entry(case.no)
+                .or_insert_with(Instant::now)
+                .elapsed()
+                < CANARY_TIMEOUT
     }
 
-    fn forget_unless_running(&mut self, case: &Inspection) {
-        let runs = self.watched.get(&case.no).is_none_or(|watched| match case.stage {
-            Stage::InPass { .. } => watched.pass >= case.passes && !case.pass_complete,
-            // The feature may be ahead of this replica.
-            Stage::Assigned { .. } => watched.pass > case.passes,
-            _ => false,
-        });
-        if !runs {
-            self.watched.remove(&case.no);
+    fn untrack_finished_pass(&mut self, case: &Inspection) {
+        let is_running = self
+            .tracked_passes
+            .get(&case.no)
+            .is_none_or(|tracked| match case.stage {
+                Stage::InPass { .. } => tracked.pass >= case.passes && !case.pass_complete,
+                // Interim results may be ahead of the local replica.
+                Stage::Assigned { .. } => tracked.pass > case.passes,
+                _ => false,
+            });
+        if !is_running {
+            self.tracked_passes.remove(&case.no);
         }
     }
 
-    fn watch(&mut self, feature: Feature) {
+    /// Records an interim result, and asks the lane to stop the pass if the policy's stopping rule is now met.
+    fn handle_feature(&mut self, feature: Feature) {
         let ledger = self.context.ledger();
         let Some(case) = ledger.inspection(feature.inspection) else {
             return;
         };
-        // A second look is never cut short.
+        // A rescan is never stopped early.
         if case.conclusion.is_some() || case.second_look.is_some() || feature.pass < case.passes {
             return;
         }
-        if self.watched.len() >= WATCHED_MAX && !self.watched.contains_key(&feature.inspection) {
-            // Without steering the pass runs to its end; nothing is lost but time.
+        if self.tracked_passes.len() >= TRACKED_PASSES_MAX && !self.tracked_passes.contains_key(&feature.inspection) {
+            // An untracked pass runs to its end, which only costs time.
             return;
         }
-        let fresh = || Watched {
+        let new_pass = || TrackedPass {
             lane: feature.lane,
             lane_epoch: feature.lane_epoch,
             pass: feature.pass,
-            expected: feature.sources,
-            sources: BTreeMap::new(),
-            checked: SampleNo(0),
-            stopped: false,
+            expected_sensors: feature.sources,
+            sensors: BTreeMap::new(),
+            checked_through: SampleNo(0),
+            stop_sent: false,
         };
-        let watched = self.watched.entry(feature.inspection).or_insert_with(fresh);
-        if (feature.pass, feature.lane_epoch) > (watched.pass, watched.lane_epoch) {
-            *watched = fresh();
-        } else if (feature.pass, feature.lane_epoch) < (watched.pass, watched.lane_epoch) || watched.stopped {
+        let tracked = self.tracked_passes.entry(feature.inspection).or_insert_with(new_pass);
+        if (feature.pass, feature.lane_epoch) > (tracked.pass, tracked.lane_epoch) {
+            *tracked = new_pass();
+        } else if (feature.pass, feature.lane_epoch) < (tracked.pass, tracked.lane_epoch) || tracked.stop_sent {
             return;
         }
-        watched.take(&feature);
-        let Some(through) = watched.through() else { return };
+        tracked.apply_feature(&feature);
+        let Some(through) = tracked.complete_through() else {
+            return;
+        };
         let Some((_, policy)) = ledger.policy() else { return };
-        let stop = if through > watched.checked {
+        let stop = if through > tracked.checked_through {
             let mut evidence: Vec<&Evidence> = case.manifest_evidence().into_iter().collect();
             evidence.extend(
-                watched
-                    .sources
+                tracked
+                    .sensors
                     .values()
-                    .map(|source| &source.evidence)
-                    .filter(|one| !one.steps.is_empty()),
+                    .map(|sensor| &sensor.evidence)
+                    .filter(|evidence| !evidence.steps.is_empty()),
             );
             let stop = FusionRule::AllEvidence.first_stop(
                 &case.policy_for(policy),
@@ -292,20 +320,20 @@ impl FusionActor {
                     evidence: &evidence,
                     passes: feature.pass.0,
                     now: self.context.now(),
-                    // Drift stops no pass.
+                    // The drifting sensors, which play no part in early stopping.
                     adrift: &[],
                     findings: &[],
                 },
                 through,
             );
-            watched.checked = through;
+            tracked.checked_through = through;
             stop
         } else {
             None
         };
-        watched.trim();
+        tracked.prune_checked_steps();
         let Some(sample) = stop else { return };
-        watched.stopped = true;
+        tracked.stop_sent = true;
         info!(inspection = %case.no, sample = sample.0, "evidence is sufficient");
         let steer = Steer {
             inspection: case.no,
@@ -313,17 +341,18 @@ impl FusionActor {
             sample,
             stop: true,
         };
-        let lane = ActorKey::Lane(watched.lane);
-        self.context.tell(&lane, Message::Steer(steer));
+        let lane = ActorKey::Lane(tracked.lane);
+        self.context.send(&lane, Message::Steer(steer));
     }
 }
 
-impl Watched {
-    fn take(&mut self, feature: &Feature) {
-        let source = self
-            .sources
+impl TrackedPass {
+    /// Merges an interim result, ignoring one that is out of order. A step is added only when the result changes.
+    fn apply_feature(&mut self, feature: &Feature) {
+        let sensor = self
+            .sensors
             .entry(feature.device.clone())
-            .or_insert_with(|| SourceFeatures {
+            .or_insert_with(|| SensorProgress {
                 evidence: Evidence {
                     modality: feature.modality,
                     readings: None,
@@ -335,55 +364,58 @@ impl Watched {
                     findings: Vec::new(),
                     steps: Vec::new(),
                 },
-                through: SampleNo(0),
-                last: false,
+                last_sample: SampleNo(0),
+                ended: false,
             });
-        source.last |= feature.last;
+        sensor.ended |= feature.last;
         let step = Step {
             sample: feature.sample,
             ability: feature.ability,
             weights: feature.weights,
         };
-        let steps = &mut source.evidence.steps;
+        let steps = &mut sensor.evidence.steps;
         match steps.last_mut() {
             Some(last) if last.sample > step.sample => return,
             Some(last) if last.sample == step.sample => *last = step,
             Some(last) if (last.ability, last.weights) == (step.ability, step.weights) => {}
-            // A sensor that ended without ever seeing anything has no say.
+            // A sensor that ended without any sample contributes no evidence.
             None if feature.last && feature.sample == SampleNo(0) => {}
             _ => steps.push(step),
         }
-        source.through = source.through.max(feature.sample);
+        sensor.last_sample = sensor.last_sample.max(feature.sample);
     }
 
-    /// The sample up to which every sensor has spoken; none while one is silent or still scans the container, or when all have ended.
-    fn through(&self) -> Option<SampleNo> {
-        let all_there = u32::try_from(self.sources.len()).is_ok_and(|count| count >= self.expected);
+    /// Returns the latest sample that all running sensors have reported.
+    ///
+    /// Returns `None` if a sensor has not reported yet, if one is still scanning along the container, or if all have
+    /// ended.
+    fn complete_through(&self) -> Option<SampleNo> {
+        let all_reported = u32::try_from(self.sensors.len()).is_ok_and(|count| count >= self.expected_sensors);
         let running = self
-            .sources
+            .sensors
             .values()
-            .filter(|source| !source.last)
-            .map(|source| source.through)
+            .filter(|sensor| !sensor.ended)
+            .map(|sensor| sensor.last_sample)
             .min();
-        let scanning = |source: &SourceFeatures| !source.last && source.evidence.modality.scans_the_length();
-        let covered = !self.sources.values().any(scanning);
-        running.filter(|through| all_there && covered && *through > SampleNo(0))
+        let scanning = |sensor: &SensorProgress| !sensor.ended && sensor.evidence.modality.scans_the_length();
+        let covered = !self.sensors.values().any(scanning);
+        running.filter(|through| all_reported && covered && *through > SampleNo(0))
     }
 
-    /// Steps before the last one that was looked at decide nothing any more.
-    fn trim(&mut self) {
-        let checked = self.checked;
-        for source in self.sources.values_mut() {
-            let steps = &mut source.evidence.steps;
-            let done = steps.partition_point(|step| step.sample <= checked);
-            steps.drain(..done.saturating_sub(1));
+    /// Drops the steps before the last checked one, which can no longer affect the stopping rule.
+    fn prune_checked_steps(&mut self) {
+        let checked_through = self.checked_through;
+        for sensor in self.sensors.values_mut() {
+            let steps = &mut sensor.evidence.steps;
+            let checked_count = steps.partition_point(|step| step.sample <= checked_through);
+            steps.drain(..checked_count.saturating_sub(1));
         }
     }
 }
 
-/// What the manifest says, as evidence.
+/// Scores an inspection's manifest and returns the result as evidence.
 pub(crate) fn manifest_evidence(case: &Inspection, models: &ManifestModels) -> Evidence {
-    let known = manifest::interpret_at(&case.manifest, &case.equipment, models, case.announced_at);
+    let interpretation = manifest::interpret_at(&case.manifest, &case.equipment, models, case.announced_at);
     let sample = SampleNo(0);
     Evidence {
         modality: Modality::Manifest,
@@ -393,7 +425,7 @@ pub(crate) fn manifest_evidence(case: &Inspection, models: &ManifestModels) -> E
         score: None,
         gases: Vec::new(),
         captured_at: case.announced_at,
-        findings: known
+        findings: interpretation
             .findings
             .into_iter()
             .take(EVIDENCE_FINDINGS_MAX)
@@ -401,23 +433,24 @@ pub(crate) fn manifest_evidence(case: &Inspection, models: &ManifestModels) -> E
             .collect(),
         steps: vec![Step {
             sample,
-            ability: known.ability,
-            weights: known.weights,
+            ability: interpretation.ability,
+            weights: interpretation.weights,
         }],
     }
 }
 
-/// The verdict on what is recorded, or another look if that comes first.
-fn conclusion(ledger: &Ledger, case: &Inspection) -> Option<ActorBody> {
+/// Builds the command that concludes an inspection from its recorded evidence, or `LookAgain` if the policy requires a
+/// rescan first. Returns `None` if there is no policy.
+fn conclusion_command(ledger: &Ledger, case: &Inspection) -> Option<ActorBody> {
     let (digest, policy) = ledger.deciding_policy(case)?;
     let canary = ledger.rollout().running().map(|run| run.started.entry);
-    let assessed = case.rollout.assessment.as_ref();
-    if assessed.is_some_and(|one| Some(one.run) == canary && one.policy != digest) {
+    let assessment = case.rollout.assessment.as_ref();
+    if assessment.is_some_and(|assessment| Some(assessment.run) == canary && assessment.policy != digest) {
         info!(inspection = %case.no, "the active policy overrules the canary");
     }
     let case = &*case.as_judged_by(digest);
     let verdict = ledger.verdict_of(case, policy);
-    #[allow(clippy::redundant_locals, reason = "it is one only where nothing is planted")]
+    #[allow(clippy::redundant_locals, reason = "redundant only in builds without mutants")]
     let verdict = portcullis_domain::mutant!(
         VerdictBelieved,
         portcullis_domain::fusion::Verdict {
@@ -426,8 +459,8 @@ fn conclusion(ledger: &Ledger, case: &Inspection) -> Option<ActorBody> {
         },
         verdict,
     );
-    if let Some(again) = ledger.second_look_due(case, policy, &verdict) {
-        info!(inspection = %case.no, with = %again.with, "rescan required");
+    if let Some(rescan) = ledger.second_look_due(case, policy, &verdict) {
+        info!(inspection = %case.no, with = %rescan.with, "rescan required");
         return Some(ActorBody::LookAgain {
             inspection: case.no,
             policy: digest,
@@ -465,59 +498,59 @@ mod tests {
         }
     }
 
-    fn watched() -> Watched {
-        Watched {
+    fn tracked_pass() -> TrackedPass {
+        TrackedPass {
             lane: LaneId(1),
             lane_epoch: Epoch(1),
             pass: PassNo(1),
-            expected: 2,
-            sources: BTreeMap::new(),
-            checked: SampleNo(0),
-            stopped: false,
+            expected_sensors: 2,
+            sensors: BTreeMap::new(),
+            checked_through: SampleNo(0),
+            stop_sent: false,
         }
     }
 
     #[test]
-    fn nothing_is_judged_before_every_sensor_has_spoken_up_to_a_sample() {
-        let mut watched = watched();
-        watched.take(&feature("a", 5, false));
-        assert_eq!(watched.through(), None);
-        watched.take(&feature("b", 3, false));
-        assert_eq!(watched.through(), Some(SampleNo(3)));
-        watched.take(&feature("b", 3, true));
-        assert_eq!(watched.through(), Some(SampleNo(5)));
-        watched.take(&feature("a", 6, true));
-        assert_eq!(watched.through(), None);
+    fn sample_is_complete_only_when_every_running_sensor_has_reported_it() {
+        let mut tracked = tracked_pass();
+        tracked.apply_feature(&feature("a", 5, false));
+        assert_eq!(tracked.complete_through(), None);
+        tracked.apply_feature(&feature("b", 3, false));
+        assert_eq!(tracked.complete_through(), Some(SampleNo(3)));
+        tracked.apply_feature(&feature("b", 3, true));
+        assert_eq!(tracked.complete_through(), Some(SampleNo(5)));
+        tracked.apply_feature(&feature("a", 6, true));
+        assert_eq!(tracked.complete_through(), None);
     }
 
     #[test]
-    fn what_was_looked_at_is_forgotten_but_for_the_last_step() {
-        let mut watched = watched();
+    fn pruning_keeps_the_last_checked_step() {
+        let mut tracked = tracked_pass();
         for sample in 1..=50 {
-            watched.take(&feature("a", sample, false));
+            tracked.apply_feature(&feature("a", sample, false));
         }
-        watched.checked = SampleNo(48);
-        watched.trim();
-        let left: Vec<_> = watched
-            .sources
+        tracked.checked_through = SampleNo(48);
+        tracked.prune_checked_steps();
+        let remaining: Vec<_> = tracked
+            .sensors
             .values()
-            .flat_map(|source| &source.evidence.steps)
+            .flat_map(|sensor| &sensor.evidence.steps)
             .map(|step| step.sample.0)
             .collect();
-        assert_eq!(left, [48, 49, 50]);
+        assert_eq!(remaining, [48, 49, 50]);
     }
 
     #[test]
-    fn nothing_is_judged_while_the_portal_still_scans() {
+    fn no_sample_is_complete_while_the_radiation_portal_is_scanning() {
         let portal = |sample, last| Feature {
             modality: Modality::Radiation,
             ..feature("portal", sample, last)
         };
-        let mut watched = watched();
-        watched.take(&feature("coil", 9, false));
-        watched.take(&portal(7, false));
-        assert_eq!(watched.through(), None);
-        watched.take(&portal(8, true));
-        assert_eq!(watched.through(), Some(SampleNo(9)));
+        let mut tracked = tracked_pass();
+        tracked.apply_feature(&feature("coil", 9, false));
+        tracked.apply_feature(&portal(7, false));
+        assert_eq!(tracked.complete_through(), None);
+        tracked.apply_feature(&portal(8, true));
+        assert_eq!(tracked.complete_through(), Some(SampleNo(9)));
     }
 }

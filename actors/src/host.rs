@@ -1,4 +1,4 @@
-//! The actors of one process, as the rest of the process sees them.
+//! The crate's entry point: [`Host`] runs the actors of one process.
 
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -14,36 +14,40 @@ use tokio::task::AbortHandle;
 use tokio::time::Instant;
 use tracing::Instrument as _;
 
-use crate::bounded::{Class, NotTaken};
 use crate::config::HostConfig;
-use crate::device::{AttachRefused, Attachment, DevicePort, key_of};
-use crate::directory::{Address, Directory, Refused};
+use crate::device::{AttachRefused, Attachment, DeviceConnection, verifying_key};
+use crate::directory::{ActorAddress, ActorDirectory, DeliveryError};
 use crate::lane::LaneMessage;
 use crate::liveness::Liveness;
+use crate::mailbox::{MessageClass, SendError};
 use crate::ports::Ports;
-use crate::reconciler::{Reconciler, ReconcilerMessage, Reconciling, Setup};
-use crate::shell::Signal;
-use crate::watcher::watch;
+use crate::reconciler::{Reconciler, ReconcilerArgs, ReconcilerHandle, ReconcilerMessage};
+use crate::runner::Signal;
+use crate::watcher::run_watcher;
 
 /// The host could not start.
 #[derive(Debug, Error)]
 #[error("the actor supervisor failed to start: {0}")]
 pub struct StartError(String);
 
-/// The actors of one process. Cheap to clone; all clones are the same host.
+/// Runs the actors that the ledger places on this process.
+///
+/// A host lives for one boot id and must be replaced when [`Self::boot_lost`] resolves. Clones are cheap and share the
+/// same host. Dropping the last clone stops it; use [`Self::stop`] for an orderly shutdown.
 #[derive(Clone)]
 pub struct Host {
-    inner: Arc<Inner>,
+    inner: Arc<HostInner>,
 }
 
-struct Inner {
+struct HostInner {
     config: Arc<HostConfig>,
     ports: Ports,
-    directory: Directory,
+    directory: ActorDirectory,
     liveness: Arc<Mutex<Liveness>>,
-    reconciling: Reconciling,
-    lost: watch::Receiver<bool>,
-    ports_given: AtomicU64,
+    reconciler: ReconcilerHandle,
+    /// Becomes `true` when the process is declared down or the reconciler terminates.
+    boot_lost: watch::Receiver<bool>,
+    next_connection_id: AtomicU64,
     tasks: Vec<AbortHandle>,
 }
 
@@ -54,15 +58,15 @@ impl fmt::Debug for Host {
     }
 }
 
-impl Drop for Inner {
+impl Drop for HostInner {
     fn drop(&mut self) {
-        self.end_tasks();
-        self.reconciling.cell().stop(None);
+        self.abort_tasks();
+        self.reconciler.cell().stop(None);
     }
 }
 
-impl Inner {
-    fn end_tasks(&self) {
+impl HostInner {
+    fn abort_tasks(&self) {
         for task in &self.tasks {
             task.abort();
         }
@@ -70,69 +74,70 @@ impl Inner {
 }
 
 impl Host {
-    /// Starts hosting: announces this process to the cluster, and from then on runs what the ledger places here.
+    /// Registers this process with the cluster, then keeps running the actors that the ledger places on it.
     ///
     /// # Errors
-    /// When the supervisor cannot start.
+    /// If the supervisor fails to start.
     pub fn start(config: HostConfig, ports: Ports) -> BoxFuture<'static, Result<Self, StartError>> {
         Box::pin(async move {
             let config = Arc::new(config);
-            let directory = Directory::default();
+            let directory = ActorDirectory::default();
             let liveness = Arc::new(Mutex::new(Liveness::new(
                 config.suspect_after,
                 config.down_after,
                 Instant::now(),
             )));
-            let (lost_sender, lost) = watch::channel(false);
-            let setup = Setup {
+            let (boot_lost_sender, boot_lost) = watch::channel(false);
+            let args = ReconcilerArgs {
                 config: Arc::clone(&config),
                 ports: ports.clone(),
                 directory: directory.clone(),
                 liveness: Arc::clone(&liveness),
-                lost: lost_sender.clone(),
+                boot_lost: boot_lost_sender.clone(),
             };
-            let reconciling = Reconciler::start(setup)
+            let reconciler = Reconciler::start(args)
                 .await
                 .map_err(|error| StartError(error.to_string()))?;
-            let watcher = watch(ports.clone(), directory.clone(), reconciling.clone());
-            let supervisor = reconciling.cell();
-            let guard = async move {
-                // Without the supervisor nothing is started or stopped any more: the process has to begin anew.
+            let watcher = run_watcher(ports.clone(), directory.clone(), reconciler.clone());
+            let supervisor = reconciler.cell();
+            let supervisor_monitor = async move {
+                // Without the supervisor no actor is started or stopped, so the host must be replaced.
                 let _ = supervisor.wait(None).await;
-                lost_sender.send_replace(true);
+                boot_lost_sender.send_replace(true);
             };
             let tasks = vec![
                 tokio::spawn(watcher.in_current_span()).abort_handle(),
-                tokio::spawn(guard).abort_handle(),
+                tokio::spawn(supervisor_monitor).abort_handle(),
             ];
-            reconciling.wake();
-            let inner = Inner {
+            reconciler.wake();
+            let inner = HostInner {
                 config,
                 ports,
                 directory,
                 liveness,
-                reconciling,
-                lost,
-                ports_given: AtomicU64::new(0),
+                reconciler,
+                boot_lost,
+                next_connection_id: AtomicU64::new(0),
                 tasks,
             };
             Ok(Self { inner: Arc::new(inner) })
         })
     }
 
-    /// Takes a message from another node in. Does not wait.
+    /// Delivers a message from another node to a local actor without blocking.
     ///
     /// # Errors
-    /// When the actor is elsewhere, runs under another placement, or has too much to do.
-    pub fn deliver(&self, envelope: Envelope) -> Result<(), Refused> {
+    /// If the actor does not run here, runs under a different epoch, or has a full mailbox.
+    pub fn deliver(&self, envelope: Envelope) -> Result<(), DeliveryError> {
         self.inner.directory.deliver(envelope)
     }
 
-    /// Attaches a device to a lane whose actor runs here.
+    /// Attaches a device to a lane whose actor runs on this node.
     ///
     /// # Errors
-    /// `UnknownLane`, `UnknownDevice`, `NotHere` (ask the ledger where the lane runs and relay), `Overloaded`.
-    pub fn attach(&self, attachment: Attachment) -> Result<DevicePort, AttachRefused> {
+    /// `UnknownLane`, `UnknownDevice`, `Overloaded`, or `NotHere`, in which case the caller should look up the lane's
+    /// node in the ledger and relay the device to it.
+    pub fn attach(&self, attachment: Attachment) -> Result<DeviceConnection, AttachRefused> {
         let Attachment {
             lane: id,
             device,
@@ -151,57 +156,57 @@ impl Host {
         })?;
         let not_here = || AttachRefused::new(DeviceReason::NotHere, format!("{id} is not run by this node"));
         let entry = self.inner.directory.get(&ActorKey::Lane(id)).ok_or_else(not_here)?;
-        let Address::Lane(lane) = entry.address else {
+        let ActorAddress::Lane(lane) = entry.address else {
             return Err(not_here());
         };
-        let port = DevicePort {
-            id: self.inner.ports_given.fetch_add(1, Ordering::Relaxed),
+        let connection = DeviceConnection {
+            id: self.inner.next_connection_id.fetch_add(1, Ordering::Relaxed),
             device: device.clone(),
-            key: key_of(spec),
+            key: verifying_key(spec),
             decoder: Arc::clone(&self.inner.ports.decoder),
             lane: lane.clone(),
             permits: Arc::new(Semaphore::new(self.inner.config.device_mailbox)),
         };
         let message = LaneMessage::Attach {
             device,
-            port: port.id,
+            connection_id: connection.id,
             boot,
             outgoing,
         };
-        match lane.try_tell(Class::Control, Signal::Message(message), String::new()) {
-            Ok(()) => Ok(port),
-            Err(NotTaken::Overloaded) => Err(AttachRefused::new(
+        match lane.try_send(MessageClass::Control, Signal::Message(message), String::new()) {
+            Ok(()) => Ok(connection),
+            Err(SendError::Overloaded) => Err(AttachRefused::new(
                 DeviceReason::Overloaded,
                 format!("{id} is overloaded; try again"),
             )),
-            Err(NotTaken::Gone) => Err(not_here()),
+            Err(SendError::Stopped) => Err(not_here()),
         }
     }
 
-    /// This node leads in this term, or does not lead.
+    /// Reports a leadership change: the Raft term in which this node leads, or `None` if it is not the leader.
     pub fn leader_changed(&self, term: Option<u64>) {
-        self.inner.reconciling.tell(ReconcilerMessage::Leader(term));
+        self.inner.reconciler.send(ReconcilerMessage::LeadershipChanged(term));
     }
 
-    /// A process of a node was heard of: a heartbeat came.
+    /// Records a heartbeat from another process.
     pub fn node_seen(&self, node: NodeId, boot: BootId) {
         let mut liveness = self.inner.liveness.lock().unwrap_or_else(PoisonError::into_inner);
-        liveness.heard(node, boot, Instant::now());
+        liveness.record_heartbeat(node, boot, Instant::now());
     }
 
-    /// Waits until the cluster has given this process up (it was silent for too long) or the supervisor is gone. The host
-    /// must then be replaced by one with a new boot id.
+    /// Resolves when the cluster has declared this process down for missing heartbeats, or the supervisor has
+    /// terminated. The host must then be replaced by one with a new boot id.
     pub fn boot_lost(&self) -> impl Future<Output = ()> + Send + 'static {
-        let mut lost = self.inner.lost.clone();
+        let mut boot_lost = self.inner.boot_lost.clone();
         async move {
-            if lost.wait_for(|lost| *lost).await.is_err() {
-                // The host was stopped or dropped on purpose, which is no loss.
+            if boot_lost.wait_for(|lost| *lost).await.is_err() {
+                // The host was stopped or dropped deliberately, so never resolve.
                 std::future::pending().await
             }
         }
     }
 
-    /// The actors that run here, with their placements.
+    /// Returns the local actors and their epochs.
     pub fn running(&self) -> Vec<(ActorKey, Epoch)> {
         self.inner
             .directory
@@ -211,20 +216,21 @@ impl Host {
             .collect()
     }
 
-    /// Devices of the lanes that run here which are not attached.
+    /// Returns the unattached devices of the lanes that run on this node.
     pub fn absent_devices(&self) -> Vec<DeviceId> {
-        self.inner.directory.absent()
+        self.inner.directory.absent_devices()
     }
 
-    /// Stops the actors top down: placement, schedulers, lanes, fusion. Devices are told to attach elsewhere.
+    /// Stops the actors in order: placement, schedulers, lanes, fusion shards. Devices are notified to reattach
+    /// elsewhere.
     pub fn stop(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             let (done, stopped) = oneshot::channel();
-            self.inner.reconciling.tell(ReconcilerMessage::Stop(done));
-            // A supervisor that is gone has nothing left to stop.
+            self.inner.reconciler.send(ReconcilerMessage::Stop(done));
+            // An error means that the supervisor has already terminated, so there is nothing to wait for.
             let _ = stopped.await;
-            self.inner.end_tasks();
-            self.inner.reconciling.cell().stop(None);
+            self.inner.abort_tasks();
+            self.inner.reconciler.cell().stop(None);
         })
     }
 }

@@ -1,18 +1,42 @@
-//! Who carries out what the port decides: the four kinds of actors, and what they need from the process around them.
+//! The actors that run a Portcullis cluster's screening lanes.
 //!
-//! A [`Host`] runs the actors that the ledger places on its process: a lane actor for each lane (runs passes, records
-//! evidence), fusion shards (weigh manifests, conclude), a scheduler for each terminal, and, on the leader, the placement
-//! actor. All rules are in `portcullis-domain`; an actor is a thin shell that takes messages and the ledger's changes and
-//! makes commands and messages of them. The process provides the [`Ports`].
+//! A [`Host`] runs this process's share of four kinds of actors:
 //!
-//! Inside: `reconciler` compares what runs with what the ledger says; `shell` is the one ractor actor that every
-//! role runs in; `bounded` admits messages; `command_stream` numbers and retries commands; `watcher` wakes whom a change
-//! concerns; `block_in_place` is for what calculates for long.
+//! - a **lane** actor per lane, which drives the devices, records their evidence and controls the barrier;
+//! - 64 **fusion** shards, which score manifests and combine all evidence on a container into a proposed conclusion;
+//! - a **scheduler** per terminal, which assigns queued containers to lanes;
+//! - one **placement** actor, on the leader, which assigns the other actors to nodes.
+//!
+//! Actors hold no business rules; those are in `portcullis-domain`. An actor reacts to messages and ledger changes by
+//! proposing commands and sending messages. The process supplies all I/O through the traits in [`Ports`].
+//!
+//! # Terms
+//!
+//! - **Ledger**: the replicated state machine that applies or refuses every command. Each node has a local replica,
+//!   which may lag. The ledger appends what happened to the *decision log*.
+//! - **Inspection** (`case` in the code): the ledger's record of one container's screening.
+//! - **Placement**: the ledger's assignment of an actor to one process, identified by node id and *boot id* (new with
+//!   each start).
+//! - **Epoch**: the version of a placement. The ledger refuses commands from an older epoch, which *fences* the
+//!   previous owner.
+//! - **Call-up**: the instruction for a container's truck to drive to a lane.
+//! - **Pass**: one attempt to scan a container on a lane, divided into numbered time slices called *samples*.
+//! - **Reading**, **evidence**, **finding**: a sensor's raw, signed measurement; its interpretation as a weight per
+//!   threat family; a coded remark on the container or on data quality.
+//! - **Conclusion**: the committed verdict on an inspection: release, review or examination.
+//! - **Port time**: the sea port's clock ([`Clock`]). In a simulation it may run faster than real time.
+//!
+//! # Where to start reading
+//!
+//! 1. `host` is the entry point, and `ports` lists its dependencies.
+//! 2. `reconciler` starts, stops and supervises actors; `watcher` notifies them of ledger changes.
+//! 3. `runner` has the trait that every actor implements. `mailbox` bounds its messages, and `command_stream` numbers
+//!    and retries its commands.
+//! 4. `scheduler` is a short example of an actor. `lane`, `fusion` and `placement` are the others.
 #![cfg_attr(not(test), warn(clippy::disallowed_methods))]
 
 mod algorithms;
 mod block_in_place;
-mod bounded;
 mod command_stream;
 mod config;
 mod device;
@@ -21,6 +45,7 @@ mod fusion;
 mod host;
 mod lane;
 mod liveness;
+mod mailbox;
 mod models;
 mod pass;
 mod placement;
@@ -28,9 +53,9 @@ mod ports;
 mod reconciler;
 mod reinterpret;
 mod router;
+mod runner;
 mod scheduler;
-mod shell;
-mod source;
+mod sensor_session;
 #[cfg(test)]
 mod tests;
 mod wake_flag;
@@ -39,9 +64,9 @@ mod watcher;
 #[doc(hidden)]
 pub use algorithms::{AlgorithmInput, evaluate};
 pub use block_in_place::block_in_place;
-pub use config::{HostConfig, Identity};
-pub use device::{AttachRefused, Attachment, DevicePort, PortClosed};
-pub use directory::Refused;
+pub use config::{HostConfig, ProcessIdentity};
+pub use device::{AttachRefused, Attachment, ConnectionClosed, DeviceConnection};
+pub use directory::DeliveryError;
 pub use host::{Host, StartError};
 pub use liveness::Liveness;
 #[doc(hidden)]
@@ -51,3 +76,10 @@ pub use ports::{
     ReadingDecoder,
 };
 pub use reinterpret::Reinterpreter;
+
+// Former names, kept for compatibility.
+#[doc(hidden)]
+pub use self::{
+    config::ProcessIdentity as Identity, device::ConnectionClosed as PortClosed,
+    device::DeviceConnection as DevicePort, directory::DeliveryError as Refused,
+};

@@ -1,4 +1,4 @@
-//! The learned models that the active policy names, read once for all actors of a node.
+//! A per-node cache of the trained models that the active policy refers to.
 
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -10,43 +10,45 @@ use tracing::error;
 
 use crate::block_in_place::block_in_place;
 
-/// Models as they were read for the policy that was active last. A policy's models never change, so its digest tells.
+/// Caches the parsed models of the most recently active policy. A policy's models never change, so its digest is the
+/// cache key.
 #[derive(Debug, Default)]
 pub struct Models(Mutex<Option<(Digest, Arc<LearnedModels>)>>);
 
 impl Models {
-    /// What manifests and images are weighed with now.
+    /// Returns the active policy's manifest and image models, parsing them on first use. Returns an empty set if there
+    /// is no active policy.
     pub fn of(&self, ledger: &Ledger) -> Arc<LearnedModels> {
         let Some((digest, policy)) = ledger.policy() else {
             return Arc::new(LearnedModels::none());
         };
-        let of_this = |held: &Option<(Digest, Arc<LearnedModels>)>| match held {
-            Some((known, models)) if *known == digest => Some(Arc::clone(models)),
+        let lookup = |cache: &Option<(Digest, Arc<LearnedModels>)>| match cache {
+            Some((cached_digest, models)) if *cached_digest == digest => Some(Arc::clone(models)),
             _ => None,
         };
-        if let Some(models) = self.0.try_lock().ok().and_then(|held| of_this(&held)) {
+        if let Some(models) = self.0.try_lock().ok().and_then(|cache| lookup(&cache)) {
             return models;
         }
         block_in_place(|| {
-            // Held while reading, so that the others wait for the result and do not read as well.
-            let mut held = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-            of_this(&held).unwrap_or_else(|| {
-                let models = Arc::new(read(ledger, policy));
-                *held = Some((digest, Arc::clone(&models)));
+            // Hold the lock while parsing, so that other actors wait for the result instead of repeating the work.
+            let mut cache = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+            lookup(&cache).unwrap_or_else(|| {
+                let models = Arc::new(load_models(ledger, policy));
+                *cache = Some((digest, Arc::clone(&models)));
                 models
             })
         })
     }
 }
 
-/// The models that a policy names.
-pub(crate) fn read(ledger: &Ledger, policy: &Policy) -> LearnedModels {
+/// Parses the models that a policy refers to. Missing and unreadable models are left out.
+pub(crate) fn load_models(ledger: &Ledger, policy: &Policy) -> LearnedModels {
     LearnedModels::of(policy, |digest| {
         match LearnedModel::read(ledger.model(digest)?.bytes()) {
             Ok(model) => Some(model),
-            Err(why) => {
-                // The gateway refuses what it cannot read, so another version took it in.
-                error!(model = %digest, %why, "this version cannot read a model that the policy refers to");
+            Err(error) => {
+                // The API rejects unreadable models, so this one was accepted by a different software version.
+                error!(model = %digest, why = %error, "this version cannot read a model that the policy refers to");
                 None
             }
         }

@@ -1,4 +1,4 @@
-//! A pass under way: which sensors take part, and what they have said so far.
+//! A lane's in-memory state for one pass, that is, one attempt to scan a container.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,60 +17,67 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 use tokio::time::error::Elapsed;
 
-use crate::source::{SOURCE_BYTES_MAX, Source, kept_bytes};
+use crate::sensor_session::{SENSOR_BYTES_MAX, SensorSession, stored_size};
 
-/// Where a pass stands, as its lane sees it.
+/// The phase of a pass from the lane's point of view.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Phase {
-    /// Sensors measure.
+pub(crate) enum PassPhase {
+    /// The sensors are sending readings.
     Measuring,
-    /// Every sensor has said everything; readings are being kept and evidence recorded.
+    /// All sensors have ended. The readings are being stored and the evidence recorded.
     Recording,
-    /// It broke off; the ledger is told.
+    /// The pass has failed, and the abort is being reported to the ledger.
     Aborting(AbortCause),
 }
 
-/// A pass under way.
-pub(crate) struct Pass {
+/// A pass in progress. The lane drops it once the ledger shows the pass as complete or aborted; it does not survive a
+/// restart of the lane actor.
+pub(crate) struct ActivePass {
     pub(crate) inspection: InspectionNo,
     pub(crate) pass: PassNo,
+    /// The container number.
     pub(crate) equipment: EquipmentId,
-    /// The case as it was when the pass began: what is declared does not change during a pass.
+    /// The inspection at the start of the pass. Its declared data does not change during a pass.
     pub(crate) case: Arc<Inspection>,
+    /// The start in port time.
     pub(crate) started_at: Timestamp,
+    /// The start in real time.
     pub(crate) started: Instant,
-    pub(crate) sources: BTreeMap<DeviceId, Source>,
+    pub(crate) sessions: BTreeMap<DeviceId, SensorSession>,
+    /// Whether the sensors have been sent an early stop.
     pub(crate) stop_sent: bool,
-    pub(crate) phase: Phase,
-    /// It waits for external algorithms. Their timeout applies meanwhile, and not that of the pass.
+    pub(crate) phase: PassPhase,
+    /// Whether the pass is waiting for external algorithms. Their timeout then replaces that of the pass.
     pub(crate) scoring: bool,
-    /// Its evidence is on its way to the ledger, or there.
+    /// Whether the evidence has been submitted to the ledger.
     pub(crate) submitted: bool,
-    /// Readings that are being kept while others still come.
-    pub(crate) on_their_way: Vec<JoinHandle<Result<(), Elapsed>>>,
-    /// About the whole pass, such as sensors that were not there.
+    /// Tasks that store the readings of finished sensors while others are still measuring.
+    pub(crate) early_uploads: Vec<JoinHandle<Result<(), Elapsed>>>,
+    /// Findings about the whole pass, such as missing sensors.
     pub(crate) findings: Vec<Finding>,
 }
 
-impl Pass {
-    /// It scans a container that needs no pass. The ledger learns of it only by its evidence.
+impl ActivePass {
+    /// Returns whether this is a repeat pass: a scan of a container that is already decided. The ledger learns of such
+    /// a pass only when its evidence is recorded.
     pub(crate) fn is_repeat(&self) -> bool {
         self.pass >= FIRST_SCAN_PASS
     }
 
-    /// Every sensor has said everything.
+    /// Returns whether all sensors have ended.
     pub(crate) fn is_complete(&self) -> bool {
-        self.sources.values().all(|source| source.ended)
+        self.sessions.values().all(|session| session.ended)
     }
 
-    /// The first sample at which enough is known, as far as every sensor has spoken.
-    pub(crate) fn enough(&self, policy: &Policy, now: Timestamp) -> Option<SampleNo> {
-        let running = self.sources.values().filter(|source| !source.ended);
-        if running.clone().any(|source| source.modality.scans_the_length()) {
+    /// Returns the first sample that meets the policy's stopping rule, among those that all running sensors have
+    /// reported. Returns `None` while a sensor is still scanning along the container.
+    pub(crate) fn early_stop_sample(&self, policy: &Policy, now: Timestamp) -> Option<SampleNo> {
+        let running = self.sessions.values().filter(|session| !session.ended);
+        if running.clone().any(|session| session.modality.scans_the_length()) {
             return None;
         }
-        let through = running.map(|source| source.last_sample).min()?;
-        let measured: Vec<Evidence> = self.sources.values().filter_map(Source::evidence).collect();
+        let through = running.map(|session| session.last_sample).min()?;
+        let measured: Vec<Evidence> = self.sessions.values().filter_map(SensorSession::evidence).collect();
         let evidence: Vec<&Evidence> = self.case.manifest_evidence().into_iter().chain(&measured).collect();
         let case = Case {
             manifest: &self.case.manifest,
@@ -80,35 +87,41 @@ impl Pass {
             adrift: &[],
             findings: &[],
         };
-        // Under every cluster version: it never stops sooner than the older rule.
+        // Safe under every cluster version, because this rule never stops earlier than the older one.
         FusionRule::AllEvidence.first_stop(policy, &case, through)
     }
 
-    /// Whether the readings of the pass, and those of this sensor, may have one more.
+    /// Returns whether `reading` fits within both the pass's limit, `bytes_max`, and the per-sensor limit.
     pub(crate) fn has_room(&self, device: &DeviceId, reading: &SignedReading, bytes_max: usize) -> bool {
-        let more = kept_bytes(reading);
-        let all: usize = self.sources.values().map(Source::bytes).sum();
-        let own = self.sources.get(device).map_or(0, Source::bytes);
-        all + more <= bytes_max && own + more <= SOURCE_BYTES_MAX
+        let added_bytes = stored_size(reading);
+        let pass_bytes: usize = self.sessions.values().map(SensorSession::bytes).sum();
+        let sensor_bytes = self.sessions.get(device).map_or(0, SensorSession::bytes);
+        pass_bytes + added_bytes <= bytes_max && sensor_bytes + added_bytes <= SENSOR_BYTES_MAX
     }
 
-    /// The readings of all sensors that were not handed over yet, to be kept.
+    /// Takes the readings that have not been handed over for storage yet, as one blob per sensor.
     pub(crate) fn take_readings(&mut self) -> Vec<(Digest, Arc<[u8]>)> {
-        self.sources.values_mut().filter_map(Source::take_readings).collect()
+        self.sessions
+            .values_mut()
+            .filter_map(SensorSession::take_readings)
+            .collect()
     }
 
-    /// What the sensors say, in the order of their ids.
+    /// Returns the sensors' evidence, ordered by device id, with the pass-wide findings added.
     pub(crate) fn evidence(&mut self) -> Vec<Evidence> {
         self.findings
-            .extend(self.sources.values().flat_map(Source::all_refused));
-        // What concerns the whole pass stands with the first that speaks: one that speaks later may not count, if enough was
-        // known before.
-        let speaking = self.sources.values_mut().filter(|source| source.evidence().is_some());
-        if let Some(first) = speaking.min_by_key(|source| source.speaks_from()) {
+            .extend(self.sessions.values().flat_map(SensorSession::total_rejection_findings));
+        // Attach pass-wide findings to the evidence that starts first. Evidence that starts later may not count if the
+        // stopping rule was met before it.
+        let with_evidence = self
+            .sessions
+            .values_mut()
+            .filter(|session| session.evidence().is_some());
+        if let Some(first) = with_evidence.min_by_key(|session| session.first_step_sample()) {
             for finding in &self.findings {
-                first.note_from(SampleNo(0), finding.clone());
+                first.add_finding_at(SampleNo(0), finding.clone());
             }
         }
-        self.sources.values().filter_map(Source::evidence).collect()
+        self.sessions.values().filter_map(SensorSession::evidence).collect()
     }
 }

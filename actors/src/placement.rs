@@ -1,7 +1,7 @@
-//! The actor on the leader that gives every actor a home and declares silent nodes down.
+//! The placement actor, which runs on the leader. Assigns the other actors to nodes and declares unresponsive nodes
+//! down.
 //!
-//! It decides nothing alone: every step is a compare-and-set that the ledger grants or refuses, so two of them at once,
-//! around a change of leadership, do no harm.
+//! All its commands are compare-and-set, so it is harmless if two instances overlap during a leadership change.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -17,116 +17,128 @@ use tracing::{debug, info, warn};
 
 use crate::liveness::Liveness;
 use crate::ports::ProposeError;
-use crate::shell::{Context, Halt, Role};
+use crate::runner::{ActorBehaviour, ActorContext, ExitReason};
 
-/// Nodes that start together should share from the start, so actors that never had a home wait until the set of nodes
-/// has been the same for so long.
-const SETTLED: Duration = Duration::from_millis(500);
-/// Moves that nobody needs right now come in rounds this far apart.
-const ROUND: Duration = Duration::from_secs(1);
-/// Proposals under way at a time.
-const IN_FLIGHT_MAX: usize = 256;
+/// First placements and rebalancing wait until the set of nodes has been stable for this long, so that nodes that start
+/// together share the actors from the beginning.
+const MEMBERSHIP_SETTLE_TIME: Duration = Duration::from_millis(500);
+/// Minimum time between rounds of rebalancing, which moves actors whose node is still alive.
+const REBALANCE_INTERVAL: Duration = Duration::from_secs(1);
+const PROPOSALS_IN_FLIGHT_MAX: usize = 256;
+/// Delay before planning again after a refused proposal.
+const REPLAN_DELAY: Duration = Duration::from_millis(50);
+/// Minimum delay before retrying a proposal that returned no outcome.
+const MIN_RETRY_DELAY: Duration = Duration::from_millis(100);
 
-/// What reaches the placement actor: an answer to one of its proposals.
+/// The result of one of the placement actor's proposals.
 #[derive(Debug)]
 pub(crate) struct PlacementMessage {
-    about: Subject,
-    /// The command that settled it, which the local replica may not show yet.
+    subject: ProposalSubject,
+    /// The command's number if it was applied. The local replica may not have reached it yet.
     applied: Option<CommandNo>,
 }
 
+/// The target of a proposal. At most one proposal per subject is in flight.
 #[derive(Debug, Clone, PartialEq, Eq)]
-enum Subject {
-    Home(ActorKey),
-    Down(NodeId, BootId),
+enum ProposalSubject {
+    Actor(ActorKey),
+    NodeDown(NodeId, BootId),
 }
 
-/// The actor.
+/// Keeps every actor placed on a live node. Lives for one leadership term, and proposes nothing without a quorum.
 pub(crate) struct PlacementActor {
-    context: Context<Self>,
+    context: ActorContext<Self>,
     liveness: Arc<Mutex<Liveness>>,
-    /// Proposed and not yet seen in the local replica.
-    open: Vec<(Subject, Option<CommandNo>)>,
+    /// Proposals not yet visible in the local replica, each with its command number once applied.
+    in_flight: Vec<(ProposalSubject, Option<CommandNo>)>,
+    /// The processes that were available for placement at the last check.
     nodes: Vec<(NodeId, BootId)>,
-    nodes_since: Instant,
-    last_round: Instant,
+    nodes_changed_at: Instant,
+    last_rebalance: Instant,
 }
 
-impl Role for PlacementActor {
+impl ActorBehaviour for PlacementActor {
     type Message = PlacementMessage;
-    type Ticket = ();
-    type Setup = Arc<Mutex<Liveness>>;
+    type CommandTag = ();
+    type Args = Arc<Mutex<Liveness>>;
 
-    fn start(context: Context<Self>, liveness: Arc<Mutex<Liveness>>) -> Self {
+    fn start(context: ActorContext<Self>, liveness: Arc<Mutex<Liveness>>) -> Self {
         let now = Instant::now();
-        liveness.lock().unwrap_or_else(PoisonError::into_inner).listen_from(now);
+        liveness
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .reset_timeouts(now);
         Self {
             context,
             liveness,
-            open: Vec::new(),
+            in_flight: Vec::new(),
             nodes: Vec::new(),
-            nodes_since: now,
-            last_round: now,
+            nodes_changed_at: now,
+            last_rebalance: now,
         }
     }
 
-    fn context(&mut self) -> &mut Context<Self> {
+    fn context(&mut self) -> &mut ActorContext<Self> {
         &mut self.context
     }
 
-    fn wake(&mut self, _: BTreeSet<InspectionNo>) -> Result<(), Halt> {
-        self.look();
+    fn on_wake(&mut self, _: BTreeSet<InspectionNo>) -> Result<(), ExitReason> {
+        self.reconcile();
         Ok(())
     }
 
-    fn receive(&mut self, message: PlacementMessage) -> Result<(), Halt> {
-        self.open.retain(|(subject, _)| *subject != message.about);
+    fn on_message(&mut self, message: PlacementMessage) -> Result<(), ExitReason> {
+        self.in_flight.retain(|(subject, _)| *subject != message.subject);
         if message.applied.is_some() {
-            self.open.push((message.about, message.applied));
+            self.in_flight.push((message.subject, message.applied));
         }
-        self.look();
+        self.reconcile();
         Ok(())
     }
 
-    fn refused(&mut self, (): (), _: Refusal) -> Result<(), Halt> {
+    fn on_refusal(&mut self, (): (), _: Refusal) -> Result<(), ExitReason> {
         Ok(())
     }
 }
 
 impl PlacementActor {
-    fn look(&mut self) {
+    fn reconcile(&mut self) {
         let ledger = self.context.ledger();
-        // Without a quorum nothing would come of it, and each try is a line in the node's log.
+        // Without a quorum every proposal would fail and add a line to the node's log.
         if ledger.cluster().is_none() || !self.context.ports.quorum.has_quorum() {
             return;
         }
-        self.open
+        self.in_flight
             .retain(|(_, applied)| applied.is_none_or(|applied| applied > ledger.number()));
         let now = Instant::now();
-        let homes = self.homes(&ledger, now);
-        let nodes: Vec<(NodeId, BootId)> = homes.iter().map(|home| (home.node, home.boot)).collect();
+        let live_nodes = self.check_nodes(&ledger, now);
+        let nodes: Vec<(NodeId, BootId)> = live_nodes
+            .iter()
+            .map(|live_node| (live_node.node, live_node.boot))
+            .collect();
         if nodes != self.nodes {
             self.nodes = nodes;
-            self.nodes_since = now;
+            self.nodes_changed_at = now;
         }
-        self.place(&ledger, &homes, now);
+        self.place(&ledger, &live_nodes, now);
     }
 
-    /// The nodes that are up and heard of, suspects among them; the others are declared down.
-    fn homes(&mut self, ledger: &Ledger, now: Instant) -> Vec<Home> {
-        let me = self.context.config.identity;
+    /// Declares overdue nodes down. Returns the other nodes that are up, including suspect ones but not standbys, as
+    /// the planner's [`Home`] records.
+    fn check_nodes(&mut self, ledger: &Ledger, now: Instant) -> Vec<Home> {
+        let identity = self.context.config.identity;
         let mut overdue = Vec::new();
-        let mut homes = Vec::new();
+        let mut live_nodes = Vec::new();
         {
             let mut liveness = self.liveness.lock().unwrap_or_else(PoisonError::into_inner);
             let up = ledger.nodes().filter(|(_, record)| record.up);
-            liveness.look(now, up.map(|(node, record)| (node, record.boot)));
+            liveness.tick(now, up.map(|(node, record)| (node, record.boot)));
             for (node, record) in ledger.nodes().filter(|(_, record)| record.up) {
-                let is_me = (node, record.boot) == (me.node, me.boot);
-                if !is_me && liveness.is_overdue(node, record.boot, now) {
+                let is_local = (node, record.boot) == (identity.node, identity.boot);
+                if !is_local && liveness.is_overdue(node, record.boot, now) {
                     overdue.push((node, record.boot));
                 } else if !ledger.is_standby(node) {
-                    homes.push(Home {
+                    live_nodes.push(Home {
                         node,
                         boot: record.boot,
                         capacity: if ledger.carries_nothing(node) {
@@ -134,46 +146,51 @@ impl PlacementActor {
                         } else {
                             record.capacity
                         },
-                        suspect: !is_me && liveness.is_suspect(node, record.boot, now),
+                        suspect: !is_local && liveness.is_suspect(node, record.boot, now),
                     });
                 }
             }
         }
         for (node, boot) in overdue {
             portcullis_domain::mutant!(NeverDown, continue);
-            let subject = Subject::Down(node, boot);
+            let subject = ProposalSubject::NodeDown(node, boot);
             if self.may_propose(&subject) {
                 warn!(%node, %boot, "node is unresponsive, declaring it down");
                 self.propose(subject, ClusterCommand::NodeDown { node, boot });
             }
         }
-        homes
+        live_nodes
     }
 
-    fn place(&mut self, ledger: &Ledger, homes: &[Home], now: Instant) {
-        let tenants = tenants(ledger);
-        let settled = now.saturating_duration_since(self.nodes_since) >= SETTLED;
-        let round = settled && now.saturating_duration_since(self.last_round) >= ROUND;
-        for step in solve(&tenants, homes) {
+    /// Proposes the planner's moves. An actor that has lost its node moves immediately; first placements and
+    /// rebalancing are delayed.
+    fn place(&mut self, ledger: &Ledger, live_nodes: &[Home], now: Instant) {
+        let tenants = actors_to_place(ledger);
+        let settled = now.saturating_duration_since(self.nodes_changed_at) >= MEMBERSHIP_SETTLE_TIME;
+        let may_rebalance = settled && now.saturating_duration_since(self.last_rebalance) >= REBALANCE_INTERVAL;
+        for step in solve(&tenants, live_nodes) {
             let tenant = tenants.iter().find(|tenant| tenant.key == step.key);
-            let lives = |tenant: &Tenant| {
-                tenant.now.is_some_and(|now| {
-                    now.live && homes.iter().any(|home| (home.node, home.boot) == (now.node, now.boot))
+            let has_live_owner = |tenant: &Tenant| {
+                tenant.now.is_some_and(|placement| {
+                    placement.live
+                        && live_nodes
+                            .iter()
+                            .any(|live_node| (live_node.node, live_node.boot) == (placement.node, placement.boot))
                 })
             };
-            let at_home = tenant.is_some_and(lives);
-            let new = tenant.is_some_and(|tenant| tenant.now.is_none());
-            if (at_home && !round) || (new && !settled) {
+            let is_rebalance = tenant.is_some_and(has_live_owner);
+            let never_placed = tenant.is_some_and(|tenant| tenant.now.is_none());
+            if (is_rebalance && !may_rebalance) || (never_placed && !settled) {
                 continue;
             }
-            let subject = Subject::Home(step.key.clone());
+            let subject = ProposalSubject::Actor(step.key.clone());
             if !self.may_propose(&subject) {
                 continue;
             }
-            info!(key = %step.key, node = %step.node, expect = step.expect.0, voluntary = at_home, "placing");
+            info!(key = %step.key, node = %step.node, expect = step.expect.0, voluntary = is_rebalance, "placing actor");
             let (key, expect, node, boot) = (step.key, step.expect, step.node, step.boot);
-            // A move that nobody needs right now must not break a pass off that has begun since this was planned.
-            let command = if at_home {
+            // Rebalancing uses `HandOver`, because it must not abort a pass that has started since this plan was made.
+            let command = if is_rebalance {
                 ClusterCommand::HandOver {
                     key,
                     expect,
@@ -189,46 +206,47 @@ impl PlacementActor {
                 }
             };
             self.propose(subject, command);
-            if at_home {
-                self.last_round = now;
+            if is_rebalance {
+                self.last_rebalance = now;
             }
         }
     }
 
-    fn may_propose(&self, subject: &Subject) -> bool {
-        self.open.len() < IN_FLIGHT_MAX && !self.open.iter().any(|(open, _)| open == subject)
+    fn may_propose(&self, subject: &ProposalSubject) -> bool {
+        self.in_flight.len() < PROPOSALS_IN_FLIGHT_MAX && !self.in_flight.iter().any(|(pending, _)| pending == subject)
     }
 
-    fn propose(&mut self, about: Subject, command: ClusterCommand) {
-        self.open.push((about.clone(), None));
+    fn propose(&mut self, subject: ProposalSubject, command: ClusterCommand) {
+        self.in_flight.push((subject.clone(), None));
         let proposer = Arc::clone(&self.context.ports.proposer);
-        self.context.later(async move {
-            let answer = proposer.propose(CommandBody::Cluster(command), String::new()).await;
-            let applied = match answer {
+        self.context.spawn_task(async move {
+            let result = proposer.propose(CommandBody::Cluster(command), String::new()).await;
+            let applied = match result {
                 Ok(Outcome::Applied(applied)) => Some(applied.number),
                 Ok(Outcome::Refused(refusal)) => {
-                    debug!(?about, %refusal, "cluster command refused");
-                    // What it was planned from has changed; the next look plans anew.
-                    tokio::time::sleep(Duration::from_millis(50)).await;
+                    debug!(about = ?subject, %refusal, "cluster command refused");
+                    // The plan was based on outdated state. The next reconciliation plans again.
+                    tokio::time::sleep(REPLAN_DELAY).await;
                     None
                 }
                 Err(error) => {
-                    debug!(?about, %error, "cluster command has no outcome");
-                    let wait = match error {
+                    debug!(about = ?subject, %error, "cluster command has no outcome");
+                    let delay = match error {
                         ProposeError::NotApplied { retry_after, .. } => retry_after,
                         _ => Duration::ZERO,
                     };
-                    tokio::time::sleep(wait.max(Duration::from_millis(100))).await;
+                    tokio::time::sleep(delay.max(MIN_RETRY_DELAY)).await;
                     None
                 }
             };
-            PlacementMessage { about, applied }
+            PlacementMessage { subject, applied }
         });
     }
 }
 
-/// Every actor that there should be.
-fn tenants(ledger: &Ledger) -> Vec<Tenant> {
+/// Returns all actors that need a placement, as the planner's [`Tenant`] records. `Tenant::now` is the current
+/// placement.
+fn actors_to_place(ledger: &Ledger) -> Vec<Tenant> {
     let tenant = |key: ActorKey, prefers: Vec<NodeId>, busy: bool| Tenant {
         now: ledger.placement(&key).copied(),
         key,

@@ -1,4 +1,6 @@
-//! What the actors need from the process around them, as traits over domain types.
+//! The actors' dependencies on the surrounding process, as traits over domain types.
+//!
+//! "Ports" is meant as in "ports and adapters": the server implements these traits, and tests substitute fakes.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,48 +17,48 @@ use tokio::sync::watch;
 
 pub use futures::future::BoxFuture;
 
-/// Why there is no outcome.
+/// A proposal that returned no outcome.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum ProposeError {
-    /// It certainly did not take effect: no leader, a queue is full, or it is too large.
+    /// The command definitely had no effect: there is no leader, a queue is full, or the command is too large.
     #[error("not applied: {reason}{}", if retry_after.is_zero() { String::new() } else { format!("; try again after {retry_after:?}") })]
     NotApplied {
-        /// Why.
+        /// A human-readable cause.
         reason: String,
-        /// When to try again. Zero when it never makes sense: an actor that gets this gives the command up and starts
-        /// again from the ledger.
+        /// The delay before a retry. Zero means that the failure is permanent: the actor then abandons the command and
+        /// restarts from the ledger.
         retry_after: Duration,
     },
-    /// It may still take effect.
+    /// The command may or may not take effect.
     #[error("the outcome is unknown; the command may still take effect")]
     Unknown,
-    /// This process stops and proposes nothing any more.
+    /// This process is shutting down and accepts no more proposals.
     #[error("the proposer has stopped")]
     Stopped,
 }
 
-/// Brings commands into the log.
+/// Submits commands to the replicated log.
 pub trait Proposer: Send + Sync + 'static {
-    /// Proposes a command and waits until it is applied. An answer within a deadline is the implementation's duty.
+    /// Proposes a command and waits for the ledger's outcome. Implementations must enforce a timeout.
     fn propose(&self, body: CommandBody, traceparent: String) -> BoxFuture<'_, Result<Outcome, ProposeError>>;
 }
 
-/// The local replica of the ledger.
+/// Read access to the local replica of the ledger.
 pub trait LedgerView: Send + Sync + 'static {
-    /// As it stands now. Cheap.
+    /// Returns a snapshot of the current state. This is cheap.
     fn ledger(&self) -> Arc<Ledger>;
-    /// Looks something up in it. Cheaper than holding it, but the next command waits meanwhile.
-    fn peek(&self, look: &mut dyn FnMut(&Ledger)) {
-        look(&self.ledger());
+    /// Runs `read` on the current state. Cheaper than holding a snapshot, but blocks the next command until it returns.
+    fn peek(&self, read: &mut dyn FnMut(&Ledger)) {
+        read(&self.ledger());
     }
-    /// Changes after each batch of applied commands; the value is of no interest.
+    /// Returns a receiver that is notified after each batch of applied commands. Its value has no meaning.
     fn changes(&self) -> watch::Receiver<u64>;
 }
 
-/// Why a message did not leave.
+/// A message could not be sent to another node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub enum LinkError {
-    /// The link to the node has no room.
+    /// The send queue to the node is full.
     #[error("the send queue to the node is full")]
     Overloaded,
     /// There is no link to the node.
@@ -64,78 +66,80 @@ pub enum LinkError {
     Unreachable,
 }
 
-/// Takes messages to other nodes, at most once.
+/// Sends messages to other nodes, with at-most-once delivery.
 pub trait Link: Send + Sync + 'static {
-    /// Hands a message over and does not wait.
+    /// Queues a message for `node` without blocking.
     ///
     /// # Errors
-    /// When it cannot leave; the message is dropped then.
+    /// If the queue is full or the node is unreachable. The message is dropped.
     fn tell(&self, node: NodeId, envelope: Envelope) -> Result<(), LinkError>;
 }
 
-/// Why readings were not kept.
+/// Raw readings could not be stored.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[error("readings could not be stored: {0}")]
 pub struct BlobError(
-    /// The reason, for a person.
+    /// A human-readable cause.
     pub String,
 );
 
-/// Keeps readings by digest.
+/// Content-addressed storage for raw readings.
 pub trait Blobs: Send + Sync + 'static {
-    /// Keeps those of an inspection so that the loss of a node does not matter, each under the SHA-256 of its bytes, which comes
-    /// with it; keeping one twice is no harm. The bytes are shared, because the same may be asked again after a failure.
+    /// Stores an inspection's readings so that they survive the loss of a node. Each blob comes with its key, the
+    /// SHA-256 of its bytes. Idempotent; the bytes are in an `Arc` so that callers can retry after a failure.
     fn put(&self, inspection: InspectionNo, blobs: Vec<(Digest, Arc<[u8]>)>) -> BoxFuture<'_, Result<(), BlobError>>;
 }
 
-/// The port's clock as most nodes have it, which may run faster than the cluster's. Capture times of readings are compared with
-/// it, so one machine whose clock is off must not refuse what honest devices send.
+/// The source of port time: the sea port's clock as agreed by a majority of nodes. It may run faster than real time.
+///
+/// Capture times of readings are validated against it, so clock skew on a single machine must not cause valid readings
+/// to be rejected.
 pub trait Clock: Send + Sync + 'static {
-    /// Now.
+    /// Returns the current port time.
     fn now(&self) -> Timestamp;
 }
 
-/// Whether this node is in touch with a majority.
+/// Reports whether this node can reach a quorum.
 pub trait Quorum: Send + Sync + 'static {
-    /// False as soon as the node knows that it is cut off: nothing may leave the lanes then.
+    /// Returns `false` as soon as the node detects a network partition. Lanes must then let no container through.
     fn has_quorum(&self) -> bool;
-    /// Changes with it.
+    /// Returns a receiver that is notified when [`Self::has_quorum`] changes.
     fn changes(&self) -> watch::Receiver<bool>;
 }
 
-/// Reads the body of a signed reading.
+/// Decodes the body of a signed reading.
 pub trait ReadingDecoder: Send + Sync + 'static {
-    /// The reading, or why the bytes are none.
+    /// Decodes `body`.
     ///
     /// # Errors
-    /// For a person: what is wrong with the bytes.
+    /// A human-readable description of what is malformed.
     fn decode(&self, body: &[u8]) -> Result<Reading, String>;
 }
 
-/// Runs external algorithms.
+/// Runs external algorithms on model servers.
 pub trait Algorithms: Send + Sync + 'static {
-    /// Has a model score an input. A result or a failure within a deadline is the implementation's duty.
+    /// Scores `input` with `model`. Implementations must enforce a timeout.
     fn score<'a>(&'a self, model: &'a Model, input: &'a Input) -> BoxFuture<'a, Result<Output, Failure>>;
 }
 
-/// Everything that the actors need.
+/// All dependencies of a [`Host`](crate::Host). Cheap to clone.
 #[derive(Clone)]
 pub struct Ports {
-    /// Brings commands into the log.
+    /// Submits commands to the replicated log.
     pub proposer: Arc<dyn Proposer>,
-    /// The local replica.
+    /// The local replica of the ledger.
     pub ledger: Arc<dyn LedgerView>,
-    /// To other nodes.
+    /// Sends messages to other nodes.
     pub link: Arc<dyn Link>,
-    /// Where readings are kept.
+    /// Stores raw readings.
     pub blobs: Arc<dyn Blobs>,
-    /// The port's clock.
+    /// The source of port time.
     pub clock: Arc<dyn Clock>,
-    /// Whether anything may leave the lanes.
+    /// Reports whether this node has a quorum, without which lanes let no container through.
     pub quorum: Arc<dyn Quorum>,
-    /// Reads readings.
+    /// Decodes signed readings.
     pub decoder: Arc<dyn ReadingDecoder>,
-    /// The model servers.
+    /// The client of the model servers.
     pub algorithms: Arc<dyn Algorithms>,
 }
 

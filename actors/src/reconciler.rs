@@ -1,8 +1,8 @@
-//! Makes what runs on this node what the ledger says should run here, and supervises it.
+//! Starts, stops and supervises the local actors so that they match the ledger's placements.
 //!
-//! It compares levels, not edges: on every change and every second the placements for this process are compared with the
-//! actors that run. An actor that crashed is started again under a new epoch only, so that whatever it had under way
-//! before is fenced.
+//! Reconciliation is level-triggered: on every placement change, and once a second, the placements for this process are
+//! compared with the running actors. A crashed actor restarts only under a new epoch, which fences any commands that it
+//! still had in flight.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -21,136 +21,145 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 use tracing::{debug, error, info, warn};
 
-use crate::bounded::{Admission, BoundedRef};
 use crate::config::HostConfig;
-use crate::directory::{Address, Directory, Entry};
-use crate::fusion::{FusionActor, Sharing};
-use crate::lane::{Equipping, LaneActor};
+use crate::directory::{ActorAddress, ActorDirectory, ActorHandle};
+use crate::fusion::{FusionActor, FusionArgs};
+use crate::lane::{LaneActor, LaneArgs};
 use crate::liveness::Liveness;
+use crate::mailbox::{BoundedRef, MailboxPermits};
 use crate::models::Models;
 use crate::placement::PlacementActor;
 use crate::ports::{LedgerView, Ports};
 use crate::router::Router;
+use crate::runner::{ActorBehaviour, ActorRunner, MessageRouter, RunnerArgs, Signal};
 use crate::scheduler::SchedulerActor;
-use crate::shell::{Role, Routing, Shell, Signal, Start};
 use crate::wake_flag::WakeFlag;
 
-const RESTART: Backoff = Backoff::new(Duration::from_millis(200), Duration::from_secs(10));
-/// An actor that ran for so long starts with a clean record.
-const FORGIVEN: Duration = Duration::from_secs(60);
+const RESTART_BACKOFF: Backoff = Backoff::new(Duration::from_millis(200), Duration::from_secs(10));
+/// A crash this long after the previous restart resets the backoff.
+const BACKOFF_RESET_AFTER: Duration = Duration::from_secs(60);
+/// Delay before retrying a cluster command that was refused or returned no outcome.
+const PROPOSAL_RETRY_DELAY: Duration = Duration::from_millis(100);
 
-/// What reaches the reconciler.
 #[derive(Debug)]
 pub(crate) enum ReconcilerMessage {
-    Look,
-    /// This node leads in this term, or does not lead.
-    Leader(Option<u64>),
-    /// The answer to the proposal of a new home for a crashed actor is in.
-    Asked(ActorKey),
-    /// The answer to the proposal that this node is up is in.
-    Announced,
-    /// End everything, top down.
+    Reconcile,
+    /// The Raft term in which this node leads, or `None` if it is not the leader.
+    LeadershipChanged(Option<u64>),
+    /// The proposal of a new epoch for this crashed actor has finished, successfully or not.
+    NewEpochRequestDone(ActorKey),
+    /// The `NodeUp` proposal for this process has finished, successfully or not.
+    RegistrationDone,
+    /// Stops all actors, then signals completion.
     Stop(oneshot::Sender<()>),
 }
 
-/// Wakes the reconciler, once at a time.
+/// A cloneable handle to the reconciler.
 #[derive(Clone)]
-pub(crate) struct Reconciling {
-    rung: Arc<AtomicBool>,
-    to: ActorRef<ReconcilerMessage>,
+pub(crate) struct ReconcilerHandle {
+    wake_queued: Arc<AtomicBool>,
+    actor: ActorRef<ReconcilerMessage>,
 }
 
-impl Reconciling {
+impl ReconcilerHandle {
+    /// Requests a reconciliation, unless one is already queued.
     pub(crate) fn wake(&self) {
-        if !self.rung.swap(true, Ordering::AcqRel) {
-            let _ = self.to.send_message(ReconcilerMessage::Look);
+        if !self.wake_queued.swap(true, Ordering::AcqRel) {
+            let _ = self.actor.send_message(ReconcilerMessage::Reconcile);
         }
     }
 
-    pub(crate) fn tell(&self, message: ReconcilerMessage) {
-        // One that is gone shows in `Host::boot_lost`.
-        let _ = self.to.send_message(message);
+    pub(crate) fn send(&self, message: ReconcilerMessage) {
+        // Sending fails only if the reconciler has terminated, which `Host::boot_lost` reports.
+        let _ = self.actor.send_message(message);
     }
 
     pub(crate) fn cell(&self) -> ActorCell {
-        self.to.get_cell()
+        self.actor.get_cell()
     }
 }
 
-/// What the reconciler is started with.
-pub(crate) struct Setup {
+pub(crate) struct ReconcilerArgs {
     pub(crate) config: Arc<HostConfig>,
     pub(crate) ports: Ports,
-    pub(crate) directory: Directory,
+    pub(crate) directory: ActorDirectory,
     pub(crate) liveness: Arc<Mutex<Liveness>>,
-    pub(crate) lost: watch::Sender<bool>,
+    /// Set to `true` once the ledger has declared this process down.
+    pub(crate) boot_lost: watch::Sender<bool>,
 }
 
-/// An actor that crashed and waits for a new epoch.
-struct Crashed {
+/// The restart state of a crashed actor.
+struct CrashRecord {
+    /// The epoch under which it crashed.
     epoch: Epoch,
-    /// Earlier crashes in a row.
+    /// The number of consecutive crashes before this one.
     attempts: u32,
-    at: Instant,
-    asking: bool,
+    /// The earliest time to request a new epoch.
+    retry_at: Instant,
+    request_in_flight: bool,
 }
 
 pub(crate) struct ReconcilerState {
-    setup: Setup,
-    router: Arc<dyn Routing>,
-    me: Reconciling,
-    /// Of all fusion shards here.
+    args: ReconcilerArgs,
+    router: Arc<dyn MessageRouter>,
+    handle: ReconcilerHandle,
+    /// Shared by all actors on this node.
     models: Arc<Models>,
-    leader: Option<u64>,
-    /// The term that the running placement actor belongs to.
-    placing: Option<u64>,
-    crashed: BTreeMap<ActorKey, Crashed>,
-    /// Placements that are over although this replica still shows them: a command was fenced.
-    over: BTreeMap<ActorKey, Epoch>,
+    /// The Raft term in which this node leads, if it does.
+    leader_term: Option<u64>,
+    /// The term for which the running placement actor was started.
+    placement_term: Option<u64>,
+    crashed: BTreeMap<ActorKey, CrashRecord>,
+    /// Placements that this replica still shows, but whose actor has stopped because a command was fenced.
+    fenced: BTreeMap<ActorKey, Epoch>,
+    /// Whether the replica has ever shown this process as up.
     was_up: bool,
-    announcing: bool,
+    /// Whether a `NodeUp` proposal is in flight.
+    registering: bool,
     stopped: bool,
     tasks: JoinSet<()>,
 }
 
-/// The supervisor.
+/// The supervisor of all local actors. It lives as long as its `Host` and is never restarted.
 pub(crate) struct Reconciler;
 
 impl Reconciler {
-    /// Starts it.
-    pub(crate) async fn start(setup: Setup) -> Result<Reconciling, SpawnErr> {
-        let rung = Arc::new(AtomicBool::new(false));
-        let (to, _) = Actor::spawn(None, Self, (setup, Arc::clone(&rung))).await?;
-        Ok(Reconciling { rung, to })
+    pub(crate) async fn start(args: ReconcilerArgs) -> Result<ReconcilerHandle, SpawnErr> {
+        let wake_queued = Arc::new(AtomicBool::new(false));
+        let (actor, _) = Actor::spawn(None, Self, (args, Arc::clone(&wake_queued))).await?;
+        Ok(ReconcilerHandle { wake_queued, actor })
     }
 }
 
 impl Actor for Reconciler {
     type Msg = ReconcilerMessage;
     type State = ReconcilerState;
-    type Arguments = (Setup, Arc<AtomicBool>);
+    type Arguments = (ReconcilerArgs, Arc<AtomicBool>);
 
     async fn pre_start(
         &self,
         myself: ActorRef<Self::Msg>,
-        (setup, rung): Self::Arguments,
+        (args, wake_queued): Self::Arguments,
     ) -> Result<ReconcilerState, ActorProcessingErr> {
         let router = Router {
-            identity: setup.config.identity,
-            directory: setup.directory.clone(),
-            ports: setup.ports.clone(),
+            identity: args.config.identity,
+            directory: args.directory.clone(),
+            ports: args.ports.clone(),
         };
         Ok(ReconcilerState {
-            setup,
+            args,
             router: Arc::new(router),
-            me: Reconciling { rung, to: myself },
+            handle: ReconcilerHandle {
+                wake_queued,
+                actor: myself,
+            },
             models: Arc::default(),
-            leader: None,
-            placing: None,
+            leader_term: None,
+            placement_term: None,
             crashed: BTreeMap::new(),
-            over: BTreeMap::new(),
+            fenced: BTreeMap::new(),
             was_up: false,
-            announcing: false,
+            registering: false,
             stopped: false,
             tasks: JoinSet::new(),
         })
@@ -163,15 +172,15 @@ impl Actor for Reconciler {
         state: &mut ReconcilerState,
     ) -> Result<(), ActorProcessingErr> {
         match message {
-            ReconcilerMessage::Look => state.me.rung.store(false, Ordering::Release),
-            ReconcilerMessage::Leader(term) => state.leader = term,
-            ReconcilerMessage::Asked(key) => {
+            ReconcilerMessage::Reconcile => state.handle.wake_queued.store(false, Ordering::Release),
+            ReconcilerMessage::LeadershipChanged(term) => state.leader_term = term,
+            ReconcilerMessage::NewEpochRequestDone(key) => {
                 if let Some(crashed) = state.crashed.get_mut(&key) {
-                    crashed.asking = false;
-                    crashed.at = Instant::now() + RESTART.delay(crashed.attempts);
+                    crashed.request_in_flight = false;
+                    crashed.retry_at = Instant::now() + RESTART_BACKOFF.delay(crashed.attempts);
                 }
             }
-            ReconcilerMessage::Announced => state.announcing = false,
+            ReconcilerMessage::RegistrationDone => state.registering = false,
             ReconcilerMessage::Stop(done) => {
                 state.stopped = true;
                 state.stop_all().await;
@@ -193,17 +202,17 @@ impl Actor for Reconciler {
     ) -> Result<(), ActorProcessingErr> {
         match event {
             SupervisionEvent::ActorFailed(cell, error) => {
-                if let Some((key, entry)) = state.setup.directory.remove_ended(cell.get_id()) {
+                if let Some((key, entry)) = state.args.directory.remove_by_id(cell.get_id()) {
                     error!(%key, epoch = entry.epoch.0, %error, "actor crashed");
-                    state.crashed(key, entry.epoch);
+                    state.record_crash(key, entry.epoch);
                 }
             }
             SupervisionEvent::ActorTerminated(cell, _, reason) => {
-                // Whom the reconciler stopped is off the list already.
-                if let Some((key, entry)) = state.setup.directory.remove_ended(cell.get_id()) {
+                // Actors stopped by the reconciler are already out of the directory, so this one stopped itself.
+                if let Some((key, entry)) = state.args.directory.remove_by_id(cell.get_id()) {
                     debug!(%key, epoch = entry.epoch.0, ?reason, "actor exited on its own");
-                    state.over.insert(key, entry.epoch);
-                    state.me.wake();
+                    state.fenced.insert(key, entry.epoch);
+                    state.handle.wake();
                 }
             }
             _ => {}
@@ -215,134 +224,142 @@ impl Actor for Reconciler {
 impl ReconcilerState {
     async fn reconcile(&mut self, myself: &ActorRef<ReconcilerMessage>) {
         while self.tasks.try_join_next().is_some() {}
-        let ledger = self.setup.ports.ledger.ledger();
-        self.announce(&ledger);
-        let me = self.setup.config.identity;
-        let wanted: BTreeMap<ActorKey, Epoch> = ledger
+        let ledger = self.args.ports.ledger.ledger();
+        self.register_process(&ledger);
+        let identity = self.args.config.identity;
+        let desired: BTreeMap<ActorKey, Epoch> = ledger
             .placements()
-            .filter(|(_, placement)| placement.live && (placement.node, placement.boot) == (me.node, me.boot))
+            .filter(|(_, placement)| {
+                placement.live && (placement.node, placement.boot) == (identity.node, identity.boot)
+            })
             .map(|(key, placement)| (key.clone(), placement.epoch))
             .collect();
-        self.over.retain(|key, epoch| wanted.get(key) == Some(epoch));
-        for (key, entry) in self.setup.directory.all() {
-            if key != ActorKey::Placement && wanted.get(&key) != Some(&entry.epoch) {
+        self.fenced.retain(|key, epoch| desired.get(key) == Some(epoch));
+        for (key, entry) in self.args.directory.all() {
+            if key != ActorKey::Placement && desired.get(&key) != Some(&entry.epoch) {
                 info!(%key, epoch = entry.epoch.0, "the placement has moved, stopping the actor");
-                self.setup.directory.remove(&key);
+                self.args.directory.remove(&key);
                 entry.cell.stop(Some("moved".to_owned()));
             }
         }
         let supervisor = myself.get_cell();
-        for (key, epoch) in &wanted {
+        for (key, epoch) in &desired {
             let crashed_here = self.crashed.get(key).is_some_and(|crashed| crashed.epoch == *epoch);
-            let over = self.over.get(key) == Some(epoch);
-            if !crashed_here && !over && self.setup.directory.get(key).is_none() {
+            let fenced = self.fenced.get(key) == Some(epoch);
+            if !crashed_here && !fenced && self.args.directory.get(key).is_none() {
                 self.start(key, *epoch, &supervisor).await;
             }
         }
-        self.revive(&wanted);
-        self.follow_leadership(&supervisor).await;
+        self.request_new_epochs(&desired);
+        self.reconcile_placement_actor(&supervisor).await;
     }
 
-    /// Says that this process is up until the ledger knows; notices when the ledger has given this process up.
-    fn announce(&mut self, ledger: &Ledger) {
-        if ledger.cluster().is_none() || *self.setup.lost.borrow() {
+    /// Proposes `NodeUp` until the ledger shows this process as up, and signals `boot_lost` once the ledger has
+    /// declared it down or replaced it.
+    fn register_process(&mut self, ledger: &Ledger) {
+        if ledger.cluster().is_none() || *self.args.boot_lost.borrow() {
             return;
         }
-        let identity = self.setup.config.identity;
+        let identity = self.args.config.identity;
         let record = ledger.node(identity.node);
-        let given_up = match record {
+        let declared_down = match record {
             Some(record) if record.boot == identity.boot => {
                 self.was_up |= record.up;
                 !record.up
             }
             _ => self.was_up,
         };
-        if given_up {
+        if declared_down {
             warn!(node = %identity.node, boot = %identity.boot, "this process was declared down; it needs a new boot id");
-            self.setup.lost.send_replace(true);
+            self.args.boot_lost.send_replace(true);
             return;
         }
-        if self.was_up || self.announcing {
+        if self.was_up || self.registering {
             return;
         }
-        self.announcing = true;
+        self.registering = true;
         let command = ClusterCommand::NodeUp {
             node: identity.node,
             boot: identity.boot,
             expect: record.map(|record| record.boot),
-            capacity: self.setup.config.capacity,
-            version: self.setup.config.version,
+            capacity: self.args.config.capacity,
+            version: self.args.config.version,
         };
-        self.propose(command, ReconcilerMessage::Announced);
+        self.propose(command, ReconcilerMessage::RegistrationDone);
     }
 
-    fn propose(&mut self, command: ClusterCommand, then: ReconcilerMessage) {
-        let proposer = Arc::clone(&self.setup.ports.proposer);
-        let ledger = Arc::clone(&self.setup.ports.ledger);
-        let me = self.me.clone();
+    /// Proposes `command` in the background. Sends `on_done` once the local replica has applied it, or after a delay if
+    /// it failed.
+    fn propose(&mut self, command: ClusterCommand, on_done: ReconcilerMessage) {
+        let proposer = Arc::clone(&self.args.ports.proposer);
+        let ledger = Arc::clone(&self.args.ports.ledger);
+        let handle = self.handle.clone();
         self.tasks.spawn(async move {
             match proposer.propose(CommandBody::Cluster(command), String::new()).await {
-                // A replica that is far behind would ask for it over and over until it shows it.
-                Ok(Outcome::Applied(applied)) => shown(&*ledger, applied.number).await,
+                // Without this wait, a lagging replica would repeat the proposal until it caught up.
+                Ok(Outcome::Applied(applied)) => wait_until_applied(&*ledger, applied.number).await,
                 Ok(Outcome::Refused(refusal)) => {
                     debug!(%refusal, "cluster command refused");
-                    tokio::time::sleep(Duration::from_millis(100)).await;
+                    tokio::time::sleep(PROPOSAL_RETRY_DELAY).await;
                 }
                 Err(error) => {
                     debug!(%error, "cluster command has no outcome");
                     portcullis_domain::mutant!(GivesUpForGood, return);
-                    tokio::time::sleep(Duration::from_millis(100)).await;
+                    tokio::time::sleep(PROPOSAL_RETRY_DELAY).await;
                 }
             }
-            me.tell(then);
+            handle.send(on_done);
         });
     }
 
-    fn crashed(&mut self, key: ActorKey, epoch: Epoch) {
+    fn record_crash(&mut self, key: ActorKey, epoch: Epoch) {
         let now = Instant::now();
         if key == ActorKey::Placement {
-            // It has no epoch: every step it takes is compare-and-set. The next look starts it again.
-            self.placing = None;
-            self.look_after(RESTART.initial());
+            // The placement actor needs no epoch, because all its commands are compare-and-set. The next reconciliation
+            // restarts it.
+            self.placement_term = None;
+            self.wake_after(RESTART_BACKOFF.initial());
             return;
         }
         let attempts = match self.crashed.get(&key) {
-            Some(before) if now.saturating_duration_since(before.at) < FORGIVEN => before.attempts.saturating_add(1),
+            Some(previous) if now.saturating_duration_since(previous.retry_at) < BACKOFF_RESET_AFTER => {
+                previous.attempts.saturating_add(1)
+            }
             _ => 0,
         };
-        let backoff = RESTART.delay(attempts);
+        let backoff = RESTART_BACKOFF.delay(attempts);
         self.crashed.insert(
             key,
-            Crashed {
+            CrashRecord {
                 epoch,
                 attempts,
-                at: now + backoff,
-                asking: false,
+                retry_at: now + backoff,
+                request_in_flight: false,
             },
         );
-        self.look_after(backoff);
+        self.wake_after(backoff);
     }
 
-    fn look_after(&mut self, wait: Duration) {
-        let me = self.me.clone();
+    fn wake_after(&mut self, delay: Duration) {
+        let handle = self.handle.clone();
         self.tasks.spawn(async move {
-            tokio::time::sleep(wait).await;
-            me.wake();
+            tokio::time::sleep(delay).await;
+            handle.wake();
         });
     }
 
-    /// Asks for a new epoch for each crashed actor that still belongs here and has waited long enough.
-    fn revive(&mut self, wanted: &BTreeMap<ActorKey, Epoch>) {
+    /// Requests a new epoch for each crashed actor that is still placed here and whose backoff has elapsed.
+    fn request_new_epochs(&mut self, desired: &BTreeMap<ActorKey, Epoch>) {
         let now = Instant::now();
-        let identity = self.setup.config.identity;
-        let mut asks = Vec::new();
+        let identity = self.args.config.identity;
+        let mut requests = Vec::new();
         for (key, crashed) in &mut self.crashed {
-            if wanted.get(key) == Some(&crashed.epoch) && !crashed.asking && now >= crashed.at {
-                crashed.asking = true;
-                asks.push((key.clone(), crashed.epoch));
+            if desired.get(key) == Some(&crashed.epoch) && !crashed.request_in_flight && now >= crashed.retry_at {
+                crashed.request_in_flight = true;
+                requests.push((key.clone(), crashed.epoch));
             }
         }
-        for (key, expect) in asks {
+        for (key, expect) in requests {
             info!(%key, expect = expect.0, "requesting a new epoch after a crash");
             let command = ClusterCommand::Place {
                 key: key.clone(),
@@ -350,26 +367,28 @@ impl ReconcilerState {
                 node: identity.node,
                 boot: identity.boot,
             };
-            self.propose(command, ReconcilerMessage::Asked(key));
+            self.propose(command, ReconcilerMessage::NewEpochRequestDone(key));
         }
-        // A record is kept for a while after the actor lives again, so that the next crash waits longer.
+        // Records outlive the restart for a while, so that another crash backs off longer.
         self.crashed.retain(|key, crashed| {
-            wanted.get(key) == Some(&crashed.epoch) || now.saturating_duration_since(crashed.at) < FORGIVEN
+            desired.get(key) == Some(&crashed.epoch)
+                || now.saturating_duration_since(crashed.retry_at) < BACKOFF_RESET_AFTER
         });
     }
 
-    async fn follow_leadership(&mut self, supervisor: &ActorCell) {
-        let lost = *self.setup.lost.borrow();
-        let wanted = self.leader.filter(|_| !lost);
-        if self.placing == wanted {
+    /// Runs the placement actor while this node leads, with a fresh instance for each term.
+    async fn reconcile_placement_actor(&mut self, supervisor: &ActorCell) {
+        let boot_lost = *self.args.boot_lost.borrow();
+        let desired = self.leader_term.filter(|_| !boot_lost);
+        if self.placement_term == desired {
             return;
         }
-        if let Some(entry) = self.setup.directory.remove(&ActorKey::Placement) {
+        if let Some(entry) = self.args.directory.remove(&ActorKey::Placement) {
             entry.cell.stop(Some("no longer the leader of that term".to_owned()));
         }
-        self.placing = wanted;
-        if let Some(term) = wanted {
-            info!(term, "this node leads, placing actors");
+        self.placement_term = desired;
+        if let Some(term) = desired {
+            info!(term, "became leader, starting the placement actor");
             self.start(&ActorKey::Placement, Epoch::NONE, supervisor).await;
         }
     }
@@ -378,69 +397,76 @@ impl ReconcilerState {
         let started = match key {
             ActorKey::Lane(id) => {
                 let models = Arc::clone(&self.models);
-                self.spawn::<LaneActor>(key, epoch, Equipping { lane: *id, models }, supervisor, Address::Lane)
-                    .await
+                self.spawn::<LaneActor>(
+                    key,
+                    epoch,
+                    LaneArgs { lane: *id, models },
+                    supervisor,
+                    ActorAddress::Lane,
+                )
+                .await
             }
             ActorKey::Fusion(shard) => {
                 let models = Arc::clone(&self.models);
-                let setup = Sharing { shard: *shard, models };
-                self.spawn::<FusionActor>(key, epoch, setup, supervisor, Address::Fusion)
+                let args = FusionArgs { shard: *shard, models };
+                self.spawn::<FusionActor>(key, epoch, args, supervisor, ActorAddress::Fusion)
                     .await
             }
             ActorKey::Scheduler(terminal) => {
-                self.spawn::<SchedulerActor>(key, epoch, terminal.clone(), supervisor, Address::Scheduler)
+                self.spawn::<SchedulerActor>(key, epoch, terminal.clone(), supervisor, ActorAddress::Scheduler)
                     .await
             }
             ActorKey::Placement => {
-                let liveness = Arc::clone(&self.setup.liveness);
-                self.spawn::<PlacementActor>(key, epoch, liveness, supervisor, Address::Placement)
+                let liveness = Arc::clone(&self.args.liveness);
+                self.spawn::<PlacementActor>(key, epoch, liveness, supervisor, ActorAddress::Placement)
                     .await
             }
         };
         match started {
             Ok(entry) => {
-                self.setup.directory.insert(key.clone(), entry.clone());
-                // From here on it hears of changes; it starts from a ledger that has all those before.
+                self.args.directory.insert(key.clone(), entry.clone());
+                // The actor is notified of changes from now on, and this wake-up makes it start from a ledger that
+                // contains all earlier ones.
                 entry.wake(&[]);
             }
             Err(error) => {
                 error!(%key, epoch = epoch.0, %error, "actor did not start");
-                self.crashed(key.clone(), epoch);
+                self.record_crash(key.clone(), epoch);
             }
         }
     }
 
-    async fn spawn<R: Role>(
+    async fn spawn<B: ActorBehaviour>(
         &self,
         key: &ActorKey,
         epoch: Epoch,
-        setup: R::Setup,
+        behaviour_args: B::Args,
         supervisor: &ActorCell,
-        address: fn(BoundedRef<Signal<R::Message>>) -> Address,
-    ) -> Result<Entry, SpawnErr> {
+        address: fn(BoundedRef<Signal<B::Message>>) -> ActorAddress,
+    ) -> Result<ActorHandle, SpawnErr> {
         let wake_flag = Arc::new(WakeFlag::default());
-        let admission = Admission::new(self.setup.config.mailbox);
-        let start = Start::<R> {
+        let permits = MailboxPermits::new(self.args.config.mailbox);
+        let runner_args = RunnerArgs::<B> {
             key: key.clone(),
             epoch,
-            config: Arc::clone(&self.setup.config),
-            ports: self.setup.ports.clone(),
+            config: Arc::clone(&self.args.config),
+            ports: self.args.ports.clone(),
             router: Arc::clone(&self.router),
             wake_flag: Arc::clone(&wake_flag),
-            admission: admission.clone(),
-            setup,
+            permits: permits.clone(),
+            behaviour_args,
         };
-        let (to, _) = Actor::spawn_linked(None, Shell::<R>::new(), start, supervisor.clone()).await?;
-        let cell = to.get_cell();
-        Ok(Entry {
+        let (actor, _) = Actor::spawn_linked(None, ActorRunner::<B>::new(), runner_args, supervisor.clone()).await?;
+        let cell = actor.get_cell();
+        Ok(ActorHandle {
             epoch,
             cell,
-            address: address(BoundedRef::new(to, admission)),
+            address: address(BoundedRef::new(actor, permits)),
             wake_flag,
         })
     }
 
-    /// Top down: first who makes work, then who does it.
+    /// Stops all actors, producers of work before its consumers.
     async fn stop_all(&mut self) {
         let order = |key: &ActorKey| match key {
             ActorKey::Placement => 0,
@@ -448,18 +474,18 @@ impl ReconcilerState {
             ActorKey::Lane(_) => 2,
             ActorKey::Fusion(_) => 3,
         };
-        let mut all = self.setup.directory.all();
+        let mut all = self.args.directory.all();
         all.sort_by_key(|(key, _)| order(key));
         for (key, entry) in all {
-            self.setup.directory.remove(&key);
-            let limit = Some(self.setup.config.stop_within);
+            self.args.directory.remove(&key);
+            let timeout = Some(self.args.config.stop_within);
             if entry
                 .cell
-                .stop_and_wait(Some("the node stops".to_owned()), limit)
+                .stop_and_wait(Some("node shutdown".to_owned()), timeout)
                 .await
                 .is_err()
             {
-                // Stopped by itself meanwhile, or stuck.
+                // The actor is stuck or has already stopped.
                 entry.cell.kill();
             }
         }
@@ -467,8 +493,8 @@ impl ReconcilerState {
     }
 }
 
-/// Waits until this replica has applied a command.
-async fn shown(ledger: &dyn LedgerView, number: CommandNo) {
+/// Waits until the local replica has applied command `number`, or has shut down.
+async fn wait_until_applied(ledger: &dyn LedgerView, number: CommandNo) {
     let mut changes = ledger.changes();
     while ledger.ledger().number() < number {
         if changes.changed().await.is_err() {

@@ -1,4 +1,4 @@
-//! Interprets the stored readings of a container again, as a lane would under a candidate policy.
+//! Reinterprets a container's stored readings as a lane would under a candidate policy.
 
 use std::sync::Arc;
 
@@ -15,60 +15,70 @@ use crate::algorithms::evaluate;
 use crate::block_in_place::block_in_place;
 use crate::fusion::manifest_evidence;
 use crate::ports::{Algorithms, ReadingDecoder};
-use crate::source::{Authentic, Prelude, Source};
+use crate::sensor_session::{PrePassBuffer, SensorSession, VerifiedReading};
 
-/// A candidate policy with its models.
+/// Recomputes evidence under a candidate policy, for shadow and canary runs. Must be recreated when the active policy
+/// changes.
 #[derive(Debug)]
 pub struct Reinterpreter {
     policy: Arc<Policy>,
     models: LearnedModels,
-    /// It weighs images differently from the active policy.
-    images: bool,
-    /// And manifests.
-    manifests: bool,
+    /// Whether the candidate scores images differently from the active policy.
+    image_model_differs: bool,
+    /// Whether the candidate scores manifests differently from the active policy.
+    manifest_models_differ: bool,
 }
 
 impl Reinterpreter {
-    /// Reads the models of a candidate. It holds for as long as the active policy stays the same.
+    /// Loads the candidate's models and compares it with the currently active policy.
     pub fn new(ledger: &Ledger, policy: Arc<Policy>) -> Self {
-        let differs = |same: fn(&Policy, &Policy) -> bool| !ledger.policy().is_some_and(|(_, it)| same(it, &policy));
+        let differs =
+            |same: fn(&Policy, &Policy) -> bool| !ledger.policy().is_some_and(|(_, active)| same(active, &policy));
         Self {
-            images: differs(|a, b| a.image_model == b.image_model),
-            manifests: differs(|a, b| a.manifest_models == b.manifest_models && a.exchange_rates == b.exchange_rates),
-            models: block_in_place(|| crate::models::read(ledger, &policy)),
+            image_model_differs: differs(|a, b| a.image_model == b.image_model),
+            manifest_models_differ: differs(|a, b| {
+                a.manifest_models == b.manifest_models && a.exchange_rates == b.exchange_rates
+            }),
+            models: block_in_place(|| crate::models::load_models(ledger, &policy)),
             policy,
         }
     }
 
-    /// The candidate.
+    /// Returns the candidate policy.
     pub fn policy(&self) -> &Policy {
         &self.policy
     }
 
-    /// The recorded evidence whose raw readings [`Self::evidence`] needs.
+    /// Returns the recorded evidence whose raw readings [`Self::evidence`] needs.
     pub fn inputs<'a>(&self, case: &'a Inspection) -> Vec<&'a Evidence> {
-        let set = case.evidence_at(&case.evidence_set());
-        let inputs = set.iter().filter(|one| self.weighs(one) || self.scores(one, &set));
+        let evidence_set = case.evidence_at(&case.evidence_set());
+        let inputs = evidence_set
+            .iter()
+            .filter(|evidence| self.needs_reweighing(evidence) || self.needs_scoring(evidence, &evidence_set));
         inputs.copied().collect()
     }
 
-    fn weighs(&self, recorded: &Evidence) -> bool {
-        self.images && matches!(recorded.modality, Modality::Radiography | Modality::RadiographyAbove)
+    /// Returns whether this is image evidence and the candidate has a different image model.
+    fn needs_reweighing(&self, recorded: &Evidence) -> bool {
+        self.image_model_differs && matches!(recorded.modality, Modality::Radiography | Modality::RadiographyAbove)
     }
 
-    /// Whether an external algorithm of the candidate reads this sensor and has not scored it.
-    fn scores(&self, sensor: &Evidence, set: &[&Evidence]) -> bool {
+    /// Returns whether the candidate has an external algorithm for this sensor that has not scored its readings yet.
+    fn needs_scoring(&self, sensor: &Evidence, evidence_set: &[&Evidence]) -> bool {
         algorithm::of(&self.policy).any(|algorithm| {
-            let mut scored = set.iter().filter(|one| one.readings == sensor.readings);
+            let mut scored = evidence_set
+                .iter()
+                .filter(|evidence| evidence.readings == sensor.readings);
             algorithm.input == sensor.modality
-                && !scored.any(|one| one.modality == algorithm.kind && self.policy.accepts(one))
+                && !scored.any(|evidence| evidence.modality == algorithm.kind && self.policy.accepts(evidence))
         })
     }
 
-    /// The evidence that differs under the candidate, from each of [`Self::inputs`] with its stored readings.
+    /// Returns the evidence that differs under the candidate. `stored` pairs each result of [`Self::inputs`] with its
+    /// stored readings.
     ///
     /// # Errors
-    /// When stored readings cannot be decoded, or give no evidence.
+    /// If the stored readings cannot be decoded or yield no evidence.
     pub async fn evidence(
         &self,
         case: &Inspection,
@@ -76,74 +86,81 @@ impl Reinterpreter {
         decoder: &dyn ReadingDecoder,
         algorithms: &dyn Algorithms,
     ) -> Result<Vec<Evidence>, String> {
-        let set = case.evidence_at(&case.evidence_set());
+        let evidence_set = case.evidence_at(&case.evidence_set());
         let (mut evidence, mut inputs) = (Vec::new(), Vec::new());
-        if self.manifests && case.manifest_evidence().is_some() {
+        if self.manifest_models_differ && case.manifest_evidence().is_some() {
             evidence.push(manifest_evidence(case, &self.models.manifests));
         }
         for (recorded, bytes) in stored {
-            let mut source = block_in_place(|| self.replay(case, recorded, &set, bytes.as_ref(), decoder))?;
-            if self.weighs(recorded) {
-                let mut weighed = source.evidence().ok_or("the stored readings give no evidence")?;
+            let mut session = block_in_place(|| self.replay(case, recorded, &evidence_set, bytes.as_ref(), decoder))?;
+            if self.needs_reweighing(recorded) {
+                let mut weighed = session.evidence().ok_or("the stored readings give no evidence")?;
                 weighed.readings.clone_from(&recorded.readings);
                 evidence.push(weighed);
             }
-            inputs.extend(source.take_input().map(|mut input| {
-                keep_origin(&mut input.sensor, recorded);
+            inputs.extend(session.take_algorithm_input().map(|mut input| {
+                copy_provenance(&mut input.sensor, recorded);
                 input
             }));
         }
         evidence.extend(evaluate(algorithms, &case.manifest, inputs).await);
-        for one in &mut evidence {
-            let same = |it: &&&Evidence| it.modality == one.modality && it.readings == one.readings;
-            if let Some(recorded) = set.iter().find(same) {
-                keep_origin(one, recorded);
+        for updated in &mut evidence {
+            let same = |other: &&&Evidence| other.modality == updated.modality && other.readings == updated.readings;
+            if let Some(recorded) = evidence_set.iter().find(same) {
+                copy_provenance(updated, recorded);
             }
         }
-        evidence.retain(|one| !set.contains(&one));
+        evidence.retain(|updated| !evidence_set.contains(&updated));
         Ok(evidence)
     }
 
+    /// Feeds the stored readings in `bytes` through a new sensor session.
     fn replay(
         &self,
         case: &Inspection,
         recorded: &Evidence,
-        set: &[&Evidence],
+        evidence_set: &[&Evidence],
         bytes: &[u8],
         decoder: &dyn ReadingDecoder,
-    ) -> Result<Source, String> {
+    ) -> Result<SensorSession, String> {
         let range = recorded.readings.as_ref().ok_or("the evidence has no readings")?;
         let declared = Declared {
             manifest: &case.manifest,
             equipment: &case.equipment,
         };
-        let (prelude, sources) = (&mut Prelude::default(), set.len().saturating_sub(1));
-        let mut source = Source::new(range.device.clone(), range.boot, recorded.modality, sources, prelude)
-            .weighing_images(&self.models.images);
-        if self.scores(recorded, set) {
-            source = source.keeping_input_for(&self.policy);
+        let (pre_pass, evidence_count) = (&mut PrePassBuffer::default(), evidence_set.len().saturating_sub(1));
+        let mut session = SensorSession::new(
+            range.device.clone(),
+            range.boot,
+            recorded.modality,
+            evidence_count,
+            pre_pass,
+        )
+        .with_image_weighing(&self.models.images);
+        if self.needs_scoring(recorded, evidence_set) {
+            session = session.with_algorithms_of(&self.policy);
         }
         for signed in from_bytes::<Vec<SignedReading>>(bytes).map_err(|error| error.to_string())? {
             let reading = decoder.decode(&signed.body)?;
             match reading.content.precedes_pass() {
-                true => source.take_prelude(Authentic { signed, reading }),
-                false => source.take_sample(Authentic { signed, reading }, declared, prelude),
+                true => session.push_pre_pass(VerifiedReading { signed, reading }),
+                false => session.push_sample(VerifiedReading { signed, reading }, declared, pre_pass),
             }
         }
-        source.end(declared);
-        Ok(source)
+        session.end(declared);
+        Ok(session)
     }
 }
 
-/// Copies what only the lane knew: where the readings are stored, and which were refused or missing.
-fn keep_origin(evidence: &mut Evidence, recorded: &Evidence) {
+/// Copies what a replay cannot reproduce: where the readings are stored, and which ones the lane rejected or missed.
+fn copy_provenance(evidence: &mut Evidence, recorded: &Evidence) {
     evidence.readings.clone_from(&recorded.readings);
     (evidence.digest, evidence.captured_at) = (recorded.digest, recorded.captured_at);
     let about_delivery = |noted: &Noted| noted.finding.code.is_about_delivery();
-    let doubts: Vec<Noted> = recorded
+    let delivery_findings: Vec<Noted> = recorded
         .findings
         .iter()
-        .filter(|it| about_delivery(it))
+        .filter(|noted| about_delivery(noted))
         .cloned()
         .collect();
     let incomplete = |noted: &Noted| {
@@ -152,12 +169,14 @@ fn keep_origin(evidence: &mut Evidence, recorded: &Evidence) {
             FindingCode::ReadingGap | FindingCode::ReadingRefused
         )
     };
-    if doubts.iter().any(incomplete) && recorded.total().is_some_and(|step| step.ability > Ability::Clear) {
+    if delivery_findings.iter().any(incomplete) && recorded.total().is_some_and(|step| step.ability > Ability::Clear) {
         for step in &mut evidence.steps {
             step.ability = step.ability.max(Ability::Degraded);
         }
     }
     evidence.findings.retain(|noted| !about_delivery(noted));
-    evidence.findings.truncate(EVIDENCE_FINDINGS_MAX - doubts.len());
-    evidence.findings.extend(doubts);
+    evidence
+        .findings
+        .truncate(EVIDENCE_FINDINGS_MAX - delivery_findings.len());
+    evidence.findings.extend(delivery_findings);
 }

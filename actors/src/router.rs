@@ -1,24 +1,27 @@
-//! Takes a message to an actor wherever it runs. At most once: what must not be lost is ledger state.
+//! Routes messages to local and remote actors.
+//!
+//! Delivery is at most once. Anything that must not be lost belongs in the ledger.
 
 use portcullis_domain::id::{DeviceId, LaneId};
 use portcullis_domain::message::{Envelope, Message};
 use portcullis_domain::placement::ActorKey;
 use tracing::debug;
 
-use crate::config::Identity;
-use crate::directory::Directory;
+use crate::config::ProcessIdentity;
+use crate::directory::ActorDirectory;
 use crate::ports::Ports;
-use crate::shell::Routing;
+use crate::runner::MessageRouter;
 
-/// The way to other actors.
+/// Looks up the recipient's placement in the local replica, then delivers directly or over the inter-node link.
+/// Undeliverable messages are logged and dropped.
 pub(crate) struct Router {
-    pub(crate) identity: Identity,
-    pub(crate) directory: Directory,
+    pub(crate) identity: ProcessIdentity,
+    pub(crate) directory: ActorDirectory,
     pub(crate) ports: Ports,
 }
 
-impl Routing for Router {
-    fn tell(&self, from: &ActorKey, to: &ActorKey, traceparent: &str, message: Message) {
+impl MessageRouter for Router {
+    fn send(&self, from: &ActorKey, to: &ActorKey, traceparent: &str, message: Message) {
         let ledger = self.ports.ledger.ledger();
         let Some(placement) = ledger.placement(to).filter(|placement| placement.live) else {
             debug!(%to, "message dropped: the actor is not placed on a live node");
@@ -31,11 +34,11 @@ impl Routing for Router {
             traceparent: traceparent.to_owned(),
             message,
         };
-        let here = Identity {
+        let owner = ProcessIdentity {
             node: placement.node,
             boot: placement.boot,
         };
-        if here == self.identity {
+        if owner == self.identity {
             if let Err(error) = self.directory.deliver(envelope) {
                 debug!(%to, %error, "message dropped");
             }
@@ -44,7 +47,7 @@ impl Routing for Router {
         }
     }
 
-    fn say_absent(&self, lane: LaneId, devices: Vec<DeviceId>) {
-        self.directory.say_absent(lane, devices);
+    fn report_absent_devices(&self, lane: LaneId, devices: Vec<DeviceId>) {
+        self.directory.report_absent_devices(lane, devices);
     }
 }

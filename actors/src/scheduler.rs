@@ -1,4 +1,5 @@
-//! The actor of a terminal's scheduler: knows who waits and how the lanes stand, and proposes what the planner plans.
+//! The scheduler actor, one per terminal. Tracks queued containers and lane load, and proposes the planner's
+//! assignments.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -15,113 +16,122 @@ use tokio::time::Instant;
 use tracing::info;
 
 use crate::block_in_place::block_in_place_if;
-use crate::shell::{Context, Halt, Role};
+use crate::runner::{ActorBehaviour, ActorContext, ExitReason};
 
-/// A lane that has not reported for so long gets nothing.
-const REPORT_VALID: Duration = Duration::from_secs(5);
-/// A lane whose plan was refused gets the next one after this, when this replica has seen why.
-const TRY_AGAIN: Duration = Duration::from_millis(100);
-/// Besides what it is told, the scheduler looks for itself this often at what changed.
-const LOOK_AGAIN: Duration = Duration::from_secs(1);
-/// To plan for more containers takes milliseconds.
-const MANY: usize = 1000;
+/// Lanes with an older load report receive no assignments.
+const LOAD_REPORT_TTL: Duration = Duration::from_secs(5);
+/// Delay before the next assignment to a lane after a refused one, so that the local replica can catch up with the
+/// cause.
+const ASSIGN_RETRY_DELAY: Duration = Duration::from_millis(100);
+/// Fallback in case a change notification is missed.
+const LEDGER_POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// Above this queue length, planning takes milliseconds and needs `block_in_place`.
+const BLOCKING_PLAN_THRESHOLD: usize = 1000;
 
-/// What reaches a scheduler.
 #[derive(Debug)]
 pub(crate) enum SchedulerMessage {
-    /// How a lane stands.
+    /// A lane's report of its attached sensors and of when it will be free.
     Load(LaneLoad),
 }
 
-/// What a command is about.
+/// The purpose of a pending scheduler command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum SchedulerTicket {
+pub(crate) enum SchedulerCommandTag {
     Enqueue(InspectionNo),
     Assign(InspectionNo, LaneId),
 }
 
-/// The actor.
+/// Enqueues one terminal's containers when they are ready, and assigns them to lanes.
+///
+/// Lives for one placement epoch. Its indexes are rebuilt from the ledger on start, and lanes resend their load every
+/// second.
 pub(crate) struct SchedulerActor {
-    context: Context<Self>,
+    context: ActorContext<Self>,
     terminal: TerminalId,
-    /// Containers that wait for a lane.
+    /// Containers waiting for a lane.
     queued: BTreeSet<InspectionNo>,
-    /// Containers whose time has not come, by it.
-    coming: BTreeSet<(Timestamp, InspectionNo)>,
-    /// Under which time each of them is filed: it is put off when a container does not come to its lane.
-    comes_at: BTreeMap<InspectionNo, Timestamp>,
-    /// Containers that await selection. A vessel brings thousands, so they are not looked at on every change.
-    unselected: BTreeSet<InspectionNo>,
-    /// Up to which command the changes of the ledger were looked at here, and when.
-    seen: CommandNo,
-    seen_at: Instant,
+    /// Containers that are not queued yet, ordered by the time at which they are ready.
+    upcoming: BTreeSet<(Timestamp, InspectionNo)>,
+    /// Each container's key in `upcoming`. The ledger postpones the ready time when a container misses its call-up.
+    ready_times: BTreeMap<InspectionNo, Timestamp>,
+    /// Containers awaiting selection, the decision whether they need a scan. A vessel brings thousands, so they are
+    /// rechecked on each poll rather than on every change.
+    awaiting_selection: BTreeSet<InspectionNo>,
+    /// The last command covered by the fallback poll.
+    polled_through: CommandNo,
+    polled_at: Instant,
+    /// The latest report from each lane and when it was received.
     loads: BTreeMap<LaneId, (LaneLoad, Instant)>,
-    not_before: BTreeMap<LaneId, Instant>,
+    /// The earliest time for the next assignment to each lane that had one refused.
+    retry_at: BTreeMap<LaneId, Instant>,
 }
 
-impl Role for SchedulerActor {
+impl ActorBehaviour for SchedulerActor {
     type Message = SchedulerMessage;
-    type Ticket = SchedulerTicket;
-    type Setup = TerminalId;
+    type CommandTag = SchedulerCommandTag;
+    type Args = TerminalId;
 
-    fn start(context: Context<Self>, terminal: TerminalId) -> Self {
+    fn start(context: ActorContext<Self>, terminal: TerminalId) -> Self {
         let ledger = context.ledger();
         let mut scheduler = Self {
             context,
             terminal,
             queued: BTreeSet::new(),
-            coming: BTreeSet::new(),
-            comes_at: BTreeMap::new(),
-            unselected: BTreeSet::new(),
-            seen: ledger.number(),
-            seen_at: Instant::now(),
+            upcoming: BTreeSet::new(),
+            ready_times: BTreeMap::new(),
+            awaiting_selection: BTreeSet::new(),
+            polled_through: ledger.number(),
+            polled_at: Instant::now(),
             loads: BTreeMap::new(),
-            not_before: BTreeMap::new(),
+            retry_at: BTreeMap::new(),
         };
         for case in ledger.inspections_from(InspectionNo(0)) {
-            scheduler.file(&ledger, case);
+            scheduler.track(&ledger, case);
         }
         scheduler
     }
 
-    fn context(&mut self) -> &mut Context<Self> {
+    fn context(&mut self) -> &mut ActorContext<Self> {
         &mut self.context
     }
 
-    fn wake(&mut self, changed: BTreeSet<InspectionNo>) -> Result<(), Halt> {
+    fn on_wake(&mut self, changed: BTreeSet<InspectionNo>) -> Result<(), ExitReason> {
         let ledger = self.context.ledger();
-        for no in changed {
-            match ledger.inspection(no) {
-                Some(case) => self.file(&ledger, case),
-                None => self.unfile(no),
+        for inspection_no in changed {
+            match ledger.inspection(inspection_no) {
+                Some(case) => self.track(&ledger, case),
+                None => self.untrack(inspection_no),
             }
         }
-        if self.seen_at.elapsed() >= LOOK_AGAIN {
-            // Whatever was missed, such as a change around the moment this actor started.
-            for case in ledger.changed_since(self.seen) {
-                self.file(&ledger, case);
+        if self.polled_at.elapsed() >= LEDGER_POLL_INTERVAL {
+            // Catch up on missed changes, such as one made while this actor was starting.
+            for case in ledger.changed_since(self.polled_through) {
+                self.track(&ledger, case);
             }
-            // Selection may have ended for all, as when the last rule is retired.
-            for no in std::mem::take(&mut self.unselected) {
-                if let Some(case) = ledger.inspection(no) {
-                    self.file(&ledger, case);
+            // Selection can end for all containers at once, for example when the last targeting rule is retired.
+            for inspection_no in std::mem::take(&mut self.awaiting_selection) {
+                if let Some(case) = ledger.inspection(inspection_no) {
+                    self.track(&ledger, case);
                 }
             }
-            // Those that were closed since are not among the changed ones.
-            let filed = self.queued.iter().chain(self.comes_at.keys());
-            let closed: Vec<InspectionNo> = filed.copied().filter(|no| ledger.inspection(*no).is_none()).collect();
-            for no in closed {
-                self.unfile(no);
+            // `changed_since` does not return closed inspections.
+            let tracked = self.queued.iter().chain(self.ready_times.keys());
+            let closed: Vec<InspectionNo> = tracked
+                .copied()
+                .filter(|inspection_no| ledger.inspection(*inspection_no).is_none())
+                .collect();
+            for inspection_no in closed {
+                self.untrack(inspection_no);
             }
-            self.seen = ledger.number();
-            self.seen_at = Instant::now();
+            self.polled_through = ledger.number();
+            self.polled_at = Instant::now();
         }
         self.enqueue(&ledger);
         self.assign(&ledger);
         Ok(())
     }
 
-    fn receive(&mut self, message: SchedulerMessage) -> Result<(), Halt> {
+    fn on_message(&mut self, message: SchedulerMessage) -> Result<(), ExitReason> {
         let SchedulerMessage::Load(load) = message;
         self.loads.insert(load.lane, (load, Instant::now()));
         let ledger = self.context.ledger();
@@ -129,29 +139,29 @@ impl Role for SchedulerActor {
         Ok(())
     }
 
-    fn refused(&mut self, ticket: SchedulerTicket, _: Refusal) -> Result<(), Halt> {
-        if let SchedulerTicket::Assign(_, lane) = ticket {
-            self.not_before.insert(lane, Instant::now() + TRY_AGAIN);
+    fn on_refusal(&mut self, tag: SchedulerCommandTag, _: Refusal) -> Result<(), ExitReason> {
+        if let SchedulerCommandTag::Assign(_, lane) = tag {
+            self.retry_at.insert(lane, Instant::now() + ASSIGN_RETRY_DELAY);
         }
         Ok(())
     }
 }
 
 impl SchedulerActor {
-    /// Puts an inspection where it belongs by its stage.
-    fn file(&mut self, ledger: &Ledger, case: &Inspection) {
-        // It may have been announced for another terminal since.
-        self.unfile(case.no);
+    /// Puts an inspection into the index for its stage. `Profiled` means that its manifest has been scored.
+    fn track(&mut self, ledger: &Ledger, case: &Inspection) {
+        // Untrack first: the container may have been reannounced for another terminal.
+        self.untrack(case.no);
         if case.terminal != self.terminal {
             return;
         }
         match case.stage {
             Stage::Profiled if ledger.awaits_selection(case) => {
-                self.unselected.insert(case.no);
+                self.awaiting_selection.insert(case.no);
             }
             Stage::Profiled => {
-                self.coming.insert((case.ready_at, case.no));
-                self.comes_at.insert(case.no, case.ready_at);
+                self.upcoming.insert((case.ready_at, case.no));
+                self.ready_times.insert(case.no, case.ready_at);
             }
             Stage::Queued => {
                 self.queued.insert(case.no);
@@ -160,42 +170,44 @@ impl SchedulerActor {
         }
     }
 
-    fn unfile(&mut self, no: InspectionNo) {
-        self.queued.remove(&no);
-        self.unselected.remove(&no);
-        if let Some(before) = self.comes_at.remove(&no) {
-            self.coming.remove(&(before, no));
+    fn untrack(&mut self, inspection_no: InspectionNo) {
+        self.queued.remove(&inspection_no);
+        self.awaiting_selection.remove(&inspection_no);
+        if let Some(ready_at) = self.ready_times.remove(&inspection_no) {
+            self.upcoming.remove(&(ready_at, inspection_no));
         }
     }
 
+    /// Proposes `Enqueue` for each container whose ready time has passed.
     fn enqueue(&mut self, ledger: &Ledger) {
         let now = self.context.now();
-        let pending: Vec<SchedulerTicket> = self.context.commands.pending().copied().collect();
+        let pending: Vec<SchedulerCommandTag> = self.context.commands.pending().copied().collect();
         let due: Vec<InspectionNo> = self
-            .coming
+            .upcoming
             .iter()
             .take_while(|(ready_at, _)| *ready_at <= now)
-            .map(|(_, no)| *no)
-            .filter(|no| {
+            .map(|(_, inspection_no)| *inspection_no)
+            .filter(|inspection_no| {
                 ledger
-                    .inspection(*no)
+                    .inspection(*inspection_no)
                     .is_some_and(|case| case.terminal == self.terminal && !ledger.awaits_selection(case))
             })
-            .filter(|no| !pending.contains(&SchedulerTicket::Enqueue(*no)))
+            .filter(|inspection_no| !pending.contains(&SchedulerCommandTag::Enqueue(*inspection_no)))
             .collect();
         for inspection in due {
-            if !self
-                .context
-                .submit(ActorBody::Enqueue { inspection }, SchedulerTicket::Enqueue(inspection))
-            {
+            if !self.context.submit(
+                ActorBody::Enqueue { inspection },
+                SchedulerCommandTag::Enqueue(inspection),
+            ) {
                 break;
             }
         }
     }
 
+    /// Plans assignments of queued containers to lanes with a free slot, and proposes them.
     fn assign(&mut self, ledger: &Ledger) {
         let Some((_, policy)) = ledger.policy() else { return };
-        let pending: Vec<SchedulerTicket> = self.context.commands.pending().copied().collect();
+        let pending: Vec<SchedulerCommandTag> = self.context.commands.pending().copied().collect();
         let lanes = self.candidates(ledger, &pending);
         if self.queued.is_empty() || !lanes.iter().any(|lane| lane.slot_free) {
             return;
@@ -204,14 +216,14 @@ impl SchedulerActor {
         let queued = &self.queued;
         let waiting = queued
             .iter()
-            .filter_map(|no| ledger.inspection(*no))
-            // Only the new terminal's scheduler is woken when a container moves.
+            .filter_map(|inspection_no| ledger.inspection(*inspection_no))
+            // When a container changes terminal only the new scheduler is woken, so `queued` may be stale.
             .filter(|case| case.terminal == self.terminal)
             .filter(|case| case.stage == Stage::Queued && case.passes.0 < policy.passes_max)
             .filter(|case| {
-                !pending
-                    .iter()
-                    .any(|ticket| matches!(ticket, SchedulerTicket::Assign(no, _) if *no == case.no))
+                !pending.iter().any(
+                    |tag| matches!(tag, SchedulerCommandTag::Assign(inspection_no, _) if *inspection_no == case.no),
+                )
             })
             .map(|case| Waiting {
                 inspection: case.no,
@@ -221,28 +233,29 @@ impl SchedulerActor {
                 due_at: case.due_at,
                 needs: case.needs(policy),
             });
-        let steps = block_in_place_if(queued.len() > MANY, || {
-            plan_with_modes(ledger, now, waiting.collect(), &lanes)
+        let assignments = block_in_place_if(queued.len() > BLOCKING_PLAN_THRESHOLD, || {
+            plan_assignments(ledger, now, waiting.collect(), &lanes)
         });
-        for step in steps {
-            info!(inspection = %step.inspection, lane = %step.lane, "assigning");
+        for assignment in assignments {
+            info!(inspection = %assignment.inspection, lane = %assignment.lane, "assigning");
             let body = ActorBody::Assign {
-                inspection: step.inspection,
-                expect: step.expect,
-                lane: step.lane,
-                lane_epoch: step.lane_epoch,
+                inspection: assignment.inspection,
+                expect: assignment.expect,
+                lane: assignment.lane,
+                lane_epoch: assignment.lane_epoch,
             };
-            if !self
-                .context
-                .submit(body, SchedulerTicket::Assign(step.inspection, step.lane))
-            {
+            if !self.context.submit(
+                body,
+                SchedulerCommandTag::Assign(assignment.inspection, assignment.lane),
+            ) {
                 break;
             }
         }
     }
 
-    /// The lanes that could take a container, with what they said last about themselves.
-    fn candidates(&self, ledger: &Ledger, pending: &[SchedulerTicket]) -> Vec<Candidate> {
+    /// Returns the terminal's open, scheduled lanes that have a current load report and a device to operate the
+    /// barrier.
+    fn candidates(&self, ledger: &Ledger, pending: &[SchedulerCommandTag]) -> Vec<Candidate> {
         ledger
             .lanes()
             .filter(|(_, lane)| lane.spec.terminal == self.terminal && lane.open && lane.spec.scheduled)
@@ -250,15 +263,16 @@ impl SchedulerActor {
                 let placement = ledger
                     .placement(&ActorKey::Lane(id))
                     .filter(|placement| placement.live)?;
-                let (load, at) = self.loads.get(&id)?;
-                let told = load.epoch == placement.epoch && at.elapsed() < REPORT_VALID && load.controller;
-                let asked = pending
+                let (load, received_at) = self.loads.get(&id)?;
+                let is_usable =
+                    load.epoch == placement.epoch && received_at.elapsed() < LOAD_REPORT_TTL && load.controller;
+                let assignment_pending = pending
                     .iter()
-                    .any(|ticket| matches!(ticket, SchedulerTicket::Assign(_, lane) if *lane == id));
-                // A lane that always has a next container is never idle, and only an idle one is moved.
-                let moving = ledger.gives_away(placement.node);
-                let resting = self.not_before.get(&id).is_some_and(|until| Instant::now() < *until);
-                told.then(|| Candidate {
+                    .any(|tag| matches!(tag, SchedulerCommandTag::Assign(_, lane) if *lane == id));
+                // Only idle lanes are moved off a draining node, so stop assigning to let this one become idle.
+                let draining = ledger.gives_away(placement.node);
+                let backing_off = self.retry_at.get(&id).is_some_and(|until| Instant::now() < *until);
+                is_usable.then(|| Candidate {
                     lane: id,
                     epoch: placement.epoch,
                     can: load.live.clone(),
@@ -267,7 +281,7 @@ impl SchedulerActor {
                     slot_free: portcullis_domain::mutant!(
                         LaneTakenTwice,
                         true,
-                        lane.next.is_none() && !asked && !resting && !moving
+                        lane.next.is_none() && !assignment_pending && !backing_off && !draining
                     ),
                 })
             })
@@ -275,25 +289,26 @@ impl SchedulerActor {
     }
 }
 
-/// An observe-only lane takes no rescan. Where there is one, rescans are planned first, on the other lanes.
-fn plan_with_modes(ledger: &Ledger, now: Timestamp, waiting: Vec<Waiting>, lanes: &[Candidate]) -> Vec<Assignment> {
+/// Runs the planner. Observe-only lanes take no rescans (`second_look`), so if there is such a lane, rescans are
+/// planned first, on the other lanes.
+fn plan_assignments(ledger: &Ledger, now: Timestamp, waiting: Vec<Waiting>, lanes: &[Candidate]) -> Vec<Assignment> {
     let rules = PlanRules::default();
     let enforces = |lane: &Candidate| !ledger.is_observe_only(lane.lane);
     if lanes.iter().all(enforces) {
         return plan(now, &waiting, lanes, &rules);
     }
-    let is_rescan = |one: &Waiting| {
+    let is_rescan = |container: &Waiting| {
         ledger
-            .inspection(one.inspection)
+            .inspection(container.inspection)
             .is_some_and(|case| case.second_look.is_some())
     };
     let (rescans, others): (Vec<_>, Vec<_>) = waiting.into_iter().partition(is_rescan);
     let mut lanes = lanes.to_vec();
     let enforcing = Vec::from_iter(lanes.iter().filter(|lane| enforces(lane)).cloned());
-    let mut steps = plan(now, &rescans, &enforcing, &rules);
+    let mut assignments = plan(now, &rescans, &enforcing, &rules);
     for lane in &mut lanes {
-        lane.slot_free &= steps.iter().all(|step| step.lane != lane.lane);
+        lane.slot_free &= assignments.iter().all(|assignment| assignment.lane != lane.lane);
     }
-    steps.extend(plan(now, &others, &lanes, &rules));
-    steps
+    assignments.extend(plan(now, &others, &lanes, &rules));
+    assignments
 }

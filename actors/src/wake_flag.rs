@@ -1,4 +1,4 @@
-//! Wakes an actor at most once until it has looked, and remembers what changed meanwhile.
+//! Coalesces wake-ups, so that at most one is queued per actor.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -6,7 +6,7 @@ use std::sync::{Mutex, PoisonError};
 
 use portcullis_domain::id::InspectionNo;
 
-/// Whether an actor was woken and has not looked yet.
+/// Records whether a wake-up is queued for an actor, and which inspections have changed since it handled the last one.
 #[derive(Debug, Default)]
 pub(crate) struct WakeFlag {
     raised: AtomicBool,
@@ -15,7 +15,8 @@ pub(crate) struct WakeFlag {
 }
 
 impl WakeFlag {
-    /// Notes what changed; true if the actor has to be woken because nobody has yet.
+    /// Adds `changed` and raises the flag. Returns `true` if it was not yet raised; the caller must then send a
+    /// wake-up.
     pub(crate) fn raise(&self, changed: &[InspectionNo]) -> bool {
         if !changed.is_empty() {
             self.changed
@@ -26,7 +27,8 @@ impl WakeFlag {
         !self.raised.swap(true, Ordering::AcqRel)
     }
 
-    /// The actor is awake: what changed since it last looked. Look at the ledger after this, never before.
+    /// Clears the flag and returns the accumulated changes. Read the ledger after this call, never before, or a change
+    /// may be missed.
     pub(crate) fn take(&self) -> BTreeSet<InspectionNo> {
         self.raised.store(false, Ordering::Release);
         std::mem::take(&mut *self.changed.lock().unwrap_or_else(PoisonError::into_inner))

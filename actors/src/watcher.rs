@@ -1,4 +1,4 @@
-//! Follows the local replica and wakes whom a change concerns.
+//! Watches the local ledger replica and wakes the actors affected by each change. Also drives their timers.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -8,67 +8,68 @@ use portcullis_domain::ledger::Ledger;
 use portcullis_domain::placement::{ActorKey, NodeRecord, Placement, shard_of};
 use tokio::time::MissedTickBehavior;
 
-use crate::directory::Directory;
+use crate::directory::ActorDirectory;
 use crate::ports::Ports;
-use crate::reconciler::Reconciling;
+use crate::reconciler::ReconcilerHandle;
 
-/// Deadlines are looked at this often.
-const TICK: Duration = Duration::from_millis(100);
-/// Everything else is looked at every so many ticks even if nothing seems to have changed.
-const SLOW_TICKS: u32 = 10;
+/// How often lanes and the placement actor are woken to check their timeouts.
+const TICK_INTERVAL: Duration = Duration::from_millis(100);
+/// Once in this many ticks, all actors and the reconciler are woken even if nothing has changed.
+const TICKS_PER_FULL_WAKE: u32 = 10;
 
-/// How the lanes stood in the ledger when it was last looked at.
+/// Detects changes to lanes by remembering their state at the previous call.
 #[derive(Default)]
-pub(crate) struct Lanes(BTreeMap<LaneId, Occupancy>);
+pub(crate) struct LaneTracker(BTreeMap<LaneId, LaneSnapshot>);
 
-/// What of a lane changes.
+/// The mutable part of a lane's ledger state.
 #[derive(PartialEq, Eq)]
-pub(crate) struct Occupancy {
+pub(crate) struct LaneSnapshot {
     entry: EntryNo,
     open: bool,
+    /// The called-up container and the one on the lane.
     inspections: [Option<InspectionNo>; 2],
 }
 
-impl Lanes {
-    /// The lanes that changed since the last look, or of whose inspections one did.
-    /// `changed` is in order.
-    pub(crate) fn concerned(&mut self, ledger: &Ledger, changed: &[InspectionNo]) -> BTreeSet<LaneId> {
-        let mut concerned = BTreeSet::new();
+impl LaneTracker {
+    /// Returns the lanes that changed since the previous call, or that hold an inspection in `changed`, which must be
+    /// sorted.
+    pub(crate) fn affected_lanes(&mut self, ledger: &Ledger, changed: &[InspectionNo]) -> BTreeSet<LaneId> {
+        let mut affected = BTreeSet::new();
         for (id, lane) in ledger.lanes() {
-            let now = Occupancy {
+            let snapshot = LaneSnapshot {
                 entry: lane.entry,
                 open: lane.open,
                 inspections: [lane.next, lane.current],
             };
-            let has_changed = |no: &InspectionNo| changed.binary_search(no).is_ok();
-            if self.0.get(&id) != Some(&now) || now.inspections.iter().flatten().any(has_changed) {
-                self.0.insert(id, now);
-                concerned.insert(id);
+            let has_changed = |inspection_no: &InspectionNo| changed.binary_search(inspection_no).is_ok();
+            if self.0.get(&id) != Some(&snapshot) || snapshot.inspections.iter().flatten().any(has_changed) {
+                self.0.insert(id, snapshot);
+                affected.insert(id);
             }
         }
-        concerned
+        affected
     }
 }
 
-/// What decides which actors have to run here, when the ledger was last looked at.
+/// Detects changes to the ledger state that determines which actors run where.
 #[derive(Default)]
-struct Homes {
-    founded: bool,
+struct PlacementTracker {
+    bootstrapped: bool,
     nodes: Vec<NodeRecord>,
     placements: Vec<Placement>,
 }
 
-impl Homes {
-    /// Has it changed since the last look?
-    fn changed(&mut self, ledger: &Ledger) -> bool {
-        let same = self.founded == ledger.cluster().is_some()
+impl PlacementTracker {
+    /// Records the current state and returns whether it differs from that of the previous call.
+    fn update(&mut self, ledger: &Ledger) -> bool {
+        let same = self.bootstrapped == ledger.cluster().is_some()
             && self.nodes.iter().eq(ledger.nodes().map(|(_, node)| node))
             && self
                 .placements
                 .iter()
                 .eq(ledger.placements().map(|(_, placement)| placement));
         if !same {
-            self.founded = ledger.cluster().is_some();
+            self.bootstrapped = ledger.cluster().is_some();
             self.nodes = ledger.nodes().map(|(_, node)| node.clone()).collect();
             self.placements = ledger.placements().map(|(_, placement)| *placement).collect();
         }
@@ -76,86 +77,86 @@ impl Homes {
     }
 }
 
-/// Whom the changes since a command concern.
+/// The ledger changes between two positions of a [`LedgerCursor`].
 #[derive(Default)]
-struct Concerned {
-    /// In order.
+struct ChangeSet {
+    /// The modified inspections, sorted.
     changed: Vec<InspectionNo>,
-    /// A port has few.
+    /// The same inspections by terminal. A `Vec` suffices, because a sea port has few terminals.
     by_terminal: Vec<(TerminalId, Vec<InspectionNo>)>,
     lanes: BTreeSet<LaneId>,
-    /// Who runs where has changed.
-    homes: bool,
+    placements_changed: bool,
 }
 
-impl Concerned {
-    fn of_terminal(&self, terminal: &TerminalId) -> &[InspectionNo] {
-        let found = self.by_terminal.iter().find(|(one, _)| one == terminal);
+impl ChangeSet {
+    fn changed_in_terminal(&self, terminal: &TerminalId) -> &[InspectionNo] {
+        let found = self.by_terminal.iter().find(|(id, _)| id == terminal);
         found.map_or(&[], |(_, changed)| changed)
     }
 }
 
-/// How everything stood when the ledger was last looked at.
+/// The ledger state that the watcher has already processed.
 #[derive(Default)]
-struct Cursor {
+struct LedgerCursor {
     number: CommandNo,
-    lanes: Lanes,
-    homes: Homes,
+    lanes: LaneTracker,
+    placements: PlacementTracker,
 }
 
-impl Cursor {
-    fn concerned(&mut self, ledger: &Ledger) -> Concerned {
-        let mut concerned = Concerned::default();
+impl LedgerCursor {
+    /// Moves the cursor to the current state of `ledger` and returns the changes in between.
+    fn advance(&mut self, ledger: &Ledger) -> ChangeSet {
+        let mut change_set = ChangeSet::default();
         for case in ledger.changed_since(self.number) {
-            concerned.changed.push(case.no);
-            let by_terminal = &mut concerned.by_terminal;
+            change_set.changed.push(case.no);
+            let by_terminal = &mut change_set.by_terminal;
             match by_terminal.iter_mut().find(|(terminal, _)| *terminal == case.terminal) {
                 Some((_, changed)) => changed.push(case.no),
                 None => by_terminal.push((case.terminal.clone(), vec![case.no])),
             }
         }
-        concerned.changed.sort_unstable();
-        concerned.lanes = self.lanes.concerned(ledger, &concerned.changed);
-        concerned.homes = self.homes.changed(ledger);
+        change_set.changed.sort_unstable();
+        change_set.lanes = self.lanes.affected_lanes(ledger, &change_set.changed);
+        change_set.placements_changed = self.placements.update(ledger);
         self.number = ledger.number();
-        concerned
+        change_set
     }
 }
 
-/// Runs until it is aborted.
-pub(crate) async fn watch(ports: Ports, directory: Directory, reconciling: Reconciling) {
+/// Wakes actors on ledger changes, quorum changes and timer ticks. Runs until its task is aborted.
+pub(crate) async fn run_watcher(ports: Ports, directory: ActorDirectory, reconciler: ReconcilerHandle) {
     let mut changes = ports.ledger.changes();
     let mut quorum = ports.quorum.changes();
-    let mut tick = tokio::time::interval(TICK);
+    let mut tick = tokio::time::interval(TICK_INTERVAL);
     tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let mut cursor = Cursor {
+    let mut cursor = LedgerCursor {
         number: ports.ledger.ledger().number(),
-        ..Cursor::default()
+        ..LedgerCursor::default()
     };
     let mut ticks = 0_u32;
-    let (mut follows, mut asks) = (true, true);
+    let (mut ledger_channel_open, mut quorum_channel_open) = (true, true);
     loop {
         tokio::select! {
-            changed = changes.changed(), if follows => {
-                follows = changed.is_ok();
-                let mut concerned = Concerned::default();
-                ports.ledger.peek(&mut |ledger| concerned = cursor.concerned(ledger));
-                pass_on(&concerned, &directory);
-                if concerned.homes {
-                    reconciling.wake();
+            changed = changes.changed(), if ledger_channel_open => {
+                ledger_channel_open = changed.is_ok();
+                let mut change_set = ChangeSet::default();
+                ports.ledger.peek(&mut |ledger| change_set = cursor.advance(ledger));
+                wake_affected_actors(&change_set, &directory);
+                if change_set.placements_changed {
+                    reconciler.wake();
                 }
             }
-            changed = quorum.changed(), if asks => {
-                asks = changed.is_ok();
+            changed = quorum.changed(), if quorum_channel_open => {
+                quorum_channel_open = changed.is_ok();
                 wake_lanes(&directory);
             }
             _ = tick.tick() => {
                 ticks = ticks.wrapping_add(1);
-                if ticks.is_multiple_of(SLOW_TICKS) {
+                if ticks.is_multiple_of(TICKS_PER_FULL_WAKE) {
                     for (_, entry) in directory.all() {
                         entry.wake(&[]);
                     }
-                    reconciling.wake();
+                    reconciler.wake();
                 } else {
                     for (key, entry) in directory.all() {
                         if matches!(key, ActorKey::Lane(_) | ActorKey::Placement) {
@@ -168,7 +169,7 @@ pub(crate) async fn watch(ports: Ports, directory: Directory, reconciling: Recon
     }
 }
 
-fn wake_lanes(directory: &Directory) {
+fn wake_lanes(directory: &ActorDirectory) {
     for (key, entry) in directory.all() {
         if matches!(key, ActorKey::Lane(_)) {
             entry.wake(&[]);
@@ -176,27 +177,31 @@ fn wake_lanes(directory: &Directory) {
     }
 }
 
-/// Wakes whom a change concerns and nobody else: with many lanes most of the time would go into looking in vain. Shards and
-/// schedulers learn which of their inspections changed; lanes look for themselves, and at each tick whatever else there may be.
-fn pass_on(concerned: &Concerned, directory: &Directory) {
+/// Wakes only the affected actors: with many lanes, waking all of them would waste most of the time.
+///
+/// Fusion shards and schedulers receive their changed inspections. Lanes read the ledger themselves, and notice any
+/// other change on the next tick.
+fn wake_affected_actors(change_set: &ChangeSet, directory: &ActorDirectory) {
     for (key, entry) in directory.all() {
         match &key {
             ActorKey::Lane(id) => {
-                if concerned.lanes.contains(id) {
+                if change_set.lanes.contains(id) {
                     entry.wake(&[]);
                 }
             }
             ActorKey::Fusion(shard) => {
-                let changed = concerned.changed.iter().copied();
-                let changed: Vec<_> = changed.filter(|no| shard_of(*no) == *shard).collect();
+                let changed = change_set.changed.iter().copied();
+                let changed: Vec<_> = changed
+                    .filter(|inspection_no| shard_of(*inspection_no) == *shard)
+                    .collect();
                 if !changed.is_empty() {
                     entry.wake(&changed);
                 }
             }
             ActorKey::Scheduler(terminal) => {
-                let changed = concerned.of_terminal(terminal);
-                // Also when only lanes changed: one of them may have a free slot now, or a home.
-                if !changed.is_empty() || !concerned.lanes.is_empty() || concerned.homes {
+                let changed = change_set.changed_in_terminal(terminal);
+                // A lane or placement change matters too: a lane may now have a free slot or a running actor.
+                if !changed.is_empty() || !change_set.lanes.is_empty() || change_set.placements_changed {
                     entry.wake(changed);
                 }
             }

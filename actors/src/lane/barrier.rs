@@ -1,4 +1,7 @@
-//! The barrier: it is ordered once for each conclusion or repeat pass that is committed, and once for a second look, which is elsewhere.
+//! Barrier control.
+//!
+//! The lane issues one barrier order for each committed conclusion or repeat pass, and one when a container is sent to
+//! another lane for a rescan.
 
 use portcullis_domain::id::{EntryNo, InspectionNo, Timestamp};
 use portcullis_domain::inspection::{Inspection, Stage};
@@ -11,65 +14,74 @@ use tracing::info;
 
 use super::LaneActor;
 
-/// The last order for the barrier.
+/// The lane's most recent barrier order, kept so that it can be resent.
 pub(super) struct BarrierOrder {
     pub(super) inspection: InspectionNo,
     pub(super) sent: bool,
-    /// Only the freeze kept the barrier closed, so the order is due again once that ends.
+    /// The barrier stayed closed only because releases are frozen, as after a restore. The order is resent when the
+    /// freeze ends.
     pub(super) frozen: bool,
+    /// The creation time in port time; `since_instant` is the same moment in real time.
     pub(super) since: Timestamp,
-    pub(super) since_real: Instant,
-    /// The entry of the repeat pass that it follows, and the stage before that pass.
+    pub(super) since_instant: Instant,
+    /// For an order after a repeat pass: that pass's log entry, and the inspection's stage before it.
     pub(super) repeat: Option<(EntryNo, Stage)>,
 }
 
 impl LaneActor {
-    pub(super) fn new_order(&self, inspection: InspectionNo) -> BarrierOrder {
+    pub(super) fn new_barrier_order(&self, inspection: InspectionNo) -> BarrierOrder {
         BarrierOrder {
             inspection,
             sent: false,
             frozen: false,
             since: self.context.now(),
-            since_real: Instant::now(),
+            since_instant: Instant::now(),
             repeat: None,
         }
     }
 
-    /// A container that has left the lane in the ledger has a conclusion, is to be looked at again, or its pass broke off.
-    pub(super) fn follow_conclusion(&mut self, ledger: &Ledger, lane: &Lane) {
-        if self.on_lane == lane.current {
+    /// Prepares a barrier order when the ledger takes a container off the lane with a conclusion or for a rescan. An
+    /// aborted pass gets no order.
+    pub(super) fn reconcile_conclusion(&mut self, ledger: &Ledger, lane: &Lane) {
+        if self.last_seen_on_lane == lane.current {
             return;
         }
-        if let Some(no) = std::mem::replace(&mut self.on_lane, lane.current)
-            && ledger.inspection(no).is_some_and(|case| ordered_by(case).is_some())
+        if let Some(inspection_no) = std::mem::replace(&mut self.last_seen_on_lane, lane.current)
+            && ledger
+                .inspection(inspection_no)
+                .is_some_and(|case| deciding_entry(case).is_some())
         {
-            self.order = Some(self.new_order(no));
+            self.barrier_order = Some(self.new_barrier_order(inspection_no));
         }
     }
 
-    /// The barrier moves for what is committed only, and never while this node may be cut off.
-    pub(super) fn order_barrier(&mut self, ledger: &Ledger, lane: &Lane) {
+    /// Sends the barrier order if it is due. The barrier moves only for committed decisions, and never while this node
+    /// lacks a quorum.
+    pub(super) fn send_barrier_order(&mut self, ledger: &Ledger, lane: &Lane) {
         let is_due = |order: &&BarrierOrder| !order.sent || (order.frozen && !ledger.is_frozen());
-        let Some(order) = self.order.as_ref().filter(is_due) else {
+        let Some(order) = self.barrier_order.as_ref().filter(is_due) else {
             return;
         };
         let Some(case) = ledger.inspection(order.inspection) else {
-            // It has left the port: there is nothing to let through any more.
-            self.order = None;
+            // The inspection is closed, so there is no container to let through.
+            self.barrier_order = None;
             return;
         };
         if case.is_simulated() || case.rollout.observed || ledger.is_observe_only(self.id) {
-            // An exercise has no truck, and the barrier of an observe-only lane belongs to the port's other process.
-            self.order = None;
+            // A simulated container has no truck, and at an observe-only lane the port's existing process controls the
+            // barrier.
+            self.barrier_order = None;
             return;
         }
-        let (entry, tier) = match (order.repeat, ordered_by(case)) {
-            // It opens only for a container that was released before the pass, and that this scan has not stopped.
-            (Some((entry, before)), _) => {
+        let (entry, tier) = match (order.repeat, deciding_entry(case)) {
+            // After a repeat pass, open only if the container was already released and the new scan's verdict is also a
+            // release.
+            (Some((entry, stage_before)), _) => {
                 let scan = case.scans.iter().find(|scan| scan.entry == entry);
                 (
                     entry,
-                    scan.filter(|_| before == Stage::Released).map(|scan| scan.verdict.tier),
+                    scan.filter(|_| stage_before == Stage::Released)
+                        .map(|scan| scan.verdict.tier),
                 )
             }
             (None, Some(entry)) => (
@@ -78,8 +90,8 @@ impl LaneActor {
             ),
             (None, None) => return,
         };
-        let ends = self.barrier_ends(lane);
-        if ends.is_empty() || !self.has_quorum() {
+        let recipients = self.barrier_recipients(lane);
+        if recipients.is_empty() || !self.has_quorum() {
             return;
         }
         let message = ToDevice::Barrier {
@@ -93,17 +105,18 @@ impl LaneActor {
             lane_epoch: self.context.epoch,
             entry,
         };
-        info!(inspection = %case.no, ?tier, entry = entry.0, "ordering the barrier");
-        if let Some(order) = &mut self.order {
+        info!(inspection = %case.no, ?tier, entry = entry.0, "sending the barrier order");
+        if let Some(order) = &mut self.barrier_order {
             (order.sent, order.frozen) = (true, ledger.freezes(case.stage));
         }
-        self.send_all(&ends, &message);
+        self.send_all(&recipients, &message);
     }
 }
 
-/// The log entry that says where a container goes from a lane; none if its pass broke off.
-fn ordered_by(case: &Inspection) -> Option<EntryNo> {
+/// Returns the log entry that decides where a container goes after its pass: the conclusion or the rescan order
+/// (`second_look`). Returns `None` if the pass was aborted.
+fn deciding_entry(case: &Inspection) -> Option<EntryNo> {
     let concluded = case.conclusion.as_ref().map(|conclusion| conclusion.entry);
-    let again = case.second_look.as_ref().filter(|look| look.after == case.passes);
-    concluded.or(again.map(|look| look.entry))
+    let rescan = case.second_look.as_ref().filter(|rescan| rescan.after == case.passes);
+    concluded.or(rescan.map(|rescan| rescan.entry))
 }

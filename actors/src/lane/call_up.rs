@@ -1,4 +1,4 @@
-//! Calling a container up, and giving the call-up up when nobody comes.
+//! Call-ups: summons the next assigned container to the lane, and cancels the call-up if it cannot be served.
 
 use portcullis_domain::command::{AbortCause, ActorBody};
 use portcullis_domain::equipment::EquipmentId;
@@ -9,52 +9,57 @@ use portcullis_domain::message::ToDevice;
 use tokio::time::Instant;
 use tracing::info;
 
-use super::{LaneActor, LaneTicket};
+use super::{LaneActor, LaneCommandTag};
 
-/// A container that is called up.
-pub(super) struct Called {
+/// The call-up of the lane's next container.
+pub(super) struct CallUpState {
     pub(super) inspection: InspectionNo,
-    /// From when on it could be called up: later when it is called up again after it did not come.
+    /// The container's ready time. It is postponed after a missed call-up, which distinguishes a new call-up of the
+    /// same container.
     ready_at: Timestamp,
+    /// The lane's latest log entry when the call-up was created.
     pub(super) entry: EntryNo,
+    /// The creation time in port time; `since_instant` is the same moment in real time.
     pub(super) since: Timestamp,
-    pub(super) since_real: Instant,
+    pub(super) since_instant: Instant,
     pub(super) sent: bool,
 }
 
 impl LaneActor {
-    pub(super) fn follow_call_up(&mut self, ledger: &Ledger, lane: &Lane) {
-        let Some(case) = lane.next.and_then(|no| ledger.inspection(no)) else {
-            self.called = None;
+    /// Sends the call-up for the lane's next container. Aborts it if the lane closes or the timeout expires before the
+    /// container arrives, or if it has arrived but no sensor is attached by the timeout.
+    pub(super) fn reconcile_call_up(&mut self, ledger: &Ledger, lane: &Lane) {
+        let Some(case) = lane.next.and_then(|inspection_no| ledger.inspection(inspection_no)) else {
+            self.call_up = None;
             return;
         };
-        // A lane that is late itself may see a call-up given up and the container called up anew at once.
-        let same = |called: &Called| called.inspection == case.no && called.ready_at == case.ready_at;
-        if !self.called.as_ref().is_some_and(same) {
-            self.called = Some(Called {
+        // A lagging replica may show a cancellation and a new call-up of the same container in one update.
+        let same = |call_up: &CallUpState| call_up.inspection == case.no && call_up.ready_at == case.ready_at;
+        if !self.call_up.as_ref().is_some_and(same) {
+            self.call_up = Some(CallUpState {
                 inspection: case.no,
                 ready_at: case.ready_at,
                 entry: lane.entry,
                 since: self.context.now(),
-                since_real: Instant::now(),
+                since_instant: Instant::now(),
                 sent: false,
             });
         }
-        let Some(called) = &self.called else { return };
-        let is_there = self
-            .standing
+        let Some(call_up) = &self.call_up else { return };
+        let has_arrived = self
+            .arrival
             .as_ref()
-            .is_some_and(|standing| standing.equipment == case.equipment);
-        let late = self.is_past(called.since, called.since_real, self.context.config.call_up_ms);
-        let cause = match (lane.open, is_there) {
+            .is_some_and(|arrival| arrival.equipment == case.equipment);
+        let timed_out = self.has_timed_out(call_up.since, call_up.since_instant, self.context.config.call_up_ms);
+        let cause = match (lane.open, has_arrived) {
             (false, false) => Some(AbortCause::LaneClosed),
-            (_, false) if late => Some(AbortCause::TimedOut),
-            (_, true) if late && lane.current.is_none() && self.sensors().next().is_none() => {
+            (_, false) if timed_out => Some(AbortCause::TimedOut),
+            (_, true) if timed_out && lane.current.is_none() && self.sensors().next().is_none() => {
                 Some(AbortCause::DeviceLost)
             }
             _ => None,
         };
-        let may_abort = self.may_abort() && !self.is_pending(&[LaneTicket::StartPass]);
+        let may_abort = self.may_abort() && !self.is_pending(&[LaneCommandTag::StartPass]);
         if let Some(cause) = cause {
             if may_abort {
                 info!(inspection = %case.no, cause = cause.as_str(), "giving up the call-up");
@@ -63,26 +68,26 @@ impl LaneActor {
                         inspection: case.no,
                         cause,
                     },
-                    LaneTicket::Abort,
+                    LaneCommandTag::Abort,
                 );
             }
-        } else if !called.sent && !is_there && self.has_quorum() {
+        } else if !call_up.sent && !has_arrived && self.has_quorum() {
             info!(inspection = %case.no, equipment = %case.equipment, "calling up");
-            let message = self.call_up(called, &case.equipment);
-            if let Some(called) = &mut self.called {
-                called.sent = true;
+            let message = self.call_up_message(call_up, &case.equipment);
+            if let Some(call_up) = &mut self.call_up {
+                call_up.sent = true;
             }
-            let everybody: Vec<DeviceId> = self.devices.keys().cloned().collect();
-            self.send_all(&everybody, &message);
+            let recipients: Vec<DeviceId> = self.devices.keys().cloned().collect();
+            self.send_all(&recipients, &message);
         }
     }
 
-    pub(super) fn call_up(&self, called: &Called, equipment: &EquipmentId) -> ToDevice {
+    pub(super) fn call_up_message(&self, call_up: &CallUpState, equipment: &EquipmentId) -> ToDevice {
         ToDevice::CallUp {
-            inspection: called.inspection,
+            inspection: call_up.inspection,
             equipment: equipment.clone(),
             lane_epoch: self.context.epoch,
-            entry: called.entry,
+            entry: call_up.entry,
         }
     }
 }

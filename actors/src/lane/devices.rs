@@ -1,4 +1,4 @@
-//! The devices of a lane: which are attached, what they are told and what they say.
+//! Attaches and detaches a lane's devices, and exchanges messages with them.
 
 use portcullis_domain::command::AbortCause;
 use portcullis_domain::equipment::EquipmentId;
@@ -12,31 +12,35 @@ use tokio::sync::mpsc;
 use tracing::{debug, info};
 
 use super::LaneActor;
-use crate::pass::Phase;
-use crate::source::{Authentic, Source};
+use crate::pass::PassPhase;
+use crate::sensor_session::{SensorSession, VerifiedReading};
 
-/// A message from an attached device, after its signature was checked.
+/// A message from an attached device. Readings have already been through signature verification.
 #[derive(Debug)]
 pub(crate) enum DeviceInput {
-    Reading(Box<Authentic>),
+    Reading(Box<VerifiedReading>),
     /// A reading with an invalid signature or an undecodable body.
-    Unfit(Untaken),
+    InvalidReading(Untaken),
+    /// The device reports a container at the lane's entrance.
     Arrived(EquipmentId),
+    /// The sensor has sent all its readings for this pass.
     PassEnded(InspectionNo, PassNo),
 }
 
-/// A device that is attached.
+/// A connected device. Dropping it closes the channel to the device.
 pub(super) struct AttachedDevice {
     pub(super) spec: DeviceSpec,
-    pub(super) port: u64,
+    pub(super) connection_id: u64,
     pub(super) boot: u64,
     pub(super) outgoing: mpsc::Sender<ToDevice>,
-    /// The last reading of the pass under way, or since the last one began.
-    pub(super) last: Option<u64>,
+    /// The last sequence number received since the most recent pass began, for gap detection.
+    pub(super) last_sequence: Option<u64>,
 }
 
 impl LaneActor {
-    pub(super) fn attach(&mut self, id: DeviceId, port: u64, boot: u64, outgoing: mpsc::Sender<ToDevice>) {
+    /// Attaches a device, replacing any existing connection. Rejects it if it is not in the lane's definition, or if a
+    /// newer boot of it is attached.
+    pub(super) fn attach(&mut self, id: DeviceId, connection_id: u64, boot: u64, outgoing: mpsc::Sender<ToDevice>) {
         let ledger = self.context.ledger();
         let Some(spec) = ledger.lane(self.id).and_then(|lane| lane.spec.device(&id)).cloned() else {
             let reason = DeviceReason::UnknownDevice;
@@ -50,69 +54,75 @@ impl LaneActor {
                 let _ = outgoing.try_send(ToDevice::Detached { reason });
                 return;
             }
-            let old_port = old.port;
-            self.detach(&id, old_port, DeviceReason::AttachedAgain);
+            let old_connection_id = old.connection_id;
+            self.detach(&id, old_connection_id, DeviceReason::AttachedAgain);
         }
         let mark = self
-            .marks
+            .replay_marks
             .entry((id.clone(), spec.public_key))
             .or_insert(DeviceMark { boot: 0, sequence: 0 });
         *mark = (*mark).max(ledger.device_mark(&id).unwrap_or(*mark));
-        let prelude = self.preludes.entry(id.clone()).or_default();
+        let pre_pass = self.pre_pass_buffers.entry(id.clone()).or_default();
         if mark.boot != boot {
-            prelude.sensor_restarted();
+            pre_pass.sensor_restarted();
         }
         let welcome = ToDevice::Welcome {
             lane_epoch: self.context.epoch,
         };
         let device = AttachedDevice {
             spec,
-            port,
+            connection_id,
             boot,
             outgoing,
-            last: None,
+            last_sequence: None,
         };
         info!(device = %id, boot, "device attached");
         self.devices.insert(id.clone(), device);
         self.send(&id, welcome);
-        // What the others were told before it came.
-        if let Some(called) = self.called.as_ref().filter(|called| called.sent)
-            && let Some(case) = ledger.inspection(called.inspection)
+        // Repeat the call-up that the other devices have already received.
+        if let Some(call_up) = self.call_up.as_ref().filter(|call_up| call_up.sent)
+            && let Some(case) = ledger.inspection(call_up.inspection)
         {
-            let call = self.call_up(called, &case.equipment);
+            let call = self.call_up_message(call_up, &case.equipment);
             self.send(&id, call);
         }
-        // Whoever moves the barrier may have missed the order.
+        // A device that operates the barrier may have missed the order while it was detached.
         let moves_barrier = ledger
             .lane(self.id)
-            .is_some_and(|lane| self.barrier_ends(lane).contains(&id));
-        if let Some(order) = self.order.as_mut().filter(|_| moves_barrier) {
+            .is_some_and(|lane| self.barrier_recipients(lane).contains(&id));
+        if let Some(order) = self.barrier_order.as_mut().filter(|_| moves_barrier) {
             order.sent = false;
         }
     }
 
-    pub(super) fn detach(&mut self, id: &DeviceId, port: u64, reason: DeviceReason) {
-        if self.devices.get(id).is_none_or(|device| device.port != port) {
+    /// Detaches a device, unless the connection has already been replaced. Aborts the pass if the device was still
+    /// measuring.
+    pub(super) fn detach(&mut self, id: &DeviceId, connection_id: u64, reason: DeviceReason) {
+        if self
+            .devices
+            .get(id)
+            .is_none_or(|device| device.connection_id != connection_id)
+        {
             return;
         }
         let Some(device) = self.devices.remove(id) else { return };
         info!(device = %id, %reason, "device detached");
         let _ = device.outgoing.try_send(ToDevice::Detached { reason });
-        let needed = self.pass.as_ref().is_some_and(|pass| {
-            pass.phase == Phase::Measuring && pass.sources.get(id).is_some_and(|source| !source.ended)
+        let was_measuring = self.pass.as_ref().is_some_and(|pass| {
+            pass.phase == PassPhase::Measuring && pass.sessions.get(id).is_some_and(|session| !session.ended)
         });
-        if needed {
-            self.break_off(AbortCause::DeviceLost);
+        if was_measuring {
+            self.abort_pass(AbortCause::DeviceLost);
         }
     }
 
-    /// Sends what the device must get. One that does not take its messages is given up.
+    /// Sends a message that must not be lost. Detaches the device if its channel is full or closed.
     fn send(&mut self, id: &DeviceId, message: ToDevice) {
         let Some(device) = self.devices.get(id) else { return };
-        debug!(device = %id, ?message, "to device");
+        debug!(device = %id, ?message, "sending to device");
         if device.outgoing.try_send(message).is_err() {
-            let port = device.port;
-            self.detach(id, port, DeviceReason::DeviceSlow);
+            let connection_id = device.connection_id;
+            self.detach(id, connection_id, DeviceReason::DeviceSlow);
         }
     }
 
@@ -122,16 +132,17 @@ impl LaneActor {
         }
     }
 
-    /// Sends what the device may miss.
-    pub(super) fn hint(&self, id: &DeviceId, message: ToDevice) {
+    /// Sends a message, dropping it if the device's channel is full or closed.
+    pub(super) fn send_best_effort(&self, id: &DeviceId, message: ToDevice) {
         if let Some(device) = self.devices.get(id) {
             let _ = device.outgoing.try_send(message);
         }
     }
 
-    pub(super) fn refuse(&self, id: &DeviceId, sequence: u64, reason: DeviceReason, detail: String) {
+    /// Notifies a device that its message was refused. `sequence` is 0 if there is no trusted sequence number.
+    pub(super) fn send_refusal(&self, id: &DeviceId, sequence: u64, reason: DeviceReason, detail: String) {
         info!(device = %id, sequence, %reason, detail, "refused");
-        self.hint(
+        self.send_best_effort(
             id,
             ToDevice::Refused {
                 sequence,
@@ -141,14 +152,15 @@ impl LaneActor {
         );
     }
 
-    /// Refuses a reading. What that says about the container in the lane is noted with what the sensor shows.
-    pub(super) fn refuse_reading(&mut self, id: &DeviceId, sequence: u64, why: Untaken) {
-        if let Some(source) = self.source(id) {
-            source.refuse(&why);
+    /// Rejects a reading. If the sensor is in a pass, the rejection is also recorded in its evidence.
+    pub(super) fn reject_reading(&mut self, id: &DeviceId, sequence: u64, rejection: Untaken) {
+        if let Some(session) = self.active_session(id) {
+            session.record_rejection(&rejection);
         }
-        self.refuse(id, sequence, why.reason, why.detail);
+        self.send_refusal(id, sequence, rejection.reason, rejection.detail);
     }
 
+    /// Returns the attached sensors, that is, all devices but the controllers.
     pub(super) fn sensors(&self) -> impl Iterator<Item = (&DeviceId, &AttachedDevice, Modality)> {
         self.devices.iter().filter_map(|(id, device)| match device.spec.kind {
             DeviceKind::Sensor(modality) => Some((id, device, modality)),
@@ -156,8 +168,8 @@ impl LaneActor {
         })
     }
 
-    /// Who gets barrier orders: the controllers; on a lane that has none, everybody.
-    pub(super) fn barrier_ends(&self, lane: &Lane) -> Vec<DeviceId> {
+    /// Returns the attached controllers, or all attached devices if the lane's definition has no controller.
+    pub(super) fn barrier_recipients(&self, lane: &Lane) -> Vec<DeviceId> {
         let has_controller = lane
             .spec
             .devices
@@ -170,33 +182,38 @@ impl LaneActor {
             .collect()
     }
 
-    pub(super) fn take_input(&mut self, id: &DeviceId, port: u64, input: DeviceInput) {
-        if self.devices.get(id).is_none_or(|device| device.port != port) {
+    pub(super) fn handle_device_input(&mut self, id: &DeviceId, connection_id: u64, input: DeviceInput) {
+        if self
+            .devices
+            .get(id)
+            .is_none_or(|device| device.connection_id != connection_id)
+        {
             return;
         }
         match input {
-            DeviceInput::Reading(reading) => self.take_reading(id, *reading),
-            DeviceInput::Unfit(why) => self.refuse_reading(id, 0, why),
-            DeviceInput::Arrived(equipment) => self.arrived(id, equipment),
-            DeviceInput::PassEnded(inspection, pass) => self.ended(id, inspection, pass),
+            DeviceInput::Reading(reading) => self.handle_reading(id, *reading),
+            DeviceInput::InvalidReading(rejection) => self.reject_reading(id, 0, rejection),
+            DeviceInput::Arrived(equipment) => self.handle_arrival(id, equipment),
+            DeviceInput::PassEnded(inspection, pass) => self.handle_sensor_end(id, inspection, pass),
         }
     }
 
-    /// The device's part of the pass, while it measures.
-    pub(super) fn source(&mut self, id: &DeviceId) -> Option<&mut Source> {
-        let pass = self.pass.as_mut().filter(|pass| pass.phase == Phase::Measuring)?;
-        pass.sources.get_mut(id).filter(|source| !source.ended)
+    /// Returns the device's session if it is still measuring in the current pass.
+    pub(super) fn active_session(&mut self, id: &DeviceId) -> Option<&mut SensorSession> {
+        let pass = self.pass.as_mut().filter(|pass| pass.phase == PassPhase::Measuring)?;
+        pass.sessions.get_mut(id).filter(|session| !session.ended)
     }
 
-    pub(super) fn give_up_changed_devices(&mut self, lane: &Lane) {
+    /// Detaches the devices that were changed in or removed from the lane's definition.
+    pub(super) fn detach_redefined_devices(&mut self, lane: &Lane) {
         let changed: Vec<(DeviceId, u64)> = self
             .devices
             .iter()
             .filter(|(id, device)| lane.spec.device(id) != Some(&device.spec))
-            .map(|(id, device)| (id.clone(), device.port))
+            .map(|(id, device)| (id.clone(), device.connection_id))
             .collect();
-        for (id, port) in changed {
-            self.detach(&id, port, DeviceReason::LaneRedefined);
+        for (id, connection_id) in changed {
+            self.detach(&id, connection_id, DeviceReason::LaneRedefined);
         }
     }
 }

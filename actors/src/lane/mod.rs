@@ -1,16 +1,21 @@
-//! The actor of a lane: calls containers up, runs their passes, records what the sensors say, orders the barrier.
+//! The lane actor, one per lane. Calls containers up, runs their passes (scan attempts), records the evidence and
+//! controls the barrier.
 //!
-//! It follows the ledger: every wake-up compares what the ledger says about the lane with what was last done about it.
-//! So a lost message delays and never misleads, and a new owner of the lane continues from the ledger alone.
+//! The actor is level-triggered: after every wake-up or message, [`LaneActor::reconcile`] compares the lane's ledger
+//! state with what has been done so far. A lost message therefore causes only a delay, and a new owner of the lane can
+//! continue from the ledger alone.
+//!
+//! A container goes through the submodules in this order: `call_up`, `arrival`, `pass_lifecycle` with `readings`, then
+//! `barrier`.
 
+mod arrival;
 mod barrier;
 mod call_up;
 mod devices;
 mod load;
+mod pass_lifecycle;
 mod readings;
-mod repeat;
-mod running;
-mod standing;
+mod repeat_pass;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -26,178 +31,191 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 use tracing::error;
 
+use self::arrival::Arrival;
 use self::barrier::BarrierOrder;
-use self::call_up::Called;
+use self::call_up::CallUpState;
 use self::devices::AttachedDevice;
 pub(crate) use self::devices::DeviceInput;
-use self::standing::Arrival;
 use crate::models::Models;
-use crate::pass::Pass;
-use crate::shell::{Context, Halt, Role};
-use crate::source::Prelude;
+use crate::pass::ActivePass;
+use crate::runner::{ActorBehaviour, ActorContext, ExitReason};
+use crate::sensor_session::PrePassBuffer;
 
-/// A refused claim or start is tried again this often, because the plan may have changed in between.
-const TRIES: u32 = 3;
-const TRY_AGAIN: Duration = Duration::from_millis(250);
+/// Attempts to claim a container or start its pass before the arrival is rejected. A refusal may only mean that the
+/// schedule changed concurrently.
+const START_ATTEMPTS_MAX: u32 = 3;
+/// Delay before retrying a refused command, so that the local replica can catch up.
+const COMMAND_RETRY_DELAY: Duration = Duration::from_millis(250);
 
-/// What reaches a lane.
 #[derive(Debug)]
 pub(crate) enum LaneMessage {
-    /// A device comes.
+    /// A device has connected.
     Attach {
         device: DeviceId,
-        port: u64,
+        connection_id: u64,
         boot: u64,
         outgoing: mpsc::Sender<ToDevice>,
     },
-    /// A device goes.
-    Detach { device: DeviceId, port: u64 },
-    /// A device said something.
+    /// A device's connection was dropped.
+    Detach { device: DeviceId, connection_id: u64 },
+    /// A message from an attached device.
     Input {
         device: DeviceId,
-        port: u64,
+        connection_id: u64,
         input: DeviceInput,
     },
-    /// Fusion says whether enough is known.
+    /// The fusion shard asks to stop the pass early, because the evidence is sufficient.
     Steer(Steer),
-    /// The readings of a pass are kept, and its external algorithms have answered or failed.
-    Kept {
+    /// The readings of a pass are stored, and its external algorithms have returned or failed.
+    ReadingsStored {
         inspection: InspectionNo,
         pass: PassNo,
+        /// The evidence from the external algorithms.
         scored: Vec<Evidence>,
     },
-    /// They could not be kept in time.
-    NotKept { inspection: InspectionNo, pass: PassNo },
+    /// The readings of a pass could not be stored in time.
+    StoreTimedOut { inspection: InspectionNo, pass: PassNo },
 }
 
-/// What a command is about.
+/// The purpose of a pending lane command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum LaneTicket {
+pub(crate) enum LaneCommandTag {
+    /// Assigns this lane a container that arrived without its call-up.
     Claim,
     StartPass,
     Record,
     Abort,
 }
 
-/// What a lane is started with.
-pub(crate) struct Equipping {
-    /// Which one it is.
+pub(crate) struct LaneArgs {
     pub(crate) lane: LaneId,
-    /// Of all actors of the node.
+    /// Shared by all actors on this node.
     pub(crate) models: Arc<Models>,
 }
 
-/// The actor.
+/// Drives the devices of one lane.
+///
+/// Lives for one placement epoch. When it stops or crashes, the ledger requeues the container of an unfinished pass,
+/// and the devices must attach to the successor.
 pub(crate) struct LaneActor {
-    context: Context<Self>,
+    context: ActorContext<Self>,
     id: LaneId,
     models: Arc<Models>,
     devices: BTreeMap<DeviceId, AttachedDevice>,
-    /// How far the readings of each device under each of its keys were seen, here or in the ledger.
-    marks: BTreeMap<(DeviceId, [u8; 32]), DeviceMark>,
-    preludes: BTreeMap<DeviceId, Prelude>,
-    called: Option<Called>,
-    standing: Option<Arrival>,
-    /// The sensors that were there when the start of the pass was asked for.
-    starting: BTreeSet<DeviceId>,
-    pass: Option<Pass>,
-    /// The pass that was last begun, so that none begins twice.
-    begun: Option<(InspectionNo, PassNo)>,
-    /// Which inspection the ledger had on the lane when it was last looked at.
-    on_lane: Option<InspectionNo>,
-    order: Option<BarrierOrder>,
-    abort_not_before: Instant,
-    /// Moving average of what a pass takes, seconds of the port's clock; none before the first.
-    pass_s: Option<u32>,
+    /// The highest boot and sequence number seen, here or in the ledger, per device and public key. Used to reject
+    /// replayed readings.
+    replay_marks: BTreeMap<(DeviceId, [u8; 32]), DeviceMark>,
+    pre_pass_buffers: BTreeMap<DeviceId, PrePassBuffer>,
+    call_up: Option<CallUpState>,
+    arrival: Option<Arrival>,
+    /// The sensors that were attached when the start of the pass was requested. The pass is aborted if one is missing
+    /// when it begins.
+    expected_sensors: BTreeSet<DeviceId>,
+    pass: Option<ActivePass>,
+    /// Prevents the same pass from being started twice.
+    last_started_pass: Option<(InspectionNo, PassNo)>,
+    /// The inspection that was on the lane at the previous reconciliation.
+    last_seen_on_lane: Option<InspectionNo>,
+    barrier_order: Option<BarrierOrder>,
+    /// The earliest time to retry a refused abort.
+    next_abort_at: Instant,
+    /// Moving average of the pass duration, in seconds of port time. `None` before the first pass.
+    average_pass_s: Option<u32>,
     idle_since: Timestamp,
-    reported: Option<(LaneLoad, Instant)>,
+    last_report: Option<(LaneLoad, Instant)>,
 }
 
-impl Role for LaneActor {
+impl ActorBehaviour for LaneActor {
     type Message = LaneMessage;
-    type Ticket = LaneTicket;
-    type Setup = Equipping;
+    type CommandTag = LaneCommandTag;
+    type Args = LaneArgs;
 
-    fn start(context: Context<Self>, Equipping { lane: id, models }: Equipping) -> Self {
+    fn start(context: ActorContext<Self>, LaneArgs { lane: id, models }: LaneArgs) -> Self {
         Self {
             context,
             id,
             models,
             devices: BTreeMap::new(),
-            marks: BTreeMap::new(),
-            preludes: BTreeMap::new(),
-            called: None,
-            standing: None,
-            starting: BTreeSet::new(),
+            replay_marks: BTreeMap::new(),
+            pre_pass_buffers: BTreeMap::new(),
+            call_up: None,
+            arrival: None,
+            expected_sensors: BTreeSet::new(),
             pass: None,
-            begun: None,
-            on_lane: None,
-            order: None,
-            abort_not_before: Instant::now(),
-            pass_s: None,
+            last_started_pass: None,
+            last_seen_on_lane: None,
+            barrier_order: None,
+            next_abort_at: Instant::now(),
+            average_pass_s: None,
             idle_since: Timestamp::ZERO,
-            reported: None,
+            last_report: None,
         }
     }
 
-    fn context(&mut self) -> &mut Context<Self> {
+    fn context(&mut self) -> &mut ActorContext<Self> {
         &mut self.context
     }
 
-    fn wake(&mut self, _: BTreeSet<InspectionNo>) -> Result<(), Halt> {
-        self.follow_ledger();
+    fn on_wake(&mut self, _: BTreeSet<InspectionNo>) -> Result<(), ExitReason> {
+        self.reconcile();
         Ok(())
     }
 
-    fn receive(&mut self, message: LaneMessage) -> Result<(), Halt> {
+    fn on_message(&mut self, message: LaneMessage) -> Result<(), ExitReason> {
         match message {
             LaneMessage::Attach {
                 device,
-                port,
+                connection_id,
                 boot,
                 outgoing,
-            } => self.attach(device, port, boot, outgoing),
-            LaneMessage::Detach { device, port } => self.detach(&device, port, DeviceReason::DeviceGone),
-            LaneMessage::Input { device, port, input } => self.take_input(&device, port, input),
-            LaneMessage::Steer(steer) => self.steer(steer),
-            LaneMessage::Kept {
+            } => self.attach(device, connection_id, boot, outgoing),
+            LaneMessage::Detach { device, connection_id } => {
+                self.detach(&device, connection_id, DeviceReason::DeviceGone)
+            }
+            LaneMessage::Input {
+                device,
+                connection_id,
+                input,
+            } => self.handle_device_input(&device, connection_id, input),
+            LaneMessage::Steer(steer) => self.handle_early_stop(steer),
+            LaneMessage::ReadingsStored {
                 inspection,
                 pass,
                 scored,
-            } => self.record(inspection, pass, scored),
-            LaneMessage::NotKept { inspection, pass } => self.not_kept(inspection, pass),
+            } => self.record_evidence(inspection, pass, scored),
+            LaneMessage::StoreTimedOut { inspection, pass } => self.handle_store_timeout(inspection, pass),
         }
-        self.follow_ledger();
+        self.reconcile();
         Ok(())
     }
 
-    fn refused(&mut self, ticket: LaneTicket, refusal: Refusal) -> Result<(), Halt> {
-        match ticket {
-            LaneTicket::Claim | LaneTicket::StartPass => {
-                self.starting.clear();
-                if let Some(standing) = &mut self.standing {
-                    standing.tries += 1;
-                    standing.not_before = Instant::now() + TRY_AGAIN;
-                    if standing.tries >= TRIES {
-                        self.turn_away(refusal.reason.as_str().into(), refusal.detail);
+    fn on_refusal(&mut self, tag: LaneCommandTag, refusal: Refusal) -> Result<(), ExitReason> {
+        match tag {
+            LaneCommandTag::Claim | LaneCommandTag::StartPass => {
+                self.expected_sensors.clear();
+                if let Some(arrival) = &mut self.arrival {
+                    arrival.refused_attempts += 1;
+                    arrival.retry_at = Instant::now() + COMMAND_RETRY_DELAY;
+                    if arrival.refused_attempts >= START_ATTEMPTS_MAX {
+                        self.reject_arrival(refusal.reason.as_str().into(), refusal.detail);
                     }
                 }
             }
-            LaneTicket::Record => {
-                // Either the pass is over, which the ledger will show, or this evidence can never be recorded.
+            LaneCommandTag::Record => {
+                // Either the pass is already over, which the ledger will show, or this evidence can never be recorded.
                 error!(%refusal, "evidence refused");
-                self.break_off(AbortCause::DeviceLost);
+                self.abort_pass(AbortCause::DeviceLost);
             }
-            LaneTicket::Abort => {
-                // What it is about may be over already; ask again only when this replica has had time to learn it.
-                self.abort_not_before = Instant::now() + TRY_AGAIN;
+            LaneCommandTag::Abort => {
+                // The pass or call-up may already be over. Let the local replica catch up before retrying.
+                self.next_abort_at = Instant::now() + COMMAND_RETRY_DELAY;
             }
         }
-        self.follow_ledger();
+        self.reconcile();
         Ok(())
     }
 
-    fn stopping(&mut self) {
+    fn on_stop(&mut self) {
         for device in self.devices.values() {
             let _ = device.outgoing.try_send(ToDevice::Detached {
                 reason: DeviceReason::LaneMoved,
@@ -206,34 +224,36 @@ impl Role for LaneActor {
     }
 }
 
-// What the parts share.
+// Helpers shared by the submodules.
 impl LaneActor {
-    fn follow_ledger(&mut self) {
+    /// Takes whatever actions the lane's current ledger state calls for. Safe to call repeatedly.
+    fn reconcile(&mut self) {
         let ledger = self.context.ledger();
         let Some(lane) = ledger.lane(self.id) else { return };
-        self.give_up_changed_devices(lane);
-        self.follow_pass(&ledger, lane);
-        self.follow_conclusion(&ledger, lane);
-        self.order_barrier(&ledger, lane);
-        self.follow_call_up(&ledger, lane);
-        self.receive_standing(&ledger, lane);
-        self.report(lane);
+        self.detach_redefined_devices(lane);
+        self.reconcile_pass(&ledger, lane);
+        self.reconcile_conclusion(&ledger, lane);
+        self.send_barrier_order(&ledger, lane);
+        self.reconcile_call_up(&ledger, lane);
+        self.reconcile_arrival(&ledger, lane);
+        self.report_load(lane);
     }
 
-    fn is_pending(&self, tickets: &[LaneTicket]) -> bool {
-        self.context.commands.pending().any(|ticket| tickets.contains(ticket))
+    /// Returns whether a command with one of these tags is pending.
+    fn is_pending(&self, tags: &[LaneCommandTag]) -> bool {
+        self.context.commands.pending().any(|tag| tags.contains(tag))
     }
 
     fn may_abort(&self) -> bool {
-        Instant::now() >= self.abort_not_before && !self.is_pending(&[LaneTicket::Abort])
+        Instant::now() >= self.next_abort_at && !self.is_pending(&[LaneCommandTag::Abort])
     }
 
     fn has_quorum(&self) -> bool {
         self.context.ports.quorum.has_quorum()
     }
 
-    /// A deadline of the port has passed, and at least as much real time as the cluster needs.
-    fn is_past(&self, since: Timestamp, since_real: Instant, limit_ms: u64) -> bool {
-        self.context.now().millis_since(since) >= limit_ms && since_real.elapsed() >= self.context.config.least_wait
+    /// Returns whether both `limit_ms` of port time and the configured minimum of real time have elapsed.
+    fn has_timed_out(&self, since: Timestamp, since_instant: Instant, limit_ms: u64) -> bool {
+        self.context.now().millis_since(since) >= limit_ms && since_instant.elapsed() >= self.context.config.least_wait
     }
 }

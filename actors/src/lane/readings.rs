@@ -1,4 +1,6 @@
-//! What sensors measure: a reading is taken if it is new and belongs here, and fusion hears what it adds to what is known.
+//! Validates sensor readings, adds them to the current pass and streams the interim results to the fusion shard.
+//!
+//! Rejections use the domain's [`Untaken`] error, which carries the reason code for the device.
 
 use std::sync::Arc;
 
@@ -11,27 +13,28 @@ use portcullis_domain::placement::{ActorKey, shard_of};
 use portcullis_domain::reading::{CaptureTimes, InLane, Sender, Untaken};
 
 use super::LaneActor;
-use crate::pass::Phase;
-use crate::source::{Authentic, SOURCE_BYTES_MAX};
+use crate::pass::PassPhase;
+use crate::sensor_session::{SENSOR_BYTES_MAX, VerifiedReading};
 
-/// A sensor hears after so many samples that they are taken in.
-const CONTINUE_EVERY: u32 = 4;
+/// The lane acknowledges a sensor's readings once per this many samples.
+const SAMPLES_PER_ACK: u32 = 4;
 
 impl LaneActor {
-    pub(super) fn take_reading(&mut self, id: &DeviceId, reading: Authentic) {
+    pub(super) fn handle_reading(&mut self, id: &DeviceId, reading: VerifiedReading) {
         let sequence = reading.reading.header.sequence;
-        if let Err(why) = self.take_new(id, reading) {
-            self.refuse_reading(id, sequence, why);
+        if let Err(rejection) = self.accept_reading(id, reading) {
+            self.reject_reading(id, sequence, rejection);
         }
     }
 
-    fn take_new(&mut self, id: &DeviceId, reading: Authentic) -> Result<(), Untaken> {
+    /// Checks a reading for replay, sensor kind and capture time, notes any sequence gap, and then accepts it.
+    fn accept_reading(&mut self, id: &DeviceId, reading: VerifiedReading) -> Result<(), Untaken> {
         let header = &reading.reading.header;
         let Some(device) = self.devices.get_mut(id) else {
             return Ok(());
         };
         let mark = self
-            .marks
+            .replay_marks
             .entry((id.clone(), device.spec.public_key))
             .or_insert(DeviceMark { boot: 0, sequence: 0 });
         let sender = Sender {
@@ -45,139 +48,140 @@ impl LaneActor {
             boot: header.boot,
             sequence: header.sequence,
         };
-        let gap = device.last.filter(|last| header.sequence > last + 1);
-        device.last = Some(header.sequence);
+        let gap = device.last_sequence.filter(|last| header.sequence > last + 1);
+        device.last_sequence = Some(header.sequence);
         sender.check_kind(&reading.reading)?;
-        let measuring = self.pass.as_ref().filter(|pass| pass.phase == Phase::Measuring);
+        let measuring = self.pass.as_ref().filter(|pass| pass.phase == PassPhase::Measuring);
         let times = CaptureTimes {
             began: measuring.map(|pass| pass.started_at),
             now: self.context.now(),
             off_max_ms: self.context.config.capture_off_ms,
         };
         times.check(&reading.reading)?;
-        if let (Some(last), Some(source)) = (gap, self.source(id)) {
+        if let (Some(last), Some(session)) = (gap, self.active_session(id)) {
             let detail = format!("sequence numbers {} to {} are missing", last + 1, header.sequence - 1);
             portcullis_domain::mutant!(
                 GapsOverlooked,
                 (),
-                source.doubt(Finding::new(FindingCode::ReadingGap, "sequence", detail)),
+                session.mark_degraded(Finding::new(FindingCode::ReadingGap, "sequence", detail)),
             );
         }
         if reading.reading.content.precedes_pass() {
-            self.take_prelude(id, reading)
+            self.accept_pre_pass(id, reading)
         } else {
-            self.take_sample(id, reading)
+            self.accept_sample(id, reading)
         }
     }
 
-    fn take_prelude(&mut self, id: &DeviceId, reading: Authentic) -> Result<(), Untaken> {
+    /// Adds a background, blank swab or document to the current pass if the sensor has sent no sample yet. Otherwise
+    /// buffers it for the next pass.
+    fn accept_pre_pass(&mut self, id: &DeviceId, reading: VerifiedReading) -> Result<(), Untaken> {
         let bytes_max = self.context.config.pass_bytes_max;
-        let pass = self.pass.as_mut().filter(|pass| pass.phase == Phase::Measuring);
+        let pass = self.pass.as_mut().filter(|pass| pass.phase == PassPhase::Measuring);
         let too_large = pass
             .as_ref()
             .is_some_and(|pass| !pass.has_room(id, &reading.signed, bytes_max));
-        let source = pass
-            .and_then(|pass| pass.sources.get_mut(id))
-            .filter(|source| !source.ended && source.last_sample == SampleNo(0));
-        match source {
+        let session = pass
+            .and_then(|pass| pass.sessions.get_mut(id))
+            .filter(|session| !session.ended && session.last_sample == SampleNo(0));
+        match session {
             Some(_) if too_large => return Err(pass_too_large(bytes_max)),
-            Some(source) => source.take_prelude(reading),
-            None => self.preludes.entry(id.clone()).or_default().push(reading),
+            Some(session) => session.push_pre_pass(reading),
+            None => self.pre_pass_buffers.entry(id.clone()).or_default().push(reading),
         }
         Ok(())
     }
 
-    fn take_sample(&mut self, id: &DeviceId, reading: Authentic) -> Result<(), Untaken> {
+    /// Adds a sample to the current pass. Fails if it belongs to another pass, is out of order or exceeds a size limit.
+    fn accept_sample(&mut self, id: &DeviceId, reading: VerifiedReading) -> Result<(), Untaken> {
         let bytes_max = self.context.config.pass_bytes_max;
-        let running = self.pass.as_mut().filter(|pass| pass.phase == Phase::Measuring);
+        let running = self.pass.as_mut().filter(|pass| pass.phase == PassPhase::Measuring);
         let Some(pass) = running else {
             let detail = format!("no pass is in progress on {}", self.id);
             return Err(Untaken::new(DeviceReason::NoPass, detail));
         };
-        let (inspection, no, taken) = (pass.inspection, pass.pass, reading.reading.header.sample);
+        let (inspection, pass_no, sample) = (pass.inspection, pass.pass, reading.reading.header.sample);
         let in_lane = InLane {
             inspection,
-            pass: no,
+            pass: pass_no,
             equipment: &pass.equipment,
         };
         in_lane.check(&reading.reading.header)?;
         let too_large = !pass.has_room(id, &reading.signed, bytes_max);
-        let sources = u32::try_from(pass.sources.len()).unwrap_or(u32::MAX);
+        let sensor_count = u32::try_from(pass.sessions.len()).unwrap_or(u32::MAX);
         let case = Arc::clone(&pass.case);
-        let Some(source) = pass.sources.get_mut(id).filter(|source| !source.ended) else {
+        let Some(session) = pass.sessions.get_mut(id).filter(|session| !session.ended) else {
             let detail = format!("{id} is not part of this pass, or has already ended it");
             return Err(Untaken::new(DeviceReason::NoPass, detail));
         };
         if too_large {
             return Err(pass_too_large(bytes_max));
         }
-        if taken < source.last_sample {
-            let detail = format!("sample {taken} arrived after sample {}", source.last_sample);
+        if sample < session.last_sample {
+            let detail = format!("sample {sample} arrived after sample {}", session.last_sample);
             return Err(Untaken::new(DeviceReason::SampleOutOfOrder, detail));
         }
         let declared = Declared {
             manifest: &case.manifest,
             equipment: &case.equipment,
         };
-        let prelude = self.preludes.entry(id.clone()).or_default();
-        source.take_sample(reading, declared, prelude);
-        let acknowledge = taken.0 >= source.told.0.saturating_add(CONTINUE_EVERY);
+        let pre_pass = self.pre_pass_buffers.entry(id.clone()).or_default();
+        session.push_sample(reading, declared, pre_pass);
+        let acknowledge = sample.0 >= session.acknowledged_through.0.saturating_add(SAMPLES_PER_ACK);
         if acknowledge {
-            source.told = taken;
+            session.acknowledged_through = sample;
         }
-        let feature = self.feature(inspection, no, id, sources, false);
+        let feature = self.interim_result(inspection, pass_no, id, sensor_count, false);
         if acknowledge {
-            let go_on = ToDevice::Continue {
-                inspection,
-                sample: taken,
-            };
-            self.hint(id, go_on);
+            let ack = ToDevice::Continue { inspection, sample };
+            self.send_best_effort(id, ack);
         }
-        self.tell_fusion(feature);
+        self.send_to_fusion(feature);
         Ok(())
     }
 
-    pub(super) fn feature(
+    /// Builds the message that carries a sensor's latest result to the fusion shard. `last` replay_marks its final result.
+    pub(super) fn interim_result(
         &self,
         inspection: InspectionNo,
         pass: PassNo,
         device: &DeviceId,
-        sources: u32,
+        sensor_count: u32,
         last: bool,
     ) -> Option<Feature> {
-        // A repeat pass is never cut short.
-        let source = self
+        // A repeat pass is never stopped early, so fusion needs no interim results.
+        let session = self
             .pass
             .as_ref()
             .filter(|pass| !pass.is_repeat())?
-            .sources
+            .sessions
             .get(device)?;
-        let (ability, weights) = source.knowledge();
+        let (ability, weights) = session.latest_result();
         Some(Feature {
             lane: self.id,
             lane_epoch: self.context.epoch,
             inspection,
             pass,
             device: device.clone(),
-            modality: source.modality,
-            sample: source.last_sample,
+            modality: session.modality,
+            sample: session.last_sample,
             ability,
             weights,
             last,
-            sources,
+            sources: sensor_count,
         })
     }
 
-    pub(super) fn tell_fusion(&self, feature: Option<Feature>) {
+    pub(super) fn send_to_fusion(&self, feature: Option<Feature>) {
         if let Some(feature) = feature {
             let to = ActorKey::Fusion(shard_of(feature.inspection));
-            self.context.tell(&to, Message::Feature(feature));
+            self.context.send(&to, Message::Feature(feature));
         }
     }
 }
 
 fn pass_too_large(bytes_max: usize) -> Untaken {
     let detail =
-        format!("the readings of one pass are limited to {bytes_max} bytes in total and {SOURCE_BYTES_MAX} per sensor");
+        format!("the readings of one pass are limited to {bytes_max} bytes in total and {SENSOR_BYTES_MAX} per sensor");
     Untaken::new(DeviceReason::PassTooLarge, detail)
 }

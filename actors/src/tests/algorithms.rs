@@ -12,10 +12,10 @@ use portcullis_domain::placement::ActorKey;
 use portcullis_domain::policy::{Algorithm, Coefficient, Policy, Requirement, Scope, ScorePoint, SensorKind, Tier};
 use portcullis_domain::reading::ReadingContent;
 
-use super::port::*;
+use super::harness::*;
 use crate::Reinterpreter;
 
-fn requiring(model: &str) -> Policy {
+fn policy_requiring(model: &str) -> Policy {
     let (mut policy, name) = (Policy::first(), "sniffer".parse().unwrap());
     let modality = Modality::Custom(name);
     let point = |score, weight| ScorePoint {
@@ -46,59 +46,59 @@ fn requiring(model: &str) -> Policy {
     policy
 }
 
-/// One pass in which the sensor sends two readings of so many bytes.
-async fn pass(model: &str, bytes: usize) -> (Arc<Port>, Arc<Inspection>) {
-    let (port, policy) = (Port::new(), requiring(model));
+/// Runs one pass in which the custom sensor sends two readings of `bytes` bytes each.
+async fn run_pass(model: &str, bytes: usize) -> (Arc<TestCluster>, Arc<Inspection>) {
+    let (cluster, policy) = (TestCluster::new(), policy_requiring(model));
     let modality = policy.sensor_kinds[0].modality();
-    let _node = port.one_node().await;
-    port.activate_newest_version();
+    let _node = cluster.start_leader().await;
+    cluster.activate_newest_version();
     let mut lane = full_lane(LANE);
     lane.devices
         .push(device_spec("sniffer-1", DeviceKind::Sensor(modality)));
-    // The pass's own deadline is then shorter than the timeout of the algorithm.
+    // Makes the pass timeout shorter than the algorithm's timeout.
     lane.usual_pass_s = 3;
-    port.external(ExternalBody::DefineLane(lane));
-    port.external(ExternalBody::AdoptPolicy {
+    cluster.apply_external(ExternalBody::DefineLane(lane));
+    cluster.apply_external(ExternalBody::AdoptPolicy {
         policy: policy.into(),
         reason: String::new(),
     });
-    port.until_placed(&ActorKey::Lane(LANE)).await;
-    let mut device = TestDevice::attach(&port, LANE, "sniffer-1").await;
-    let _orders = equip(&port, LANE).await;
-    let no = port.announce(BOX);
+    cluster.wait_until_running(&ActorKey::Lane(LANE)).await;
+    let mut device = TestDevice::attach(&cluster, LANE, "sniffer-1").await;
+    let _orders = spawn_lane_devices(&cluster, LANE).await;
+    let inspection_no = cluster.announce(CONTAINER);
     let (inspection, pass) = device.expect_start().await;
     for sample in 1..=2 {
         let content = ReadingContent::Opaque(vec![7; bytes]);
         device.measure(Some(inspection), sample, content).await;
     }
-    device.say(FromDevice::PassEnded { inspection, pass }).await;
-    port.until_concluded(no).await;
-    let case = port.case(no);
+    device.send(FromDevice::PassEnded { inspection, pass }).await;
+    cluster.wait_for_conclusion(inspection_no).await;
+    let case = cluster.case(inspection_no);
     assert_eq!(case.passes.0, 1);
-    (port, case)
+    (cluster, case)
 }
 
-/// The tier of such a pass, and the evidence of that sensor.
-async fn scanned(model: &str, bytes: usize) -> (Tier, Vec<Evidence>) {
-    let (_, case) = pass(model, bytes).await;
-    let modality = requiring(model).sensor_kinds[0].modality();
+/// Calls [`run_pass`] and returns the concluded tier and the custom sensor's evidence.
+async fn tier_and_evidence(model: &str, bytes: usize) -> (Tier, Vec<Evidence>) {
+    let (_, case) = run_pass(model, bytes).await;
+    let modality = policy_requiring(model).sensor_kinds[0].modality();
     let evidence = case.evidence.iter().map(|recorded| Evidence::clone(&recorded.evidence));
-    let own = evidence.filter(|one| one.modality == modality).collect();
-    (case.conclusion.as_ref().unwrap().verdict.tier, own)
+    let sensor_evidence = evidence.filter(|evidence| evidence.modality == modality).collect();
+    (case.conclusion.as_ref().unwrap().verdict.tier, sensor_evidence)
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_score_of_opaque_readings_is_recorded_once_and_decides() {
+async fn score_of_opaque_readings_is_recorded_once_and_decides_the_tier() {
     for (bytes, score, tier) in [(2, 4, Tier::Release), (15, 30, Tier::Exam)] {
-        let (concluded, evidence) = scanned("length", bytes).await;
-        let scores = Vec::from_iter(evidence.iter().map(|one| one.score));
+        let (concluded, evidence) = tier_and_evidence("length", bytes).await;
+        let scores = Vec::from_iter(evidence.iter().map(|evidence| evidence.score));
         assert_eq!((concluded, scores), (tier, vec![Some(Score(score * 1_000_000))]));
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_timeout_holds_the_container_without_aborting_its_pass() {
-    let (tier, evidence) = scanned("stalls", 2).await;
+async fn algorithm_timeout_leads_to_review_without_aborting_the_pass() {
+    let (tier, evidence) = tier_and_evidence("stalls", 2).await;
     let finding = &evidence[0].findings.last().unwrap().finding;
     assert_eq!(
         (tier, finding.code, &*finding.field),
@@ -107,17 +107,20 @@ async fn a_timeout_holds_the_container_without_aborting_its_pass() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_candidate_scores_stored_readings_only_with_an_algorithm_that_has_not_seen_them() {
-    let (port, case) = pass("stalls", 15).await;
-    let candidate = |model| Reinterpreter::new(&port.ledger(), requiring(model).into());
+async fn candidate_policy_rescores_stored_readings_only_with_a_new_algorithm() {
+    let (cluster, case) = run_pass("stalls", 15).await;
+    let candidate = |model| Reinterpreter::new(&cluster.ledger(), policy_requiring(model).into());
     assert!(candidate("stalls").inputs(&case).is_empty());
-    let (candidate, shared) = (candidate("length"), Shared(Arc::clone(&port)));
+    let (candidate, ports) = (candidate("length"), FakePorts(Arc::clone(&cluster)));
     let [recorded] = candidate.inputs(&case)[..] else {
-        panic!("one sensor")
+        panic!("expected exactly one input")
     };
-    let stored = [(recorded, Arc::clone(&port.blobs.lock().unwrap()[&recorded.digest]))];
-    let evidence = candidate.evidence(&case, &stored, &shared, &shared).await.unwrap();
-    let again = case.with_evidence(&evidence, case.evidence[0].entry, port.now());
-    assert_eq!(again.evidence.len(), case.evidence.len());
-    assert_eq!(port.ledger().verdict_of(&again, candidate.policy()).tier, Tier::Exam);
+    let stored = [(recorded, Arc::clone(&cluster.blobs.lock().unwrap()[&recorded.digest]))];
+    let evidence = candidate.evidence(&case, &stored, &ports, &ports).await.unwrap();
+    let reinterpreted = case.with_evidence(&evidence, case.evidence[0].entry, cluster.now());
+    assert_eq!(reinterpreted.evidence.len(), case.evidence.len());
+    assert_eq!(
+        cluster.ledger().verdict_of(&reinterpreted, candidate.policy()).tier,
+        Tier::Exam
+    );
 }

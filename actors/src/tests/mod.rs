@@ -1,12 +1,13 @@
-//! The actors together, on fake ports over a real ledger, with time that passes only when nobody has anything to do.
+//! Tests of the actors together, using fake I/O and a real ledger. Tokio's clock is paused, so time advances only when
+//! all tasks are idle.
 
 mod algorithms;
 mod cluster;
+mod harness;
 mod lanes;
 mod pass_reports;
 mod policies;
-mod port;
 mod refused_scans;
 mod repeat_passes;
-mod second_looks;
-mod waking;
+mod rescans;
+mod watcher;

@@ -1,4 +1,4 @@
-//! A scan none of whose readings is taken never ends in a release, whichever sensor it claims to be from.
+//! A scan whose readings are all rejected must never end in a release, whichever sensor it claims to come from.
 
 use portcullis_domain::command::ExternalBody;
 use portcullis_domain::evidence::Modality;
@@ -14,31 +14,31 @@ use portcullis_domain::reading::{
 
 use portcullis_domain::version::Version;
 
-use super::port::*;
+use super::harness::*;
 
-const SENSOR: &str = "another-1";
+const EXTRA_SENSOR: &str = "another-1";
 const YEAR_MS: u64 = 365 * 24 * 3600 * 1000;
 
-/// What is wrong with all readings of a sensor.
+/// A defect applied to all readings of a sensor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Spoiled {
+enum Defect {
     Forged,
-    OfAnotherKind,
+    WrongModality,
     Replayed,
-    OfAnotherStart,
-    OfAClockAhead,
-    OfAClockBehind,
-    OfAnotherPass,
+    OldBoot,
+    ClockAhead,
+    ClockBehind,
+    WrongPass,
 }
 
-const EVERY_WAY: [(Spoiled, &str); 7] = [
-    (Spoiled::Forged, "SIGNATURE_INVALID"),
-    (Spoiled::OfAnotherKind, "WRONG_MODALITY"),
-    (Spoiled::Replayed, "READING_REPLAYED"),
-    (Spoiled::OfAnotherStart, "READING_REPLAYED"),
-    (Spoiled::OfAClockAhead, "CLOCK_OFF"),
-    (Spoiled::OfAClockBehind, "CLOCK_OFF"),
-    (Spoiled::OfAnotherPass, "READING_OF_ANOTHER_PASS"),
+const DEFECTS_AND_REASONS: [(Defect, &str); 7] = [
+    (Defect::Forged, "SIGNATURE_INVALID"),
+    (Defect::WrongModality, "WRONG_MODALITY"),
+    (Defect::Replayed, "READING_REPLAYED"),
+    (Defect::OldBoot, "READING_REPLAYED"),
+    (Defect::ClockAhead, "CLOCK_OFF"),
+    (Defect::ClockBehind, "CLOCK_OFF"),
+    (Defect::WrongPass, "READING_OF_ANOTHER_PASS"),
 ];
 
 fn content(modality: Modality) -> ReadingContent {
@@ -76,73 +76,75 @@ fn content(modality: Modality) -> ReadingContent {
             alarms: Vec::new(),
         }),
         Modality::Weighbridge => weighing(),
-        Modality::Ocr => number(BOX),
-        Modality::Radiation | Modality::Manifest | Modality::Custom(_) => ReadingContent::Radiation(quiet(500)),
+        Modality::Ocr => ocr_reading(CONTAINER),
+        Modality::Radiation | Modality::Manifest | Modality::Custom(_) => ReadingContent::Radiation(quiet_sample(500)),
     }
 }
 
-/// The next reading of a sensor, spoiled. `old` is one that was taken in an earlier pass.
-fn reading(
+/// Returns the sensor's next reading with a defect. `old` is a reading that was accepted in an earlier pass.
+fn defective_reading(
     device: &mut TestDevice,
     inspection: portcullis_domain::id::InspectionNo,
-    (modality, spoiled): (Modality, Spoiled),
+    (modality, defect): (Modality, Defect),
     old: &SignedReading,
 ) -> SignedReading {
     let mut header = device.header(Some(inspection), 1);
-    let kind = match (spoiled, modality) {
-        (Spoiled::OfAnotherKind, Modality::Ocr) => Modality::Weighbridge,
-        (Spoiled::OfAnotherKind, _) => Modality::Ocr,
+    let kind = match (defect, modality) {
+        (Defect::WrongModality, Modality::Ocr) => Modality::Weighbridge,
+        (Defect::WrongModality, _) => Modality::Ocr,
         _ => modality,
     };
-    match spoiled {
-        Spoiled::OfAnotherStart => header.boot -= 1,
-        Spoiled::OfAClockAhead => header.captured_at.0 += YEAR_MS,
-        Spoiled::OfAClockBehind => header.captured_at.0 -= YEAR_MS,
-        Spoiled::OfAnotherPass => header.pass = Some(PassNo(7)),
-        Spoiled::Forged | Spoiled::OfAnotherKind | Spoiled::Replayed => {}
+    match defect {
+        Defect::OldBoot => header.boot -= 1,
+        Defect::ClockAhead => header.captured_at.0 += YEAR_MS,
+        Defect::ClockBehind => header.captured_at.0 -= YEAR_MS,
+        Defect::WrongPass => header.pass = Some(PassNo(7)),
+        Defect::Forged | Defect::WrongModality | Defect::Replayed => {}
     }
     let mut signed = device.sign(header, content(kind));
-    match spoiled {
-        Spoiled::Forged => signed.signature[3] ^= 1,
-        Spoiled::Replayed => return old.clone(),
+    match defect {
+        Defect::Forged => signed.signature[3] ^= 1,
+        Defect::Replayed => return old.clone(),
         _ => {}
     }
     signed
 }
 
-/// A lane with one sensor more than the policy requires. Its readings of one container are taken, those of the next ones all
-/// spoiled, each time in another way: what became of them, and why the readings were refused.
-async fn scans(modality: Modality) -> Vec<(Tier, Vec<Finding>, Vec<String>)> {
-    let port = Port::new();
+/// Runs a lane with one more sensor than the policy requires. That sensor sends a valid reading for the first
+/// container, then only defective ones, with one container per defect. Returns the tier, findings and rejection reasons
+/// for each defect.
+async fn scan_with_each_defect(modality: Modality) -> Vec<(Tier, Vec<Finding>, Vec<String>)> {
+    let cluster = TestCluster::new();
     let mut lane = full_lane(LANE);
-    lane.devices.push(device_spec(SENSOR, DeviceKind::Sensor(modality)));
-    port.external(ExternalBody::DefineLane(lane));
-    let _node = port.one_node().await;
-    port.until_placed(&ActorKey::Lane(LANE)).await;
-    let mut device = TestDevice::attach(&port, LANE, SENSOR).await;
-    let _orders = equip(&port, LANE).await;
+    lane.devices
+        .push(device_spec(EXTRA_SENSOR, DeviceKind::Sensor(modality)));
+    cluster.apply_external(ExternalBody::DefineLane(lane));
+    let _node = cluster.start_leader().await;
+    cluster.wait_until_running(&ActorKey::Lane(LANE)).await;
+    let mut device = TestDevice::attach(&cluster, LANE, EXTRA_SENSOR).await;
+    let _orders = spawn_lane_devices(&cluster, LANE).await;
 
-    let first = port.announce(BOX);
+    let first = cluster.announce(CONTAINER);
     let (inspection, pass) = device.expect_start().await;
     let header = device.header(Some(inspection), 1);
     let genuine = device.sign(header, content(modality));
-    device.say(FromDevice::Reading(genuine.clone())).await;
-    device.say(FromDevice::PassEnded { inspection, pass }).await;
-    port.until_concluded(first).await;
+    device.send(FromDevice::Reading(genuine.clone())).await;
+    device.send(FromDevice::PassEnded { inspection, pass }).await;
+    cluster.wait_for_conclusion(first).await;
 
     let mut scans = Vec::new();
-    for (number, (spoiled, _)) in EVERY_WAY.into_iter().enumerate() {
-        let container = port.announce(&format!("TESU100000{number}"));
+    for (number, (defect, _)) in DEFECTS_AND_REASONS.into_iter().enumerate() {
+        let container = cluster.announce(&format!("TESU100000{number}"));
         let (inspection, pass) = device.expect_start().await;
         let mut refused = Vec::new();
         for _ in 0..3 {
-            let reading = reading(&mut device, inspection, (modality, spoiled), &genuine);
-            device.say(FromDevice::Reading(reading)).await;
+            let reading = defective_reading(&mut device, inspection, (modality, defect), &genuine);
+            device.send(FromDevice::Reading(reading)).await;
             refused.push(device.expect_refusal().await);
         }
-        device.say(FromDevice::PassEnded { inspection, pass }).await;
-        port.until_concluded(container).await;
-        let case = port.case(container);
+        device.send(FromDevice::PassEnded { inspection, pass }).await;
+        cluster.wait_for_conclusion(container).await;
+        let case = cluster.case(container);
         let measured = case.evidence.iter().flat_map(|recorded| &recorded.evidence.findings);
         let findings = measured.map(|noted| noted.finding.clone()).collect();
         scans.push((case.conclusion.as_ref().unwrap().verdict.tier, findings, refused));
@@ -151,19 +153,22 @@ async fn scans(modality: Modality) -> Vec<(Tier, Vec<Finding>, Vec<String>)> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_scan_whose_readings_were_all_refused_is_reviewed_whatever_was_wrong_and_whichever_sensor_it_was() {
-    let first_version = |one: &Modality| one.is_measured() && one.since() == Version::V1;
+async fn fully_rejected_scan_is_never_released_for_any_defect_or_modality() {
+    let first_version = |modality: &Modality| modality.is_measured() && modality.since() == Version::V1;
     for modality in Modality::ALL.into_iter().filter(first_version) {
-        for ((spoiled, reason), (tier, findings, refused)) in EVERY_WAY.into_iter().zip(scans(modality).await) {
+        for ((defect, reason), (tier, findings, refused)) in DEFECTS_AND_REASONS
+            .into_iter()
+            .zip(scan_with_each_defect(modality).await)
+        {
             let what = format!("{modality} {spoiled:?}: {findings:?}");
             assert_eq!(refused, [reason; 3], "{what}");
-            let about = |code| {
+            let has_finding = |code| {
                 findings
                     .iter()
-                    .any(|finding| finding.code == code && finding.field == SENSOR)
+                    .any(|finding| finding.code == code && finding.field == EXTRA_SENSOR)
             };
-            assert!(about(FindingCode::ReadingRefused), "{what}");
-            assert_eq!(about(FindingCode::ClockOff), reason == "CLOCK_OFF", "{what}");
+            assert!(has_finding(FindingCode::ReadingRefused), "{what}");
+            assert_eq!(has_finding(FindingCode::ClockOff), reason == "CLOCK_OFF", "{what}");
             assert!(tier >= Tier::Review, "{what}");
         }
     }

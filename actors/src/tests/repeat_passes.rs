@@ -1,4 +1,4 @@
-//! A container that comes to a lane after its decision.
+//! Tests of containers that arrive at a lane after they have been decided.
 
 use portcullis_domain::command::ExternalBody;
 use portcullis_domain::evidence::Modality;
@@ -9,24 +9,24 @@ use portcullis_domain::placement::ActorKey;
 use portcullis_domain::reading::ReadingContent;
 use portcullis_domain::scans::FIRST_SCAN_PASS;
 
-use super::port::*;
+use super::harness::*;
 
-async fn measure(portal: &mut TestDevice, gamma: u64) {
+async fn run_portal_pass(portal: &mut TestDevice, gamma: u64) {
     let (inspection, pass) = portal.expect_start().await;
     for _ in 0..4 {
         portal
-            .measure(None, 0, ReadingContent::RadiationBackground(quiet(500)))
+            .measure(None, 0, ReadingContent::RadiationBackground(quiet_sample(500)))
             .await;
     }
-    for sample in 1..=SAMPLES {
+    for sample in 1..=PORTAL_SAMPLES {
         portal
-            .measure(Some(inspection), sample, ReadingContent::Radiation(quiet(gamma)))
+            .measure(Some(inspection), sample, ReadingContent::Radiation(quiet_sample(gamma)))
             .await;
     }
-    portal.say(FromDevice::PassEnded { inspection, pass }).await;
+    portal.send(FromDevice::PassEnded { inspection, pass }).await;
 }
 
-async fn barrier(controller: &mut TestDevice) -> (InspectionNo, bool) {
+async fn next_barrier_order(controller: &mut TestDevice) -> (InspectionNo, bool) {
     match controller.expect_barrier().await {
         ToDevice::Barrier { inspection, open, .. } => (inspection, open),
         other => unreachable!("{other:?}"),
@@ -34,39 +34,51 @@ async fn barrier(controller: &mut TestDevice) -> (InspectionNo, bool) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_released_container_that_returns_is_scanned_again_and_one_that_has_not_moved_is_not() {
+async fn released_container_is_scanned_again_only_if_it_has_moved() {
     for (gamma, stays_released) in [(500, true), (5_000, false)] {
-        let port = Port::new();
-        port.external(ExternalBody::DefineLane(full_lane(LANE)));
-        let _node = port.one_node().await;
-        port.until_placed(&ActorKey::Lane(LANE)).await;
-        port.activate_newest_version();
-        sensor(TestDevice::attach(&port, LANE, "scale-1").await, Modality::Weighbridge);
-        sensor(TestDevice::attach(&port, LANE, "camera-1").await, Modality::Ocr);
-        let mut portal = TestDevice::attach(&port, LANE, "portal-1").await;
-        let mut controller = TestDevice::attach(&port, LANE, "controller-1").await;
+        let cluster = TestCluster::new();
+        cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
+        let _node = cluster.start_leader().await;
+        cluster.wait_until_running(&ActorKey::Lane(LANE)).await;
+        cluster.activate_newest_version();
+        spawn_sensor(
+            TestDevice::attach(&cluster, LANE, "scale-1").await,
+            Modality::Weighbridge,
+        );
+        spawn_sensor(TestDevice::attach(&cluster, LANE, "camera-1").await, Modality::Ocr);
+        let mut portal = TestDevice::attach(&cluster, LANE, "portal-1").await;
+        let mut controller = TestDevice::attach(&cluster, LANE, "controller-1").await;
         let mut cases = Vec::new();
-        for container in [BOX, "TCLU7654320"] {
-            let no = port.announce(container);
-            let equipment = port.case(no).equipment.clone();
+        for container in [CONTAINER, "TCLU7654320"] {
+            let inspection_no = cluster.announce(container);
+            let equipment = cluster.case(inspection_no).equipment.clone();
             controller.arrive(&equipment).await;
-            measure(&mut portal, 500).await;
-            assert_eq!(barrier(&mut controller).await, (no, true));
+            run_portal_pass(&mut portal, 500).await;
+            assert_eq!(next_barrier_order(&mut controller).await, (inspection_no, true));
             controller.arrive(&equipment).await;
             assert_eq!(
-                (barrier(&mut controller).await, port.case(no).scans.len()),
-                ((no, true), 0)
+                (
+                    next_barrier_order(&mut controller).await,
+                    cluster.case(inspection_no).scans.len()
+                ),
+                ((inspection_no, true), 0)
             );
-            cases.push((no, equipment));
+            cases.push((inspection_no, equipment));
         }
 
-        let (no, equipment) = &cases[0];
+        let (inspection_no, equipment) = &cases[0];
         controller.arrive(equipment).await;
-        measure(&mut portal, gamma).await;
-        assert_eq!(barrier(&mut controller).await, (*no, stays_released));
+        run_portal_pass(&mut portal, gamma).await;
+        assert_eq!(
+            next_barrier_order(&mut controller).await,
+            (*inspection_no, stays_released)
+        );
         controller.arrive(equipment).await;
-        assert_eq!(barrier(&mut controller).await, (*no, stays_released));
-        let case = port.case(*no);
+        assert_eq!(
+            next_barrier_order(&mut controller).await,
+            (*inspection_no, stays_released)
+        );
+        let case = cluster.case(*inspection_no);
         assert_eq!(
             Vec::from_iter(case.scans.iter().map(|scan| scan.pass)),
             [FIRST_SCAN_PASS]

@@ -1,4 +1,4 @@
-//! A port for tests: one real ledger behind a mutex, nodes that share it, and devices that behave.
+//! The test harness: nodes that share one real in-memory ledger, and simulated devices.
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -32,46 +32,47 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 
 use crate::{
-    Algorithms, Attachment, BlobError, Blobs, BoxFuture, Clock, DevicePort, Host, HostConfig, Identity, LedgerView,
-    Link, LinkError, Ports, ProposeError, Proposer, Quorum, ReadingDecoder,
+    Algorithms, Attachment, BlobError, Blobs, BoxFuture, Clock, DeviceConnection, Host, HostConfig, LedgerView, Link,
+    LinkError, Ports, ProcessIdentity, ProposeError, Proposer, Quorum, ReadingDecoder,
 };
 
 pub(super) const LANE: LaneId = LaneId(1);
-pub(super) const BOX: &str = "CBHU6192031";
+pub(super) const CONTAINER: &str = "CBHU6192031";
 
-/// What happens to the next proposal of an actor.
+/// A fault injected into the next actor command that is proposed.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Fault {
     NotApplied,
-    /// Applied, but nobody is told.
-    AnswerLost,
-    /// Neither applied nor answered.
+    /// The command is applied, but the proposer gets no outcome.
+    ResponseLost,
+    /// The command is not applied, and the proposer gets no outcome.
     RequestLost,
     Slow(Duration),
 }
 
-/// The cluster's memory, and everything that the fake ports share.
-pub(super) struct Port {
+/// A cluster without consensus: commands are applied directly to one shared ledger.
+pub(super) struct TestCluster {
     ledger: Mutex<Arc<Ledger>>,
     pub(super) log: Mutex<Vec<LogEntry>>,
     pub(super) faults: Mutex<VecDeque<Fault>>,
     pub(super) quorum: watch::Sender<bool>,
     pub(super) blobs: Mutex<BTreeMap<Digest, Arc<[u8]>>>,
-    /// The store of readings takes nothing.
+    /// Makes every write to the blob store fail.
     pub(super) store_full: AtomicBool,
-    /// The next look at the clock panics.
+    /// Makes the next clock read panic, which crashes the calling actor.
     pub(super) clock_panics: AtomicBool,
     views: Mutex<Vec<Arc<Replica>>>,
     hosts: Mutex<BTreeMap<NodeId, Host>>,
+    /// Decoded readings by body. Test bodies are just unique ids.
     readings: Mutex<HashMap<Vec<u8>, Reading>>,
-    next: AtomicU64,
+    next_id: AtomicU64,
     started: Instant,
 }
 
-/// One node's replica.
+/// One node's view of the shared ledger.
 struct Replica {
-    port: Arc<Port>,
-    /// Stands still while the node is cut off or paused.
+    cluster: Arc<TestCluster>,
+    /// A fixed snapshot, set while the node simulates a partition or pause.
     frozen: Mutex<Option<Arc<Ledger>>>,
     changes: watch::Sender<u64>,
 }
@@ -82,17 +83,17 @@ impl LedgerView for Replica {
             .lock()
             .unwrap()
             .clone()
-            .unwrap_or_else(|| self.port.ledger())
+            .unwrap_or_else(|| self.cluster.ledger())
     }
     fn changes(&self) -> watch::Receiver<u64> {
         self.changes.subscribe()
     }
 }
 
-/// What all nodes have in common.
-pub(super) struct Shared(pub(super) Arc<Port>);
+/// Fake implementations of all the host's dependencies except the ledger view.
+pub(super) struct FakePorts(pub(super) Arc<TestCluster>);
 
-impl Proposer for Shared {
+impl Proposer for FakePorts {
     fn propose(&self, body: CommandBody, _: String) -> BoxFuture<'_, Result<Outcome, ProposeError>> {
         Box::pin(async move {
             tokio::time::sleep(Duration::from_millis(1)).await;
@@ -105,13 +106,13 @@ impl Proposer for Shared {
                     reason: "no leader".to_owned(),
                     retry_after: Duration::from_millis(5),
                 }),
-                Some(Fault::AnswerLost) => {
+                Some(Fault::ResponseLost) => {
                     self.0.apply(body);
                     Err(ProposeError::Unknown)
                 }
                 Some(Fault::RequestLost) => Err(ProposeError::Unknown),
-                Some(Fault::Slow(by)) => {
-                    tokio::time::sleep(by).await;
+                Some(Fault::Slow(delay)) => {
+                    tokio::time::sleep(delay).await;
                     Ok(self.0.apply(body))
                 }
                 None => Ok(self.0.apply(body)),
@@ -120,7 +121,7 @@ impl Proposer for Shared {
     }
 }
 
-impl Link for Shared {
+impl Link for FakePorts {
     fn tell(&self, node: NodeId, envelope: Envelope) -> Result<(), LinkError> {
         let host = self
             .0
@@ -134,7 +135,7 @@ impl Link for Shared {
     }
 }
 
-impl Blobs for Shared {
+impl Blobs for FakePorts {
     fn put(&self, _: InspectionNo, blobs: Vec<(Digest, Arc<[u8]>)>) -> BoxFuture<'_, Result<(), BlobError>> {
         Box::pin(async move {
             if self.0.store_full.load(Ordering::SeqCst) {
@@ -144,7 +145,7 @@ impl Blobs for Shared {
                 assert_eq!(
                     *digest,
                     Digest::of(bytes),
-                    "readings are kept under the digest of their bytes"
+                    "readings must be stored under the digest of their bytes"
                 );
             }
             self.0.blobs.lock().unwrap().extend(blobs);
@@ -153,17 +154,17 @@ impl Blobs for Shared {
     }
 }
 
-impl Clock for Shared {
+impl Clock for FakePorts {
     fn now(&self) -> Timestamp {
         assert!(
             !self.0.clock_panics.swap(false, Ordering::SeqCst),
-            "the clock was told to panic"
+            "injected clock panic"
         );
         self.0.now()
     }
 }
 
-impl Quorum for Shared {
+impl Quorum for FakePorts {
     fn has_quorum(&self) -> bool {
         *self.0.quorum.borrow()
     }
@@ -172,8 +173,8 @@ impl Quorum for Shared {
     }
 }
 
-/// The model's name says what it does. `length` scores opaque readings by their total length.
-impl Algorithms for Shared {
+/// The model `length` scores opaque readings by their total length. Any other model times out.
+impl Algorithms for FakePorts {
     fn score<'a>(&'a self, model: &'a Model, input: &'a Input) -> BoxFuture<'a, Result<Output, Failure>> {
         Box::pin(async move {
             match (model.name.as_str(), input) {
@@ -190,7 +191,7 @@ impl Algorithms for Shared {
     }
 }
 
-impl ReadingDecoder for Shared {
+impl ReadingDecoder for FakePorts {
     fn decode(&self, body: &[u8]) -> Result<Reading, String> {
         self.0
             .readings
@@ -211,9 +212,9 @@ pub(super) struct Node {
 }
 
 impl Node {
-    /// The node hears nothing of the ledger any more, as if it were paused or cut off.
+    /// Stops the node's replica from advancing, as in a pause or network partition.
     pub(super) fn freeze(&self) {
-        *self.view.frozen.lock().unwrap() = Some(self.view.port.ledger());
+        *self.view.frozen.lock().unwrap() = Some(self.view.cluster.ledger());
     }
 
     pub(super) fn thaw(&self) {
@@ -226,13 +227,13 @@ impl Node {
     }
 }
 
-impl Port {
+impl TestCluster {
     pub(super) fn new() -> Arc<Self> {
         let _ = tracing_subscriber::fmt()
             .with_env_filter(tracing_subscriber::EnvFilter::from_default_env())
             .with_test_writer()
             .try_init();
-        let port = Arc::new(Self {
+        let cluster = Arc::new(Self {
             ledger: Mutex::new(Arc::new(Ledger::new())),
             log: Mutex::new(Vec::new()),
             faults: Mutex::new(VecDeque::new()),
@@ -243,18 +244,18 @@ impl Port {
             views: Mutex::new(Vec::new()),
             hosts: Mutex::new(BTreeMap::new()),
             readings: Mutex::new(HashMap::new()),
-            next: AtomicU64::new(1),
+            next_id: AtomicU64::new(1),
             started: Instant::now(),
         });
-        let found = ClusterCommand::Found {
+        let bootstrap = ClusterCommand::Found {
             cluster: ClusterId([7; 16]),
             policy: Policy::first().into(),
         };
-        port.must(CommandBody::Cluster(found));
-        port
+        cluster.apply_ok(CommandBody::Cluster(bootstrap));
+        cluster
     }
 
-    /// The port's clock runs at ten times the cluster's.
+    /// Returns port time, which runs ten times as fast as Tokio's clock.
     pub(super) fn now(&self) -> Timestamp {
         let real = u64::try_from(self.started.elapsed().as_millis()).unwrap();
         Timestamp(1_700_000_000_000 + 10 * real)
@@ -265,7 +266,7 @@ impl Port {
     }
 
     pub(super) fn apply(&self, mut body: CommandBody) -> Outcome {
-        // As the leader does before a command enters the log.
+        // Like the leader, translate findings for the active cluster version before the command enters the log.
         body.word_findings_for(Version::of(self.ledger().version()).unwrap_or(Version::V1));
         let command = Command {
             at: self.now(),
@@ -289,52 +290,52 @@ impl Port {
         outcome
     }
 
-    pub(super) fn must(&self, body: CommandBody) {
+    pub(super) fn apply_ok(&self, body: CommandBody) {
         let outcome = self.apply(body);
         assert_eq!(outcome.refusal(), None);
     }
 
     pub(super) fn activate_newest_version(&self) {
         for version in Version::ALL.iter().map(|version| version.number()) {
-            self.must(CommandBody::Cluster(ClusterCommand::ActivateVersion { version }));
+            self.apply_ok(CommandBody::Cluster(ClusterCommand::ActivateVersion { version }));
         }
     }
 
-    pub(super) fn external(&self, body: ExternalBody) {
-        let no = self.next.fetch_add(1, Ordering::Relaxed);
-        self.must(CommandBody::External(ExternalCommand {
+    pub(super) fn apply_external(&self, body: ExternalBody) {
+        let request_no = self.next_id.fetch_add(1, Ordering::Relaxed);
+        self.apply_ok(CommandBody::External(ExternalCommand {
             source: SourceId::new("test").unwrap(),
-            request: RequestId::new(format!("r{no}")).unwrap(),
+            request: RequestId::new(format!("r{request_no}")).unwrap(),
             principal: Principal::new("tester").unwrap(),
             body,
         }));
     }
 
-    pub(super) async fn node(self: &Arc<Self>, id: u64) -> Node {
-        self.process(id, 1000 + id).await
+    pub(super) async fn start_node(self: &Arc<Self>, id: u64) -> Node {
+        self.start_process(id, 1000 + id).await
     }
 
-    pub(super) async fn process(self: &Arc<Self>, id: u64, boot: u64) -> Node {
-        self.process_with(id, boot, None).await
+    pub(super) async fn start_process(self: &Arc<Self>, id: u64, boot: u64) -> Node {
+        self.start_process_with(id, boot, None).await
     }
 
-    /// A process whose replica has not caught up with what happened since.
-    pub(super) async fn process_behind(self: &Arc<Self>, id: u64, boot: u64) -> Node {
-        self.process_with(id, boot, Some(self.ledger())).await
+    /// Starts a process whose replica stays at the current state until it is thawed.
+    pub(super) async fn start_lagging_process(self: &Arc<Self>, id: u64, boot: u64) -> Node {
+        self.start_process_with(id, boot, Some(self.ledger())).await
     }
 
-    async fn process_with(self: &Arc<Self>, id: u64, boot: u64, frozen: Option<Arc<Ledger>>) -> Node {
-        let identity = Identity {
+    async fn start_process_with(self: &Arc<Self>, id: u64, boot: u64, frozen: Option<Arc<Ledger>>) -> Node {
+        let identity = ProcessIdentity {
             node: NodeId(id),
             boot: BootId(boot),
         };
         let view = Arc::new(Replica {
-            port: Arc::clone(self),
+            cluster: Arc::clone(self),
             frozen: Mutex::new(frozen),
             changes: watch::channel(0).0,
         });
         self.views.lock().unwrap().push(Arc::clone(&view));
-        let shared = Arc::new(Shared(Arc::clone(self)));
+        let shared = Arc::new(FakePorts(Arc::clone(self)));
         let ports = Ports {
             proposer: shared.clone(),
             ledger: view.clone(),
@@ -357,9 +358,9 @@ impl Port {
         }
     }
 
-    /// A node that leads and carries everything.
-    pub(super) async fn one_node(self: &Arc<Self>) -> Node {
-        let node = self.node(1).await;
+    /// Starts a single node as leader, so that it runs all actors.
+    pub(super) async fn start_leader(self: &Arc<Self>) -> Node {
+        let node = self.start_node(1).await;
         node.host.leader_changed(Some(1));
         node
     }
@@ -369,7 +370,7 @@ impl Port {
             .ledger()
             .placement(&key)
             .map_or(portcullis_domain::id::Epoch::NONE, |p| p.epoch);
-        self.must(CommandBody::Cluster(ClusterCommand::Place {
+        self.apply_ok(CommandBody::Cluster(ClusterCommand::Place {
             key,
             expect,
             node: node.id,
@@ -378,10 +379,10 @@ impl Port {
     }
 
     pub(super) fn announce(&self, equipment: &str) -> InspectionNo {
-        self.announce_in(equipment, None)
+        self.announce_ready_at(equipment, None)
     }
 
-    pub(super) fn announce_in(&self, equipment: &str, ready_at: Option<Timestamp>) -> InspectionNo {
+    pub(super) fn announce_ready_at(&self, equipment: &str, ready_at: Option<Timestamp>) -> InspectionNo {
         let equipment = EquipmentId::new(equipment).unwrap();
         let goods = GoodsItem {
             sequence: 1,
@@ -399,7 +400,7 @@ impl Port {
             seals: vec!["S1".into()],
             ..Manifest::default()
         };
-        self.external(ExternalBody::Announce(Announcement {
+        self.apply_external(ExternalBody::Announce(Announcement {
             equipment: equipment.clone(),
             terminal: terminal(),
             ready_at,
@@ -411,61 +412,61 @@ impl Port {
         self.ledger().open_inspection(&equipment).unwrap().no
     }
 
-    pub(super) fn case(&self, no: InspectionNo) -> Arc<Inspection> {
-        Arc::clone(self.ledger().inspection(no).unwrap())
+    pub(super) fn case(&self, inspection_no: InspectionNo) -> Arc<Inspection> {
+        Arc::clone(self.ledger().inspection(inspection_no).unwrap())
     }
 
-    /// Names of the events about an inspection, in order.
-    pub(super) fn story(&self, no: InspectionNo) -> Vec<&'static str> {
+    /// Returns the kinds of the events logged for an inspection, in order.
+    pub(super) fn event_kinds(&self, inspection_no: InspectionNo) -> Vec<&'static str> {
         let log = self.log.lock().unwrap();
         log.iter()
-            .filter(|entry| entry.leaf().event.subjects().inspections.contains(&no))
+            .filter(|entry| entry.leaf().event.subjects().inspections.contains(&inspection_no))
             .map(|entry| entry.leaf().event.kind())
             .collect()
     }
 
-    pub(super) fn events(&self, wanted: impl Fn(&Event) -> bool) -> usize {
+    pub(super) fn count_events(&self, predicate: impl Fn(&Event) -> bool) -> usize {
         self.log
             .lock()
             .unwrap()
             .iter()
-            .filter(|entry| wanted(&entry.leaf().event))
+            .filter(|entry| predicate(&entry.leaf().event))
             .count()
     }
 
-    /// Waits until something holds; time runs only while nobody has anything to do.
-    pub(super) async fn until(&self, what: &str, holds: impl Fn(&Ledger) -> bool) {
+    /// Polls until `condition` holds. Panics after ten minutes of virtual time.
+    pub(super) async fn wait_until(&self, what: &str, condition: impl Fn(&Ledger) -> bool) {
         for _ in 0..60_000 {
-            if holds(&self.ledger()) {
+            if condition(&self.ledger()) {
                 return;
             }
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
-        let story: Vec<_> = self.log.lock().unwrap().iter().map(|e| e.leaf().event.kind()).collect();
-        panic!("never happened: {what}; log: {story:?}");
+        let event_kinds: Vec<_> = self.log.lock().unwrap().iter().map(|e| e.leaf().event.kind()).collect();
+        panic!("timed out waiting for {what}; log: {event_kinds:?}");
     }
 
-    pub(super) async fn until_concluded(&self, no: InspectionNo) {
-        self.until("the conclusion", |ledger| {
-            ledger.inspection(no).unwrap().conclusion.is_some()
+    pub(super) async fn wait_for_conclusion(&self, inspection_no: InspectionNo) {
+        self.wait_until("the conclusion", |ledger| {
+            ledger.inspection(inspection_no).unwrap().conclusion.is_some()
         })
         .await;
     }
 
-    pub(super) async fn until_placed(&self, key: &ActorKey) {
-        self.until("the placement", |ledger| {
+    pub(super) async fn wait_until_running(&self, key: &ActorKey) {
+        self.wait_until("the placement", |ledger| {
             ledger.placement(key).is_some_and(|placement| placement.live)
         })
         .await;
-        let home = *self.ledger().placement(key).unwrap();
+        let placement = *self.ledger().placement(key).unwrap();
         for _ in 0..1000 {
-            let running = self.hosts.lock().unwrap().get(&home.node).unwrap().running();
-            if running.contains(&(key.clone(), home.epoch)) {
+            let running = self.hosts.lock().unwrap().get(&placement.node).unwrap().running();
+            if running.contains(&(key.clone(), placement.epoch)) {
                 return;
             }
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
-        panic!("{key} was placed on {} and does not run there", home.node);
+        panic!("{key} was placed on {} and does not run there", placement.node);
     }
 
     fn host_of(&self, lane: LaneId) -> Option<Host> {
@@ -481,7 +482,7 @@ pub(super) fn terminal() -> TerminalId {
     TerminalId::new("north").unwrap()
 }
 
-pub(super) fn key_of(device: &str) -> SigningKey {
+pub(super) fn signing_key(device: &str) -> SigningKey {
     SigningKey::from_bytes(&Digest::of(device.as_bytes()).0)
 }
 
@@ -489,11 +490,11 @@ pub(super) fn device_spec(id: &str, kind: DeviceKind) -> DeviceSpec {
     DeviceSpec {
         id: DeviceId::new(id).unwrap(),
         kind,
-        public_key: key_of(id).verifying_key().to_bytes(),
+        public_key: signing_key(id).verifying_key().to_bytes(),
     }
 }
 
-/// A lane with portal, scale, camera and controller.
+/// Returns a lane with a radiation portal, a weighbridge, an OCR camera and a controller.
 pub(super) fn full_lane(id: LaneId) -> LaneSpec {
     let device = |name: &str, kind| device_spec(&format!("{name}-{}", id.0), kind);
     LaneSpec {
@@ -511,36 +512,36 @@ pub(super) fn full_lane(id: LaneId) -> LaneSpec {
     }
 }
 
-/// A device as a test sees it.
+/// A device driven step by step by a test.
 pub(super) struct TestDevice {
-    port: Arc<Port>,
+    cluster: Arc<TestCluster>,
     pub(super) id: DeviceId,
     lane: LaneId,
     pub(super) boot: u64,
     pub(super) sequence: u64,
     pub(super) key: SigningKey,
     pub(super) incoming: mpsc::Receiver<ToDevice>,
-    gate: Option<DevicePort>,
+    connection: Option<DeviceConnection>,
 }
 
 impl TestDevice {
-    pub(super) async fn attach(port: &Arc<Port>, lane: LaneId, name: &str) -> Self {
+    pub(super) async fn attach(cluster: &Arc<TestCluster>, lane: LaneId, name: &str) -> Self {
         let mut device = Self {
-            port: Arc::clone(port),
+            cluster: Arc::clone(cluster),
             id: DeviceId::new(name).unwrap(),
             lane,
             boot: 1,
             sequence: 0,
-            key: key_of(name),
+            key: signing_key(name),
             incoming: mpsc::channel(1).1,
-            gate: None,
+            connection: None,
         };
-        device.attach_again().await;
+        device.reattach().await;
         device
     }
 
-    pub(super) async fn attach_again(&mut self) {
-        self.gate = None;
+    pub(super) async fn reattach(&mut self) {
+        self.connection = None;
         for _ in 0..60_000 {
             let (outgoing, incoming) = mpsc::channel(64);
             let attachment = Attachment {
@@ -549,11 +550,11 @@ impl TestDevice {
                 boot: self.boot,
                 outgoing,
             };
-            if let Some(host) = self.port.host_of(self.lane)
-                && let Ok(gate) = host.attach(attachment)
+            if let Some(host) = self.cluster.host_of(self.lane)
+                && let Ok(connection) = host.attach(attachment)
             {
                 self.incoming = incoming;
-                self.gate = Some(gate);
+                self.connection = Some(connection);
                 return;
             }
             tokio::time::sleep(Duration::from_millis(10)).await;
@@ -561,24 +562,24 @@ impl TestDevice {
         panic!("{} could not attach", self.id);
     }
 
-    pub(super) fn leave(&mut self) {
-        self.gate = None;
+    pub(super) fn disconnect(&mut self) {
+        self.connection = None;
     }
 
-    pub(super) async fn say(&self, message: FromDevice) {
-        if let Some(gate) = &self.gate {
-            let _ = gate.deliver(message, String::new()).await;
+    pub(super) async fn send(&self, message: FromDevice) {
+        if let Some(connection) = &self.connection {
+            let _ = connection.deliver(message, String::new()).await;
         }
     }
 
-    /// The next reading's. The pass is not named, as by devices that do not know of it.
+    /// Returns the header of the next reading. It omits the pass number, like a device that does not know that field.
     pub(super) fn header(&mut self, inspection: Option<InspectionNo>, sample: u32) -> ReadingHeader {
         self.sequence += 1;
         ReadingHeader {
             device: self.id.clone(),
             boot: self.boot,
             sequence: self.sequence,
-            captured_at: self.port.now(),
+            captured_at: self.cluster.now(),
             inspection,
             pass: None,
             equipment: None,
@@ -587,8 +588,13 @@ impl TestDevice {
     }
 
     pub(super) fn sign(&self, header: ReadingHeader, content: ReadingContent) -> SignedReading {
-        let body = self.port.next.fetch_add(1, Ordering::Relaxed).to_be_bytes().to_vec();
-        self.port
+        let body = self
+            .cluster
+            .next_id
+            .fetch_add(1, Ordering::Relaxed)
+            .to_be_bytes()
+            .to_vec();
+        self.cluster
             .readings
             .lock()
             .unwrap()
@@ -604,17 +610,17 @@ impl TestDevice {
     pub(super) async fn measure(&mut self, inspection: Option<InspectionNo>, sample: u32, content: ReadingContent) {
         let header = self.header(inspection, sample);
         let reading = self.sign(header, content);
-        self.say(FromDevice::Reading(reading)).await;
+        self.send(FromDevice::Reading(reading)).await;
     }
 
     pub(super) async fn arrive(&self, equipment: &EquipmentId) {
-        self.say(FromDevice::Arrived {
+        self.send(FromDevice::Arrived {
             equipment: equipment.clone(),
         })
         .await;
     }
 
-    /// The next message for which `pick` gives something.
+    /// Skips messages until `pick` returns `Some`. Panics if the device is detached or the wait times out.
     pub(super) async fn expect<T>(&mut self, what: &str, pick: impl Fn(&ToDevice) -> Option<T>) -> T {
         let wait = tokio::time::timeout(Duration::from_secs(600), async {
             loop {
@@ -630,8 +636,8 @@ impl TestDevice {
         });
         match wait.await {
             Ok(Some(found)) => found,
-            Ok(None) => panic!("{}: given up before {what}", self.id),
-            Err(_) => panic!("{}: never got {what}", self.id),
+            Ok(None) => panic!("{}: detached before {what}", self.id),
+            Err(_) => panic!("{}: timed out waiting for {what}", self.id),
         }
     }
 
@@ -660,15 +666,15 @@ impl TestDevice {
     }
 }
 
-/// Counts of a quiet portal.
-pub(super) fn quiet(gamma: u64) -> RadiationSample {
-    counted(gamma, 1)
+/// Returns a radiation sample with the given gamma count and a background neutron count.
+pub(super) fn quiet_sample(gamma: u64) -> RadiationSample {
+    portal_sample(gamma, 1)
 }
 
-/// Containers with this owner code send gamma rays and neutrons.
+/// Containers with this owner code emit gamma rays and neutrons.
 pub(super) const HOT_OWNER: &str = "HOTU";
 
-fn counted(gamma: u64, neutrons: u64) -> RadiationSample {
+fn portal_sample(gamma: u64, neutrons: u64) -> RadiationSample {
     let detector = |name: &str, kind, counts| DetectorCounts {
         name: name.to_owned(),
         kind,
@@ -697,7 +703,7 @@ pub(super) fn weighing() -> ReadingContent {
     })
 }
 
-pub(super) fn number(text: &str) -> ReadingContent {
+pub(super) fn ocr_reading(text: &str) -> ReadingContent {
     let candidates = vec![Candidate {
         text: text.to_owned(),
         confidence_permille: 980,
@@ -705,22 +711,22 @@ pub(super) fn number(text: &str) -> ReadingContent {
     ReadingContent::Recognition(Recognition { candidates, seal: None })
 }
 
-/// How many samples a portal of the tests takes if nobody stops it.
-pub(super) const SAMPLES: u32 = 60;
+/// The number of samples that a test portal sends unless it is stopped early.
+pub(super) const PORTAL_SAMPLES: u32 = 60;
 
-/// A sensor that does its work for as long as the test lasts, attaching again whenever it is given up.
-pub(super) fn sensor(mut device: TestDevice, modality: Modality) -> tokio::task::JoinHandle<()> {
+/// Spawns a sensor that measures every pass and reattaches whenever it is detached.
+pub(super) fn spawn_sensor(mut device: TestDevice, modality: Modality) -> tokio::task::JoinHandle<()> {
     tokio::spawn(async move {
         loop {
             match device.incoming.recv().await {
-                None => device.attach_again().await,
+                None => device.reattach().await,
                 Some(ToDevice::Start {
                     inspection,
                     pass,
                     equipment,
                     ..
                 }) => {
-                    work(&mut device, modality, inspection, pass, &equipment).await;
+                    measure_pass(&mut device, modality, inspection, pass, &equipment).await;
                 }
                 Some(_) => {}
             }
@@ -728,7 +734,7 @@ pub(super) fn sensor(mut device: TestDevice, modality: Modality) -> tokio::task:
     })
 }
 
-async fn work(
+async fn measure_pass(
     device: &mut TestDevice,
     modality: Modality,
     inspection: InspectionNo,
@@ -739,10 +745,10 @@ async fn work(
         Modality::Radiation => {
             for _ in 0..4 {
                 device
-                    .measure(None, 0, ReadingContent::RadiationBackground(quiet(500)))
+                    .measure(None, 0, ReadingContent::RadiationBackground(quiet_sample(500)))
                     .await;
             }
-            for sample in 1..=SAMPLES {
+            for sample in 1..=PORTAL_SAMPLES {
                 tokio::time::sleep(Duration::from_millis(25)).await;
                 match device.incoming.try_recv() {
                     Ok(ToDevice::Stop { .. }) | Err(mpsc::error::TryRecvError::Disconnected) => break,
@@ -750,27 +756,32 @@ async fn work(
                 }
                 let hot = equipment.as_str().starts_with(HOT_OWNER);
                 let counts = if hot {
-                    counted(5_000, 80)
+                    portal_sample(5_000, 80)
                 } else {
-                    quiet(480 + u64::from(sample * 7 % 13))
+                    quiet_sample(480 + u64::from(sample * 7 % 13))
                 };
                 let content = ReadingContent::Radiation(counts);
                 device.measure(Some(inspection), sample, content).await;
             }
         }
         Modality::Weighbridge => device.measure(Some(inspection), 1, weighing()).await,
-        _ => device.measure(Some(inspection), 1, number(equipment.as_str())).await,
+        _ => {
+            device
+                .measure(Some(inspection), 1, ocr_reading(equipment.as_str()))
+                .await
+        }
     }
-    device.say(FromDevice::PassEnded { inspection, pass }).await;
+    device.send(FromDevice::PassEnded { inspection, pass }).await;
 }
 
-/// A controller whose trucks come half a second after they are called up; tells what the barrier is ordered.
-pub(super) fn controller(mut device: TestDevice) -> mpsc::UnboundedReceiver<ToDevice> {
-    let (orders, seen) = mpsc::unbounded_channel();
+/// Spawns a controller that reports each truck half a second after its call-up. Returns the barrier orders that it
+/// receives.
+pub(super) fn spawn_controller(mut device: TestDevice) -> mpsc::UnboundedReceiver<ToDevice> {
+    let (orders, received) = mpsc::unbounded_channel();
     tokio::spawn(async move {
         loop {
             match device.incoming.recv().await {
-                None => device.attach_again().await,
+                None => device.reattach().await,
                 Some(ToDevice::CallUp { equipment, .. }) => {
                     tokio::time::sleep(Duration::from_millis(500)).await;
                     device.arrive(&equipment).await;
@@ -782,20 +793,20 @@ pub(super) fn controller(mut device: TestDevice) -> mpsc::UnboundedReceiver<ToDe
             }
         }
     });
-    seen
+    received
 }
 
-/// All devices of a lane at work; gives the barrier orders.
-pub(super) async fn equip(port: &Arc<Port>, lane: LaneId) -> mpsc::UnboundedReceiver<ToDevice> {
+/// Spawns all devices of a [`full_lane`]. Returns the barrier orders.
+pub(super) async fn spawn_lane_devices(cluster: &Arc<TestCluster>, lane: LaneId) -> mpsc::UnboundedReceiver<ToDevice> {
     for (name, modality) in [
         ("portal", Modality::Radiation),
         ("scale", Modality::Weighbridge),
         ("camera", Modality::Ocr),
     ] {
-        sensor(
-            TestDevice::attach(port, lane, &format!("{name}-{}", lane.0)).await,
+        spawn_sensor(
+            TestDevice::attach(cluster, lane, &format!("{name}-{}", lane.0)).await,
             modality,
         );
     }
-    controller(TestDevice::attach(port, lane, &format!("controller-{}", lane.0)).await)
+    spawn_controller(TestDevice::attach(cluster, lane, &format!("controller-{}", lane.0)).await)
 }

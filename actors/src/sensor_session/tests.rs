@@ -1,4 +1,4 @@
-//! What a sensor's part of a pass becomes.
+//! Tests of how a sensor session turns readings into evidence.
 
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::{STEPS_MAX, ThreatFamily};
@@ -14,7 +14,7 @@ use portcullis_detectors::{magnetometer, nqr, radiography, trace};
 
 use super::*;
 
-fn portal(counts: u64) -> RadiationSample {
+fn portal_sample(counts: u64) -> RadiationSample {
     RadiationSample {
         real_time_us: 250_000,
         detectors: vec![DetectorCounts {
@@ -29,7 +29,7 @@ fn portal(counts: u64) -> RadiationSample {
     }
 }
 
-fn reading(sequence: u64, sample: u32, content: ReadingContent) -> Authentic {
+fn reading(sequence: u64, sample: u32, content: ReadingContent) -> VerifiedReading {
     let header = ReadingHeader {
         device: DeviceId::new("rpm-1").unwrap(),
         boot: 1,
@@ -40,7 +40,7 @@ fn reading(sequence: u64, sample: u32, content: ReadingContent) -> Authentic {
         equipment: None,
         sample: SampleNo(sample),
     };
-    Authentic {
+    VerifiedReading {
         signed: SignedReading {
             body: sequence.to_be_bytes().to_vec(),
             signature: Vec::new(),
@@ -49,27 +49,27 @@ fn reading(sequence: u64, sample: u32, content: ReadingContent) -> Authentic {
     }
 }
 
-fn pass(prelude: &mut Prelude, samples: u32) -> Evidence {
+fn run_pass(pre_pass: &mut PrePassBuffer, samples: u32) -> Evidence {
     let (manifest, equipment) = (Manifest::default(), EquipmentId::new("CBHU6192031").unwrap());
     let declared = Declared {
         manifest: &manifest,
         equipment: &equipment,
     };
-    let mut source = Source::new(DeviceId::new("rpm-1").unwrap(), 1, Modality::Radiation, 1, prelude);
+    let mut session = SensorSession::new(DeviceId::new("rpm-1").unwrap(), 1, Modality::Radiation, 1, pre_pass);
     for sample in 1..=samples {
-        let content = ReadingContent::Radiation(portal(500 + u64::from(sample % 7)));
-        source.take_sample(reading(100 + u64::from(sample), sample, content), declared, prelude);
+        let content = ReadingContent::Radiation(portal_sample(500 + u64::from(sample % 7)));
+        session.push_sample(reading(100 + u64::from(sample), sample, content), declared, pre_pass);
     }
-    source.evidence().unwrap()
+    session.evidence().unwrap()
 }
 
 #[test]
-fn the_background_before_the_pass_counts_and_is_kept_for_a_pass_that_brings_none() {
-    let mut prelude = Prelude::default();
-    prelude.push(reading(1, 0, ReadingContent::RadiationBackground(portal(500))));
-    let first = pass(&mut prelude, 20);
+fn pre_pass_background_is_used_and_reused_by_a_pass_without_one() {
+    let mut pre_pass = PrePassBuffer::default();
+    pre_pass.push(reading(1, 0, ReadingContent::RadiationBackground(portal_sample(500))));
+    let first = run_pass(&mut pre_pass, 20);
     assert_eq!(first.readings.as_ref().unwrap().first, 1);
-    let second = pass(&mut prelude, 20);
+    let second = run_pass(&mut pre_pass, 20);
     assert_eq!(second.readings.as_ref().unwrap().first, 101);
     assert_eq!(first.steps, second.steps);
     let codes: Vec<_> = second.findings.iter().map(|noted| noted.finding.code).collect();
@@ -77,52 +77,62 @@ fn the_background_before_the_pass_counts_and_is_kept_for_a_pass_that_brings_none
 }
 
 #[test]
-fn what_an_earlier_pass_left_behind_does_not_matter_to_one_with_its_own_background() {
+fn own_background_overrides_an_earlier_one() {
     let (manifest, equipment) = (Manifest::default(), EquipmentId::new("CBHU6192031").unwrap());
     let declared = Declared {
         manifest: &manifest,
         equipment: &equipment,
     };
-    let steps = |left_behind: Option<u64>| {
-        let mut prelude = Prelude::default();
-        if let Some(counts) = left_behind {
-            prelude.push(reading(1, 0, ReadingContent::RadiationBackground(portal(counts))));
+    let steps = |earlier_background: Option<u64>| {
+        let mut pre_pass = PrePassBuffer::default();
+        if let Some(counts) = earlier_background {
+            pre_pass.push(reading(
+                1,
+                0,
+                ReadingContent::RadiationBackground(portal_sample(counts)),
+            ));
         }
         let id = DeviceId::new("rpm-1").unwrap();
-        let mut source = Source::new(id, 1, Modality::Radiation, 1, &mut prelude);
-        source.take_prelude(reading(2, 0, ReadingContent::RadiationBackground(portal(500))));
+        let mut session = SensorSession::new(id, 1, Modality::Radiation, 1, &mut pre_pass);
+        session.push_pre_pass(reading(2, 0, ReadingContent::RadiationBackground(portal_sample(500))));
         for sample in 1..=10 {
-            let content = ReadingContent::Radiation(portal(520));
-            source.take_sample(reading(2 + u64::from(sample), sample, content), declared, &mut prelude);
+            let content = ReadingContent::Radiation(portal_sample(520));
+            session.push_sample(reading(2 + u64::from(sample), sample, content), declared, &mut pre_pass);
         }
-        source.evidence().unwrap().steps
+        session.evidence().unwrap().steps
     };
     assert_eq!(steps(None), steps(Some(900)));
 }
 
 #[test]
-fn a_trajectory_never_has_more_steps_than_the_ledger_takes() {
-    let evidence = pass(&mut Prelude::default(), 600);
+fn step_count_stays_within_the_ledger_limit() {
+    let evidence = run_pass(&mut PrePassBuffer::default(), 600);
     assert!(evidence.steps.len() <= STEPS_MAX);
     evidence.check().unwrap();
 }
 
 #[test]
-fn missing_samples_degrade_the_view_from_there_on() {
+fn sample_gap_degrades_later_results() {
     let (manifest, equipment) = (Manifest::default(), EquipmentId::new("CBHU6192031").unwrap());
     let declared = Declared {
         manifest: &manifest,
         equipment: &equipment,
     };
-    let mut prelude = Prelude::default();
-    prelude.push(reading(1, 0, ReadingContent::RadiationBackground(portal(500))));
-    let mut source = Source::new(DeviceId::new("rpm-1").unwrap(), 1, Modality::Radiation, 1, &mut prelude);
+    let mut pre_pass = PrePassBuffer::default();
+    pre_pass.push(reading(1, 0, ReadingContent::RadiationBackground(portal_sample(500))));
+    let mut session = SensorSession::new(
+        DeviceId::new("rpm-1").unwrap(),
+        1,
+        Modality::Radiation,
+        1,
+        &mut pre_pass,
+    );
     for sample in [1, 2, 3, 7, 8] {
-        let content = ReadingContent::Radiation(portal(500));
-        source.take_sample(reading(u64::from(sample) + 1, sample, content), declared, &mut prelude);
+        let content = ReadingContent::Radiation(portal_sample(500));
+        session.push_sample(reading(u64::from(sample) + 1, sample, content), declared, &mut pre_pass);
     }
-    source.end(declared);
-    let evidence = source.evidence().unwrap();
+    session.end(declared);
+    let evidence = session.evidence().unwrap();
     assert_eq!(evidence.at(SampleNo(8)).unwrap().ability, Ability::Degraded);
     assert!(
         evidence
@@ -133,7 +143,7 @@ fn missing_samples_degrade_the_view_from_there_on() {
 }
 
 #[test]
-fn a_doubt_that_comes_after_the_only_reading_degrades_the_view_in_the_end() {
+fn rejection_after_the_only_reading_degrades_the_final_result() {
     let (manifest, equipment) = (Manifest::default(), EquipmentId::new("CBHU6192031").unwrap());
     let declared = Declared {
         manifest: &manifest,
@@ -143,57 +153,62 @@ fn a_doubt_that_comes_after_the_only_reading_degrades_the_view_in_the_end() {
         text: "CBHU6192031".to_owned(),
         confidence_permille: 990,
     }];
-    let mut prelude = Prelude::default();
-    let mut source = Source::new(DeviceId::new("ocr-1").unwrap(), 1, Modality::Ocr, 1, &mut prelude);
+    let mut pre_pass = PrePassBuffer::default();
+    let mut session = SensorSession::new(DeviceId::new("ocr-1").unwrap(), 1, Modality::Ocr, 1, &mut pre_pass);
     let content = ReadingContent::Recognition(Recognition { candidates, seal: None });
-    source.take_sample(reading(1, 1, content), declared, &mut prelude);
-    assert_eq!(source.knowledge().0, Ability::Clear);
-    source.doubt(Finding::new(FindingCode::ReadingRefused, "SIGNATURE_INVALID", "forged"));
-    source.end(declared);
-    assert_eq!(source.knowledge().0, Ability::Degraded);
-    source.evidence().unwrap().check().unwrap();
+    session.push_sample(reading(1, 1, content), declared, &mut pre_pass);
+    assert_eq!(session.latest_result().0, Ability::Clear);
+    session.mark_degraded(Finding::new(FindingCode::ReadingRefused, "SIGNATURE_INVALID", "forged"));
+    session.end(declared);
+    assert_eq!(session.latest_result().0, Ability::Degraded);
+    session.evidence().unwrap().check().unwrap();
 }
 
 #[test]
-fn readings_before_a_pass_are_bounded_in_bytes_and_the_oldest_give_way() {
-    let mut prelude = Prelude::default();
+fn pre_pass_buffer_evicts_the_oldest_readings_at_its_byte_limit() {
+    let mut pre_pass = PrePassBuffer::default();
     for sequence in 1..=9 {
-        let mut large = reading(sequence, 0, ReadingContent::RadiationBackground(portal(500)));
+        let mut large = reading(sequence, 0, ReadingContent::RadiationBackground(portal_sample(500)));
         large.signed.body = vec![0; 1 << 20];
-        prelude.push(large);
+        pre_pass.push(large);
     }
-    let left: Vec<_> = prelude.new.iter().map(|one| one.reading.header.sequence).collect();
-    assert_eq!(left, [7, 8, 9]);
-    prelude.forget_used(DeviceMark { boot: 1, sequence: 8 });
-    assert_eq!(prelude.new.len(), 1);
-    assert!(prelude.bytes < (1 << 20) + 16);
+    let remaining: Vec<_> = pre_pass
+        .readings
+        .iter()
+        .map(|buffered| buffered.reading.header.sequence)
+        .collect();
+    assert_eq!(remaining, [7, 8, 9]);
+    pre_pass.discard_through(DeviceMark { boot: 1, sequence: 8 });
+    assert_eq!(pre_pass.readings.len(), 1);
+    assert!(pre_pass.bytes < (1 << 20) + 16);
 }
 
 #[test]
-fn several_looks_at_the_number_are_taken_together() {
+fn multiple_ocr_readings_are_combined() {
     let (manifest, equipment) = (Manifest::default(), EquipmentId::new("CBHU6192031").unwrap());
     let declared = Declared {
         manifest: &manifest,
         equipment: &equipment,
     };
-    let mut prelude = Prelude::default();
-    let mut source = Source::new(DeviceId::new("ocr-1").unwrap(), 1, Modality::Ocr, 1, &mut prelude);
+    let mut pre_pass = PrePassBuffer::default();
+    let mut session = SensorSession::new(DeviceId::new("ocr-1").unwrap(), 1, Modality::Ocr, 1, &mut pre_pass);
     for (sample, text) in [(1, "CBHU6??????"), (2, "CBHU6192031")] {
         let candidates = vec![Candidate {
             text: text.to_owned(),
             confidence_permille: 900,
         }];
         let content = ReadingContent::Recognition(Recognition { candidates, seal: None });
-        source.take_sample(reading(u64::from(sample), sample, content), declared, &mut prelude);
+        session.push_sample(reading(u64::from(sample), sample, content), declared, &mut pre_pass);
     }
-    let evidence = source.evidence().unwrap();
+    let evidence = session.evidence().unwrap();
     assert_eq!(evidence.total().unwrap().ability, Ability::Clear);
 }
 
-/// Columns of a container with light goods, 100 of 646 of a centimetre each.
-fn columns(first_column: u32) -> ImageStrip {
+/// Returns a strip of up to 100 columns from a 646-column image of a container with light goods. Each column is 1 cm
+/// wide.
+fn image_strip(first_column: u32) -> ImageStrip {
     let width = 100.min(646 - first_column);
-    let of_column = |column: u32| {
+    let column_pixels = |column: u32| {
         let inside = (20..626).contains(&column);
         (0..240_u32).map(move |row| if inside && row >= 20 { 40_000 } else { 60_000 })
     };
@@ -208,30 +223,30 @@ fn columns(first_column: u32) -> ImageStrip {
         energies: vec![EnergyImage {
             endpoint_kev: 6_000,
             references: None,
-            pixels: (first_column..first_column + width).flat_map(of_column).collect(),
+            pixels: (first_column..first_column + width).flat_map(column_pixels).collect(),
         }],
     }
 }
 
 #[test]
-fn an_image_is_evidence_from_its_first_columns_on_and_seen_when_the_pass_ends() {
+fn image_is_evidence_from_its_first_strip_but_shielded_until_the_pass_ends() {
     let (manifest, equipment) = (Manifest::default(), EquipmentId::new("CBHU6192031").unwrap());
     let declared = Declared {
         manifest: &manifest,
         equipment: &equipment,
     };
     let image = |strips: u32| {
-        let mut prelude = Prelude::default();
+        let mut pre_pass = PrePassBuffer::default();
         let id = DeviceId::new("xray-1").unwrap();
-        let mut source = Source::new(id, 1, Modality::Radiography, 1, &mut prelude);
+        let mut session = SensorSession::new(id, 1, Modality::Radiography, 1, &mut pre_pass);
         for number in 0..strips {
-            let content = ReadingContent::ImageStrip(columns(number * 100));
+            let content = ReadingContent::ImageStrip(image_strip(number * 100));
             let sample = number + 3;
-            source.take_sample(reading(u64::from(sample), sample, content), declared, &mut prelude);
-            assert_eq!(source.knowledge().0, Ability::Shielded);
+            session.push_sample(reading(u64::from(sample), sample, content), declared, &mut pre_pass);
+            assert_eq!(session.latest_result().0, Ability::Shielded);
         }
-        source.end(declared);
-        source.evidence().unwrap()
+        session.end(declared);
+        session.evidence().unwrap()
     };
     let whole = image(7);
     whole.check().unwrap();
@@ -244,15 +259,15 @@ fn an_image_is_evidence_from_its_first_columns_on_and_seen_when_the_pass_ends() 
 }
 
 #[test]
-fn a_vendors_report_is_evidence_beside_the_image() {
+fn vendor_threat_report_adds_to_the_image_evidence() {
     let (manifest, equipment) = (Manifest::default(), EquipmentId::new("CBHU6192031").unwrap());
     let declared = Declared {
         manifest: &manifest,
         equipment: &equipment,
     };
-    let mut prelude = Prelude::default();
+    let mut pre_pass = PrePassBuffer::default();
     let id = DeviceId::new("xray-1").unwrap();
-    let mut source = Source::new(id, 1, Modality::Radiography, 1, &mut prelude);
+    let mut session = SensorSession::new(id, 1, Modality::Radiography, 1, &mut pre_pass);
     let report = ThreatReport {
         maker: "Acme".to_owned(),
         algorithm: "find".to_owned(),
@@ -269,26 +284,26 @@ fn a_vendors_report_is_evidence_beside_the_image() {
         }],
     };
     for number in 0..7 {
-        let content = ReadingContent::ImageStrip(columns(number * 100));
-        source.take_sample(
+        let content = ReadingContent::ImageStrip(image_strip(number * 100));
+        session.push_sample(
             reading(u64::from(number) + 1, number + 1, content),
             declared,
-            &mut prelude,
+            &mut pre_pass,
         );
     }
-    source.take_sample(
+    session.push_sample(
         reading(8, 8, ReadingContent::ThreatReport(report)),
         declared,
-        &mut prelude,
+        &mut pre_pass,
     );
-    source.end(declared);
-    let evidence = source.evidence().unwrap();
+    session.end(declared);
+    let evidence = session.evidence().unwrap();
     evidence.check().unwrap();
     assert_eq!(evidence.total().unwrap().weights.of(ThreatFamily::Weapons), 9_542);
 }
 
 #[test]
-fn a_swab_is_evidence_and_the_blank_before_the_pass_counts_for_it() {
+fn swab_evidence_includes_the_pre_pass_blank() {
     let (manifest, equipment) = (Manifest::default(), EquipmentId::new("CBHU6192031").unwrap());
     let declared = Declared {
         manifest: &manifest,
@@ -309,13 +324,13 @@ fn a_swab_is_evidence_and_the_blank_before_the_pass_counts_for_it() {
     let blank = ReadingContent::IonMobility(analysis(SwabPurpose::Blank));
     let swab = ReadingContent::IonMobility(analysis(SwabPurpose::Sample));
     assert!(blank.precedes_pass() && !swab.precedes_pass());
-    let mut prelude = Prelude::default();
-    prelude.push(reading(1, 0, blank));
+    let mut pre_pass = PrePassBuffer::default();
+    pre_pass.push(reading(1, 0, blank));
     let id = DeviceId::new("ims-1").unwrap();
-    let mut source = Source::new(id, 1, Modality::Trace, 1, &mut prelude);
-    source.take_sample(reading(2, 1, swab), declared, &mut prelude);
-    source.end(declared);
-    let evidence = source.evidence().unwrap();
+    let mut session = SensorSession::new(id, 1, Modality::Trace, 1, &mut pre_pass);
+    session.push_sample(reading(2, 1, swab), declared, &mut pre_pass);
+    session.end(declared);
+    let evidence = session.evidence().unwrap();
     evidence.check().unwrap();
     assert_eq!(evidence.interpreter, trace::VERSION);
     assert_eq!(evidence.readings.as_ref().unwrap().first, 1);
@@ -325,13 +340,13 @@ fn a_swab_is_evidence_and_the_blank_before_the_pass_counts_for_it() {
 }
 
 #[test]
-fn readings_of_quantum_sensors_become_evidence_under_their_interpreters_names() {
+fn nqr_and_magnetometer_evidence_names_its_interpreter() {
     let (manifest, equipment) = (Manifest::default(), EquipmentId::new("CBHU6192031").unwrap());
     let declared = Declared {
         manifest: &manifest,
         equipment: &equipment,
     };
-    // Metal takes the quality of the coil: nothing can be seen, and that is what the evidence says.
+    // Metal lowers the coil's quality factor, so the evidence must report that the sensor could not see.
     let waveform = NqrWaveform {
         carrier_hz: 3_410_000,
         sample_rate_hz: 100_000,
@@ -347,11 +362,11 @@ fn readings_of_quantum_sensors_become_evidence_under_their_interpreters_names() 
         reference: Vec::new(),
     };
     let evidence_of = |modality, content| {
-        let mut prelude = Prelude::default();
+        let mut pre_pass = PrePassBuffer::default();
         let id = DeviceId::new("quantum-1").unwrap();
-        let mut source = Source::new(id, 1, modality, 1, &mut prelude);
-        source.take_sample(reading(1, 1, content), declared, &mut prelude);
-        source.evidence().unwrap()
+        let mut session = SensorSession::new(id, 1, modality, 1, &mut pre_pass);
+        session.push_sample(reading(1, 1, content), declared, &mut pre_pass);
+        session.evidence().unwrap()
     };
     let resonance = evidence_of(Modality::Nqr, ReadingContent::Nqr(waveform));
     resonance.check().unwrap();
@@ -369,13 +384,13 @@ fn readings_of_quantum_sensors_become_evidence_under_their_interpreters_names() 
 }
 
 #[test]
-fn a_sensor_that_saw_nothing_has_no_evidence() {
-    let source = Source::new(
+fn sensor_without_readings_has_no_evidence() {
+    let session = SensorSession::new(
         DeviceId::new("x").unwrap(),
         1,
         Modality::Ocr,
         1,
-        &mut Prelude::default(),
+        &mut PrePassBuffer::default(),
     );
-    assert_eq!(source.evidence(), None);
+    assert_eq!(session.evidence(), None);
 }

@@ -1,0 +1,209 @@
+//! Handles a container that has arrived at the lane: starts its pass, lets it wait, or rejects the arrival.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use portcullis_domain::command::ActorBody;
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::id::{DeviceId, InspectionNo, Timestamp};
+use portcullis_domain::inspection::{Inspection, Stage};
+use portcullis_domain::lane::{DeviceKind, Lane};
+use portcullis_domain::ledger::Ledger;
+use portcullis_domain::message::DeviceReason;
+use tokio::time::Instant;
+use tracing::info;
+
+use super::barrier::BarrierOrder;
+use super::{LaneActor, LaneCommandTag};
+
+/// How long to wait before rejecting an unknown container, because its announcement may not have reached this replica
+/// yet.
+const UNKNOWN_CONTAINER_GRACE: Duration = Duration::from_secs(1);
+
+/// A container waiting at the lane's entrance. It is cleared when the pass begins, a barrier order is reissued or the
+/// arrival is rejected.
+pub(super) struct Arrival {
+    /// The container number.
+    pub(super) equipment: EquipmentId,
+    pub(super) reported_by: DeviceId,
+    /// The arrival in port time; `since_instant` is the same moment in real time.
+    pub(super) since: Timestamp,
+    pub(super) since_instant: Instant,
+    /// The earliest time to retry a refused claim or pass start.
+    pub(super) retry_at: Instant,
+    pub(super) refused_attempts: u32,
+}
+
+impl LaneActor {
+    pub(super) fn handle_arrival(&mut self, reported_by: &DeviceId, equipment: EquipmentId) {
+        info!(%equipment, "container arrived at the lane");
+        let now = Instant::now();
+        let ledger = self.context.ledger();
+        let is_superseded = |order: &BarrierOrder| {
+            let case = ledger.inspection(order.inspection);
+            order.sent && case.is_none_or(|case| case.equipment != equipment)
+        };
+        if self.barrier_order.as_ref().is_some_and(is_superseded) {
+            // A different container is at the barrier now, so the previous order must not be resent.
+            self.barrier_order = None;
+        }
+        self.arrival = Some(Arrival {
+            equipment,
+            reported_by: reported_by.clone(),
+            since: self.context.now(),
+            since_instant: now,
+            retry_at: now,
+            refused_attempts: 0,
+        });
+    }
+
+    /// Discards the arrival and sends the reason to the device that reported it.
+    pub(super) fn reject_arrival(&mut self, reason: DeviceReason, detail: String) {
+        if let Some(arrival) = self.arrival.take() {
+            self.send_refusal(&arrival.reported_by, 0, reason, detail);
+        }
+    }
+
+    /// Takes the next step for the waiting container, if there is one.
+    pub(super) fn reconcile_arrival(&mut self, ledger: &Ledger, lane: &Lane) {
+        let Some(arrival) = &self.arrival else { return };
+        if self.is_pending(&[LaneCommandTag::Claim, LaneCommandTag::StartPass, LaneCommandTag::Abort])
+            || Instant::now() < arrival.retry_at
+        {
+            return;
+        }
+        let equipment = arrival.equipment.clone();
+        let Some(case) = ledger.open_inspection(&equipment) else {
+            if arrival.since_instant.elapsed() >= UNKNOWN_CONTAINER_GRACE {
+                self.reject_arrival(
+                    DeviceReason::UnknownContainer,
+                    format!("{equipment} has not been announced"),
+                );
+            }
+            return;
+        };
+        if lane.current == Some(case.no) {
+            self.arrival = None;
+        } else if let Some(pass) = self.pass.as_ref().filter(|pass| pass.is_repeat()) {
+            // Ignore a second report of the container being scanned. Any other one waits until the lane is free.
+            self.arrival.take_if(|_| pass.inspection == case.no);
+        } else if lane.open
+            && !ledger.is_observe_only(self.id)
+            && ledger.takes_repeat_pass(case)
+            && !self.has_not_moved(ledger, lane, case)
+            && self.sensors_attached_or_expected()
+        {
+            // The container is already decided and has come back, so run a repeat pass.
+            if let Some(present) = self.ready_sensors(lane).filter(|_| lane.current.is_none()) {
+                self.expected_sensors = present;
+                self.begin_pass(ledger, lane, Arc::clone(case), case.next_scan_pass());
+            }
+        } else if let Some(order) = self
+            .barrier_order
+            .as_mut()
+            .filter(|order| order.inspection == case.no && order.repeat.is_some())
+        {
+            // The container has not moved on since its repeat pass, so resend that order.
+            order.sent = false;
+            self.arrival = None;
+            self.send_barrier_order(ledger, lane);
+        } else if case.conclusion.is_some() {
+            // The container may have been concluded while the lane changed owner. Reissue its order, even if another
+            // one has been called up since.
+            self.barrier_order = Some(self.new_barrier_order(case.no));
+            self.arrival = None;
+            self.send_barrier_order(ledger, lane);
+        } else if lane.current.is_some() {
+            // Wait until the lane is free.
+        } else if lane.next == Some(case.no) {
+            self.request_pass_start(lane, case.no);
+        } else if let Some(next) = lane.next {
+            let detail = format!("{} has called up {next}, and {equipment} is {}", self.id, case.stage);
+            self.reject_arrival(DeviceReason::NotCalledUp, detail);
+        } else if !lane.open {
+            self.reject_arrival(DeviceReason::LaneClosed, format!("{} is closed to containers", self.id));
+        } else {
+            self.claim(ledger, case);
+        }
+    }
+
+    /// Asks the ledger to assign this lane a container that it has not called up, or rejects the arrival if the
+    /// container is not eligible.
+    fn claim(&mut self, ledger: &Ledger, case: &Inspection) {
+        let Some(arrival) = &self.arrival else { return };
+        if ledger.awaits_manifest(case) {
+            let detail = format!(
+                "{} has no manifest; bring it once its goods are declared",
+                case.equipment
+            );
+            return self.reject_arrival(DeviceReason::NotProfiled, detail);
+        }
+        if ledger.awaits_arrival(case) {
+            let detail = format!("{} is an export; bring it once its gate-in is reported", case.equipment);
+            return self.reject_arrival(DeviceReason::NotProfiled, detail);
+        }
+        // Selection follows manifest scoring within moments, so wait for it in the same way.
+        let stage = match ledger.awaits_selection(case) {
+            true => Stage::Announced,
+            false => case.stage,
+        };
+        match stage {
+            // This includes a container called up by another lane, since it is physically here.
+            Stage::Profiled | Stage::Queued | Stage::Assigned { .. } => {
+                if self.has_quorum() {
+                    info!(inspection = %case.no, equipment = %case.equipment, "claiming the container");
+                    self.context
+                        .submit(ActorBody::Claim { inspection: case.no }, LaneCommandTag::Claim);
+                }
+            }
+            Stage::Announced => {
+                if self.has_timed_out(arrival.since, arrival.since_instant, self.context.config.standing_ms) {
+                    let detail = format!(
+                        "the manifest of {} was not scored in time; report the arrival again",
+                        case.equipment
+                    );
+                    self.reject_arrival(DeviceReason::NotProfiled, detail);
+                }
+            }
+            stage => {
+                let detail = format!("{} is {stage}", case.equipment);
+                self.reject_arrival(DeviceReason::AssignedElsewhere, detail);
+            }
+        }
+    }
+
+    /// Returns whether a sensor is attached, or the wait for sensors has not timed out yet.
+    fn sensors_attached_or_expected(&self) -> bool {
+        let still_waiting = |arrival: &Arrival| {
+            !self.has_timed_out(arrival.since, arrival.since_instant, self.context.config.sensors_ms)
+        };
+        self.sensors().next().is_some() || self.arrival.as_ref().is_some_and(still_waiting)
+    }
+
+    /// Returns the attached sensors if a pass can start now.
+    fn ready_sensors(&self, lane: &Lane) -> Option<BTreeSet<DeviceId>> {
+        let arrival = self.arrival.as_ref()?;
+        let present: BTreeSet<DeviceId> = self.sensors().map(|(id, ..)| id.clone()).collect();
+        let all_attached = lane
+            .spec
+            .devices
+            .iter()
+            .filter(|device| matches!(device.kind, DeviceKind::Sensor(_)))
+            .all(|device| present.contains(&device.id));
+        // A missing sensor can cause an unnecessary review, so wait for all to attach, for example after the lane moved
+        // to another node.
+        let wait_expired = self.has_timed_out(arrival.since, arrival.since_instant, self.context.config.sensors_ms);
+        (!present.is_empty() && (all_attached || wait_expired) && self.has_quorum()).then_some(present)
+    }
+
+    fn request_pass_start(&mut self, lane: &Lane, inspection: InspectionNo) {
+        if let Some(present) = self.ready_sensors(lane)
+            && self
+                .context
+                .submit(ActorBody::StartPass { inspection }, LaneCommandTag::StartPass)
+        {
+            self.expected_sensors = present;
+        }
+    }
+}

@@ -1,0 +1,390 @@
+//! The lifecycle of a pass: start, early stop, storing the readings, recording the evidence, and abort.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use portcullis_detectors::{Declared, algorithm};
+use portcullis_domain::command::{AbortCause, ActorBody};
+use portcullis_domain::evidence::{Evidence, Modality};
+use portcullis_domain::finding::{Finding, FindingCode};
+use portcullis_domain::id::{DeviceId, Digest, InspectionNo, PassNo, SampleNo};
+use portcullis_domain::inspection::{Inspection, Stage};
+use portcullis_domain::lane::{DeviceKind, Lane};
+use portcullis_domain::ledger::Ledger;
+use portcullis_domain::message::{Steer, ToDevice};
+use portcullis_domain::version::Version;
+use tokio::time::Instant;
+use tracing::{debug, info, warn};
+
+use super::{LaneActor, LaneCommandTag, LaneMessage};
+use crate::algorithms::evaluate;
+use crate::pass::{ActivePass, PassPhase};
+use crate::ports::Blobs;
+use crate::sensor_session::SensorSession;
+
+const STORE_RETRY_DELAY: Duration = Duration::from_millis(200);
+/// If storing the readings takes longer than this in real time, the pass is aborted to free the lane.
+const STORE_TIMEOUT: Duration = Duration::from_secs(20);
+/// A finished sensor with at least this many bytes of readings is stored while the others are still measuring. Smaller
+/// ones are stored together at the end, which is cheaper.
+const EARLY_UPLOAD_BYTES: usize = 256 << 10;
+
+/// Stores readings, retrying indefinitely. Callers apply the timeout.
+async fn store_with_retries(blobs: Arc<dyn Blobs>, inspection: InspectionNo, readings: Vec<(Digest, Arc<[u8]>)>) {
+    while let Err(error) = blobs.put(inspection, readings.clone()).await {
+        warn!(%inspection, %error, "storing the readings failed, retrying");
+        tokio::time::sleep(STORE_RETRY_DELAY).await;
+    }
+}
+
+impl LaneActor {
+    /// Opens a session for each attached sensor and sends the start signal. Aborts at once if there is no sensor, or if
+    /// an expected one has detached.
+    pub(super) fn begin_pass(&mut self, ledger: &Ledger, lane: &Lane, case: Arc<Inspection>, pass_no: PassNo) {
+        let expected = std::mem::take(&mut self.expected_sensors);
+        self.last_started_pass = Some((case.no, pass_no));
+        self.arrival = self
+            .arrival
+            .take()
+            .filter(|arrival| arrival.equipment != case.equipment);
+        self.barrier_order = None;
+        let mut sessions = BTreeMap::new();
+        let present: Vec<(DeviceId, u64, Modality)> = self
+            .sensors()
+            .map(|(id, device, modality)| (id.clone(), device.boot, modality))
+            .collect();
+        let policy = ledger.policy().map(|(_, policy)| &**policy);
+        // Evidence from external algorithms shares the log entry with that of the sensors.
+        let algorithm_count = |modality: Modality| {
+            let algorithms = policy.into_iter().flat_map(algorithm::of);
+            algorithms.filter(|algorithm| algorithm.input == modality).count()
+        };
+        let evidence_count = present
+            .iter()
+            .map(|(_, _, modality)| 1 + algorithm_count(*modality))
+            .sum();
+        let images = &self.models.of(ledger).images;
+        for (id, boot, modality) in present {
+            let pre_pass = self.pre_pass_buffers.entry(id.clone()).or_default();
+            if let Some(used) = ledger.device_mark(&id) {
+                pre_pass.discard_through(used);
+            }
+            let mut session =
+                SensorSession::new(id.clone(), boot, modality, evidence_count, pre_pass).with_image_weighing(images);
+            if let Some(policy) = policy {
+                session = session.with_algorithms_of(policy);
+            }
+            sessions.insert(id, session);
+        }
+        let sensor_lost = sessions.is_empty() || expected.iter().any(|id| !sessions.contains_key(id));
+        let absent = lane
+            .spec
+            .devices
+            .iter()
+            .filter(|device| matches!(device.kind, DeviceKind::Sensor(_)) && !sessions.contains_key(&device.id));
+        let findings = absent
+            .map(|device| {
+                let detail = format!("{} was not attached when the pass began", device.id);
+                Finding::new(FindingCode::DeviceLost, device.id.as_str(), detail)
+            })
+            .collect();
+        info!(inspection = %case.no, pass = pass_no.0, sensors = sessions.len(), "pass started");
+        let start = ToDevice::Start {
+            inspection: case.no,
+            equipment: case.equipment.clone(),
+            pass: pass_no,
+            lane_epoch: self.context.epoch,
+        };
+        let ids: Vec<DeviceId> = sessions.keys().cloned().collect();
+        // Detect gaps within a pass only: readings lost between passes do not degrade this one.
+        for device in self.devices.values_mut() {
+            device.last_sequence = None;
+        }
+        self.pass = Some(ActivePass {
+            inspection: case.no,
+            pass: pass_no,
+            equipment: case.equipment.clone(),
+            case,
+            started_at: self.context.now(),
+            started: Instant::now(),
+            sessions,
+            stop_sent: false,
+            phase: PassPhase::Measuring,
+            scoring: false,
+            submitted: false,
+            early_uploads: Vec::new(),
+            findings,
+        });
+        if sensor_lost {
+            self.abort_pass(AbortCause::DeviceLost);
+        } else {
+            self.send_all(&ids, &start);
+        }
+    }
+
+    /// Drops the current pass if the ledger shows it as over, aborts it on timeout, and begins a pass that the ledger
+    /// has started.
+    pub(super) fn reconcile_pass(&mut self, ledger: &Ledger, lane: &Lane) {
+        let repeat_is_running =
+            self.pass.as_ref().is_some_and(ActivePass::is_repeat) && self.reconcile_repeat_pass(ledger);
+        if let Some(pass) = &self.pass {
+            let is_running = repeat_is_running
+                || ledger.inspection(pass.inspection).is_some_and(|case| {
+                    case.stage == Stage::InPass { lane: self.id }
+                        && case.passes == pass.pass
+                        && case.pass_epoch == self.context.epoch
+                        && !case.pass_complete
+                });
+            let aborting = match pass.phase {
+                PassPhase::Aborting(cause) => Some(cause),
+                PassPhase::Measuring | PassPhase::Recording => None,
+            };
+            let timed_out = aborting.is_none()
+                && !pass.scoring
+                && !self.is_pending(&[LaneCommandTag::Record])
+                && self.has_timed_out(
+                    pass.started_at,
+                    pass.started,
+                    self.context.config.pass_factor * u64::from(lane.spec.usual_pass_s) * 1000,
+                );
+            if !is_running {
+                if pass.phase == PassPhase::Measuring {
+                    self.stop_sensors();
+                }
+                self.pass = None;
+                self.idle_since = self.context.now();
+            } else if timed_out {
+                self.abort_pass(AbortCause::TimedOut);
+            } else if let Some(cause) = aborting.filter(|_| self.may_abort()) {
+                // The abort was refused, but the local replica still shows the pass as running.
+                let inspection = pass.inspection;
+                self.context
+                    .submit(ActorBody::Abort { inspection, cause }, LaneCommandTag::Abort);
+            }
+        }
+        if self.pass.is_some() {
+            return;
+        }
+        let Some(case) = lane.current.and_then(|inspection_no| ledger.inspection(inspection_no)) else {
+            return;
+        };
+        let started_by_this_actor =
+            case.stage == Stage::InPass { lane: self.id } && case.pass_epoch == self.context.epoch;
+        if started_by_this_actor && !case.pass_complete && self.last_started_pass != Some((case.no, case.passes)) {
+            self.begin_pass(ledger, lane, Arc::clone(case), case.passes);
+        }
+    }
+
+    /// Stops the sensors early at the fusion shard's request, if the stopping rule holds.
+    ///
+    /// The shard may have missed interim results, so the lane, which has every reading, checks the rule again. Stopping
+    /// too early could change the conclusion.
+    pub(super) fn handle_early_stop(&mut self, steer: Steer) {
+        let Some(pass) = &self.pass else { return };
+        let is_current_pass = (pass.inspection, pass.pass) == (steer.inspection, steer.pass);
+        if !steer.stop || !is_current_pass || pass.stop_sent || pass.phase != PassPhase::Measuring {
+            return;
+        }
+        let ledger = self.context.ledger();
+        let Some((_, policy)) = ledger.policy() else { return };
+        let Some(sample) = pass.early_stop_sample(policy, self.context.now()) else {
+            debug!(inspection = %steer.inspection, sample = steer.sample.0, "evidence is not yet sufficient, continuing");
+            return;
+        };
+        info!(inspection = %steer.inspection, sample = sample.0, "evidence is sufficient, stopping");
+        let running: Vec<DeviceId> = pass
+            .sessions
+            .iter()
+            .filter(|(_, session)| !session.ended)
+            .map(|(id, _)| id.clone())
+            .collect();
+        if let Some(pass) = &mut self.pass {
+            pass.stop_sent = true;
+        }
+        self.send_all(
+            &running,
+            &ToDevice::Stop {
+                inspection: steer.inspection,
+                sample,
+            },
+        );
+    }
+
+    /// Ends a sensor's session. After the last sensor, starts storing the readings.
+    pub(super) fn handle_sensor_end(&mut self, id: &DeviceId, inspection: InspectionNo, pass_no: PassNo) {
+        let Some(pass) = self.pass.as_mut().filter(|pass| pass.phase == PassPhase::Measuring) else {
+            return;
+        };
+        if (pass.inspection, pass.pass) != (inspection, pass_no) {
+            return;
+        }
+        let sensor_count = u32::try_from(pass.sessions.len()).unwrap_or(u32::MAX);
+        let case = Arc::clone(&pass.case);
+        let declared = Declared {
+            manifest: &case.manifest,
+            equipment: &case.equipment,
+        };
+        match pass.sessions.get_mut(id) {
+            Some(session) if !session.ended => session.end(declared),
+            _ => return,
+        }
+        let complete = pass.is_complete();
+        let large = pass
+            .sessions
+            .get_mut(id)
+            .filter(|session| !complete && session.bytes() >= EARLY_UPLOAD_BYTES);
+        if let Some(readings) = large.and_then(SensorSession::take_readings) {
+            let blobs = Arc::clone(&self.context.ports.blobs);
+            let upload = tokio::time::timeout(STORE_TIMEOUT, store_with_retries(blobs, inspection, vec![readings]));
+            pass.early_uploads.push(tokio::spawn(upload));
+        }
+        let feature = self.interim_result(inspection, pass_no, id, sensor_count, true);
+        self.send_to_fusion(feature);
+        if complete {
+            self.store_and_score();
+        }
+    }
+
+    /// Stores the readings and runs the external algorithms in the background. Readings must be stored before recorded
+    /// evidence refers to them.
+    fn store_and_score(&mut self) {
+        let Some(pass) = &mut self.pass else { return };
+        pass.phase = PassPhase::Recording;
+        let duration_s = u32::try_from(self.context.now().millis_since(pass.started_at) / 1000).unwrap_or(u32::MAX);
+        self.average_pass_s = Some(match self.average_pass_s {
+            // Exponential moving average with a weight of 1/8 for the new pass.
+            Some(average) => average - average / 8 + duration_s / 8,
+            None => duration_s,
+        });
+        let (inspection, pass_no) = (pass.inspection, pass.pass);
+        let readings = pass.take_readings();
+        let early_uploads = std::mem::take(&mut pass.early_uploads);
+        debug!(%inspection, pass = pass_no.0, sources = readings.len(), "storing readings");
+        let blobs = Arc::clone(&self.context.ports.blobs);
+        let inputs = Vec::from_iter(
+            pass.sessions
+                .values_mut()
+                .filter_map(SensorSession::take_algorithm_input),
+        );
+        pass.scoring = !inputs.is_empty();
+        let (servers, case) = (Arc::clone(&self.context.ports.algorithms), Arc::clone(&pass.case));
+        self.context.spawn_task(async move {
+            let (stored, scored) = tokio::join!(
+                tokio::time::timeout(STORE_TIMEOUT, store_with_retries(blobs, inspection, readings)),
+                evaluate(&*servers, &case.manifest, inputs),
+            );
+            let mut stored = stored.is_ok();
+            for upload in early_uploads {
+                stored &= matches!(upload.await, Ok(Ok(())));
+            }
+            match stored {
+                true => LaneMessage::ReadingsStored {
+                    inspection,
+                    pass: pass_no,
+                    scored,
+                },
+                false => LaneMessage::StoreTimedOut {
+                    inspection,
+                    pass: pass_no,
+                },
+            }
+        });
+    }
+
+    pub(super) fn handle_store_timeout(&mut self, inspection: InspectionNo, pass_no: PassNo) {
+        let is_current_pass = self.pass.as_ref().is_some_and(|pass| {
+            pass.phase == PassPhase::Recording && (pass.inspection, pass.pass) == (inspection, pass_no)
+        });
+        if is_current_pass {
+            warn!(%inspection, pass = pass_no.0, "the readings of the pass could not be stored within {STORE_TIMEOUT:?}");
+            self.abort_pass(AbortCause::TimedOut);
+        }
+    }
+
+    /// Submits the pass's evidence, merged with `scored` from the external algorithms.
+    pub(super) fn record_evidence(&mut self, inspection: InspectionNo, pass_no: PassNo, scored: Vec<Evidence>) {
+        let Some(pass) = self.pass.as_mut().filter(|pass| pass.phase == PassPhase::Recording) else {
+            return;
+        };
+        if (pass.inspection, pass.pass) != (inspection, pass_no) {
+            return;
+        }
+        (pass.scoring, pass.submitted) = (false, true);
+        let mut evidence = pass.evidence();
+        algorithm::merge(&mut evidence, scored);
+        let was_refused = pass
+            .sessions
+            .values()
+            .any(|session| !session.total_rejection_findings().is_empty());
+        if evidence.is_empty() && (was_refused || pass.is_repeat()) {
+            // There is nothing to record: only rejected readings arrived, or a repeat pass produced no evidence.
+            return self.abort_pass(AbortCause::DeviceLost);
+        }
+        info!(%inspection, pass = pass_no.0, sources = evidence.len(), "pass complete");
+        let body = ActorBody::RecordEvidence {
+            inspection,
+            pass: pass_no,
+            evidence,
+            completes_pass: true,
+        };
+        self.context.submit(body, LaneCommandTag::Record);
+        self.send_pass_reports(false);
+    }
+
+    /// Reports to each sensor which of its readings were accepted and rejected.
+    fn send_pass_reports(&self, aborted: bool) {
+        // A device may be relayed by a node of cluster version 1, which cannot decode the report.
+        let Some(pass) = self
+            .pass
+            .as_ref()
+            .filter(|_| self.context.ledger().version() >= Version::V2.number())
+        else {
+            return;
+        };
+        for (id, session) in &pass.sessions {
+            let mut report = session.pass_report(pass.inspection, pass.pass, aborted);
+            let version = Version::of(self.context.ledger().version()).unwrap_or(Version::NEWEST);
+            // Restrict the findings to codes that the active cluster version knows.
+            report.findings.retain(|finding| !finding.code.is_left_out_of(version));
+            for finding in &mut report.findings {
+                finding.code = finding.code.in_words_of(version);
+            }
+            self.send_best_effort(id, ToDevice::PassReport(report));
+        }
+    }
+
+    /// Stops the sensors and reports the abort to the ledger, which requeues the container. The ledger has no record of
+    /// a running repeat pass, so its abort is recorded as a pass without evidence.
+    pub(super) fn abort_pass(&mut self, cause: AbortCause) {
+        let Some(pass) = &mut self.pass else { return };
+        if matches!(pass.phase, PassPhase::Aborting(_)) {
+            return;
+        }
+        pass.phase = PassPhase::Aborting(cause);
+        let inspection = pass.inspection;
+        let body = match pass.is_repeat() {
+            true => ActorBody::RecordEvidence {
+                inspection,
+                pass: pass.pass,
+                evidence: Vec::new(),
+                completes_pass: true,
+            },
+            false => ActorBody::Abort { inspection, cause },
+        };
+        warn!(%inspection, pass = pass.pass.0, cause = cause.as_str(), "aborting the pass");
+        self.stop_sensors();
+        self.send_pass_reports(true);
+        self.context.submit(body, LaneCommandTag::Abort);
+    }
+
+    fn stop_sensors(&mut self) {
+        let Some(pass) = &self.pass else { return };
+        let stop = ToDevice::Stop {
+            inspection: pass.inspection,
+            sample: SampleNo(0),
+        };
+        let ids: Vec<DeviceId> = pass.sessions.keys().cloned().collect();
+        self.send_all(&ids, &stop);
+    }
+}
