@@ -467,7 +467,13 @@ fn conclusion_command(ledger: &Ledger, case: &Inspection) -> Option<ActorBody> {
             verdict,
         });
     }
-    info!(inspection = %case.no, tier = %verdict.tier, sample = verdict.at_sample.0, stopped = verdict.stopped, "concluding");
+    info!(
+        inspection = %case.no,
+        tier = %verdict.tier,
+        sample = verdict.at_sample.0,
+        stopped = verdict.stopped,
+        "concluding"
+    );
     Some(ActorBody::Conclude {
         inspection: case.no,
         policy: digest,

@@ -187,7 +187,13 @@ impl PlacementActor {
             if !self.may_propose(&subject) {
                 continue;
             }
-            info!(key = %step.key, node = %step.node, expect = step.expect.0, voluntary = is_rebalance, "placing actor");
+            info!(
+                key = %step.key,
+                node = %step.node,
+                expect = step.expect.0,
+                voluntary = is_rebalance,
+                "placing actor"
+            );
             let (key, expect, node, boot) = (step.key, step.expect, step.node, step.boot);
             // Rebalancing uses `HandOver`, because it must not abort a pass that has started since this plan was made.
             let command = if is_rebalance {

@@ -21,7 +21,10 @@ pub use futures::future::BoxFuture;
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum ProposeError {
     /// The command definitely had no effect: there is no leader, a queue is full, or the command is too large.
-    #[error("not applied: {reason}{}", if retry_after.is_zero() { String::new() } else { format!("; try again after {retry_after:?}") })]
+    #[error(
+        "not applied: {reason}{}",
+        if retry_after.is_zero() { String::new() } else { format!("; try again after {retry_after:?}") }
+    )]
     NotApplied {
         /// A human-readable cause.
         reason: String,

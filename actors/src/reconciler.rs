@@ -270,7 +270,11 @@ impl ReconcilerState {
             _ => self.was_up,
         };
         if declared_down {
-            warn!(node = %identity.node, boot = %identity.boot, "this process was declared down; it needs a new boot id");
+            warn!(
+                node = %identity.node,
+                boot = %identity.boot,
+                "this process was declared down; it needs a new boot id"
+            );
             self.args.boot_lost.send_replace(true);
             return;
         }

@@ -189,7 +189,11 @@ impl LaneActor {
         let ledger = self.context.ledger();
         let Some((_, policy)) = ledger.policy() else { return };
         let Some(sample) = pass.early_stop_sample(policy, self.context.now()) else {
-            debug!(inspection = %steer.inspection, sample = steer.sample.0, "evidence is not yet sufficient, continuing");
+            debug!(
+                inspection = %steer.inspection,
+                sample = steer.sample.0,
+                "evidence is not yet sufficient, continuing"
+            );
             return;
         };
         info!(inspection = %steer.inspection, sample = sample.0, "evidence is sufficient, stopping");
@@ -297,7 +301,11 @@ impl LaneActor {
             pass.phase == PassPhase::Recording && (pass.inspection, pass.pass) == (inspection, pass_no)
         });
         if is_current_pass {
-            warn!(%inspection, pass = pass_no.0, "the readings of the pass could not be stored within {STORE_TIMEOUT:?}");
+            warn!(
+                %inspection,
+                pass = pass_no.0,
+                "the readings of the pass could not be stored within {STORE_TIMEOUT:?}"
+            );
             self.abort_pass(AbortCause::TimedOut);
         }
     }

@@ -140,7 +140,7 @@ impl LaneActor {
         Ok(())
     }
 
-    /// Builds the message that carries a sensor's latest result to the fusion shard. `last` replay_marks its final result.
+    /// Builds the message that carries a sensor's latest result to the fusion shard. `last` marks its final result.
     pub(super) fn interim_result(
         &self,
         inspection: InspectionNo,
