@@ -160,7 +160,7 @@ async fn fully_rejected_scan_is_never_released_for_any_defect_or_modality() {
             .into_iter()
             .zip(scan_with_each_defect(modality).await)
         {
-            let what = format!("{modality} {spoiled:?}: {findings:?}");
+            let what = format!("{modality} {defect:?}: {findings:?}");
             assert_eq!(refused, [reason; 3], "{what}");
             let has_finding = |code| {
                 findings
