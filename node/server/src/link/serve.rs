@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::Stream;
-use portcullis_actors::{Attachment, Refused};
+use portcullis_actors::{Attachment, DeliveryError};
 use portcullis_domain::id::{Epoch, NodeId};
 use portcullis_domain::message::{DeviceReason, FromDevice};
 use portcullis_proto::internal::v1 as pb;
@@ -159,13 +159,13 @@ impl Serving {
         }
         let told = match self.host.load_full() {
             Some(host) => host.deliver(tell.envelope),
-            None => Err(Refused::NotHere),
+            None => Err(DeliveryError::NotHere),
         };
         let (reason, epoch) = match told {
             Ok(()) => return true,
-            Err(Refused::WrongEpoch { current }) => (NackReason::OtherEpoch, current),
-            Err(Refused::Overloaded) => (NackReason::Overloaded, Epoch::NONE),
-            Err(Refused::NotHere) => (NackReason::NotHere, Epoch::NONE),
+            Err(DeliveryError::WrongEpoch { current }) => (NackReason::OtherEpoch, current),
+            Err(DeliveryError::Overloaded) => (NackReason::Overloaded, Epoch::NONE),
+            Err(DeliveryError::NotHere) => (NackReason::NotHere, Epoch::NONE),
         };
         self.send(encode_frame(&Frame::Nack(Nack {
             id: tell.id,

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use arc_swap::ArcSwapOption;
-use portcullis_actors::{Host, HostConfig, Identity, Ports};
+use portcullis_actors::{Host, HostConfig, Ports, ProcessIdentity};
 use portcullis_config::NodeConfig;
 use portcullis_consensus::{Consensus, Member, Settings, Timing, owner_of};
 use portcullis_domain::id::{BootId, ClusterId};
@@ -416,7 +416,7 @@ impl Startup {
             decoder: Arc::new(ByContract),
             algorithms: Arc::new(inference),
         };
-        let mut host_config = HostConfig::new(Identity {
+        let mut host_config = HostConfig::new(ProcessIdentity {
             node: config.node.id,
             boot: self.boot,
         });

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use futures::Stream;
-use portcullis_actors::{Attachment, DevicePort};
+use portcullis_actors::{Attachment, DeviceConnection};
 use portcullis_domain::id::BootId;
 use portcullis_domain::id::{DeviceId, LaneId};
 use portcullis_domain::message::{DeviceReason, FromDevice, ToDevice};
@@ -43,7 +43,7 @@ const SEND_WITHIN: Duration = Duration::from_secs(2);
 
 /// A device's way to its lane.
 enum Route {
-    Here(Box<DevicePort>),
+    Here(Box<DeviceConnection>),
     There(RemotePort),
 }
 
@@ -209,7 +209,7 @@ fn attach_here(
     device: DeviceId,
     boot: u64,
     outgoing: mpsc::Sender<ToDevice>,
-) -> Result<DevicePort, Status> {
+) -> Result<DeviceConnection, Status> {
     host.attach(Attachment {
         lane,
         device,
