@@ -18,6 +18,9 @@ use super::{Evidence, Record, Violations};
 use crate::history::{Operation, Request};
 use crate::write::Told;
 
+/// The placeholder that a node logs for a reason that it cannot redact.
+const WITHHELD: &str = "[withheld: the personal data store was unavailable]";
+
 pub(super) fn check(evidence: &Evidence, record: &Record) -> Violations {
     let mut found = Violations::of("P1");
     let mut requests: BTreeMap<(String, String), Vec<&Operation>> = BTreeMap::new();
@@ -248,9 +251,11 @@ fn matches_request(leaf: &Leaf, request: &Request, answer: &[u8]) -> bool {
                 pb::Ruling::Seize => Some(Ruling::Seize),
                 pb::Ruling::Unspecified => None,
             };
-            // A stop takes effect even if no node can redact its reason. A release never does.
-            let withheld =
-                *ruling != Ruling::Release && reason == "[withheld: the personal data store was unavailable]";
+            // A stop takes effect even if no node can redact its reason, but only with a warning. A release never does.
+            let warned = request
+                .applied(answer)
+                .is_some_and(|applied| applied.warning() == pb::WriteWarning::TextWithheld);
+            let withheld = *ruling != Ruling::Release && reason == WITHHELD && warned;
             asked.inspection == inspection.0 && wanted == Some(*ruling) && (asked.reason == *reason || withheld)
         }
         // The first of two rulings is secret until the second one is made.
@@ -379,6 +384,43 @@ mod tests {
             "{:?}",
             judge(&run)
         );
+    }
+
+    #[test]
+    fn a_withheld_reason_is_accepted_only_for_a_stop_with_its_warning() {
+        use pb::WriteWarning::{NoteNotStored, TextWithheld};
+        for (requested, logged, warning, accepted) in [
+            (pb::Ruling::Hold, Ruling::Hold, Some(TextWithheld), true),
+            (pb::Ruling::Seize, Ruling::Seize, Some(TextWithheld), true),
+            (pb::Ruling::Hold, Ruling::Hold, None, false),
+            (pb::Ruling::Hold, Ruling::Hold, Some(NoteNotStored), false),
+            (pb::Ruling::Release, Ruling::Release, Some(TextWithheld), false),
+        ] {
+            let mut run = sample::run();
+            let (entry, _) = sample::changed_adjudication(&run);
+            sample::change(&mut run, entry, |event| {
+                if let Event::Adjudicated { ruling, reason, .. } = event {
+                    (*ruling, *reason) = (logged, WITHHELD.to_owned());
+                }
+            });
+            for operation in &mut run.history.operations {
+                if let Request::Adjudicate(mut request) = (*operation.request).clone()
+                    && let Told::Applied(bytes) = &mut operation.told
+                {
+                    request.set_ruling(requested);
+                    operation.request = Request::Adjudicate(request).into();
+                    let mut response = pb::AdjudicateResponse::decode(&bytes[..]).unwrap();
+                    response.applied.as_mut().unwrap().warning = warning.map(Into::into);
+                    *bytes = response.encode_to_vec();
+                }
+            }
+            let violations = judge(&run);
+            assert_eq!(
+                violations.is_empty(),
+                accepted,
+                "{logged:?}, {warning:?}: {violations:?}"
+            );
+        }
     }
 
     #[test]
