@@ -1,4 +1,4 @@
-//! `deploy/rolling-upgrade` from 0.2.0, 0.3.0 and 0.4.0, under load and without pauses.
+//! `deploy/rolling-upgrade` from every release since 0.2.0, under load and without pauses.
 
 use std::path::Path;
 use std::time::Duration;
@@ -180,6 +180,12 @@ async fn an_upgrade_from_0_4_0_under_load_keeps_all_personal_data_and_keys() {
     keeps_all_personal_data_and_keys("0.4.0/portcullis.xz", None).await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: upgrade"]
+async fn an_upgrade_from_0_5_0_under_load_keeps_all_personal_data_and_keys() {
+    keeps_all_personal_data_and_keys("0.5.0/portcullis.xz", None).await;
+}
+
 /// `image_model` replaces that of the shipped policy, for a release that does not know it.
 async fn keeps_all_personal_data_and_keys(binary: &str, image_model: Option<&str>) {
     const PHOTO: &[u8] = include_bytes!("../../../docs/samples/honest.png");
@@ -300,7 +306,17 @@ async fn the_script_stops_at_a_node_that_does_not_start_and_the_cluster_keeps_it
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: upgrade"]
 async fn a_cluster_mixed_with_0_4_0_elects_and_transfers_leadership_in_both_directions() {
-    let Some(released) = release("the mixed cluster", "0.4.0/portcullis.xz").await else {
+    elects_and_transfers_leadership("0.4.0/portcullis.xz").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: upgrade"]
+async fn a_cluster_mixed_with_0_5_0_elects_and_transfers_leadership_in_both_directions() {
+    elects_and_transfers_leadership("0.5.0/portcullis.xz").await;
+}
+
+async fn elects_and_transfers_leadership(binary: &str) {
+    let Some(released) = release("the mixed cluster", binary).await else {
         return;
     };
     let mut cluster = Cluster::start_as(&released.program, 3, Vec::new()).await;

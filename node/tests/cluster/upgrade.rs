@@ -2,19 +2,20 @@
 //! upgrade is finished. The first release lies beside the public input files; without them these tests are skipped.
 
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::process::Stdio;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use portcullis_domain::version::Version;
 use portcullis_proto::v1 as pb;
 use portcullis_simulator::{PortOptions, PortPlan, Visit};
-use portcullis_test_support::Missing;
+use portcullis_test_support::{Missing, take_cluster_slot};
 use portcullis_wire::announcement::encode_announcement;
 use serde_json::Value;
 use tempfile::TempDir;
 
 use super::rolling_restart::{Load, nothing_is_lost};
 use crate::support::{
-    Cluster, Finished, Node, PROGRAM, announce, context, deadline, full_lane, portcullis, scanned, test_data,
+    Cluster, Finished, Node, PROGRAM, announce, context, deadline, full_lane, portcullis, program, scanned, test_data,
 };
 
 const NEWEST: u32 = Version::NEWEST as u32;
@@ -33,13 +34,19 @@ async fn first_release(test: &str) -> Option<FirstRelease> {
     release(test, "portcullis.xz").await
 }
 
-/// A released program, by its path among the data of earlier releases.
-pub(crate) async fn release(test: &str, path: &str) -> Option<FirstRelease> {
-    let packed = test_data(test)?.join("../baseline").join(path);
-    if !packed.is_file() {
-        Missing::ReleasedBinaries.skip(format_args!("{test} needs {}", packed.display()));
+/// A file among the data of earlier releases. Records a skip if it is missing.
+fn released_file(test: &str, path: &str) -> Option<PathBuf> {
+    let file = test_data(test)?.join("../baseline").join(path);
+    if !file.is_file() {
+        Missing::ReleasedBinaries.skip(format_args!("{test} needs {}", file.display()));
         return None;
     }
+    Some(file)
+}
+
+/// A released program, by its path among the data of earlier releases.
+pub(crate) async fn release(test: &str, path: &str) -> Option<FirstRelease> {
+    let packed = released_file(test, path)?;
     let folder = tempfile::tempdir().unwrap();
     let program = folder.path().join("portcullis");
     let unpacked = std::fs::File::create(&program).unwrap();
@@ -251,4 +258,83 @@ async fn a_new_cluster_begins_with_the_newest_version_and_an_old_one_does_not_go
     let model = concat!(env!("CARGO_MANIFEST_DIR"), "/../cluster-config/models/narcotics.model");
     let early = portcullis(&["risk", "add", model, "--endpoint", &old.endpoint(1)], RUN).await;
     assert!(early.stderr.contains("needs cluster version 3"), "{early:?}");
+}
+
+/// Starts the nodes of an unpacked cluster. They are killed when dropped.
+fn start_stored_nodes(folder: &Path) -> [tokio::process::Child; 3] {
+    [1, 2, 3].map(|id| {
+        program()
+            .args(["node", "run", "--stop-with-stdin", "--config", "node.toml"])
+            .current_dir(folder.join(format!("node-{id}")))
+            .stdin(Stdio::piped())
+            .stdout(Stdio::null())
+            .stderr(std::fs::File::create(folder.join(format!("node-{id}.log"))).unwrap())
+            .kill_on_drop(true)
+            .spawn()
+            .unwrap()
+    })
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: upgrade"]
+async fn the_stored_cluster_of_0_5_0_activates_the_newest_version_and_keeps_its_scans_and_log() {
+    // The stored Raft membership fixes these addresses.
+    const NODES: [&str; 3] = ["127.0.0.1:29320", "127.0.0.1:29321", "127.0.0.1:29322"];
+    let Some(archive) = released_file("opening a stored cluster", "0.5.0/cluster.tar.xz") else {
+        return;
+    };
+    take_cluster_slot();
+    for address in NODES {
+        std::net::TcpListener::bind(address).unwrap_or_else(|error| panic!("{address} must be free: {error}"));
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let mut tar = tokio::process::Command::new("tar");
+    tar.arg("-xJf").arg(&archive).arg("-C").arg(folder.path());
+    assert!(tar.status().await.unwrap().success());
+    // The port's clock continues where it stopped, so that nothing expires.
+    let now_ms = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis();
+    for id in 1..=3 {
+        let path = folder.path().join(format!("node-{id}/node.toml"));
+        let config = std::fs::read_to_string(&path).unwrap();
+        let epoch = config.lines().find(|line| line.starts_with("epoch_ms")).unwrap();
+        std::fs::write(&path, config.replace(epoch, &format!("epoch_ms = {now_ms}"))).unwrap();
+    }
+    let run = async |endpoint: &str, line: &str| {
+        let line = line.replace("$DIR", folder.path().to_str().unwrap());
+        let words = line.split(' ').chain(["--endpoint", endpoint, "--timeout", "30s"]);
+        let finished = portcullis(&Vec::from_iter(words), RUN).await;
+        assert_eq!(finished.code, Some(0), "{line}: {finished:?}");
+        finished
+    };
+    let all = NODES.join(",");
+
+    let nodes = start_stored_nodes(folder.path());
+    run(&all, "cluster wait").await;
+    assert_eq!(run(&all, "cluster upgrade status").await.good()["cluster_version"], 5);
+    let scans = run(&all, "scanner show 244").await.good()["scans"].take();
+    assert!(!scans.as_array().unwrap().is_empty());
+    let finished = crate::support::eventually("the upgrade is finished", async || {
+        let finished = portcullis(&["cluster", "upgrade", "finish", "--endpoint", &all], RUN).await;
+        match finished.code {
+            Some(0) => Ok(finished.good()),
+            _ => Err(finished.stderr),
+        }
+    })
+    .await;
+    assert_eq!(finished["cluster_version"], NEWEST);
+
+    for mut node in nodes {
+        node.kill().await.unwrap();
+    }
+    let _nodes = start_stored_nodes(folder.path());
+    run(&all, "cluster wait").await;
+    run(&all, "announce --equipment TSTU2000029 --goods pipes").await;
+    for node in NODES {
+        let status = run(node, "cluster upgrade status").await.good();
+        assert_eq!(status["cluster_version"], NEWEST, "{node}");
+        assert_eq!(run(node, "scanner show 244").await.good()["scans"], scans, "{node}");
+    }
+    run(&all, "log checkpoint --key $DIR/key.txt --since $DIR/checkpoint.txt").await;
+    run(&all, "audit export --to $DIR/new-pack --no-readings").await;
+    run(&all, "audit verify $DIR/new-pack --key $DIR/key.txt").await;
 }

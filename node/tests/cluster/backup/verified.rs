@@ -439,7 +439,7 @@ async fn every_backup_that_two_nodes_keep_in_one_store_can_be_restored() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: upgrade"]
 async fn a_store_of_an_earlier_release_is_shared_with_it_until_the_upgrade_and_continued_after_it() {
-    for version in ["0.2.0", "0.3.0", "0.4.0"] {
+    for version in ["0.2.0", "0.3.0", "0.4.0", "0.5.0"] {
         let Some(old) = release("continuing a backup store", &format!("{version}/portcullis.xz")).await else {
             return;
         };
