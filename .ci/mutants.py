@@ -8,12 +8,12 @@ import json
 import os
 import subprocess
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 
 from suites import commit_number, load, output, rotation
 
-MUTANTS_PER_RUN = 4
+MUTANTS_PER_RUN = 3
 # The simulation's exit code for a violated invariant.
 VIOLATED = 12
 # The seeds to try first, by a mutant's name or else by its invariant. docs/contributing/simulation.md says which seeds have which workload.
@@ -32,44 +32,40 @@ FIRST_SEEDS = {
 
 def build() -> str:
     """Returns the simulation's executable. Only its own crate is compiled, as the test build has the other mutation points."""
-    command = "cargo test --locked --no-run --quiet --message-format=json -p portcullis-sim --test simulation --features mutants"
-    artifacts = map(json.loads, output(*command.split()).splitlines())
-    return next(str(one["executable"]) for one in artifacts if one.get("executable") and one["target"]["name"] == "portcullis-sim")
+    selection = ["-p", "portcullis-sim", "-p", "portcullis", "--bin", "portcullis-sim", "--features", "mutants,shared-build"]
+    artifacts = map(json.loads, output("cargo", "build", "--locked", "--quiet", "--message-format=json", *selection).splitlines())
+    return next(str(one["executable"]) for one in artifacts if one.get("executable"))
 
 
 def due(names: Sequence[str], lap: int) -> list[str]:
     return [names[(lap * MUTANTS_PER_RUN + offset) % len(names)] for offset in range(MUTANTS_PER_RUN)]
 
 
-def is_caught(simulation: str, name: str, seeds: Sequence[int]) -> bool:
-    for seed in seeds:
-        command = [simulation, "--mutant", name, "--seed", str(seed)]
-        result = subprocess.run(command, check=False, stdout=subprocess.PIPE, text=True)
-        if result.returncode == VIOLATED:
-            print(f"{name}: caught by seed {seed}: {json.loads(result.stdout)['violations'][0][:120]}", flush=True)
-            return True
-        result.check_returncode()
-    print(f"{name}: SURVIVED seeds {list(seeds)}", flush=True)
+def is_caught(simulation: str, name: str, invariant: str, seed_count: int) -> bool:
+    first = FIRST_SEEDS.get(name) or FIRST_SEEDS.get(invariant, ())
+    seeds = list(dict.fromkeys([*first, *range(1, seed_count + 1)]))[:seed_count]
+
+    def run(seed: int) -> subprocess.CompletedProcess[str]:
+        return subprocess.run([simulation, "--mutant", name, "--seed", str(seed)], check=False, stdout=subprocess.PIPE, text=True)
+
+    cores = os.cpu_count() or 1
+    with ThreadPoolExecutor(cores) as pool:
+        for start in range(0, len(seeds), cores):
+            batch = seeds[start : start + cores]
+            for seed, result in zip(batch, pool.map(run, batch), strict=True):
+                if result.returncode == VIOLATED:
+                    print(f"{name}: caught by seed {seed}: {json.loads(result.stdout)['violations'][0][:120]}", flush=True)
+                    return True
+                result.check_returncode()
+    print(f"error: {name} survived {seed_count} seeds, so the checks or the workload have a gap", flush=True)
     return False
-
-
-def all_caught(simulation: str, invariants: Mapping[str, str], seed_count: int) -> bool:
-    """`invariants` has the mutants to run, each with the invariant that it violates."""
-
-    def run(name: str) -> bool:
-        first = FIRST_SEEDS.get(name) or FIRST_SEEDS.get(invariants[name], ())
-        seeds = list(dict.fromkeys([*first, *range(1, seed_count + 1)]))
-        return is_caught(simulation, name, seeds[:seed_count])
-
-    with ThreadPoolExecutor(os.cpu_count()) as pool:
-        return all(list(pool.map(run, invariants)))
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("names", nargs="*", metavar="NAME")
     parser.add_argument("--all", action="store_true", help="run every mutant")
-    parser.add_argument("--seeds", type=int, default=6, help="the seeds that a mutant may take (default: %(default)s)")
+    parser.add_argument("--seeds", type=int, default=40, help="the seeds that a mutant may take (default: %(default)s)")
     args = parser.parse_args()
 
     simulation = build()
@@ -78,11 +74,8 @@ def main() -> int:
         parser.error(f"there is no mutant {unknown[0]}")
     lap, _ = rotation(list(load().values()), commit_number())
     names = list(invariants) if args.all else args.names or due(list(invariants), lap)
-    if all_caught(simulation, {name: invariants[name] for name in names}, args.seeds):
-        return 0
-    print("error: a mutant survived. If `python3 .ci/mutants.py --seeds 40 NAME` catches it, add that seed to FIRST_SEEDS there.")
-    print("Otherwise the checks or the workload have a gap.")
-    return 1
+    survivors = [name for name in names if not is_caught(simulation, name, invariants[name], args.seeds)]
+    return 1 if survivors else 0
 
 
 if __name__ == "__main__":

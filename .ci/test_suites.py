@@ -131,14 +131,22 @@ class Mutants(unittest.TestCase):
         with tempfile.TemporaryDirectory() as directory:
             simulation = Path(directory, "simulation")
             simulation.write_text("""#!/bin/sh
-                echo '{"violations": ["P1"]}'
+                for name in caught survivor broken; do
+                    echo '{"name": "'$name'", "promise": "P1", "violations": ["P1"]}'
+                    [ "$1" = --list-mutants ] || break
+                done
                 case "$2 $4" in "caught 3") exit 12 ;; broken*) exit 1 ;; esac""")
             simulation.chmod(0o755)
-            self.assertTrue(mutants.all_caught(str(simulation), {"caught": "P1"}, 3))
-            self.assertFalse(mutants.all_caught(str(simulation), {"caught": "P1"}, 2))
-            self.assertFalse(mutants.all_caught(str(simulation), {"survivor": "P1", "caught": "P1"}, 3))
+
+            def exit_code(*arguments):
+                with mock.patch("mutants.build", return_value=str(simulation)), mock.patch("sys.argv", ["mutants.py", *arguments]):
+                    return mutants.main()
+
+            self.assertEqual(exit_code("caught"), 0)
+            self.assertEqual(exit_code("caught", "--seeds", "2"), 1)
+            self.assertEqual(exit_code("survivor", "caught"), 1)
             with self.assertRaises(subprocess.CalledProcessError):
-                mutants.all_caught(str(simulation), {"broken": "P1"}, 3)
+                exit_code("broken")
 
 
 class Commands(unittest.TestCase):
