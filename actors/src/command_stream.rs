@@ -42,7 +42,7 @@ pub(crate) enum Resolution<T> {
     /// The command had no effect. Carries its tag.
     Refused(T, Refusal),
     /// No pending command has this sequence number.
-    Unknown,
+    NotPending,
 }
 
 struct PendingCommand<T> {
@@ -123,11 +123,11 @@ impl<T> CommandStream<T> {
                     command.applied = Some(applied.number);
                     Resolution::Applied
                 }
-                None => Resolution::Unknown,
+                None => Resolution::NotPending,
             },
             Outcome::Refused(refusal) => match self.pending.remove(&sequence.0) {
                 Some(command) => Resolution::Refused(command.tag, refusal),
-                None => Resolution::Unknown,
+                None => Resolution::NotPending,
             },
         }
     }

@@ -53,7 +53,7 @@ impl AttachRefused {
     }
 }
 
-/// The lane has detached the device, which must attach again.
+/// The lane actor has stopped, so the device must attach again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 #[error("the lane has detached the device; attach again")]
 pub struct ConnectionClosed;

@@ -157,7 +157,7 @@ fn active_policy_digest(ledger: &Ledger) -> Option<Digest> {
     ledger.policy().map(|(digest, _)| digest)
 }
 
-/// Scans the ledger for the shard's inspections that need a command now, or may need one without changing first.
+/// Returns the shard's inspections that need a command now or must be rechecked periodically.
 fn inspections_to_check(ledger: &Ledger, shard: u8, now: Timestamp) -> impl Iterator<Item = InspectionNo> {
     ledger
         .inspections_from(InspectionNo(0))

@@ -19,11 +19,15 @@
 //!   each start).
 //! - **Epoch**: the version of a placement. The ledger refuses commands from an older epoch, which *fences* the
 //!   previous owner.
+//! - **Selection**: the decision whether a container needs scanning.
 //! - **Call-up**: the instruction for a container's truck to drive to a lane.
 //! - **Pass**: one attempt to scan a container on a lane, divided into numbered time slices called *samples*.
 //! - **Reading**, **evidence**, **finding**: a sensor's raw, signed measurement; its interpretation as a weight per
 //!   threat family; a coded remark on the container or on data quality.
 //! - **Conclusion**: the committed verdict on an inspection: release, review or examination.
+//! - **Rescan** (`second_look`): a further pass that the policy requires before a conclusion.
+//! - **Repeat pass**: a pass of a container that is already decided.
+//! - **Scan** (`case.scans`): a result recorded outside the regular passes, by an installed scanner or a repeat pass.
 //! - **Port time**: the sea port's clock ([`Clock`]). In a simulation it may run faster than real time.
 //!
 //! # Where to start reading

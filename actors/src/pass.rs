@@ -61,6 +61,7 @@ impl ActivePass {
     /// Returns whether this is a repeat pass: a scan of a container that is already decided. The ledger learns of such
     /// a pass only when its evidence is recorded.
     pub(crate) fn is_repeat(&self) -> bool {
+        // Regular passes are numbered from 1, and repeat passes in a separate range from `FIRST_SCAN_PASS`.
         self.pass >= FIRST_SCAN_PASS
     }
 
@@ -110,7 +111,7 @@ impl ActivePass {
     /// Returns the sensors' evidence, ordered by device id, with the pass-wide findings added.
     pub(crate) fn evidence(&mut self) -> Vec<Evidence> {
         self.findings
-            .extend(self.sessions.values().flat_map(SensorSession::total_rejection_findings));
+            .extend(self.sessions.values().flat_map(SensorSession::findings_if_all_rejected));
         // Attach pass-wide findings to the evidence that starts first. Evidence that starts later may not count if the
         // stopping rule was met before it.
         let with_evidence = self

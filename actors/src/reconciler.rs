@@ -392,7 +392,7 @@ impl ReconcilerState {
         }
         self.placement_term = desired;
         if let Some(term) = desired {
-            info!(term, "became leader, starting the placement actor");
+            info!(term, "this node is the leader, starting the placement actor");
             self.start(&ActorKey::Placement, Epoch::NONE, supervisor).await;
         }
     }

@@ -52,19 +52,19 @@ impl Reinterpreter {
     /// Returns the recorded evidence whose raw readings [`Self::evidence`] needs.
     pub fn inputs<'a>(&self, case: &'a Inspection) -> Vec<&'a Evidence> {
         let evidence_set = case.evidence_at(&case.evidence_set());
-        let inputs = evidence_set
-            .iter()
-            .filter(|evidence| self.needs_reweighing(evidence) || self.needs_scoring(evidence, &evidence_set));
+        let inputs = evidence_set.iter().filter(|evidence| {
+            self.needs_image_rescoring(evidence) || self.needs_external_scoring(evidence, &evidence_set)
+        });
         inputs.copied().collect()
     }
 
     /// Returns whether this is image evidence and the candidate has a different image model.
-    fn needs_reweighing(&self, recorded: &Evidence) -> bool {
+    fn needs_image_rescoring(&self, recorded: &Evidence) -> bool {
         self.image_model_differs && matches!(recorded.modality, Modality::Radiography | Modality::RadiographyAbove)
     }
 
     /// Returns whether the candidate has an external algorithm for this sensor that has not scored its readings yet.
-    fn needs_scoring(&self, sensor: &Evidence, evidence_set: &[&Evidence]) -> bool {
+    fn needs_external_scoring(&self, sensor: &Evidence, evidence_set: &[&Evidence]) -> bool {
         algorithm::of(&self.policy).any(|algorithm| {
             let mut scored = evidence_set
                 .iter()
@@ -93,10 +93,10 @@ impl Reinterpreter {
         }
         for (recorded, bytes) in stored {
             let mut session = block_in_place(|| self.replay(case, recorded, &evidence_set, bytes.as_ref(), decoder))?;
-            if self.needs_reweighing(recorded) {
-                let mut weighed = session.evidence().ok_or("the stored readings give no evidence")?;
-                weighed.readings.clone_from(&recorded.readings);
-                evidence.push(weighed);
+            if self.needs_image_rescoring(recorded) {
+                let mut rescored = session.evidence().ok_or("the stored readings give no evidence")?;
+                rescored.readings.clone_from(&recorded.readings);
+                evidence.push(rescored);
             }
             inputs.extend(session.take_algorithm_input().map(|mut input| {
                 copy_provenance(&mut input.sensor, recorded);
@@ -136,8 +136,8 @@ impl Reinterpreter {
             evidence_count,
             pre_pass,
         )
-        .with_image_weighing(&self.models.images);
-        if self.needs_scoring(recorded, evidence_set) {
+        .with_image_scoring(&self.models.images);
+        if self.needs_external_scoring(recorded, evidence_set) {
             session = session.with_algorithms_of(&self.policy);
         }
         for signed in from_bytes::<Vec<SignedReading>>(bytes).map_err(|error| error.to_string())? {

@@ -209,7 +209,7 @@ impl<B: ActorBehaviour> RunnerState<B> {
                         debug!(%refusal, "command refused");
                         behaviour.on_refusal(tag, refusal)
                     }
-                    Resolution::Unknown => Ok(()),
+                    Resolution::NotPending => Ok(()),
                 }
             }
         }

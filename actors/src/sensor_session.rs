@@ -175,7 +175,7 @@ impl SensorSession {
     }
 
     /// Sets how images are scored, which depends on the policy.
-    pub(crate) fn with_image_weighing(mut self, weighing: &ImageWeighing) -> Self {
+    pub(crate) fn with_image_scoring(mut self, weighing: &ImageWeighing) -> Self {
         self.interpreter = self.interpreter.weighing_images(weighing.clone());
         self
     }
@@ -390,7 +390,7 @@ impl SensorSession {
     /// Returns findings if the sensor had readings rejected and produced no result, so that it is not mistaken for a
     /// sensor that saw nothing suspicious. Harmless duplicates and late readings count too, because there is no
     /// accepted reading besides them.
-    pub(crate) fn total_rejection_findings(&self) -> Vec<Finding> {
+    pub(crate) fn findings_if_all_rejected(&self) -> Vec<Finding> {
         let find_finding = |codes: &[FindingCode]| {
             let mut findings = self.trajectory.findings().iter().map(|noted| &noted.finding);
             findings.find(|finding| codes.contains(&finding.code))

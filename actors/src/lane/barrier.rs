@@ -68,8 +68,8 @@ impl LaneActor {
             return;
         };
         if case.is_simulated() || case.rollout.observed || ledger.is_observe_only(self.id) {
-            // A simulated container has no truck, and at an observe-only lane the port's existing process controls the
-            // barrier.
+            // A simulated container has no truck. If this lane is observe-only, or the conclusion came from such a lane,
+            // the port's existing procedure controls the barrier.
             self.barrier_order = None;
             return;
         }

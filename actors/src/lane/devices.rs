@@ -49,7 +49,7 @@ impl LaneActor {
         };
         if let Some(old) = self.devices.get(&id) {
             if old.boot > boot {
-                info!(device = %id, boot, attached = old.boot, "rejected a device with an older boot id");
+                info!(device = %id, boot, attached = old.boot, "rejected a device with an older boot counter");
                 let reason = DeviceReason::OlderStart;
                 let _ = outgoing.try_send(ToDevice::Detached { reason });
                 return;

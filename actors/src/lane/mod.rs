@@ -41,8 +41,8 @@ use crate::pass::ActivePass;
 use crate::runner::{ActorBehaviour, ActorContext, ExitReason};
 use crate::sensor_session::PrePassBuffer;
 
-/// Attempts to claim a container or start its pass before the arrival is rejected. A refusal may only mean that the
-/// schedule changed concurrently.
+/// Maximum number of refused claims or pass starts before the arrival is rejected. They are retried because a concurrent
+/// schedule change can cause a refusal.
 const START_ATTEMPTS_MAX: u32 = 3;
 /// Delay before retrying a refused command, so that the local replica can catch up.
 const COMMAND_RETRY_DELAY: Duration = Duration::from_millis(250);

@@ -71,7 +71,7 @@ impl LaneActor {
                 pre_pass.discard_through(used);
             }
             let mut session =
-                SensorSession::new(id.clone(), boot, modality, evidence_count, pre_pass).with_image_weighing(images);
+                SensorSession::new(id.clone(), boot, modality, evidence_count, pre_pass).with_image_scoring(images);
             if let Some(policy) = policy {
                 session = session.with_algorithms_of(policy);
             }
@@ -324,9 +324,10 @@ impl LaneActor {
         let was_refused = pass
             .sessions
             .values()
-            .any(|session| !session.total_rejection_findings().is_empty());
+            .any(|session| !session.findings_if_all_rejected().is_empty());
         if evidence.is_empty() && (was_refused || pass.is_repeat()) {
-            // There is nothing to record: only rejected readings arrived, or a repeat pass produced no evidence.
+            // Rejected readings may be forged and say nothing about the container. A repeat pass without evidence has
+            // nothing to record.
             return self.abort_pass(AbortCause::DeviceLost);
         }
         info!(%inspection, pass = pass_no.0, sources = evidence.len(), "pass complete");
