@@ -122,6 +122,10 @@ pub fn plant(mutant: Mutant) {
     CHOSEN.store(mutant as usize, Ordering::Relaxed);
 }
 
+pub(crate) fn is_any_planted() -> bool {
+    CHOSEN.load(Ordering::Relaxed) != usize::MAX
+}
+
 /// Whether this mistake is planted in this process.
 pub fn planted(mutant: Mutant) -> bool {
     CHOSEN.load(Ordering::Relaxed) == mutant as usize

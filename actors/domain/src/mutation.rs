@@ -30,3 +30,11 @@ macro_rules! mutant {
         }
     };
 }
+
+/// Whether this process runs with a mutant.
+pub(crate) fn is_any_active() -> bool {
+    #[cfg(feature = "mutants")]
+    return crate::mutant::is_any_planted();
+    #[cfg(not(feature = "mutants"))]
+    false
+}

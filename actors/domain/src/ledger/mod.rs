@@ -182,8 +182,8 @@ impl Ledger {
         let outcomes = both.map(|(command, fingerprint)| {
             let before = self.number;
             let outcome = self.decide_and_evolve(command, fingerprint, &mut leaves);
-            // A planted mistake is for the simulation's own checks to find.
-            if cfg!(all(debug_assertions, not(feature = "mutants"))) {
+            // An active mutant is left for the simulation's own checks to find.
+            if cfg!(debug_assertions) && !crate::mutation::is_any_active() {
                 assert_eq!(
                     self.missed_revocation(before),
                     None,
