@@ -6,6 +6,7 @@ Without names, it takes the next mutants with every lap of the suites' rotation.
 import argparse
 import json
 import os
+import shutil
 import subprocess
 import sys
 from collections.abc import Sequence
@@ -31,10 +32,12 @@ FIRST_SEEDS = {
 
 
 def build() -> str:
-    """Returns the simulation's executable. Only its own crate is compiled, as the test build has the other mutation points."""
+    """Builds the simulation with mutants and returns its path. The test build already has all other crates."""
     selection = ["-p", "portcullis-sim", "-p", "portcullis", "--bin", "portcullis-sim", "--features", "mutants,shared-build"]
     artifacts = map(json.loads, output("cargo", "build", "--locked", "--quiet", "--message-format=json", *selection).splitlines())
-    return next(str(one["executable"]) for one in artifacts if one.get("executable"))
+    executable = next(str(one["executable"]) for one in artifacts if one.get("executable"))
+    # The next test build replaces the original with one that has no mutants.
+    return shutil.copy(executable, f"{executable}-mutants")
 
 
 def due(names: Sequence[str], lap: int) -> list[str]:
