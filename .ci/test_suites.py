@@ -138,13 +138,20 @@ class Mutants(unittest.TestCase):
                 case "$2 $4" in "caught 3") exit 12 ;; broken*) exit 1 ;; esac""")
             simulation.chmod(0o755)
 
-            def exit_code(*arguments):
-                with mock.patch("mutants.build", return_value=str(simulation)), mock.patch("sys.argv", ["mutants.py", *arguments]):
+            def exit_code(*arguments, **recorded):
+                with (
+                    mock.patch("mutants.build", return_value=str(simulation)),
+                    mock.patch("mutants.recorded_seeds", return_value=recorded),
+                    mock.patch("sys.argv", ["mutants.py", *arguments]),
+                ):
                     return mutants.main()
 
             self.assertEqual(exit_code("caught"), 0)
             self.assertEqual(exit_code("caught", "--seeds", "2"), 1)
             self.assertEqual(exit_code("survivor", "caught"), 1)
+            self.assertEqual(exit_code("--seeds", "1", caught=3), 0)
+            self.assertEqual(exit_code(caught=1), 0, "a changed workload moves the seed")
+            self.assertEqual(exit_code(caught=3, survivor=1), 1)
             with self.assertRaises(subprocess.CalledProcessError):
                 exit_code("broken")
 
