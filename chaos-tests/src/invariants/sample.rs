@@ -6,21 +6,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use portcullis_domain::codec::from_bytes;
-use portcullis_domain::command::{ActorBody, ActorCommand, ClusterCommand, Command, CommandBody, ExternalCommand};
+use portcullis_domain::command::{ActorBody, CommandBody, ExternalCommand};
 use portcullis_domain::event::{Actor, Event, Leaf};
-use portcullis_domain::evidence::{Ability, Evidence as Piece, Modality, Noted, ReadingRange, Step, Weights};
+use portcullis_domain::evidence::{Evidence as Piece, Modality, Noted, ReadingRange, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
-use portcullis_domain::id::{
-    BootId, ClusterId, CommandNo, DeviceId, Digest, EntryNo, Epoch, InspectionNo, LaneId, NodeId, PassNo, SampleNo,
-    Sequence, TerminalId, Timestamp,
-};
+use portcullis_domain::id::{CommandNo, DeviceId, EntryNo, InspectionNo, LaneId, PassNo, SampleNo, Timestamp};
 use portcullis_domain::inspection::Stage;
-use portcullis_domain::lane::{DeviceKind, DeviceSpec, LaneSpec};
-use portcullis_domain::ledger::Ledger;
-use portcullis_domain::outcome::{Answer, Applied, Outcome};
-use portcullis_domain::placement::{ActorKey, shard_of};
-use portcullis_domain::policy::Policy;
+use portcullis_domain::outcome::Applied;
+use portcullis_domain::placement::ActorKey;
 use portcullis_domain::replica_placement::readings_of;
+use portcullis_driver::{LedgerDriver, Version, build};
 use portcullis_proto::v1 as pb;
 use prost::Message as _;
 
@@ -41,8 +36,7 @@ pub(super) fn messages(found: Violations) -> Vec<String> {
 
 /// A run that satisfies every invariant.
 pub(crate) fn run() -> Evidence {
-    let mut port = SamplePort::default();
-    port.bootstrap();
+    let mut port = SamplePort::new();
     let gone = port.announce(DEPARTED);
     let held = port.announce(HELD);
     port.screen(gone, -15_000);
@@ -64,12 +58,13 @@ pub(crate) fn run() -> Evidence {
     port.write(request);
     let head = Head {
         node: 1,
-        size: port.ledger.log().size(),
-        root: port.ledger.log().root(),
+        size: port.driver.ledger.log().size(),
+        root: port.driver.ledger.log().root(),
     };
     port.evidence.heads.push(head);
-    port.evidence.logs = (1..=3).map(|node| (node, port.log.clone())).collect();
-    let named = port.log.iter().filter_map(|leaf| readings_of(leaf).unwrap());
+    let log = Vec::from_iter(port.driver.leaves.iter().map(Leaf::bytes));
+    port.evidence.logs = (1..=3).map(|node| (node, log.clone())).collect();
+    let named = log.iter().filter_map(|leaf| readings_of(leaf).unwrap());
     port.evidence.readings = named
         .flat_map(|(_, digests)| digests)
         .map(|digest| (digest, vec![1, 3]))
@@ -225,96 +220,38 @@ fn leaf(run: &Evidence, entry: usize) -> Leaf {
 }
 
 /// A single-threaded port: a ledger and all its clients.
-#[derive(Default)]
 struct SamplePort {
-    ledger: Ledger,
-    log: Vec<Vec<u8>>,
+    driver: LedgerDriver,
     evidence: Evidence,
     order: u64,
-    sequence: u64,
     readings: u64,
 }
 
 impl SamplePort {
-    fn apply(&mut self, body: CommandBody) -> Applied {
-        self.order += 1;
-        let application = self.ledger.apply(Command {
-            at: Timestamp(BEGIN + self.order * 1000),
-            traceparent: String::new(),
-            body,
-        });
-        if let Some(entry) = application.entry {
-            self.log.push(entry.bytes);
-        }
-        match application.outcome {
-            Outcome::Applied(applied) => applied,
-            Outcome::Refused(refusal) => panic!("{refusal}"),
-        }
-    }
-
-    fn act(&mut self, key: ActorKey, body: ActorBody) {
-        self.sequence += 1;
-        let epoch = self.ledger.placement(&key).unwrap().epoch;
-        self.apply(CommandBody::Actor(ActorCommand {
-            key,
-            epoch,
-            sequence: Sequence(self.sequence),
-            body,
-        }));
-    }
-
-    fn bootstrap(&mut self) {
-        let node = NodeId(1);
-        let boot = BootId(1);
-        self.apply(CommandBody::Cluster(ClusterCommand::Found {
-            cluster: ClusterId([7; 16]),
-            policy: Policy::first().into(),
-        }));
-        self.apply(CommandBody::Cluster(ClusterCommand::NodeUp {
-            node,
-            boot,
-            expect: None,
-            capacity: 100,
-            version: 1,
-        }));
-        let lane = portcullis_wire::lane::encode_lane_spec(&LaneSpec {
-            id: LANE,
-            terminal: TerminalId::new("T1").unwrap(),
-            devices: SENSORS
-                .map(|modality| DeviceSpec {
-                    id: device(modality),
-                    kind: DeviceKind::Sensor(modality),
-                    public_key: [3; 32],
-                })
-                .to_vec(),
-            nodes: Vec::new(),
-            usual_pass_s: 90,
-            scheduled: true,
-        });
-        self.write(Request::DefineLane(pb::DefineLaneRequest {
+    fn new() -> Self {
+        let mut port = Self {
+            driver: LedgerDriver::at(Version::NEWEST),
+            evidence: Evidence::default(),
+            order: 0,
+            readings: 0,
+        };
+        port.driver.tick_ms = 1000;
+        let lane = portcullis_wire::lane::encode_lane_spec(&build::lane(LANE, "T1", &SENSORS));
+        port.write(Request::DefineLane(pb::DefineLaneRequest {
             context: context("operations", "lane"),
             definition: Some(lane),
         }));
-        let keys = (0..64).map(ActorKey::Fusion);
-        let keys = keys.chain([
-            ActorKey::Lane(LANE),
-            ActorKey::Scheduler(TerminalId::new("T1").unwrap()),
-        ]);
-        for key in keys {
-            self.apply(CommandBody::Cluster(ClusterCommand::Place {
-                key,
-                expect: Epoch::NONE,
-                node,
-                boot,
-            }));
+        for place in build::placements([ActorKey::Lane(LANE), scheduler()]) {
+            port.driver.cluster(place).unwrap();
         }
+        port
     }
 
     /// Performs a client's write and records its response.
     fn write(&mut self, request: Request) -> Applied {
         let command = command(&request);
         let invoked = self.moment();
-        let applied = self.apply(CommandBody::External(command));
+        let applied = self.driver.apply(CommandBody::External(command)).unwrap();
         let answer = Some(portcullis_wire::write::encode_applied(&applied));
         let bytes = match &request {
             Request::Announce(_) => portcullis_wire::write::encode_announce(&applied).encode_to_vec(),
@@ -341,54 +278,34 @@ impl SamplePort {
             context: context("tos-0", equipment),
             announcement: Some(announcement),
         }));
-        let Answer::Inspection { inspection, .. } = applied.answer else {
-            panic!("an announcement is answered with its inspection");
-        };
+        let (inspection, _) = applied.answer.announced().unwrap();
         inspection
     }
 
     /// Screens a container from manifest to conclusion and barrier order; every sensor reports `weight`.
     fn screen(&mut self, inspection: InspectionNo, weight: i32) {
-        let fusion = ActorKey::Fusion(shard_of(inspection));
         let lane = ActorKey::Lane(LANE);
-        let evidence = self.piece(Modality::Manifest, 0);
-        self.act(fusion.clone(), ActorBody::Profile { inspection, evidence });
-        let expect = self.ledger.inspection(inspection).unwrap().version;
-        let lane_epoch = self.ledger.placement(&lane).unwrap().epoch;
-        let scheduler = ActorKey::Scheduler(TerminalId::new("T1").unwrap());
+        self.driver.profile(inspection, Weights::ZERO).unwrap();
+        let lane_epoch = self.driver.ledger.placement(&lane).unwrap().epoch;
         let assign = ActorBody::Assign {
             inspection,
-            expect,
+            expect: self.driver.inspection(inspection).version,
             lane: LANE,
             lane_epoch,
         };
-        self.act(scheduler, assign);
-        self.act(lane.clone(), ActorBody::StartPass { inspection });
+        self.driver.actor(scheduler(), assign).unwrap();
+        self.driver.actor(lane, ActorBody::StartPass { inspection }).unwrap();
         let evidence = SENSORS.map(|modality| self.piece(modality, weight)).to_vec();
-        let record = ActorBody::RecordEvidence {
-            inspection,
-            pass: PassNo(1),
-            evidence,
-            completes_pass: true,
-        };
-        self.act(lane, record);
-        let case = self.ledger.inspection(inspection).unwrap().clone();
-        let (policy, terms) = self.ledger.policy().unwrap();
-        let conclude = ActorBody::Conclude {
-            inspection,
-            policy,
-            evidence: case.evidence_set(),
-            verdict: self.ledger.verdict_of(&case, &terms.clone()),
-        };
-        self.act(fusion, conclude);
-        let case = self.ledger.inspection(inspection).unwrap();
+        self.driver.finish_pass(inspection, LANE, evidence).unwrap();
+        self.driver.conclude(inspection).unwrap();
+        let case = self.driver.ledger.inspection(inspection).unwrap();
         let order = BarrierOrder {
             given: Moment::default(),
             node: 1,
             device: DeviceId::new("lane-1-controller").unwrap(),
             lane: LANE,
             epoch: lane_epoch,
-            entry: EntryNo(self.log.len() as u64 - 1),
+            entry: EntryNo(self.driver.leaves.len() as u64 - 1),
             inspection,
             equipment: case.equipment.clone(),
             open: case.stage == Stage::Released,
@@ -400,45 +317,32 @@ impl SamplePort {
 
     fn piece(&mut self, modality: Modality, weight: i32) -> Piece {
         self.readings += 10;
-        let scanned = modality != Modality::Manifest;
-        Piece {
-            modality,
-            readings: scanned.then(|| ReadingRange {
-                device: device(modality),
-                boot: 7,
-                first: self.readings.saturating_sub(20),
-                last: self.readings,
-            }),
-            digest: Digest([9; 32]),
-            interpreter: "sample/1".to_owned(),
-            score: None,
-            gases: Vec::new(),
-            captured_at: Timestamp(BEGIN + self.order * 1000),
-            findings: Vec::new(),
-            steps: vec![Step {
-                sample: SampleNo(if scanned { 5 } else { 0 }),
-                ability: Ability::Clear,
-                weights: Weights([weight; 6]),
-            }],
-        }
+        let readings = ReadingRange {
+            boot: 7,
+            last: self.readings,
+            ..build::reading(LANE, modality, self.readings - 10)
+        };
+        let mut piece = build::evidence(modality, self.driver.now, Weights([weight; 6]));
+        (piece.readings, piece.steps[0].sample) = (Some(readings), SampleNo(5));
+        piece
     }
 
     /// A linearizable read of a container.
     fn read(&mut self, equipment: &str) {
         let invoked = self.moment();
-        let case = self.ledger.open_inspection(&equipment.parse().unwrap()).unwrap();
+        let case = self.driver.ledger.open_inspection(&equipment.parse().unwrap()).unwrap();
         let basic = portcullis_wire::inspection::InspectionView::Basic;
         let answer = pb::GetInspectionResponse {
             inspection: Some(portcullis_wire::inspection::encode_inspection(
                 case,
                 None,
                 basic,
-                self.ledger.now(),
+                self.driver.ledger.now(),
             )),
             read_point: Some(pb::ReadPoint {
                 node: 1,
-                command_number: self.ledger.number().0,
-                log_size: self.ledger.log().size(),
+                command_number: self.driver.ledger.number().0,
+                log_size: self.driver.ledger.log().size(),
                 linearizable: true,
             }),
             ..pb::GetInspectionResponse::default()
@@ -474,8 +378,8 @@ impl SamplePort {
     }
 }
 
-fn device(modality: Modality) -> DeviceId {
-    DeviceId::new(format!("lane-1-{modality}")).unwrap()
+fn scheduler() -> ActorKey {
+    ActorKey::Scheduler("T1".parse().unwrap())
 }
 
 /// Decodes a request as a node does.

@@ -6,20 +6,20 @@ use std::pin::pin;
 use std::process::{ExitCode, Stdio};
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, bail, ensure};
+use anyhow::{Context, ensure};
 use portcullis_audit::{FORMAT, Manifest, Scope, Writer};
 use portcullis_command::failure::Exit;
 use portcullis_command::global::{GlobalOptions, print_document};
-use portcullis_domain::command::{ClusterCommand, Command, CommandBody, ExternalBody, TargetingCommand};
+use portcullis_domain::command::{CommandBody, ExternalBody, TargetingCommand};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::examination::{Examination, Method};
 use portcullis_domain::id::{ClusterId, Digest, InspectionNo, LaneId, Timestamp};
-use portcullis_domain::ledger::Ledger;
 use portcullis_domain::policy::Policy;
 use portcullis_domain::selection::draw::{self, SecretKey};
 use portcullis_domain::selection::{Inputs, SelectionPolicy};
 use portcullis_domain::version::Version;
+use portcullis_driver::LedgerDriver;
 use portcullis_tlog::{Checkpoint, KeyChain, Signer, origin};
 use serde_json::{Value, json};
 use tokio::process::Command as Process;
@@ -27,7 +27,7 @@ use tokio::time::timeout;
 
 use super::cpu;
 use super::harness::{Harness, Interrupt};
-use super::visits::{BOOT, NODE, Visits};
+use super::visits::{Visits, apply, refused};
 use crate::args::{AuditBenchArgs, BenchSelection};
 
 /// Log time between two containers: about 1,000,000 in a month.
@@ -38,10 +38,9 @@ const BUDGET_PPM: u32 = 50_000;
 const LANE: LaneId = LaneId(1);
 
 struct Port {
-    ledger: Ledger,
+    driver: LedgerDriver,
     visits: Visits,
     secret: SecretKey,
-    now: u64,
     writer: Writer,
     leaves: Vec<Vec<u8>>,
 }
@@ -110,11 +109,11 @@ async fn measure(harness: &mut Harness, args: &AuditBenchArgs) -> anyhow::Result
 
 /// Writes the pack, and returns the verifier key of its log.
 fn write(pack: &Path, args: &AuditBenchArgs, interrupt: &Interrupt) -> anyhow::Result<String> {
+    let start = portcullis_command::time::now().saturating_sub(args.inspections * CONTAINER_MS);
     let mut port = Port {
-        ledger: Ledger::new(),
+        driver: LedgerDriver::streaming(Timestamp(start), 0),
         visits: Visits::new(|number| number.to_le_bytes().to_vec().into())?,
         secret: SecretKey(rand::random()),
-        now: portcullis_command::time::now().saturating_sub(args.inspections * CONTAINER_MS),
         writer: Writer::create(pack)?,
         leaves: Vec::new(),
     };
@@ -123,7 +122,7 @@ fn write(pack: &Path, args: &AuditBenchArgs, interrupt: &Interrupt) -> anyhow::R
     let mut waiting = std::collections::VecDeque::new();
     for number in 0..args.inspections {
         interrupt.check()?;
-        port.now += CONTAINER_MS;
+        port.driver.now.0 += CONTAINER_MS;
         let equipment = port.visits.container(number)?;
         let announcement = port.visits.announce(equipment.clone())?;
         port.apply(announcement)?;
@@ -135,7 +134,7 @@ fn write(pack: &Path, args: &AuditBenchArgs, interrupt: &Interrupt) -> anyhow::R
     }
     port.flush()?;
     let signer = Signer::new(origin(cluster), rand::random());
-    let (size, root) = (port.ledger.log().size(), port.ledger.log().root());
+    let (size, root) = (port.driver.ledger.log().size(), port.driver.ledger.log().root());
     let manifest = Manifest {
         format: FORMAT.to_owned(),
         scope: Scope::Period {
@@ -154,58 +153,45 @@ fn write(pack: &Path, args: &AuditBenchArgs, interrupt: &Interrupt) -> anyhow::R
 
 impl Port {
     fn found(&mut self, cluster: ClusterId, kind: BenchSelection) -> anyhow::Result<()> {
-        let (policy, version) = (Policy::first(), Version::NEWEST);
         let selection = SelectionPolicy {
             passive: Vec::from_iter((kind == BenchSelection::Portal).then_some(Modality::Radiation)),
             ..SelectionPolicy::with_budget(BUDGET_PPM)
         };
-        let mut commands = vec![
-            CommandBody::Cluster(ClusterCommand::Found {
-                cluster,
-                policy: policy.clone().into(),
-            }),
-            CommandBody::Cluster(ClusterCommand::NodeUp {
-                node: NODE,
-                boot: BOOT,
-                expect: None,
-                capacity: 100,
-                version: version.number(),
-            }),
-            self.visits.external(ExternalBody::FinishUpgrade { version })?,
-            CommandBody::Cluster(ClusterCommand::SetDrawKey {
-                public: self.secret.public(),
-                secret: Digest::of(&self.secret.0),
-                replaces: None,
-            }),
-        ];
-        commands.extend(self.visits.equip(LANE.0)?);
-        if kind != BenchSelection::None {
-            let selection = Some(selection);
-            commands.push(self.visits.external(ExternalBody::AdoptPolicy {
-                policy: Policy { selection, ..policy }.into(),
-                reason: "scan budget".to_owned(),
-            })?);
+        self.driver
+            .bootstrap(cluster, Policy::first(), Version::NEWEST)
+            .map_err(refused)?;
+        self.driver
+            .set_draw_key(&self.secret, Digest::of(&self.secret.0))
+            .map_err(refused)?;
+        for command in self.visits.equip(LANE.0)? {
+            self.apply(command)?;
         }
-        commands.into_iter().try_for_each(|command| self.apply(command))
+        if kind != BenchSelection::None {
+            self.driver
+                .adopt(Policy {
+                    selection: Some(selection),
+                    ..Policy::first()
+                })
+                .map_err(refused)?;
+        }
+        Ok(())
     }
 
     /// Takes an announced container to its departure.
     fn lead_out(&mut self, equipment: &EquipmentId) -> anyhow::Result<()> {
-        while let Some(case) = self.ledger.open_inspection(equipment).cloned() {
-            let command = if self.ledger.awaits_selection(&case) {
-                let proof = self.ledger.draw_input(&case).map(|input| self.secret.prove(&input));
-                CommandBody::Cluster(ClusterCommand::Select {
-                    inspection: case.no,
-                    expect: case.version,
-                    inputs: Inputs {
-                        proof,
-                        ..Inputs::default()
-                    },
-                })
-            } else if case.targeting.examination_due && case.conclusion.is_some() {
+        while let Some(case) = self.driver.ledger.open_inspection(equipment).cloned() {
+            if self.driver.ledger.awaits_selection(&case) {
+                self.driver
+                    .select(case.no, &self.secret, Inputs::default())
+                    .map_err(refused)?;
+                let is_selected = self.driver.inspection(case.no).version != case.version;
+                ensure!(is_selected, "the ledger did not select {equipment}");
+                continue;
+            }
+            let command = if case.targeting.examination_due && case.conclusion.is_some() {
                 self.visits.external(examination(case.no))?
             } else {
-                self.visits.next(&self.ledger, &case, LANE, Timestamp(self.now))?.0
+                self.visits.next(&self.driver.ledger, &case, LANE, self.driver.now)?.0
             };
             self.apply(command)?;
         }
@@ -213,15 +199,8 @@ impl Port {
     }
 
     fn apply(&mut self, body: CommandBody) -> anyhow::Result<()> {
-        let application = self.ledger.apply(Command {
-            at: Timestamp(self.now),
-            traceparent: String::new(),
-            body,
-        });
-        if application.entry.is_none() {
-            bail!("the ledger refused a step: {:?}", application.outcome);
-        }
-        self.leaves.extend(application.into_entries().map(|entry| entry.bytes));
+        apply(&mut self.driver, body)?;
+        self.leaves.extend(self.driver.take_leaves());
         if self.leaves.len() >= 4096 {
             self.flush()?;
         }

@@ -2,14 +2,16 @@
 //! departure, as honest actors would lead it.
 
 use anyhow::bail;
-use portcullis_domain::command::{ActorBody, ClusterCommand, Command, CommandBody, ExternalBody};
+use portcullis_domain::command::{ActorBody, CommandBody, ExternalBody};
 use portcullis_domain::id::{ClusterId, LaneId, Timestamp};
 use portcullis_domain::inspection::{Ruling, Stage};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::manifest::GoodsItem;
 use portcullis_domain::policy::Policy;
+use portcullis_domain::version::Version;
+use portcullis_driver::LedgerDriver;
 
-use super::visits::{BOOT, NODE, Visits};
+use super::visits::{Visits, apply, refused};
 
 /// Milliseconds between two commands, eight for each container: the pace of the busiest port, a container a second. It decides
 /// how many answers are still kept, because that goes by time.
@@ -28,10 +30,8 @@ pub(super) struct Cargo {
 
 /// A ledger that is being written.
 pub(super) struct Past {
-    ledger: Ledger,
-    now: u64,
+    driver: LedgerDriver,
     visits: Visits,
-    leaves: Vec<Vec<u8>>,
 }
 
 impl Past {
@@ -40,23 +40,15 @@ impl Past {
         // So that all of it is over by now.
         let long = inspections * u64::from(STEPS_MOST) * STEP_MS;
         let mut past = Self {
-            ledger: Ledger::new(),
-            now: now.0.saturating_sub(long),
+            driver: LedgerDriver::streaming(Timestamp(now.0.saturating_sub(long)), STEP_MS),
             // Nobody keeps them: the past is a log alone.
             visits: Visits::new(|number| number.to_le_bytes().to_vec().into())?,
-            leaves: Vec::new(),
         };
-        let policy = Policy::first().into();
-        past.run(CommandBody::Cluster(ClusterCommand::Found { cluster, policy }))?;
-        past.run(CommandBody::Cluster(ClusterCommand::NodeUp {
-            node: NODE,
-            boot: BOOT,
-            expect: None,
-            capacity: 100,
-            version: 1,
-        }))?;
+        past.driver
+            .bootstrap(cluster, Policy::first(), Version::V1)
+            .map_err(refused)?;
         for command in past.visits.equip(LANE.0)? {
-            past.run(command)?;
+            apply(&mut past.driver, command)?;
         }
         Ok(past)
     }
@@ -71,10 +63,10 @@ impl Past {
             ),
             None => (self.visits.announce(equipment.clone())?, false),
         };
-        self.run(announcement)?;
+        apply(&mut self.driver, announcement)?;
         for _ in 0..STEPS_MOST {
-            let Some(case) = self.ledger.open_inspection(&equipment).cloned() else {
-                return Ok(std::mem::take(&mut self.leaves));
+            let Some(case) = self.driver.ledger.open_inspection(&equipment).cloned() else {
+                return Ok(self.driver.take_leaves());
             };
             let mut rule = |ruling| {
                 self.visits.external(ExternalBody::Adjudicate {
@@ -86,7 +78,7 @@ impl Past {
             let mut command = match case.stage {
                 Stage::UnderReview if seized => rule(Ruling::Hold)?,
                 Stage::Held if seized => rule(Ruling::Seize)?,
-                _ => self.visits.next(&self.ledger, &case, LANE, Timestamp(self.now))?.0,
+                _ => self.visits.next(&self.driver.ledger, &case, LANE, self.driver.now)?.0,
             };
             if seized
                 && let CommandBody::Actor(actor) = &mut command
@@ -95,32 +87,18 @@ impl Past {
                 // Missing evidence brings it before an officer.
                 evidence.remove(0);
             }
-            self.run(command)?;
+            apply(&mut self.driver, command)?;
         }
         bail!("{equipment} does not leave the port")
     }
 
     /// The ledger after all of it.
     pub(super) fn ledger(&self) -> &Ledger {
-        &self.ledger
+        &self.driver.ledger
     }
 
     /// The leaves that no call has given yet.
     pub(super) fn leaves(&mut self) -> Vec<Vec<u8>> {
-        std::mem::take(&mut self.leaves)
-    }
-
-    fn run(&mut self, body: CommandBody) -> anyhow::Result<()> {
-        self.now += STEP_MS;
-        let application = self.ledger.apply(Command {
-            at: Timestamp(self.now),
-            traceparent: String::new(),
-            body,
-        });
-        if application.entry.is_none() {
-            bail!("the ledger refused a step: {:?}", application.outcome);
-        }
-        self.leaves.extend(application.into_entries().map(|entry| entry.bytes));
-        Ok(())
+        self.driver.take_leaves()
     }
 }

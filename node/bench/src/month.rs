@@ -21,6 +21,7 @@ use portcullis_domain::outcome::Outcome;
 use portcullis_domain::policy::Policy;
 use portcullis_domain::retention::Retention;
 use portcullis_domain::version::Version;
+use portcullis_driver::build::{self, NODE};
 use portcullis_server::actor_ports::unstamped;
 use portcullis_server::clock::unix_ms;
 use portcullis_server::platform::Platform;
@@ -28,7 +29,7 @@ use portcullis_server::retention::Sweep;
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
-use super::visits::{BOOT, NODE, Visits};
+use super::visits::Visits;
 use crate::args::MonthArgs;
 
 /// Containers that are on their way at the same time, each on a lane of its own.
@@ -124,7 +125,6 @@ impl Port {
             per_day: args.per_day,
             next: 0,
         };
-        let policy = Policy::first().into();
         let version = Version::NEWEST;
         let keep = Some(args.keep_days);
         let rules = Retention {
@@ -132,15 +132,8 @@ impl Port {
             held: keep,
             ..Retention::default()
         };
-        let mut commands = vec![
-            CommandBody::Cluster(ClusterCommand::Found { cluster, policy }),
-            CommandBody::Cluster(ClusterCommand::NodeUp {
-                node: NODE,
-                boot: BOOT,
-                expect: None,
-                capacity: 100,
-                version: version.number(),
-            }),
+        let mut commands = Vec::from(build::bootstrap(cluster, Policy::first()).map(CommandBody::Cluster));
+        commands.extend([
             CommandBody::Cluster(ClusterCommand::Enrol {
                 node: NODE,
                 incarnation: port.consensus.incarnation(),
@@ -152,7 +145,7 @@ impl Port {
                 replaces: None,
                 reason: "a month".to_owned(),
             })?,
-        ];
+        ]);
         commands.extend(port.visits.equip(LANES)?);
         for command in commands {
             port.propose(vec![command]).await?;

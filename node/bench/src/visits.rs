@@ -3,29 +3,35 @@
 
 use std::collections::BTreeMap;
 
-use anyhow::Context;
+use anyhow::{Context, anyhow, ensure};
 use bytes::Bytes;
-use portcullis_domain::command::{ActorBody, ActorCommand, ClusterCommand, CommandBody, ExternalBody, ExternalCommand};
+use portcullis_domain::command::{ActorBody, ActorCommand, CommandBody, ExternalBody, ExternalCommand};
 use portcullis_domain::equipment::EquipmentId;
-use portcullis_domain::evidence::{Ability, Evidence, Modality, ReadingRange, Step, Weights};
-use portcullis_domain::id::{
-    BootId, DeviceId, Digest, Epoch, LaneId, NodeId, Principal, RequestId, SampleNo, Sequence, SourceId, TerminalId,
-    Timestamp,
-};
+use portcullis_domain::evidence::{Evidence, Modality, ReadingRange, Weights};
+use portcullis_domain::id::{Digest, Epoch, LaneId, Principal, RequestId, Sequence, SourceId, TerminalId, Timestamp};
 use portcullis_domain::inspection::{Inspection, Ruling, Stage};
-use portcullis_domain::lane::{DeviceKind, DeviceSpec, LaneSpec};
 use portcullis_domain::ledger::Ledger;
-use portcullis_domain::manifest::{Announcement, GoodsItem, Manifest};
-use portcullis_domain::placement::{ActorKey, FUSION_SHARDS, shard_of};
+use portcullis_domain::manifest::{GoodsItem, Manifest};
+use portcullis_domain::outcome::Refusal;
+use portcullis_domain::placement::{ActorKey, shard_of};
+use portcullis_driver::{LedgerDriver, build};
 
 use super::body::Series;
 
 /// What the first policy wants to know of every laden container.
 const SENSORS: [Modality; 3] = [Modality::Radiation, Modality::Weighbridge, Modality::Ocr];
-/// The node that everything runs on.
-pub(super) const NODE: NodeId = NodeId(1);
-/// Its process.
-pub(super) const BOOT: BootId = BootId(1);
+
+pub(super) fn refused(refusal: Refusal) -> anyhow::Error {
+    anyhow!("the ledger refused a step: {refusal}")
+}
+
+/// Applies one step of a benchmark. Every step must write to the log, or the benchmark would repeat it for ever.
+pub(super) fn apply(driver: &mut LedgerDriver, body: CommandBody) -> anyhow::Result<()> {
+    let size = driver.ledger.log().size();
+    driver.apply(body).map_err(refused)?;
+    ensure!(driver.ledger.log().size() > size, "a step changed nothing");
+    Ok(())
+}
 
 /// Containers on their way through a port with one terminal.
 pub(super) struct Visits {
@@ -55,38 +61,13 @@ impl Visits {
     pub(super) fn equip(&mut self, lanes: u32) -> anyhow::Result<Vec<CommandBody>> {
         let mut commands = Vec::new();
         for lane in (1..=lanes).map(LaneId) {
-            let spec = self.lane(lane)?;
+            let spec = build::lane(lane, self.terminal.as_str(), &SENSORS);
             commands.push(self.external(ExternalBody::DefineLane(spec))?);
         }
         let scheduler = ActorKey::Scheduler(self.terminal.clone());
         let lanes = (1..=lanes).map(|lane| ActorKey::Lane(LaneId(lane)));
-        let keys = (0..FUSION_SHARDS).map(ActorKey::Fusion).chain(lanes).chain([scheduler]);
-        let place = |key| ClusterCommand::Place {
-            key,
-            expect: Epoch::NONE,
-            node: NODE,
-            boot: BOOT,
-        };
-        commands.extend(keys.map(place).map(CommandBody::Cluster));
+        commands.extend(build::placements(lanes.chain([scheduler])).map(CommandBody::Cluster));
         Ok(commands)
-    }
-
-    fn lane(&self, id: LaneId) -> anyhow::Result<LaneSpec> {
-        let devices = SENSORS.iter().zip(1..).map(|(modality, key)| {
-            Ok(DeviceSpec {
-                id: device(id, *modality)?,
-                kind: DeviceKind::Sensor(*modality),
-                public_key: [key; 32],
-            })
-        });
-        Ok(LaneSpec {
-            id,
-            terminal: self.terminal.clone(),
-            devices: devices.collect::<anyhow::Result<_>>()?,
-            nodes: Vec::new(),
-            usual_pass_s: 90,
-            scheduled: true,
-        })
     }
 
     /// The container of this number.
@@ -112,20 +93,12 @@ impl Visits {
         equipment: EquipmentId,
         goods: Vec<GoodsItem>,
     ) -> anyhow::Result<CommandBody> {
-        let announcement = Announcement {
-            equipment,
-            terminal: self.terminal.clone(),
-            ready_at: None,
-            due_at: None,
-            priority: 0,
-            manifest: Manifest {
-                goods,
-                gross_mass_g: Some(12_000_000),
-                ..Manifest::default()
-            }
-            .into(),
-            findings: Vec::new(),
+        let manifest = Manifest {
+            goods,
+            gross_mass_g: Some(12_000_000),
+            ..Manifest::default()
         };
+        let announcement = build::announcement(equipment, self.terminal.as_str(), manifest);
         self.external(ExternalBody::Announce(announcement))
     }
 
@@ -146,7 +119,7 @@ impl Visits {
                 let digest = case.manifest_digest();
                 let evidence = Evidence {
                     digest,
-                    ..self.evidence(lane, Modality::Manifest, now, &mut kept)?
+                    ..self.evidence(lane, Modality::Manifest, now, &mut kept)
                 };
                 kept.clear();
                 self.actor(ledger, fusion, ActorBody::Profile { inspection, evidence })
@@ -169,20 +142,14 @@ impl Visits {
                 let record = ActorBody::RecordEvidence {
                     inspection,
                     pass: case.passes,
-                    evidence: evidence.collect::<anyhow::Result<_>>()?,
+                    evidence: evidence.collect(),
                     completes_pass: true,
                 };
                 self.actor(ledger, ActorKey::Lane(lane), record)
             }
             Stage::InPass { .. } => {
-                let (policy, rules) = ledger.policy().context("a founded cluster has a policy")?;
-                let conclude = ActorBody::Conclude {
-                    inspection,
-                    policy,
-                    evidence: case.evidence_set(),
-                    verdict: ledger.verdict_of(case, rules),
-                };
-                self.actor(ledger, fusion, conclude)
+                let (policy, _) = ledger.policy().context("a founded cluster has a policy")?;
+                self.actor(ledger, fusion, build::conclusion(ledger, case, policy))
             }
             Stage::UnderReview | Stage::Held => self.external(ExternalBody::Adjudicate {
                 inspection,
@@ -204,36 +171,22 @@ impl Visits {
         modality: Modality,
         now: Timestamp,
         kept: &mut Vec<(Digest, Bytes)>,
-    ) -> anyhow::Result<Evidence> {
+    ) -> Evidence {
         let first = self.readings + 1;
         self.readings += 10;
-        let measured = modality != Modality::Manifest;
         let content = (self.content)(first);
         let digest = Digest::of(&content);
         kept.push((digest, content));
-        let range = || -> anyhow::Result<_> {
-            Ok(ReadingRange {
-                device: device(lane, modality)?,
-                boot: 1,
-                first,
-                last: first + 9,
-            })
-        };
-        Ok(Evidence {
-            modality,
-            readings: measured.then(range).transpose()?,
+        let readings = modality.is_measured().then(|| ReadingRange {
+            last: first + 9,
+            ..build::reading(lane, modality, first)
+        });
+        Evidence {
+            readings,
             digest,
             interpreter: "bench/1".to_owned(),
-            score: None,
-            gases: Vec::new(),
-            captured_at: now,
-            findings: Vec::new(),
-            steps: vec![Step {
-                sample: SampleNo(u32::from(measured)),
-                ability: Ability::Clear,
-                weights: Weights::default(),
-            }],
-        })
+            ..build::evidence(modality, now, Weights::ZERO)
+        }
     }
 
     /// Something that is asked from outside.
@@ -261,8 +214,4 @@ impl Visits {
 
 fn epoch(ledger: &Ledger, key: &ActorKey) -> Epoch {
     ledger.placement(key).map_or(Epoch::NONE, |placement| placement.epoch)
-}
-
-fn device(lane: LaneId, modality: Modality) -> anyhow::Result<DeviceId> {
-    Ok(DeviceId::new(format!("{lane}-{modality}"))?)
 }

@@ -54,9 +54,8 @@ pub fn encode_model_record(ledger: &Ledger, digest: &Digest, model: &Model, name
 
 #[cfg(test)]
 mod tests {
-    use portcullis_domain::command::{ClusterCommand, Command, CommandBody};
-    use portcullis_domain::id::{ClusterId, RequestId, Timestamp};
     use portcullis_domain::policy::{ManifestModel, Policy};
+    use portcullis_driver::{LedgerDriver, Version};
 
     use super::*;
     use crate::context::encode_context;
@@ -86,38 +85,13 @@ mod tests {
             family: ThreatFamily::People,
             model: model.digest(),
         });
-        let mut ledger = Ledger::new();
-        let mut apply = |body| {
-            let application = ledger.apply(Command {
-                at: Timestamp(1_000),
-                traceparent: String::new(),
-                body,
-            });
-            assert_eq!(application.outcome.refusal(), None);
-        };
-        apply(CommandBody::Cluster(ClusterCommand::Found {
-            cluster: ClusterId([7; 16]),
-            policy: Policy::first().into(),
-        }));
-        let request = |id: &str, body| {
-            let mut context = samples::context();
-            context.request = RequestId::new(id).unwrap();
-            CommandBody::External(context.command(body))
-        };
-        apply(request("m", ExternalBody::AddModel(model.clone())));
-        let unused = encode_model_record(&ledger, &model.digest(), &model, "by hand".to_owned());
+        let mut driver = LedgerDriver::at(Version::NEWEST);
+        driver.external("ana", ExternalBody::AddModel(model.clone())).unwrap();
+        let unused = encode_model_record(&driver.ledger, &model.digest(), &model, "by hand".to_owned());
         assert_eq!((unused.size, unused.weighs.len()), (3, 0));
 
-        let mut apply = |body| {
-            ledger.apply(Command {
-                at: Timestamp(2_000),
-                traceparent: String::new(),
-                body,
-            })
-        };
-        let (policy, reason) = (policy.into(), String::new());
-        apply(request("p", ExternalBody::AdoptPolicy { policy, reason }));
-        let used = encode_model_record(&ledger, &model.digest(), &model, "by hand".to_owned());
+        driver.adopt(policy).unwrap();
+        let used = encode_model_record(&driver.ledger, &model.digest(), &model, "by hand".to_owned());
         assert_eq!(used.weighs, [i32::from(encode_family(ThreatFamily::People))]);
         assert_eq!(used.sha256, model.digest().0.to_vec());
     }

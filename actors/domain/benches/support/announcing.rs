@@ -1,11 +1,11 @@
 //! Announcements as a terminal makes them.
 
-use portcullis_domain::command::{ClusterCommand, Command, CommandBody, ExternalBody, ExternalCommand};
+use portcullis_domain::command::{Command, CommandBody, ExternalBody, ExternalCommand};
 use portcullis_domain::equipment::EquipmentId;
-use portcullis_domain::id::{ClusterId, Principal, RequestId, SourceId, TerminalId, Timestamp};
+use portcullis_domain::id::{Principal, RequestId, SourceId, TerminalId, Timestamp};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::manifest::{Announcement, GoodsItem, Manifest, Party, PartyRole, Personal};
-use portcullis_domain::policy::Policy;
+use portcullis_driver::{LedgerDriver, Version};
 
 /// 2026-01-01.
 const BEGIN: u64 = 1_767_225_600_000;
@@ -57,12 +57,7 @@ fn command(body: CommandBody) -> Command {
 
 /// A ledger that was founded and holds so many open inspections.
 pub(crate) fn ledger(open: u64) -> Ledger {
-    let mut ledger = Ledger::new();
-    let found = ClusterCommand::Found {
-        cluster: ClusterId([7; 16]),
-        policy: Policy::first().into(),
-    };
-    ledger.apply(command(CommandBody::Cluster(found)));
+    let mut ledger = LedgerDriver::at(Version::V1).ledger;
     for number in 0..open {
         ledger.apply(announce(number));
     }

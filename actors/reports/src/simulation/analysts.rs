@@ -28,12 +28,17 @@ const MIDDLE: ImageMark = ImageMark {
 impl Port<'_> {
     /// Settles the review that a scan has just opened, if any. The clock advances by the time that this takes.
     pub(super) fn read_image(&mut self, suspicious: bool, place: Option<ImageMark>) -> Result<(), Refused> {
-        let Some(review) = self.ledger.open_reviews().next().map(|open| open.review.id) else {
+        let Some(review) = self.driver.ledger.open_reviews().next().map(|open| open.review.id) else {
             return Ok(());
         };
         let mut random = ChaCha8Rng::seed_from_u64(review.0);
         let mut turn = random.random_range(0..ANALYSTS.len());
-        while let Some(round) = self.ledger.open_review(review).and_then(|open| open.review.awaits()) {
+        while let Some(round) = self
+            .driver
+            .ledger
+            .open_review(review)
+            .and_then(|open| open.review.awaits())
+        {
             let (analyst, seconds, differs) = ANALYSTS[turn % ANALYSTS.len()];
             let marks = suspicious != (round == Round::Second && random.random_bool(differs));
             let report = ImageReport {
@@ -62,13 +67,13 @@ impl Port<'_> {
             review,
             analyst,
         }))?;
-        self.now = self.now.plus_millis(report.viewing_ms);
+        self.driver.now = self.driver.now.plus_millis(report.viewing_ms);
         self.review(name, ImageReviewCommand::Read { review, report, lot })
     }
 
     /// Ends the duty of all analysts.
     pub(super) fn close_reading_room(&mut self) -> Result<(), Refused> {
-        for analyst in Vec::from_iter(self.ledger.duties().map(|(analyst, _)| analyst.clone())) {
+        for analyst in Vec::from_iter(self.driver.ledger.duties().map(|(analyst, _)| analyst.clone())) {
             self.review("supervisor", ImageReviewCommand::EndDuty { analyst })?;
         }
         Ok(())

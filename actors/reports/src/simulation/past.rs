@@ -82,7 +82,7 @@ pub fn write_past_with(
         one.lane.0 += PAST_LANES;
         one
     }))?;
-    port.now = period.until;
+    port.driver.now = period.until;
     port.close_reading_room()?;
     delete_readings(&mut port)?;
     let (reason, mut closing) = ("the simulated history ends".to_owned(), Vec::new());
@@ -102,7 +102,7 @@ pub fn write_past_with(
         "the demo sets its own policy".to_owned(),
     );
     port.external("supervisor", ExternalBody::AcknowledgeAlarm { alarm, reason })?;
-    Ok(port.ledger)
+    Ok(port.driver.ledger)
 }
 
 /// Has every scan read, and a third of them twice.
@@ -135,7 +135,7 @@ fn latest_end(one: &Container) -> Timestamp {
 
 /// Most scans have no raw readings, so the log must say that they are gone. Otherwise the nodes would report them as lost.
 fn delete_readings(port: &mut Port<'_>) -> Result<(), Refused> {
-    let usual = port.ledger.retention().0;
+    let usual = port.driver.ledger.retention().0;
     let at_once = Retention {
         seized: Some(1),
         free_percent: Some(FREE_PERCENT),
@@ -157,8 +157,8 @@ fn delete_readings(port: &mut Port<'_>) -> Result<(), Refused> {
             port.cluster(ClusterCommand::DeleteReadings {
                 fate,
                 rule,
-                from: port.ledger.swept(fate),
-                until: EntryNo(port.ledger.log().size()),
+                from: port.driver.ledger.swept(fate),
+                until: EntryNo(port.driver.ledger.log().size()),
                 inspections: inspections.to_vec(),
                 archived: false,
             })?;

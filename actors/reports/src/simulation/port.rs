@@ -2,34 +2,27 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use portcullis_domain::command::{
-    ActorBody, ActorCommand, ClusterCommand, Command, CommandBody, ExternalBody, ExternalCommand, TargetingCommand,
-};
+use portcullis_domain::command::{ClusterCommand, ExternalBody, TargetingCommand};
 use portcullis_domain::equipment::EquipmentId;
-use portcullis_domain::evidence::{Ability, Evidence, Modality, ReadingRange, Step, ThreatFamily, Weights};
+use portcullis_domain::evidence::{Evidence, Modality, ReadingRange, ThreatFamily};
 use portcullis_domain::examination::{Examination, Find, Method};
-use portcullis_domain::id::{
-    BootId, ClusterId, Digest, Epoch, InspectionNo, InvalidId, LaneId, NodeId, SampleNo, Sequence, Timestamp,
-};
+use portcullis_domain::id::{ClusterId, Digest, InspectionNo, InvalidId, LaneId, Timestamp};
 use portcullis_domain::inspection::{Inspection, Ruling, Stage};
-use portcullis_domain::lane::{DeviceKind, DeviceSpec, LaneSpec};
 use portcullis_domain::ledger::Ledger;
-use portcullis_domain::manifest::{Announcement, GoodsItem, Manifest};
-use portcullis_domain::outcome::Outcome;
-use portcullis_domain::placement::{ActorKey, FUSION_SHARDS, shard_of};
+use portcullis_domain::manifest::{GoodsItem, Manifest};
+use portcullis_domain::outcome::Refusal;
 use portcullis_domain::policy::{self, Policy, Requirement, Scope, Tier};
 use portcullis_domain::retention::Fate;
 use portcullis_domain::selection::draw::SecretKey;
 use portcullis_domain::selection::{Channel, Inputs, SelectionPolicy};
 use portcullis_domain::version::Version;
+use portcullis_driver::{LedgerDriver, build};
 
 use super::traffic::{
     self, Container, EXAMINATION_MINUTES, LANES, RANDOM_EXAMINATION_PPM, RANDOM_SCAN_PPM, RISK_LIMIT, Truth, has_nqr,
 };
 use super::{Cargo, Scenario};
 
-const NODE: NodeId = NodeId(1);
-const BOOT: BootId = BootId(1);
 const TERMINAL: &str = "T1";
 /// The weight of an image for each tier, in milli-decibans. They are so far apart that the manifest's risk changes no tier.
 const IMAGE_WEIGHT: [i32; 3] = [0, 30_000, 60_000];
@@ -49,9 +42,7 @@ pub struct History {
 }
 
 pub(super) struct Port<'a> {
-    pub(super) ledger: Ledger,
-    pub(super) now: Timestamp,
-    commands: u64,
+    pub(super) driver: LedgerDriver,
     key: SecretKey,
     /// The inspections whose readings do not exist, with what became of them.
     pub(super) scanned: Vec<(Fate, InspectionNo)>,
@@ -84,7 +75,7 @@ pub fn write_log(scenario: Scenario, cluster: ClusterId, write: &mut Sink<'_>) -
     port.found(cluster, (1..=LANES).map(LaneId), commitment)?;
     port.run(traffic::containers(scenario))?;
     Ok(History {
-        ledger: port.ledger,
+        ledger: port.driver.ledger,
         truth: port.truth,
     })
 }
@@ -130,9 +121,7 @@ fn equipment(number: u64) -> Result<EquipmentId, InvalidId> {
 impl<'a> Port<'a> {
     pub(super) fn new(now: Timestamp, key: SecretKey, write: &'a mut Sink<'a>) -> Self {
         Self {
-            ledger: Ledger::new(),
-            now,
-            commands: 0,
+            driver: LedgerDriver::streaming(now, 0),
             key,
             scanned: Vec::new(),
             cargo: None,
@@ -154,9 +143,9 @@ impl<'a> Port<'a> {
             let Some(((at, number), container)) = next.or_else(|| waiting.pop_first()) else {
                 return Ok(());
             };
-            self.now = self.now.max(at);
+            self.driver.now = self.driver.now.max(at);
             if let Some(pause) = self.step(&container)? {
-                waiting.insert((self.now.plus_millis(pause), number), container);
+                waiting.insert((self.driver.now.plus_millis(pause), number), container);
             }
         }
     }
@@ -165,81 +154,41 @@ impl<'a> Port<'a> {
     pub(super) fn found(
         &mut self,
         cluster: ClusterId,
-        lanes: impl Iterator<Item = LaneId> + Clone,
+        lanes: impl Iterator<Item = LaneId>,
         secret: Digest,
     ) -> Result<(), Refused> {
-        let (node, boot, version) = (NODE, BOOT, Version::V3);
-        self.cluster(ClusterCommand::Found {
-            cluster,
-            policy: Policy::first().into(),
-        })?;
-        self.cluster(ClusterCommand::NodeUp {
-            node,
-            boot,
-            expect: None,
-            capacity: 100,
-            version: Version::NEWEST.number(),
-        })?;
-        self.external("admin", ExternalBody::FinishUpgrade { version })?;
-        for lane in lanes.clone() {
-            let kinds = sensors(lane)
-                .iter()
-                .copied()
-                .map(DeviceKind::Sensor)
-                .chain([DeviceKind::Controller]);
-            let device = |kind| {
-                Ok(DeviceSpec {
-                    id: format!("{lane}-{kind}").parse()?,
-                    kind,
-                    public_key: self
-                        .cargo
-                        .map_or_else(|| self.key.public(), |(cargo, _)| cargo.scanner_key()),
-                })
-            };
-            let spec = LaneSpec {
-                id: lane,
-                terminal: TERMINAL.parse()?,
-                devices: kinds.map(device).collect::<Result<_, InvalidId>>()?,
-                nodes: Vec::new(),
-                usual_pass_s: 60,
-                scheduled: true,
-            };
-            self.external("admin", ExternalBody::DefineLane(spec))?;
-        }
-        for key in (0..FUSION_SHARDS)
-            .map(ActorKey::Fusion)
-            .chain(lanes.map(ActorKey::Lane))
-        {
-            self.cluster(ClusterCommand::Place {
-                key,
-                expect: Epoch::NONE,
-                node,
-                boot,
-            })?;
-        }
+        let public_key = self
+            .cargo
+            .map_or_else(|| self.key.public(), |(cargo, _)| cargo.scanner_key());
+        let lanes = lanes.map(|lane| {
+            let mut spec = build::lane(lane, TERMINAL, sensors(lane));
+            spec.devices
+                .iter_mut()
+                .for_each(|device| device.public_key = public_key);
+            spec
+        });
+        let key = self.key.clone();
+        self.drive(|driver| driver.bootstrap(cluster, Policy::first(), Version::V3))?;
+        self.drive(|driver| driver.install_lanes(lanes))?;
         let (policy, reason) = (selective_policy().into(), "simulation".to_owned());
         self.external("analyst", ExternalBody::AdoptPolicy { policy, reason })?;
-        self.cluster(ClusterCommand::SetDrawKey {
-            public: self.key.public(),
-            secret,
-            replaces: None,
-        })
+        self.drive(|driver| driver.set_draw_key(&key, secret))
     }
 
     /// Does all that is due for a container now. Returns the milliseconds until its next step, or none once it has left.
     fn step(&mut self, container: &Container) -> Result<Option<u64>, Refused> {
         let equipment = equipment(container.number)?;
         let case = |port: &Self| {
-            port.ledger
+            port.driver
+                .ledger
                 .open_inspection(&equipment)
                 .cloned()
                 .ok_or_else(|| Refused(format!("{equipment} is not open")))
         };
-        match self.ledger.open_inspection(&equipment).cloned() {
+        match self.driver.ledger.open_inspection(&equipment).cloned() {
             None => {
                 self.announce(container, equipment.clone())?;
-                self.profile(container, &*case(self)?)?;
-                self.select(container, &*case(self)?)?;
+                self.select(container, case(self)?.no)?;
                 let selected = case(self)?;
                 if container.referred && selected.stage == Stage::Released {
                     let refer = TargetingCommand::Refer {
@@ -253,15 +202,11 @@ impl<'a> Port<'a> {
             Some(case) => match case.stage {
                 Stage::Queued => {
                     let free_at = self.free_at.entry(container.lane).or_default();
-                    if *free_at > self.now {
-                        return Ok(Some(free_at.millis_since(self.now)));
+                    if *free_at > self.driver.now {
+                        return Ok(Some(free_at.millis_since(self.driver.now)));
                     }
-                    *free_at = self.now.plus_millis(container.pass_ms + 1);
-                    self.actor(ActorKey::Lane(container.lane), ActorBody::Claim { inspection: case.no })?;
-                    self.actor(
-                        ActorKey::Lane(container.lane),
-                        ActorBody::StartPass { inspection: case.no },
-                    )?;
+                    *free_at = self.driver.now.plus_millis(container.pass_ms + 1);
+                    self.drive(|driver| driver.start_pass(case.no, container.lane))?;
                 }
                 Stage::InPass { .. } => self.scan(container, &case)?,
                 _ => self.judge(container, &case)?,
@@ -303,49 +248,25 @@ impl<'a> Port<'a> {
             dispatch_country: container.origin.into(),
             ..Manifest::default()
         };
-        let announcement = Announcement {
-            equipment,
-            terminal: TERMINAL.parse()?,
-            ready_at: None,
-            due_at: None,
-            priority: 0,
-            manifest: self
-                .cargo
-                .map_or(manifest, |(cargo, _)| cargo.manifest(container.number))
-                .into(),
-            findings: Vec::new(),
-        };
+        let manifest = self
+            .cargo
+            .map_or(manifest, |(cargo, _)| cargo.manifest(container.number));
+        let announcement = build::announcement(equipment, TERMINAL, manifest);
         self.external("terminal", ExternalBody::Announce(announcement))
     }
 
-    fn profile(&mut self, container: &Container, case: &Inspection) -> Result<(), Refused> {
-        let evidence = Evidence {
-            digest: case.manifest_digest(),
-            ..self.evidence(Modality::Manifest, container.risk)
-        };
-        self.actor(
-            ActorKey::Fusion(shard_of(case.no)),
-            ActorBody::Profile {
-                inspection: case.no,
-                evidence,
-            },
-        )
-    }
-
-    fn select(&mut self, container: &Container, case: &Inspection) -> Result<(), Refused> {
+    /// Weighs the manifest, and selects.
+    fn select(&mut self, container: &Container, inspection: InspectionNo) -> Result<(), Refused> {
         let inputs = Inputs {
-            proof: self.ledger.draw_input(case).map(|input| self.key.prove(&input)),
             history: policy::History {
                 visits: container.visits,
                 ..Default::default()
             },
             ..Inputs::default()
         };
-        self.cluster(ClusterCommand::Select {
-            inspection: case.no,
-            expect: case.version,
-            inputs,
-        })
+        let (key, evidence) = (self.key.clone(), self.evidence(Modality::Manifest, container.risk));
+        self.drive(|driver| driver.profile_with(inspection, evidence))?;
+        self.drive(|driver| driver.select(inspection, &key, inputs))
     }
 
     fn scan(&mut self, container: &Container, case: &Inspection) -> Result<(), Refused> {
@@ -355,48 +276,27 @@ impl<'a> Port<'a> {
             Tier::Review => IMAGE_WEIGHT[1],
             Tier::Exam => IMAGE_WEIGHT[2],
         };
-        let read = |sensor: &Modality| {
-            let range = ReadingRange {
-                device: format!("{lane}-{sensor}").parse()?,
-                boot: self.commands,
-                first: 1,
-                last: 1,
-            };
-            Ok(Evidence {
-                readings: Some(range),
-                ..self.evidence(*sensor, if *sensor == Modality::Nqr { 0 } else { weight })
-            })
+        let read = |sensor: &Modality| Evidence {
+            readings: Some(ReadingRange {
+                boot: self.driver.sent(),
+                ..build::reading(lane, *sensor, 1)
+            }),
+            ..self.evidence(*sensor, if *sensor == Modality::Nqr { 0 } else { weight })
         };
-        let mut evidence: Vec<_> = sensors(lane).iter().map(read).collect::<Result<_, InvalidId>>()?;
+        let mut evidence: Vec<_> = sensors(lane).iter().map(read).collect();
         let (is_found, mut place) = (container.threat && is_opened(container, case), None);
         // Cleared scans are used for practice, so a missed threat has no image.
         if let Some((cargo, _)) = self
             .cargo
-            .filter(|(_, from)| is_found || (self.now >= *from && !container.threat))
+            .filter(|(_, from)| is_found || (self.driver.now >= *from && !container.threat))
         {
             // The other sensors have no readings to keep.
             evidence.truncate(1);
             place = cargo.scan(container.number, is_found, case, &mut evidence[0]);
             self.with_image.insert(inspection);
         }
-        self.actor(
-            ActorKey::Lane(lane),
-            ActorBody::RecordEvidence {
-                inspection,
-                pass: case.passes,
-                evidence,
-                completes_pass: true,
-            },
-        )?;
-        let recorded = self.ledger.open_inspection(&case.equipment).zip(self.ledger.policy());
-        let (case, (policy, rules)) = recorded.ok_or_else(|| Refused(format!("{inspection} is not open")))?;
-        let conclude = ActorBody::Conclude {
-            inspection,
-            policy,
-            evidence: case.evidence_set(),
-            verdict: self.ledger.verdict_of(case, rules),
-        };
-        self.actor(ActorKey::Fusion(shard_of(inspection)), conclude)?;
+        self.drive(|driver| driver.finish_pass(inspection, lane, evidence))?;
+        self.drive(|driver| driver.conclude(inspection))?;
         self.read_image(is_found || (container.opened && container.tier > Tier::Release), place)
     }
 
@@ -474,63 +374,25 @@ impl<'a> Port<'a> {
 
     fn evidence(&self, modality: Modality, weight: i32) -> Evidence {
         Evidence {
-            modality,
-            readings: None,
-            digest: Digest::of(&self.commands.to_be_bytes()),
+            digest: Digest::of(&self.driver.sent().to_be_bytes()),
             interpreter: "simulated/1".to_owned(),
-            score: None,
-            gases: Vec::new(),
-            captured_at: self.now,
-            findings: Vec::new(),
-            steps: vec![Step {
-                sample: SampleNo(modality.is_measured().into()),
-                ability: Ability::Clear,
-                weights: Weights::ZERO.with(ThreatFamily::Narcotics, weight),
-            }],
+            ..build::evidence(modality, self.driver.now, build::narcotics(weight))
         }
     }
 
     pub(super) fn cluster(&mut self, command: ClusterCommand) -> Result<(), Refused> {
-        self.apply(CommandBody::Cluster(command))
+        self.drive(|driver| driver.cluster(command))
     }
 
     pub(super) fn external(&mut self, by: &str, body: ExternalBody) -> Result<(), Refused> {
-        let (source, principal, request) = (by.parse()?, by.parse()?, self.commands.to_string().parse()?);
-        self.apply(CommandBody::External(ExternalCommand {
-            source,
-            request,
-            principal,
-            body,
-        }))
+        self.drive(|driver| driver.external_from(by, by, body))
     }
 
-    fn actor(&mut self, key: ActorKey, body: ActorBody) -> Result<(), Refused> {
-        let epoch = self
-            .ledger
-            .placement(&key)
-            .map_or(Epoch::NONE, |placement| placement.epoch);
-        self.apply(CommandBody::Actor(ActorCommand {
-            key,
-            epoch,
-            sequence: Sequence(self.commands),
-            body,
-        }))
-    }
-
-    fn apply(&mut self, body: CommandBody) -> Result<(), Refused> {
-        self.commands += 1;
-        let application = self.ledger.apply(Command {
-            at: self.now,
-            traceparent: String::new(),
-            body,
-        });
-        if let Outcome::Refused(refusal) = &application.outcome {
-            return Err(Refused(format!("{refusal:?}")));
-        }
-        for entry in application.into_entries() {
-            (self.write)(entry.bytes).map_err(|error| Refused(error.to_string()))?;
-        }
-        Ok(())
+    /// Runs one step, and writes its leaves.
+    fn drive<T>(&mut self, step: impl FnOnce(&mut LedgerDriver) -> Result<T, Refusal>) -> Result<(), Refused> {
+        step(&mut self.driver).map_err(|refusal| Refused(format!("{refusal:?}")))?;
+        let mut leaves = self.driver.take_leaves().into_iter();
+        leaves.try_for_each(|leaf| (self.write)(leaf).map_err(|error| Refused(error.to_string())))
     }
 }
 

@@ -114,12 +114,9 @@ async fn define(consensus: &Consensus, ledger: &Ledger, spec: &LaneSpec) -> Opti
 
 #[cfg(test)]
 mod tests {
-    use portcullis_domain::command::{ClusterCommand, Command, CommandBody, ExternalCommand};
-    use portcullis_domain::id::{
-        BootId, ClusterId, Epoch, LaneId, NodeId, Principal, RequestId, SourceId, TerminalId, Timestamp,
-    };
-    use portcullis_domain::policy::Policy;
+    use portcullis_domain::id::{LaneId, TerminalId};
     use portcullis_domain::version::Version;
+    use portcullis_driver::LedgerDriver;
 
     use super::*;
 
@@ -134,57 +131,18 @@ mod tests {
         }
     }
 
-    fn apply(ledger: &mut Ledger, body: CommandBody) {
-        let outcome = ledger.apply(Command {
-            at: Timestamp(1),
-            traceparent: String::new(),
-            body,
-        });
-        assert_eq!(outcome.outcome.refusal(), None);
-    }
-
-    fn external(request: &str, body: ExternalBody) -> CommandBody {
-        CommandBody::External(ExternalCommand {
-            source: SourceId::new("ops").unwrap(),
-            request: RequestId::new(request).unwrap(),
-            principal: Principal::new("ana").unwrap(),
-            body,
-        })
-    }
-
     #[test]
     fn only_a_file_that_has_changed_overrules_the_cluster_and_a_lane_that_was_removed_stays_so() {
-        let mut ledger = Ledger::new();
-        let (node, boot) = (NodeId(1), BootId(7));
-        let found = ClusterCommand::Found {
-            cluster: ClusterId([1; 16]),
-            policy: Policy::first().into(),
-        };
-        let up = ClusterCommand::NodeUp {
-            node,
-            boot,
-            expect: None,
-            capacity: 100,
-            version: Version::NEWEST.number(),
-        };
-        let place = ClusterCommand::Place {
-            key: ActorKey::Lane(LaneId(2)),
-            expect: Epoch(0),
-            node,
-            boot,
-        };
-        apply(&mut ledger, CommandBody::Cluster(found));
-        apply(&mut ledger, CommandBody::Cluster(up));
-        let newest = Version::NEWEST;
-        apply(
-            &mut ledger,
-            external("1", ExternalBody::FinishUpgrade { version: newest }),
-        );
-        apply(&mut ledger, external("2", ExternalBody::DefineLane(lane(1, 90))));
-        apply(&mut ledger, external("3", ExternalBody::DefineLane(lane(2, 90))));
-        apply(&mut ledger, CommandBody::Cluster(place));
-        apply(&mut ledger, external("4", ExternalBody::CloseLane { lane: LaneId(2) }));
-        apply(&mut ledger, external("5", ExternalBody::RemoveLane { lane: LaneId(2) }));
+        let mut driver = LedgerDriver::at(Version::NEWEST);
+        driver.install_lanes([lane(1, 90), lane(2, 90)]).unwrap();
+        let lane_2 = LaneId(2);
+        driver
+            .external("ana", ExternalBody::CloseLane { lane: lane_2 })
+            .unwrap();
+        driver
+            .external("ana", ExternalBody::RemoveLane { lane: lane_2 })
+            .unwrap();
+        let ledger = driver.ledger;
         let wanted = |changed: bool| -> Vec<u32> {
             let file = [lane(1, 80), lane(2, 90), lane(3, 90)];
             let wanted = file.iter().filter(|spec| is_wanted(&ledger, spec, changed));

@@ -1,0 +1,133 @@
+//! Builds commands and values for a cluster of one node. Callers change single fields with struct update syntax.
+
+use std::fmt::Debug;
+use std::str::FromStr;
+
+use portcullis_domain::command::{ActorBody, ClusterCommand};
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::evidence::{Ability, Evidence, Modality, ReadingRange, Step, ThreatFamily, Weights};
+use portcullis_domain::id::{BootId, ClusterId, DeviceId, Digest, Epoch, LaneId, NodeId, SampleNo, Timestamp};
+use portcullis_domain::inspection::Inspection;
+use portcullis_domain::lane::{DeviceKind, DeviceSpec, LaneSpec};
+use portcullis_domain::ledger::Ledger;
+use portcullis_domain::manifest::{Announcement, Manifest};
+use portcullis_domain::placement::{ActorKey, FUSION_SHARDS};
+use portcullis_domain::policy::Policy;
+use portcullis_domain::version::Version;
+
+/// The node that runs all actors.
+pub const NODE: NodeId = NodeId(1);
+/// The boot id of that node's process.
+pub const BOOT: BootId = BootId(1);
+/// The cluster id of tests.
+pub const CLUSTER: ClusterId = ClusterId([1; 16]);
+
+pub(crate) fn parse<T: FromStr<Err: Debug>>(name: &str) -> T {
+    name.parse().expect("the caller passes a valid name")
+}
+
+/// Creates a cluster at version 1, and brings up its node with the newest binary.
+pub fn bootstrap(cluster: ClusterId, policy: Policy) -> [ClusterCommand; 2] {
+    let policy = policy.into();
+    let node_up = ClusterCommand::NodeUp {
+        node: NODE,
+        boot: BOOT,
+        expect: None,
+        capacity: 100,
+        version: Version::NEWEST.number(),
+    };
+    [ClusterCommand::Found { cluster, policy }, node_up]
+}
+
+/// Places all fusion shards, and then the `others`, on the node.
+pub fn placements(others: impl IntoIterator<Item = ActorKey>) -> impl Iterator<Item = ClusterCommand> {
+    let keys = (0..FUSION_SHARDS).map(ActorKey::Fusion).chain(others);
+    keys.map(|key| ClusterCommand::Place {
+        key,
+        expect: Epoch::NONE,
+        node: NODE,
+        boot: BOOT,
+    })
+}
+
+/// The name of a lane's device of this kind.
+pub fn device_id(lane: LaneId, kind: DeviceKind) -> DeviceId {
+    parse(&format!("{lane}-{kind}"))
+}
+
+/// A scheduled lane with these sensors and a controller.
+pub fn lane(id: LaneId, terminal: &str, sensors: &[Modality]) -> LaneSpec {
+    let kinds = sensors.iter().copied().map(DeviceKind::Sensor);
+    let devices = kinds.chain([DeviceKind::Controller]).map(|kind| DeviceSpec {
+        id: device_id(id, kind),
+        kind,
+        public_key: [1; 32],
+    });
+    LaneSpec {
+        id,
+        terminal: parse(terminal),
+        devices: devices.collect(),
+        nodes: Vec::new(),
+        usual_pass_s: 60,
+        scheduled: true,
+    }
+}
+
+/// An announcement without deadlines, priority or findings.
+pub fn announcement(equipment: EquipmentId, terminal: &str, manifest: Manifest) -> Announcement {
+    Announcement {
+        equipment,
+        terminal: parse(terminal),
+        ready_at: None,
+        due_at: None,
+        priority: 0,
+        manifest: manifest.into(),
+        findings: Vec::new(),
+    }
+}
+
+/// A weight of evidence for narcotics alone, in milli-decibans.
+pub fn narcotics(weight: i32) -> Weights {
+    Weights::ZERO.with(ThreatFamily::Narcotics, weight)
+}
+
+/// Evidence of one clear sample, without readings or findings.
+pub fn evidence(modality: Modality, captured_at: Timestamp, weights: Weights) -> Evidence {
+    Evidence {
+        modality,
+        readings: None,
+        digest: Digest([2; 32]),
+        interpreter: "test/1".to_owned(),
+        score: None,
+        gases: Vec::new(),
+        captured_at,
+        findings: Vec::new(),
+        steps: vec![Step {
+            sample: SampleNo(modality.is_measured().into()),
+            ability: Ability::Clear,
+            weights,
+        }],
+    }
+}
+
+/// One reading of a lane's sensor. The ledger refuses a `sequence` that the sensor has used as a replay.
+pub fn reading(lane: LaneId, modality: Modality, sequence: u64) -> ReadingRange {
+    ReadingRange {
+        device: device_id(lane, DeviceKind::Sensor(modality)),
+        boot: 1,
+        first: sequence,
+        last: sequence,
+    }
+}
+
+/// The conclusion that the fusion shard would propose under the policy with this digest.
+pub fn conclusion(ledger: &Ledger, case: &Inspection, policy: Digest) -> ActorBody {
+    let rules = ledger.policy_of(&policy).expect("the ledger has this policy");
+    let case = case.as_judged_by(policy);
+    ActorBody::Conclude {
+        inspection: case.no,
+        policy,
+        evidence: case.evidence_set(),
+        verdict: ledger.verdict_of(&case, rules),
+    }
+}

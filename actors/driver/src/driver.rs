@@ -1,0 +1,267 @@
+//! Applies commands to a ledger, with the timestamps, request ids, epochs and sequence numbers that they need.
+
+use std::sync::Arc;
+
+use portcullis_domain::command::{
+    ActorBody, ActorCommand, ClusterCommand, Command, CommandBody, ExternalBody, ExternalCommand,
+};
+use portcullis_domain::event::Leaf;
+use portcullis_domain::evidence::{Evidence, Modality, Weights};
+use portcullis_domain::id::{ClusterId, Digest, Epoch, InspectionNo, LaneId, Sequence, Timestamp};
+use portcullis_domain::inspection::Inspection;
+use portcullis_domain::lane::LaneSpec;
+use portcullis_domain::ledger::Ledger;
+use portcullis_domain::manifest::Announcement;
+use portcullis_domain::outcome::{Answer, Applied, Outcome, Refusal};
+use portcullis_domain::placement::{ActorKey, shard_of};
+use portcullis_domain::policy::Policy;
+use portcullis_domain::selection::Inputs;
+use portcullis_domain::selection::draw::SecretKey;
+use portcullis_domain::version::Version;
+
+use crate::build::{self, parse};
+
+/// 2026-01-01T00:00:00Z.
+const START: Timestamp = Timestamp(1_767_225_600_000);
+
+/// A ledger, and everyone who sends it commands. Nothing happens unless the caller asks for it.
+///
+/// Each method returns the ledger's answer to its last command, or the first refusal. Methods that take an inspection number
+/// panic if that inspection is not open.
+#[derive(Debug)]
+pub struct LedgerDriver {
+    /// The state after all commands so far.
+    pub ledger: Ledger,
+    /// The timestamp of the next command.
+    pub now: Timestamp,
+    /// How far each command advances `now`.
+    pub tick_ms: u64,
+    /// All commands so far, including refused ones. Empty when streaming.
+    pub commands: Vec<Command>,
+    /// The decision log. Empty when streaming.
+    pub leaves: Vec<Leaf>,
+    /// When streaming, the encoded leaves that the caller has not taken yet.
+    stream: Option<Vec<Vec<u8>>>,
+    sent: u64,
+}
+
+impl Default for LedgerDriver {
+    /// An empty ledger, whose clock advances by a millisecond with each command.
+    fn default() -> Self {
+        Self {
+            ledger: Ledger::new(),
+            now: START,
+            tick_ms: 1,
+            commands: Vec::new(),
+            leaves: Vec::new(),
+            stream: None,
+            sent: 0,
+        }
+    }
+}
+
+impl LedgerDriver {
+    /// A new cluster at this version, with the first policy and no lanes.
+    pub fn at(version: Version) -> Self {
+        let mut driver = Self::default();
+        let started = driver.bootstrap(build::CLUSTER, Policy::first(), version);
+        started.expect("an empty ledger accepts its bootstrap");
+        driver
+    }
+
+    /// An empty ledger for logs too long to keep. The caller collects their leaves with [`Self::take_leaves`].
+    pub fn streaming(now: Timestamp, tick_ms: u64) -> Self {
+        Self {
+            now,
+            tick_ms,
+            stream: Some(Vec::new()),
+            ..Self::default()
+        }
+    }
+
+    /// When streaming, returns the encoded leaves written since the last call.
+    pub fn take_leaves(&mut self) -> Vec<Vec<u8>> {
+        self.stream.as_mut().map(std::mem::take).unwrap_or_default()
+    }
+
+    /// The number of commands so far. It serves as a fresh request id or sequence number.
+    pub fn sent(&self) -> u64 {
+        self.sent
+    }
+
+    /// Timestamps a command and applies it.
+    pub fn apply(&mut self, body: CommandBody) -> Result<Applied, Refusal> {
+        let command = Command {
+            at: self.now,
+            traceparent: String::new(),
+            body,
+        };
+        self.now = self.now.plus_millis(self.tick_ms);
+        self.sent += 1;
+        if self.stream.is_none() {
+            self.commands.push(command.clone());
+        }
+        let application = self.ledger.apply(command);
+        let outcome = application.outcome.clone();
+        match &mut self.stream {
+            Some(stream) => stream.extend(application.into_entries().map(|entry| entry.bytes)),
+            None => self.leaves.extend(application.into_entries().map(|entry| entry.leaf())),
+        }
+        match outcome {
+            Outcome::Applied(applied) => Ok(applied),
+            Outcome::Refused(refusal) => Err(refusal),
+        }
+    }
+
+    /// Sends a command of the leader.
+    pub fn cluster(&mut self, command: ClusterCommand) -> Result<Answer, Refusal> {
+        Ok(self.apply(CommandBody::Cluster(command))?.answer)
+    }
+
+    /// Sends a new request of `principal`, from the source `test`.
+    pub fn external(&mut self, principal: &str, body: ExternalBody) -> Result<Answer, Refusal> {
+        self.external_from("test", principal, body)
+    }
+
+    /// Sends a new request of `principal`, from this source.
+    pub fn external_from(&mut self, source: &str, principal: &str, body: ExternalBody) -> Result<Answer, Refusal> {
+        let command = ExternalCommand {
+            source: parse(source),
+            request: parse(&self.sent.to_string()),
+            principal: parse(principal),
+            body,
+        };
+        Ok(self.apply(CommandBody::External(command))?.answer)
+    }
+
+    /// Sends a command of an actor, under its current epoch.
+    pub fn actor(&mut self, key: ActorKey, body: ActorBody) -> Result<Answer, Refusal> {
+        let command = ActorCommand {
+            epoch: self.ledger.placement(&key).map_or(Epoch::NONE, |placed| placed.epoch),
+            key,
+            sequence: Sequence(self.sent),
+            body,
+        };
+        Ok(self.apply(CommandBody::Actor(command))?.answer)
+    }
+
+    /// Creates a cluster of one node, and activates `version`.
+    pub fn bootstrap(&mut self, cluster: ClusterId, policy: Policy, version: Version) -> Result<(), Refusal> {
+        for command in build::bootstrap(cluster, policy) {
+            self.cluster(command)?;
+        }
+        if version > Version::V1 {
+            self.external("admin", ExternalBody::FinishUpgrade { version })?;
+        }
+        Ok(())
+    }
+
+    /// Defines the lanes, and places them and the fusion shards.
+    pub fn install_lanes(&mut self, lanes: impl IntoIterator<Item = LaneSpec>) -> Result<(), Refusal> {
+        let mut keys = Vec::new();
+        for lane in lanes {
+            keys.push(ActorKey::Lane(lane.id));
+            self.external("admin", ExternalBody::DefineLane(lane))?;
+        }
+        build::placements(keys).try_for_each(|place| self.cluster(place).map(drop))
+    }
+
+    /// Activates a policy, as the principal `analyst`.
+    pub fn adopt(&mut self, policy: Policy) -> Result<Answer, Refusal> {
+        let (policy, reason) = (policy.into(), String::new());
+        self.external("analyst", ExternalBody::AdoptPolicy { policy, reason })
+    }
+
+    /// Logs the first key of the random draw. `commitment` stands for its secret in the personal data store.
+    pub fn set_draw_key(&mut self, key: &SecretKey, commitment: Digest) -> Result<Answer, Refusal> {
+        self.cluster(ClusterCommand::SetDrawKey {
+            public: key.public(),
+            secret: commitment,
+            replaces: None,
+        })
+    }
+
+    /// The open inspection with this number.
+    pub fn inspection(&self, no: InspectionNo) -> Arc<Inspection> {
+        Arc::clone(self.ledger.inspection(no).expect("the inspection is open"))
+    }
+
+    /// Announces a container, as the principal `tos`, and returns the number of its inspection.
+    pub fn announce(&mut self, announcement: Announcement) -> Result<InspectionNo, Refusal> {
+        let equipment = announcement.equipment.clone();
+        self.external("tos", ExternalBody::Announce(announcement))?;
+        let case = self.ledger.open_inspection(&equipment);
+        Ok(case.expect("an announced container has an open inspection").no)
+    }
+
+    /// Records the weights of the manifest, as the fusion shard.
+    pub fn profile(&mut self, inspection: InspectionNo, weights: Weights) -> Result<Answer, Refusal> {
+        let evidence = build::evidence(Modality::Manifest, self.ledger.now(), weights);
+        self.profile_with(inspection, evidence)
+    }
+
+    /// Records this evidence as that of the current manifest.
+    pub fn profile_with(&mut self, inspection: InspectionNo, mut evidence: Evidence) -> Result<Answer, Refusal> {
+        evidence.digest = self.inspection(inspection).manifest_digest();
+        let shard = ActorKey::Fusion(shard_of(inspection));
+        self.actor(shard, ActorBody::Profile { inspection, evidence })
+    }
+
+    /// Proposes a selection with the proof of its draw, as the selector. Sends nothing if that would change nothing.
+    pub fn select(&mut self, inspection: InspectionNo, key: &SecretKey, mut inputs: Inputs) -> Result<(), Refusal> {
+        let case = self.inspection(inspection);
+        inputs.proof = self.ledger.draw_input(&case).map(|input| key.prove(&input));
+        if self.ledger.would_select(&case, &inputs) {
+            self.cluster(ClusterCommand::Select {
+                inspection,
+                expect: case.version,
+                inputs,
+            })?;
+        }
+        Ok(())
+    }
+
+    /// Claims a container for a lane, and starts its pass.
+    pub fn start_pass(&mut self, inspection: InspectionNo, lane: LaneId) -> Result<Answer, Refusal> {
+        self.actor(ActorKey::Lane(lane), ActorBody::Claim { inspection })?;
+        self.actor(ActorKey::Lane(lane), ActorBody::StartPass { inspection })
+    }
+
+    /// Evidence of a new reading from each of the lane's sensors, all with the same weights.
+    pub fn measure(&self, lane: LaneId, weights: Weights) -> Vec<Evidence> {
+        let sensors = self.ledger.lane(lane).expect("the lane is defined").spec.modalities();
+        let evidence = sensors.into_iter().map(|modality| Evidence {
+            readings: Some(build::reading(lane, modality, self.sent)),
+            ..build::evidence(modality, self.ledger.now(), weights)
+        });
+        evidence.collect()
+    }
+
+    /// Records the evidence of the running pass, and completes it.
+    pub fn finish_pass(
+        &mut self,
+        inspection: InspectionNo,
+        lane: LaneId,
+        evidence: Vec<Evidence>,
+    ) -> Result<Answer, Refusal> {
+        let record = ActorBody::RecordEvidence {
+            inspection,
+            pass: self.inspection(inspection).passes,
+            evidence,
+            completes_pass: true,
+        };
+        self.actor(ActorKey::Lane(lane), record)
+    }
+
+    /// Concludes under the active policy, as the fusion shard.
+    pub fn conclude(&mut self, inspection: InspectionNo) -> Result<Answer, Refusal> {
+        let (policy, _) = self.ledger.policy().expect("a cluster has a policy");
+        self.conclude_under(inspection, policy)
+    }
+
+    /// Concludes under the policy with this digest, such as a canary's.
+    pub fn conclude_under(&mut self, inspection: InspectionNo, policy: Digest) -> Result<Answer, Refusal> {
+        let conclusion = build::conclusion(&self.ledger, &self.inspection(inspection), policy);
+        self.actor(ActorKey::Fusion(shard_of(inspection)), conclusion)
+    }
+}

@@ -1,0 +1,52 @@
+//! Runs one test at several cluster versions.
+//!
+//! Each macro turns `fn name(version: Version)` into the tests `name::pinned`, `name::v5` and `name::newest`. The pinned version
+//! is the one that the test was written for, and guards old logs. The others guard the rules that clusters run today.
+//!
+//! ```text
+//! #[apply(from_v4!)]   // macro_rules_attribute::apply
+//! fn a_find_prevents_a_release(version: Version) { ... }
+//! ```
+//!
+//! A test that expects another result at a later version names the cause, with `ledger.holds(Rule::...)`. Golden bytes are
+//! compared only at the pinned version.
+
+/// Runs a test at versions 1, 5 and the newest.
+#[macro_export]
+macro_rules! from_v1 {
+    ($($test:tt)*) => { $crate::at_versions!([pinned: V1, v5: V5, newest: NEWEST] $($test)*); };
+}
+
+/// Runs a test at versions 3, 5 and the newest.
+#[macro_export]
+macro_rules! from_v3 {
+    ($($test:tt)*) => { $crate::at_versions!([pinned: V3, v5: V5, newest: NEWEST] $($test)*); };
+}
+
+/// Runs a test at versions 4, 5 and the newest.
+#[macro_export]
+macro_rules! from_v4 {
+    ($($test:tt)*) => { $crate::at_versions!([pinned: V4, v5: V5, newest: NEWEST] $($test)*); };
+}
+
+/// Runs a test at version 5 and the newest.
+#[macro_export]
+macro_rules! from_v5 {
+    ($($test:tt)*) => { $crate::at_versions!([pinned: V5, newest: NEWEST] $($test)*); };
+}
+
+/// Defines the function, and a module of the same name with one test for each version.
+#[macro_export]
+macro_rules! at_versions {
+    ([$($case:ident: $version:ident),*] $(#[$attribute:meta])* fn $name:ident $($rest:tt)*) => {
+        $(#[$attribute])*
+        fn $name $($rest)*
+
+        mod $name {
+            $(#[test]
+            fn $case() {
+                super::$name($crate::Version::$version);
+            })*
+        }
+    };
+}
