@@ -52,6 +52,10 @@ macro_rules! rules {
         }
 
         impl Rule {
+            /// Every rule, for tests that name rules in text.
+            #[doc(hidden)]
+            pub const ALL: &'static [Self] = &[$(Self::$name),*];
+
             /// The first version in which it holds.
             pub fn since(self) -> Version {
                 match self { $(Self::$name => Version::$since,)* }

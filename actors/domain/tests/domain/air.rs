@@ -1,5 +1,6 @@
 //! Container air: exposure limits, venting, fumigation, carbon dioxide and marker vapours.
 
+use macro_rules_attribute::apply;
 use portcullis_domain::air::{AirCheck, CarbonDioxide, Exposure};
 use portcullis_domain::codec::{from_bytes, to_bytes};
 use portcullis_domain::command::{ExternalBody, Revision, VisitCommand};
@@ -7,16 +8,16 @@ use portcullis_domain::evidence::{Evidence, Modality, Noted, Score, ThreatFamily
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::fusion::{Case, FusionRule};
 use portcullis_domain::gas::{GAS_INTERPRETER, GasReading};
-use portcullis_domain::id::SampleNo;
+use portcullis_domain::id::{SampleNo, Timestamp};
 use portcullis_domain::inspection::Stage;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::outcome::RefusalReason;
 use portcullis_domain::policy::{Coefficient, GasRule, Policy, ScorePoint, SensorKind, Tier};
 use portcullis_domain::selection::SelectionPolicy;
 use portcullis_domain::version::Version;
+use portcullis_driver::{build, from_v5};
 
 use crate::documents::{cuscar, declare, plan};
-use crate::golden::compare;
 use crate::selection::port::{Done, Port};
 
 const BOX: &str = "MSKU1234565";
@@ -41,15 +42,15 @@ fn goods(code: &str, text: &str) -> Manifest {
     manifest
 }
 
-fn port_with(manifest: Manifest) -> Port {
-    let mut port = Port::at(Version::V5, Some(SelectionPolicy::with_budget(0)));
+fn port_with(version: Version, manifest: Manifest) -> Port {
+    let mut port = Port::at(version, Some(SelectionPolicy::with_budget(0)));
     declare(&mut port, manifest, Revision::Replacement).unwrap();
     port.settle(BOX);
     port
 }
 
-fn pumps() -> Port {
-    port_with(goods("841370", "pumps"))
+fn pumps(version: Version) -> Port {
+    port_with(version, goods("841370", "pumps"))
 }
 
 fn measure(port: &mut Port, gases: &[GasReading], vented: bool) -> Done {
@@ -80,8 +81,8 @@ fn exposure(port: &Port, hours_later: u64) -> Exposure {
         .exposure
 }
 
-#[test]
-fn air_is_within_limits_only_if_every_required_gas_is_ruled_out() {
+#[apply(from_v5!)]
+fn air_is_within_limits_only_if_every_required_gas_is_ruled_out(version: Version) {
     let saturated = GasReading {
         over_range: true,
         ..gas("CO", 20.0, 1.0)
@@ -96,7 +97,7 @@ fn air_is_within_limits_only_if_every_required_gas_is_ruled_out() {
         (gas("fosfine", 5.0, 0.1), Exposure::NoLimit),
         (gas("limonene", 5.0, 0.1), Exposure::WithinLimit),
     ] {
-        let (mut port, mut gases) = (pumps(), clean_air());
+        let (mut port, mut gases) = (pumps(version), clean_air());
         assert_eq!(exposure(&port, 0), Exposure::NotMeasured);
         gases.retain(|one| one.gas != reading.gas);
         gases.push(reading);
@@ -107,14 +108,14 @@ fn air_is_within_limits_only_if_every_required_gas_is_ruled_out() {
             "{reading:?}"
         );
     }
-    let mut port = pumps();
+    let mut port = pumps(version);
     measure(&mut port, &clean_air()[1..], false).unwrap();
     assert_eq!(exposure(&port, 0), Exposure::NotMeasured);
 }
 
-#[test]
-fn a_hazard_stands_until_that_gas_is_ruled_out_after_venting_and_clean_readings_expire() {
-    let mut port = pumps();
+#[apply(from_v5!)]
+fn a_hazard_stands_until_that_gas_is_ruled_out_after_venting_and_clean_readings_expire(version: Version) {
+    let mut port = pumps(version);
     measure(&mut port, &clean_air(), false).unwrap();
     assert_eq!(
         [23, 25].map(|hours| exposure(&port, hours)),
@@ -135,19 +136,21 @@ fn a_hazard_stands_until_that_gas_is_ruled_out_after_venting_and_clean_readings_
         [Exposure::WithinLimit, Exposure::Expired]
     );
     port.check();
-    compare(
+    port.compare_golden(
+        Version::V5,
         "air-leaves.hex",
         &[("air_measured".to_owned(), port.leaves.last().unwrap().clone())],
     );
-    compare(
+    port.compare_golden(
+        Version::V5,
         "air-commands.hex",
         &[("record_air".to_owned(), port.commands.last().unwrap().clone())],
     );
 }
 
-#[test]
-fn a_backdated_hazard_is_not_cleared_by_a_reading_that_was_recorded_before_it() {
-    let mut port = pumps();
+#[apply(from_v5!)]
+fn a_backdated_hazard_is_not_cleared_by_a_reading_that_was_recorded_before_it(version: Version) {
+    let mut port = pumps(version);
     let (inspection, measured_at) = (port.case(BOX).no, Some(port.case(BOX).announced_at));
     port.wait(HOUR);
     measure(&mut port, &clean_air(), true).unwrap();
@@ -166,10 +169,10 @@ fn a_backdated_hazard_is_not_cleared_by_a_reading_that_was_recorded_before_it() 
     assert_eq!(exposure(&port, 2), Exposure::Hazardous);
 }
 
-#[test]
-fn fumigation_is_read_from_the_un_number_or_the_description() {
+#[apply(from_v5!)]
+fn fumigation_is_read_from_the_un_number_or_the_description(version: Version) {
     let declared = |manifest| {
-        let case = port_with(manifest).case(BOX);
+        let case = port_with(version, manifest).case(BOX);
         case.air(&Policy::first(), case.announced_at).fumigation_declared
     };
     let mut numbered = goods("100630", "rice");
@@ -194,8 +197,8 @@ fn fumigation_is_read_from_the_un_number_or_the_description() {
     }
 }
 
-#[test]
-fn carbon_dioxide_stops_a_container_unless_its_goods_emit_it() {
+#[apply(from_v5!)]
+fn carbon_dioxide_stops_a_container_unless_its_goods_emit_it(version: Version) {
     for (code, text, level, stage) in [
         ("841370", "pumps on wood pallets", 3_000.0, Stage::Held),
         ("841370", "pumps", 900.0, Stage::Released),
@@ -203,7 +206,7 @@ fn carbon_dioxide_stops_a_container_unless_its_goods_emit_it() {
         ("440131", "pellets", 8_000.0, Stage::Released),
         ("", "yellow onions", 8_000.0, Stage::Released),
     ] {
-        let mut port = port_with(goods(code, text));
+        let mut port = port_with(version, goods(code, text));
         measure(&mut port, &[gas("CO2", level, 50.0)], false).unwrap();
         assert_eq!(port.stage(BOX), stage, "{text}");
         port.check();
@@ -211,7 +214,7 @@ fn carbon_dioxide_stops_a_container_unless_its_goods_emit_it() {
     let mut carton = goods("080390", "bananas");
     carton.goods[0].gross_mass_g = Some(18_000);
     assert!(CarbonDioxide::of(&[gas("CO2", 3_000.0, 50.0)], &carton).suggests_people());
-    let (mut unselected, breath) = (port_with(plan("P1", 12)), [gas("CO2", 3_000.0, 50.0)]);
+    let (mut unselected, breath) = (port_with(version, plan("P1", 12)), [gas("CO2", 3_000.0, 50.0)]);
     assert_eq!(measure(&mut unselected, &breath, false), Err(RefusalReason::WrongStage));
     unselected.hold(BOX).unwrap();
     measure(&mut unselected, &breath, false).unwrap();
@@ -229,7 +232,7 @@ fn at_a_lane_carbon_dioxide_counts_under_every_policy_and_a_marker_only_once_it_
             finding: Finding::new(FindingCode::CarbonDioxideHigh, "people", ""),
         }],
         gases,
-        ..pumps().evidence(Modality::Custom(name), 1, 0)
+        ..build::evidence(Modality::Custom(name), Timestamp(1), build::narcotics(0))
     };
     assert_eq!(from_bytes::<Evidence>(&to_bytes(&evidence)).unwrap(), evidence);
     let judge = |policy: &Policy| {

@@ -1,5 +1,6 @@
 //! Documents: how plans and manifests combine, replacements and cancellations, and repetitions.
 
+use macro_rules_attribute::apply;
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::command::{
     Command, CommandBody, DocumentCommand as D, ExternalBody, ExternalCommand, Revision, StoredDocument,
@@ -7,16 +8,18 @@ use portcullis_domain::command::{
 use portcullis_domain::document::MessageReference;
 use portcullis_domain::event::Leaf;
 use portcullis_domain::finding::FindingCode;
+use portcullis_domain::gate::Blocker;
 use portcullis_domain::id::{Digest, Timestamp};
-use portcullis_domain::inspection::Stage;
+use portcullis_domain::inspection::{Ruling, Stage};
 use portcullis_domain::manifest::{Announcement, Document, GoodsItem, Manifest};
 use portcullis_domain::outcome::{Answer, Outcome, RefusalReason};
 use portcullis_domain::selection::{Channel, SelectionPolicy};
 use portcullis_domain::targeting::{BinaryOp, Condition, Evaluation, Expr, Field, Quantifier, Unknown};
-use portcullis_domain::version::Version;
+use portcullis_domain::version::{Rule, Version};
+use portcullis_driver::from_v3;
 use proptest::prelude::*;
 
-use crate::golden::{compare, damage};
+use crate::golden::damage;
 use crate::selection::port::{Done, Port, SCANNING, id};
 
 const BOX: &str = "MSKU1234565";
@@ -103,6 +106,15 @@ pub(crate) fn gate_out(port: &mut Port, empty: bool) -> Done {
     )
 }
 
+/// Releases the planned container. Where there is a gate, that takes its manifest too.
+fn release_planned(port: &mut Port) {
+    if port.ledger.holds(Rule::ReleasesAreGated) {
+        assert_eq!(port.settle(BOX), Stage::Profiled);
+        declare(port, cuscar("M1", "0901", 10), Revision::Original).unwrap();
+    }
+    assert_eq!(port.settle(BOX), Stage::Released);
+}
+
 /// The commodity codes and the tonnes of everything that is declared.
 fn load(port: &Port) -> (Vec<String>, u64) {
     let manifest = port.case(BOX).manifest.clone();
@@ -110,11 +122,12 @@ fn load(port: &Port) -> (Vec<String>, u64) {
     (codes.collect(), manifest.declared_mass_g().unwrap() / 1_000_000)
 }
 
-#[test]
-fn a_manifest_completes_a_plan_and_no_plan_overwrites_or_cancels_it() {
-    let mut port = Port::without_budget();
+#[apply(from_v3!)]
+fn a_manifest_completes_a_plan_and_no_plan_overwrites_or_cancels_it(version: Version) {
+    let mut port = Port::without_budget(version);
     declare(&mut port, plan("P1", 20), Revision::Original).unwrap();
-    assert_eq!(port.settle(BOX), Stage::Released);
+    let gated = port.ledger.holds(Rule::ReleasesAreGated);
+    assert_eq!(port.settle(BOX), if gated { Stage::Profiled } else { Stage::Released });
     assert!(
         !port.case(BOX).manifest.empty,
         "unknown goods are not an empty container"
@@ -140,7 +153,13 @@ fn a_manifest_completes_a_plan_and_no_plan_overwrites_or_cancels_it() {
     let entries = port.leaves.len();
     declare(&mut port, plan("P1", 21), Revision::Replacement).unwrap();
     cancel(&mut port, "P1").unwrap();
-    assert_eq!(port.leaves.len(), entries);
+    let logged = Vec::from_iter(port.leaves[entries..].iter().map(|leaf| leaf.event.kind()));
+    match port.ledger.holds(Rule::ReportsAreReconciled) {
+        // The new mass is noted, the plan is kept as a report, and its cancellation is noted.
+        true => assert_eq!(logged, ["announced_again", "reported", "announced_again"]),
+        false => assert_eq!(logged, [""; 0]),
+    }
+    assert_eq!((load(&port).1, port.stage(BOX)), (18, Stage::Released));
     declare(&mut port, plan("P2", 30), Revision::Original).unwrap();
     assert!(
         port.case(BOX)
@@ -148,13 +167,14 @@ fn a_manifest_completes_a_plan_and_no_plan_overwrites_or_cancels_it() {
             .iter()
             .any(|one| one.code == FindingCode::PlanDiffers)
     );
-    assert_eq!((load(&port).1, port.stage(BOX)), (18, Stage::Released));
+    let stage = if gated { Stage::UnderReview } else { Stage::Released };
+    assert_eq!((load(&port).1, port.stage(BOX)), (18, stage));
     port.check();
 }
 
-#[test]
-fn a_plain_announcement_completes_a_plan_too_and_may_be_repeated() {
-    let mut port = Port::without_budget();
+#[apply(from_v3!)]
+fn a_plain_announcement_completes_a_plan_too_and_may_be_repeated(version: Version) {
+    let mut port = Port::without_budget(version);
     declare(&mut port, plan("P1", 20), Revision::Original).unwrap();
     let by_hand = Manifest {
         document: None,
@@ -173,9 +193,9 @@ fn a_plain_announcement_completes_a_plan_too_and_may_be_repeated() {
     port.check();
 }
 
-#[test]
-fn consignments_add_up_but_a_manifest_and_a_declaration_weigh_the_same_goods() {
-    let mut port = Port::without_budget();
+#[apply(from_v3!)]
+fn consignments_add_up_but_a_manifest_and_a_declaration_weigh_the_same_goods(version: Version) {
+    let mut port = Port::without_budget(version);
     declare(&mut port, cuscar("M1", "0901", 10), Revision::Original).unwrap();
     declare(&mut port, cuscar("M2", "1806", 4), Revision::Original).unwrap();
     declare(&mut port, cuscar("M2", "0902", 1), Revision::Addition).unwrap();
@@ -194,9 +214,9 @@ fn consignments_add_up_but_a_manifest_and_a_declaration_weigh_the_same_goods() {
     port.check();
 }
 
-#[test]
-fn only_a_replacement_replaces_and_an_unchanged_container_keeps_its_release() {
-    let mut port = Port::without_budget();
+#[apply(from_v3!)]
+fn only_a_replacement_replaces_and_an_unchanged_container_keeps_its_release(version: Version) {
+    let mut port = Port::without_budget(version);
     declare(&mut port, cuscar("M1", "0901", 10), Revision::Replacement).unwrap();
     port.settle(BOX);
     let mut renumbered = cuscar("M1", "0901", 10);
@@ -204,10 +224,15 @@ fn only_a_replacement_replaces_and_an_unchanged_container_keeps_its_release() {
     declare(&mut port, renumbered, Revision::Replacement).unwrap();
     assert_eq!(port.stage(BOX), Stage::Released);
     declare(&mut port, cuscar("M2", "1806", 12), Revision::Replacement).unwrap();
-    assert_eq!(
-        (load(&port), port.settle(BOX)),
-        ((vec!["1806".into()], 12), Stage::Released)
-    );
+    assert_eq!(load(&port), (vec!["1806".into()], 12));
+    port.settle(BOX);
+    if port.ledger.holds(Rule::ReleasesAreGated) {
+        let gate = port.ledger.release_gate(&port.case(BOX));
+        assert_eq!(gate, [Blocker::Contradiction, Blocker::Scan]);
+        port.pass(BOX, SCANNING).unwrap();
+        port.rule(BOX, Ruling::Release).unwrap();
+    }
+    assert_eq!(port.stage(BOX), Stage::Released);
     declare(&mut port, cuscar("M2", "9302", 12), Revision::Original).unwrap();
     assert_eq!(
         (load(&port).0, port.stage(BOX)),
@@ -216,9 +241,9 @@ fn only_a_replacement_replaces_and_an_unchanged_container_keeps_its_release() {
     port.check();
 }
 
-#[test]
-fn a_plans_dangerous_goods_decide_a_rule_only_if_they_match() {
-    let mut port = Port::without_budget();
+#[apply(from_v3!)]
+fn a_plans_dangerous_goods_decide_a_rule_only_if_they_match(version: Version) {
+    let mut port = Port::without_budget(version);
     declare(
         &mut port,
         goods("edifact/baplie/d95b", "P1", "3604", 10, ""),
@@ -241,9 +266,9 @@ fn a_plans_dangerous_goods_decide_a_rule_only_if_they_match() {
     );
 }
 
-#[test]
-fn cancelling_and_announcing_again_keeps_the_draw_the_controls_and_the_hold() {
-    let mut port = Port::new(Some(SelectionPolicy::with_budget(0)));
+#[apply(from_v3!)]
+fn cancelling_and_announcing_again_keeps_the_draw_the_controls_and_the_hold(version: Version) {
+    let mut port = Port::at(version, Some(SelectionPolicy::with_budget(0)));
     port.add_rule("CO", Channel::Examination).unwrap();
     declare(
         &mut port,
@@ -274,9 +299,9 @@ fn cancelling_and_announcing_again_keeps_the_draw_the_controls_and_the_hold() {
     port.check();
 }
 
-#[test]
-fn after_the_scan_a_cancellation_is_refused_and_late_goods_go_to_an_officer() {
-    let mut port = Port::new(None);
+#[apply(from_v3!)]
+fn after_the_scan_a_cancellation_is_refused_and_late_goods_go_to_an_officer(version: Version) {
+    let mut port = Port::at(version, None);
     declare(&mut port, plan("P1", 10), Revision::Original).unwrap();
     port.settle(BOX);
     assert_eq!(port.pass(BOX, SCANNING), Ok(Stage::Released));
@@ -287,12 +312,12 @@ fn after_the_scan_a_cancellation_is_refused_and_late_goods_go_to_an_officer() {
     assert_eq!(crate::replay::rederive(&port.leaves), Ok(()));
 }
 
-#[test]
-fn a_gate_report_ignores_unannounced_empties_and_knows_a_departure_again() {
-    let mut port = Port::without_budget();
+#[apply(from_v3!)]
+fn a_gate_report_ignores_unannounced_empties_and_knows_a_departure_again(version: Version) {
+    let mut port = Port::without_budget(version);
     assert_eq!(gate_out(&mut port, true), Ok(Answer::Done));
     declare(&mut port, plan("P1", 10), Revision::Original).unwrap();
-    port.settle(BOX);
+    release_planned(&mut port);
     for _ in 0..2 {
         assert!(matches!(
             gate_out(&mut port, false),
@@ -302,11 +327,11 @@ fn a_gate_report_ignores_unannounced_empties_and_knows_a_departure_again() {
     port.check();
 }
 
-#[test]
-fn a_late_gate_report_leaves_the_next_visit_open() {
-    let mut port = Port::without_budget();
+#[apply(from_v3!)]
+fn a_late_gate_report_leaves_the_next_visit_open(version: Version) {
+    let mut port = Port::without_budget(version);
     declare(&mut port, plan("P1", 10), Revision::Original).unwrap();
-    port.settle(BOX);
+    release_planned(&mut port);
     port.depart(BOX).unwrap();
     declare(&mut port, plan("P2", 10), Revision::Original).unwrap();
     assert!(matches!(
@@ -316,9 +341,9 @@ fn a_late_gate_report_leaves_the_next_visit_open() {
     assert_eq!(port.stage(BOX), Stage::Announced);
 }
 
-#[test]
-fn a_second_sender_of_the_same_plan_is_recorded() {
-    let mut port = Port::without_budget();
+#[apply(from_v3!)]
+fn a_second_sender_of_the_same_plan_is_recorded(version: Version) {
+    let mut port = Port::without_budget(version);
     declare(&mut port, plan("P1", 10), Revision::Original).unwrap();
     let mut command = port.commands.last().unwrap().clone();
     if let CommandBody::External(external) = &mut command.body {
@@ -328,9 +353,9 @@ fn a_second_sender_of_the_same_plan_is_recorded() {
     assert_eq!(port.case(BOX).other_sources.len(), 1);
 }
 
-#[test]
-fn a_step_is_applied_once_whoever_sends_it_and_however_late() {
-    let mut port = Port::without_budget();
+#[apply(from_v3!)]
+fn a_step_is_applied_once_whoever_sends_it_and_however_late(version: Version) {
+    let mut port = Port::without_budget(version);
     declare(&mut port, plan("P1", 10), Revision::Original).unwrap();
     let Command {
         at,
@@ -341,7 +366,7 @@ fn a_step_is_applied_once_whoever_sends_it_and_however_late() {
         unreachable!()
     };
     let outcome = port.ledger.document_outcome(&first.request).unwrap();
-    port.settle(BOX);
+    release_planned(&mut port);
     port.depart(BOX).unwrap();
     let source = "another".parse().unwrap();
     let body = CommandBody::External(ExternalCommand { source, ..first });
@@ -355,9 +380,9 @@ fn a_step_is_applied_once_whoever_sends_it_and_however_late() {
     assert!(late.entry.is_none() && port.ledger.open_inspection(&id(BOX)).is_none());
 }
 
-#[test]
-fn commands_and_events_of_documents_need_version_3_and_keep_their_bytes() {
-    let mut port = Port::without_budget();
+#[apply(from_v3!)]
+fn commands_and_events_of_documents_need_version_3_and_keep_their_bytes(version: Version) {
+    let mut port = Port::without_budget(version);
     let start = port.commands.len();
     let (terminal, digest) = ("north".parse().unwrap(), Digest([7; 32]));
     send(
@@ -387,16 +412,20 @@ fn commands_and_events_of_documents_need_version_3_and_keep_their_bytes() {
         damage::<Command>("document", &to_bytes(command));
         (format!("document-{tag}"), command.clone())
     });
-    compare("document-commands.hex", &Vec::from_iter(named));
+    port.compare_golden(Version::V3, "document-commands.hex", &Vec::from_iter(named));
     let leaf = port.leaves.last().unwrap();
     damage::<Leaf>("document_stored", &leaf.bytes());
-    compare("document-leaves.hex", &[(leaf.event.kind().to_owned(), leaf.clone())]);
+    port.compare_golden(
+        Version::V3,
+        "document-leaves.hex",
+        &[(leaf.event.kind().to_owned(), leaf.clone())],
+    );
 }
 
-proptest! {
-    #[test]
-    fn no_sequence_of_documents_changes_the_draw_or_lifts_a_control(steps in prop::collection::vec((0..7_u8, 0..2_usize, 5..8_u64), 1..25)) {
-        let mut port = Port::without_budget();
+#[apply(from_v3!)]
+fn no_sequence_of_documents_changes_the_draw_or_lifts_a_control(version: Version) {
+    proptest!(|(steps in prop::collection::vec((0..7_u8, 0..2_usize, 5..8_u64), 1..25))| {
+        let mut port = Port::without_budget(version);
         port.add_rule("CO", Channel::Examination).unwrap();
         declare(&mut port, goods("edifact/cuscar/d95b", "M0", "0803", 10, "CO"), Revision::Original).unwrap();
         port.settle(BOX);
@@ -413,9 +442,19 @@ proptest! {
             };
             if port.ledger.open_inspection(&id(BOX)).is_some() && tonnes > 5 {
                 prop_assert_ne!(port.settle(BOX), Stage::Released);
-                prop_assert_eq!(&port.case(BOX).targeting.selection.clone().unwrap().draw, &draw);
+                let case = port.case(BOX);
+                match &case.targeting.selection {
+                    Some(selection) => prop_assert_eq!(&selection.draw, &draw),
+                    None => prop_assert!(port.ledger.holds(Rule::ReleasesAreGated) && case.lacks_goods()),
+                }
             }
         }
+        // A selection that has waited for goods inherits the draw and the examination too.
+        declare(&mut port, cuscar("M9", "0901", 5), Revision::Original).unwrap();
+        port.settle(BOX);
+        let targeting = port.case(BOX).targeting.clone();
+        prop_assert!(targeting.examination_due);
+        prop_assert_eq!(&targeting.selection.unwrap().draw, &draw);
         port.check();
-    }
+    });
 }

@@ -1,23 +1,25 @@
 //! The release gate (P19): no path releases a container past an open entry, in whichever order its documents arrive.
 
+use macro_rules_attribute::apply;
 use portcullis_domain::access::{Grant, Role};
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::audit::{Audit, Promise};
-use portcullis_domain::command::{ClusterCommand, ExternalBody, Revision, RolloutCommand, VisitCommand};
+use portcullis_domain::command::{ExternalBody, Revision, RolloutCommand, VisitCommand};
 use portcullis_domain::document::MessageReference;
 use portcullis_domain::event::Event;
 use portcullis_domain::evidence::{Evidence, Modality, Noted};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::gate::Blocker;
-use portcullis_domain::id::{CommandNo, Digest, SampleNo};
+use portcullis_domain::id::{Digest, SampleNo};
 use portcullis_domain::inspection::{Ruling, Stage};
 use portcullis_domain::manifest::{GoodsItem, Manifest};
 use portcullis_domain::outcome::{Answer, RefusalReason};
 use portcullis_domain::overdue::{Deadlines, alarm_changes};
 use portcullis_domain::selection::{Channel, SelectionPolicy};
 use portcullis_domain::targeting::Action;
-use portcullis_domain::version::Version;
+use portcullis_domain::version::{Rule, Version};
 use portcullis_domain::visit::NqrStatus;
+use portcullis_driver::{build, from_v3, from_v4};
 use proptest::prelude::*;
 
 use crate::documents::{cancel, cuscar, declare, gate_out, goods, plan};
@@ -29,22 +31,28 @@ const COFFEE: &str = "090111";
 const RIFLES: &str = "930330";
 
 /// Selects nothing by risk or at random.
-fn selective() -> Port {
-    Port::at(Version::V4, Some(SelectionPolicy::with_budget(0)))
+fn selective(version: Version) -> Port {
+    Port::at(version, Some(SelectionPolicy::with_budget(0)))
 }
 
 /// The same with a radiation portal that every container passes.
-fn with_portal() -> Port {
+fn with_portal(version: Version) -> Port {
     let section = SelectionPolicy {
         passive: vec![Modality::Radiation],
         ..SelectionPolicy::with_budget(0)
     };
-    Port::at(Version::V4, Some(section))
+    Port::at(version, Some(section))
 }
 
 fn send(port: &mut Port, manifest: Manifest) -> Stage {
     declare(port, manifest, Revision::Replacement).unwrap();
     port.settle(BOX)
+}
+
+fn announce_without_goods(port: &mut Port, container: &str) -> Stage {
+    let announcement = build::announcement(id(container), "north", Manifest::default());
+    port.external("tos", ExternalBody::Announce(announcement)).unwrap();
+    port.settle(container)
 }
 
 fn coffee() -> Manifest {
@@ -59,18 +67,6 @@ fn described(text: &str) -> Manifest {
 
 fn gate(port: &Port) -> Vec<Blocker> {
     port.ledger.release_gate(&port.case(BOX))
-}
-
-fn release(port: &mut Port, by: &str, alone: bool) -> Done {
-    let decide = ExternalBody::Decide {
-        inspection: port.case(BOX).no,
-        ruling: Ruling::Release,
-        reason: "checked".to_owned(),
-        facts: CommandNo(0),
-        alone,
-        salt: [7; 16],
-    };
-    port.external(by, decide)
 }
 
 fn waive(port: &mut Port) {
@@ -92,9 +88,9 @@ fn exit(port: &mut Port, by: &str) -> Done {
     port.external(by, ExternalBody::RecordExit { equipment, gate })
 }
 
-#[test]
-fn a_laden_container_is_selected_and_ranked_only_once_its_goods_are_declared() {
-    let mut port = selective();
+#[apply(from_v4!)]
+fn a_laden_container_is_selected_and_ranked_only_once_its_goods_are_declared(version: Version) {
+    let mut port = selective(version);
     assert_eq!(send(&mut port, plan("P1", 12)), Stage::Profiled);
     assert_eq!(gate(&port), [Blocker::Manifest]);
     assert_eq!(port.ledger.selection_days()[0].containers, 0, "the budget is untouched");
@@ -111,25 +107,36 @@ fn a_laden_container_is_selected_and_ranked_only_once_its_goods_are_declared() {
     port.check();
 }
 
-#[test]
-fn an_empty_container_needs_no_manifest_and_neither_does_a_port_that_scans_everything() {
-    let mut port = selective();
+#[apply(from_v3!)]
+fn an_announcement_without_goods_is_released_only_before_there_is_a_gate(version: Version) {
+    let mut port = selective(version);
+    let stage = announce_without_goods(&mut port, BOX);
+    if port.ledger.holds(Rule::ReleasesAreGated) {
+        assert_eq!((stage, gate(&port)), (Stage::Profiled, vec![Blocker::Manifest]));
+    } else {
+        assert_eq!(stage, Stage::Released);
+    }
+}
+
+#[apply(from_v4!)]
+fn an_empty_container_needs_no_manifest_and_neither_does_a_port_that_scans_everything(version: Version) {
+    let mut port = selective(version);
     let empty = Manifest {
         empty: true,
         ..plan("P1", 0)
     };
     assert_eq!(send(&mut port, empty), Stage::Released);
 
-    let mut port = Port::at(Version::V4, None);
+    let mut port = Port::at(version, None);
     assert_eq!(send(&mut port, plan("P1", 12)), Stage::Queued);
     assert_eq!(gate(&port), [Blocker::Scan]);
     assert_eq!(port.pass(BOX, SCANNING), Ok(Stage::Released));
     port.check();
 }
 
-#[test]
-fn a_hold_gets_an_undeclared_container_scanned_and_neither_the_scan_nor_an_officer_releases_it() {
-    let mut port = selective();
+#[apply(from_v4!)]
+fn a_hold_gets_an_undeclared_container_scanned_and_neither_the_scan_nor_an_officer_releases_it(version: Version) {
+    let mut port = selective(version);
     send(&mut port, plan("P1", 12));
     assert_eq!(port.refer(BOX, Channel::Scan), Err(RefusalReason::WrongStage));
     port.hold(BOX).unwrap();
@@ -137,16 +144,16 @@ fn a_hold_gets_an_undeclared_container_scanned_and_neither_the_scan_nor_an_offic
     port.approve_twice(&Action::LiftHold { equipment: id(BOX) }).unwrap();
     assert_eq!(port.pass(BOX, SCANNING), Ok(Stage::UnderReview));
     assert_eq!(gate(&port), [Blocker::Manifest]);
-    assert_eq!(release(&mut port, "ana", false), Err(RefusalReason::ControlOutstanding));
+    assert_eq!(port.release("ana", BOX, false), Err(RefusalReason::ControlOutstanding));
     port.check();
     send(&mut port, coffee());
-    assert_eq!(release(&mut port, "ana", false), Ok(Answer::Done));
+    assert_eq!(port.release("ana", BOX, false), Ok(Answer::Done));
     assert_eq!(crate::replay::rederive(&port.leaves), Ok(()));
 }
 
-#[test]
-fn a_hit_outlasts_a_waiver_a_clean_scan_and_an_officers_release_until_it_is_dismissed() {
-    for mut port in [selective(), with_portal()] {
+#[apply(from_v4!)]
+fn a_hit_outlasts_a_waiver_a_clean_scan_and_an_officers_release_until_it_is_dismissed(version: Version) {
+    for mut port in [selective(version), with_portal(version)] {
         send(&mut port, coffee());
         port.select(BOX, hit());
         waive(&mut port);
@@ -157,20 +164,20 @@ fn a_hit_outlasts_a_waiver_a_clean_scan_and_an_officers_release_until_it_is_dism
             (port.stage(BOX), gate(&port)),
             (Stage::UnderReview, vec![Blocker::WatchlistHit])
         );
-        assert_eq!(release(&mut port, "ana", false), Err(RefusalReason::ControlOutstanding));
+        assert_eq!(port.release("ana", BOX, false), Err(RefusalReason::ControlOutstanding));
         let (inspection, hit) = (port.case(BOX).no, hit().hits[0].record);
         port.approve_twice(&Action::DismissHit { inspection, hit }).unwrap();
         assert_eq!(gate(&port), [Blocker::Decision]);
-        release(&mut port, "ana", false).unwrap();
+        port.release("ana", BOX, false).unwrap();
         assert_eq!(port.stage(BOX), Stage::Released);
         port.check();
     }
 }
 
-#[test]
-fn an_open_hit_outlasts_a_withdrawal_and_a_dismissed_one_does_not() {
+#[apply(from_v4!)]
+fn an_open_hit_outlasts_a_withdrawal_and_a_dismissed_one_does_not(version: Version) {
     for dismissed in [false, true] {
-        let mut port = selective();
+        let mut port = selective(version);
         send(&mut port, coffee());
         port.select(BOX, hit());
         if dismissed {
@@ -179,13 +186,13 @@ fn an_open_hit_outlasts_a_withdrawal_and_a_dismissed_one_does_not() {
         }
         port.withdraw(BOX).unwrap();
         assert_eq!(send(&mut port, coffee()), Stage::UnderReview);
-        assert_eq!(release(&mut port, "ana", false).is_ok(), dismissed);
+        assert_eq!(port.release("ana", BOX, false).is_ok(), dismissed);
         port.check();
     }
 }
 
-fn observing() -> Port {
-    let mut port = with_portal();
+fn observing(version: Version) -> Port {
+    let mut port = with_portal(version);
     let observe = RolloutCommand::SetLaneMode {
         lane: PASSIVE,
         observe_only: true,
@@ -195,9 +202,9 @@ fn observing() -> Port {
     port
 }
 
-#[test]
-fn an_observe_only_lane_lets_no_container_go_past_an_open_entry() {
-    let mut port = observing();
+#[apply(from_v4!)]
+fn an_observe_only_lane_lets_no_container_go_past_an_open_entry(version: Version) {
+    let mut port = observing(version);
     send(&mut port, coffee());
     assert_eq!((port.pass(BOX, PASSIVE), gate(&port)), (Ok(Stage::Observed), vec![]));
     port.examine(BOX, true).unwrap();
@@ -207,7 +214,7 @@ fn an_observe_only_lane_lets_no_container_go_past_an_open_entry() {
     );
     port.check();
 
-    let mut port = observing();
+    let mut port = observing(version);
     send(&mut port, plan("P1", 30));
     send(&mut port, coffee());
     assert_eq!(port.pass(BOX, PASSIVE), Ok(Stage::UnderReview));
@@ -224,16 +231,16 @@ fn unexplained_gamma(evidence: &mut Evidence) {
     }
 }
 
-#[test]
-fn an_emergency_release_names_what_it_overrides_and_leaves_the_radiation_alarm_to_another_person() {
-    let mut port = with_portal();
+#[apply(from_v4!)]
+fn an_emergency_release_names_what_it_overrides_and_leaves_the_radiation_alarm_to_another_person(version: Version) {
+    let mut port = with_portal(version);
     send(&mut port, coffee());
     port.select(BOX, hit());
     assert_eq!(port.pass_with(BOX, PASSIVE, unexplained_gamma), Ok(Stage::UnderReview));
     port.hold(BOX).unwrap();
-    assert_eq!(release(&mut port, "ana", true), Err(RefusalReason::ControlOutstanding));
+    assert_eq!(port.release("ana", BOX, true), Err(RefusalReason::ControlOutstanding));
     port.approve_twice(&Action::LiftHold { equipment: id(BOX) }).unwrap();
-    release(&mut port, "ana", true).unwrap();
+    port.release("ana", BOX, true).unwrap();
     assert_eq!(port.stage(BOX), Stage::Released);
     let detail = alarm(&port, &AlarmKey::Alone(id(BOX))).unwrap();
     assert!(detail.contains("overriding radiation, watchlist_hit"), "{detail}");
@@ -251,21 +258,21 @@ fn an_emergency_release_names_what_it_overrides_and_leaves_the_radiation_alarm_t
     port.check();
 }
 
-#[test]
-fn a_release_after_a_find_or_a_radiation_alarm_takes_two_officers_under_every_policy() {
-    let mut found = selective();
+#[apply(from_v4!)]
+fn a_release_after_a_find_or_a_radiation_alarm_takes_two_officers_under_every_policy(version: Version) {
+    let mut found = selective(version);
     send(&mut found, coffee());
     found.refer(BOX, Channel::Examination).unwrap();
     found.examine(BOX, true).unwrap();
-    let mut radiating = with_portal();
+    let mut radiating = with_portal(version);
     send(&mut radiating, coffee());
     radiating.pass_with(BOX, PASSIVE, unexplained_gamma).unwrap();
     for (mut port, entry) in [(found, Blocker::Find), (radiating, Blocker::Radiation)] {
         assert_eq!(gate(&port), [entry]);
-        assert_eq!(release(&mut port, "ana", false), Ok(Answer::AwaitsOfficer));
-        assert_eq!(release(&mut port, "ben", true), Err(RefusalReason::ControlOutstanding));
+        assert_eq!(port.release("ana", BOX, false), Ok(Answer::AwaitsOfficer));
+        assert_eq!(port.release("ben", BOX, true), Err(RefusalReason::ControlOutstanding));
         assert_eq!(gate(&port), [entry]);
-        release(&mut port, "ben", false).unwrap();
+        port.release("ben", BOX, false).unwrap();
         assert_eq!(
             (port.stage(BOX), port.ledger.alarms().iter().count()),
             (Stage::Released, 0)
@@ -274,8 +281,8 @@ fn a_release_after_a_find_or_a_radiation_alarm_takes_two_officers_under_every_po
     }
 }
 
-#[test]
-fn amended_goods_are_reviewed_and_a_correction_that_says_the_same_is_not() {
+#[apply(from_v4!)]
+fn amended_goods_are_reviewed_and_a_correction_that_says_the_same_is_not(version: Version) {
     let list = |code, tonnes| goods("container-list/csv", "L", code, tonnes, "BR");
     for (first, second, reviewed) in [
         (coffee(), cuscar("M1", RIFLES, 12), true),
@@ -286,7 +293,7 @@ fn amended_goods_are_reviewed_and_a_correction_that_says_the_same_is_not() {
         (described("Green coffee"), described("COFFEE"), false),
         (coffee(), cuscar("M1", "09011100", 13), false),
     ] {
-        let mut port = selective();
+        let mut port = selective(version);
         assert_eq!(send(&mut port, first), Stage::Released);
         if send(&mut port, second.clone()) == Stage::Queued {
             port.pass(BOX, SCANNING).unwrap();
@@ -301,8 +308,8 @@ fn amended_goods_are_reviewed_and_a_correction_that_says_the_same_is_not() {
     }
 }
 
-#[test]
-fn no_detour_hides_a_change_of_goods() {
+#[apply(from_v4!)]
+fn no_detour_hides_a_change_of_goods(version: Version) {
     let amend = |port: &mut Port, manifest: Manifest| {
         let amend = ExternalBody::Amend {
             equipment: id(BOX),
@@ -320,22 +327,22 @@ fn no_detour_hides_a_change_of_goods() {
         port.external("tos", amend).unwrap();
         port.settle(BOX);
     };
-    let mut over_plan = selective();
+    let mut over_plan = selective(version);
     send(&mut over_plan, plan("P1", 30));
     amend(&mut over_plan, coffee());
 
-    let mut by_nothing = selective();
+    let mut by_nothing = selective(version);
     send(&mut by_nothing, coffee());
     amend(&mut by_nothing, Manifest::default());
     amend(&mut by_nothing, cuscar("M1", RIFLES, 12));
 
-    let mut cancelled = with_portal();
+    let mut cancelled = with_portal(version);
     send(&mut cancelled, plan("P1", 12));
     send(&mut cancelled, described("Green coffee"));
     assert_eq!(cancelled.pass(BOX, PASSIVE), Ok(Stage::Released));
     cancel(&mut cancelled, "M1").unwrap();
 
-    let mut emptied = selective();
+    let mut emptied = selective(version);
     send(&mut emptied, plan("P1", 12));
     send(
         &mut emptied,
@@ -345,7 +352,7 @@ fn no_detour_hides_a_change_of_goods() {
         },
     );
 
-    let (mut defused, mut explosives) = (selective(), plan("P1", 12));
+    let (mut defused, mut explosives) = (selective(version), plan("P1", 12));
     explosives.goods.push(GoodsItem {
         dangerous_goods: Some(81),
         ..GoodsItem::default()
@@ -366,9 +373,9 @@ fn of_next_voyage(number: &str, mut manifest: Manifest) -> Manifest {
     manifest
 }
 
-#[test]
-fn a_rolled_container_keeps_its_inspection_when_the_old_manifest_is_cancelled() {
-    let mut port = selective();
+#[apply(from_v4!)]
+fn a_rolled_container_keeps_its_inspection_when_the_old_manifest_is_cancelled(version: Version) {
+    let mut port = selective(version);
     let cocoa = || cuscar("M3", "180100", 3);
     send(&mut port, coffee());
     send(&mut port, cocoa());
@@ -382,9 +389,12 @@ fn a_rolled_container_keeps_its_inspection_when_the_old_manifest_is_cancelled() 
     port.check();
 }
 
-#[test]
-fn a_container_that_returns_after_an_unreported_departure_does_not_inherit_its_release() {
-    for (mut port, returned) in [(with_portal(), coffee()), (selective(), cuscar("M2", "080390", 20))] {
+#[apply(from_v4!)]
+fn a_container_that_returns_after_an_unreported_departure_does_not_inherit_its_release(version: Version) {
+    for (mut port, returned) in [
+        (with_portal(version), coffee()),
+        (selective(version), cuscar("M2", "080390", 20)),
+    ] {
         if send(&mut port, coffee()) == Stage::Queued {
             port.pass(BOX, PASSIVE).unwrap();
         }
@@ -396,10 +406,10 @@ fn a_container_that_returns_after_an_unreported_departure_does_not_inherit_its_r
     }
 }
 
-#[test]
-fn a_hit_that_follows_an_exit_raises_an_alarm_and_an_unreleased_exit_is_never_released_by_itself() {
+#[apply(from_v4!)]
+fn a_hit_that_follows_an_exit_raises_an_alarm_and_an_unreleased_exit_is_never_released_by_itself(version: Version) {
     let late = AlarmKey::Late(id(BOX));
-    let mut port = selective();
+    let mut port = selective(version);
     send(&mut port, plan("P1", 12));
     exit(&mut port, "gate").unwrap();
     acknowledge(&mut port, "ana", AlarmKey::Exit(id(BOX))).unwrap();
@@ -412,7 +422,7 @@ fn a_hit_that_follows_an_exit_raises_an_alarm_and_an_unreleased_exit_is_never_re
     assert!(alarm(&port, &late).is_some());
     port.check();
 
-    let mut port = selective();
+    let mut port = selective(version);
     send(&mut port, coffee());
     gate_out(&mut port, false).unwrap();
     send(&mut port, cuscar("M2", COFFEE, 12));
@@ -422,9 +432,9 @@ fn a_hit_that_follows_an_exit_raises_an_alarm_and_an_unreleased_exit_is_never_re
     port.check();
 }
 
-#[test]
-fn an_exit_that_another_terminal_reports_raises_an_alarm_and_closes_nothing() {
-    let mut port = selective();
+#[apply(from_v4!)]
+fn an_exit_that_another_terminal_reports_raises_an_alarm_and_closes_nothing(version: Version) {
+    let mut port = selective(version);
     for terminal in ["north", "south"] {
         let grant = Grant {
             name: format!("system/{terminal}").parse().unwrap(),
@@ -445,11 +455,12 @@ fn an_exit_that_another_terminal_reports_raises_an_alarm_and_closes_nothing() {
     port.check();
 }
 
-#[test]
-fn overdue_visits_raise_alarms_twenty_at_a_time_until_each_is_dealt_with() {
-    let mut port = selective();
+#[apply(from_v4!)]
+fn overdue_visits_raise_alarms_twenty_at_a_time_until_each_is_dealt_with(version: Version) {
+    let mut port = selective(version);
     for n in 0..25 {
-        port.announce(&format!("MSKU{n:07}"), "DE");
+        let number = format!("MSKU{n:07}");
+        announce_without_goods(&mut port, &number);
     }
     let start = port.ledger.now();
     let deadlines = Deadlines {
@@ -495,8 +506,8 @@ fn report_nqr(port: &mut Port, status: NqrStatus) -> Done {
     )
 }
 
-#[test]
-fn one_officer_releases_past_neither_an_ordered_nqr_check_nor_its_alarm() {
+#[apply(from_v4!)]
+fn one_officer_releases_past_neither_an_ordered_nqr_check_nor_its_alarm(version: Version) {
     use NqrStatus::{Alarm, Inconclusive, NoAlarm, Ordered};
     for (steps, open) in [
         (&[Ordered][..], Some(Blocker::NqrCheck)),
@@ -506,17 +517,17 @@ fn one_officer_releases_past_neither_an_ordered_nqr_check_nor_its_alarm() {
         (&[Alarm], Some(Blocker::NqrAlarm)),
         (&[Ordered, Alarm, Ordered, NoAlarm], Some(Blocker::NqrAlarm)),
     ] {
-        let mut port = selective();
+        let mut port = selective(version);
         assert_eq!(send(&mut port, coffee()), Stage::Released);
         for status in steps {
             report_nqr(&mut port, *status).unwrap();
         }
         assert_eq!(port.stage(BOX), Stage::Held);
         assert_eq!(port.withdraw(BOX), Err(RefusalReason::WrongStage));
-        assert_eq!(release(&mut port, "ana", false), Err(RefusalReason::ControlOutstanding));
+        assert_eq!(port.release("ana", BOX, false), Err(RefusalReason::ControlOutstanding));
         port.examine(BOX, false).unwrap();
         assert_eq!(gate(&port), [open.unwrap_or(Blocker::Decision)], "{steps:?}");
-        release(&mut port, "ana", false).unwrap();
+        port.release("ana", BOX, false).unwrap();
         if open.is_some() {
             assert_eq!(port.depart(BOX), Err(RefusalReason::NotReleased), "{steps:?}");
             let (inspection, reason) = (port.case(BOX).no, "gone".to_owned());
@@ -524,21 +535,21 @@ fn one_officer_releases_past_neither_an_ordered_nqr_check_nor_its_alarm() {
             assert_eq!(port.external("ana", close), Err(RefusalReason::WrongStage));
             // It keeps the first officer's ruling.
             report_nqr(&mut port, Inconclusive).unwrap();
-            release(&mut port, "ben", false).unwrap();
+            port.release("ben", BOX, false).unwrap();
         }
         assert_eq!(port.stage(BOX), Stage::Released);
         port.check();
     }
 }
 
-#[test]
-fn an_nqr_alarm_outlasts_a_waiver_and_is_named_by_an_emergency_release() {
-    let mut port = selective();
+#[apply(from_v4!)]
+fn an_nqr_alarm_outlasts_a_waiver_and_is_named_by_an_emergency_release(version: Version) {
+    let mut port = selective(version);
     send(&mut port, coffee());
     report_nqr(&mut port, NqrStatus::Alarm).unwrap();
     waive(&mut port);
     assert_eq!(gate(&port), [Blocker::NqrAlarm]);
-    release(&mut port, "ana", true).unwrap();
+    port.release("ana", BOX, true).unwrap();
     assert!(alarm(&port, &AlarmKey::Alone(id(BOX))).unwrap().contains("nqr_alarm"));
     // The next alarm revokes that release.
     report_nqr(&mut port, NqrStatus::Alarm).unwrap();
@@ -546,9 +557,9 @@ fn an_nqr_alarm_outlasts_a_waiver_and_is_named_by_an_emergency_release() {
     port.check();
 }
 
-#[test]
-fn an_nqr_order_is_refused_whole_before_the_selection_and_a_result_changes_no_release() {
-    let mut port = selective();
+#[apply(from_v4!)]
+fn an_nqr_order_is_refused_whole_before_the_selection_and_a_result_changes_no_release(version: Version) {
+    let mut port = selective(version);
     send(&mut port, plan("P1", 12));
     let entries = port.leaves.len();
     assert_eq!(
@@ -562,31 +573,21 @@ fn an_nqr_order_is_refused_whole_before_the_selection_and_a_result_changes_no_re
     port.check();
 }
 
-#[test]
-fn a_release_of_version_3_stands_after_the_upgrade_and_a_pending_one_meets_the_gate() {
-    let mut port = Port::without_budget();
+#[apply(from_v4!)]
+fn a_release_of_version_3_stands_after_the_upgrade_and_a_pending_one_meets_the_gate(version: Version) {
+    let mut port = Port::without_budget(Version::V3);
     assert_eq!(port.announce("TCLU7654320", "DE"), Stage::Released);
     send(&mut port, coffee());
     port.select(BOX, hit());
-    let (node, known) = port.ledger.nodes().next().unwrap();
-    let restarted = ClusterCommand::NodeUp {
-        node,
-        boot: portcullis_domain::id::BootId(2),
-        expect: Some(known.boot),
-        capacity: 1,
-        version: 4,
-    };
-    port.cluster(restarted).unwrap();
-    port.external("admin", ExternalBody::FinishUpgrade { version: Version::V4 })
-        .unwrap();
-    assert_eq!(release(&mut port, "ana", false), Err(RefusalReason::ControlOutstanding));
+    port.external("admin", ExternalBody::FinishUpgrade { version }).unwrap();
+    assert_eq!(port.release("ana", BOX, false), Err(RefusalReason::ControlOutstanding));
     assert_eq!(port.depart("TCLU7654320"), Ok(Answer::Done));
     port.check();
 }
 
-/// Version 3 made each of these mistakes. The audit has rules of its own, and finds them once the log claims version 4.
-#[test]
-fn the_audit_finds_each_release_past_the_gate() {
+/// Version 3 made each of these mistakes. The audit has rules of its own, and finds them once the log claims a later version.
+#[apply(from_v4!)]
+fn the_audit_finds_each_release_past_the_gate(claimed: Version) {
     type Mistake = fn(&mut Port);
     let mistakes: [(&str, Mistake); 4] = [
         ("before its goods", |port| {
@@ -599,23 +600,23 @@ fn the_audit_finds_each_release_past_the_gate() {
         ("watch-list hit", |port| {
             send(port, coffee());
             port.select(BOX, hit());
-            release(port, "ana", false).unwrap();
+            port.release("ana", BOX, false).unwrap();
         }),
         ("after a find", |port| {
             send(port, coffee());
             port.refer(BOX, Channel::Examination).unwrap();
             port.examine(BOX, true).unwrap();
-            release(port, "ana", false).unwrap();
+            port.release("ana", BOX, false).unwrap();
         }),
     ];
     for (what, make) in mistakes {
-        let mut port = Port::without_budget();
+        let mut port = Port::without_budget(Version::V3);
         make(&mut port);
         port.check();
         let mut audit = Audit::default();
-        for (entry, mut leaf) in (0..).zip(port.leaves) {
+        for (entry, mut leaf) in (0..).zip(port.leaves.clone()) {
             if let Event::VersionActivated { version } = &mut leaf.event {
-                *version = 4;
+                *version = claimed.number();
             }
             audit.follow(entry, &leaf);
         }
@@ -630,8 +631,8 @@ fn the_audit_finds_each_release_past_the_gate() {
 }
 
 /// The riskiest containers that a budget of 5 % scans, of 100 among 2,000.
-fn riskiest_scanned(plans_first: bool) -> usize {
-    let mut port = Port::at(Version::V4, Some(SelectionPolicy::with_budget(50_000)));
+fn riskiest_scanned(version: Version, plans_first: bool) -> usize {
+    let mut port = Port::at(version, Some(SelectionPolicy::with_budget(50_000)));
     let numbers: Vec<String> = (0..2000).map(|n| format!("MSKU{n:07}")).collect();
     let is_risky = |n: usize| n % 20 == 7;
     for plans in [plans_first, !plans_first] {
@@ -653,29 +654,28 @@ fn riskiest_scanned(plans_first: bool) -> usize {
     numbers.iter().enumerate().filter(scanned).count()
 }
 
-#[test]
-fn the_scan_budget_goes_to_the_riskiest_containers_whether_the_plan_comes_first_or_last() {
-    let (first, last) = (riskiest_scanned(true), riskiest_scanned(false));
+#[apply(from_v4!)]
+fn the_scan_budget_goes_to_the_riskiest_containers_whether_the_plan_comes_first_or_last(version: Version) {
+    let (first, last) = (riskiest_scanned(version, true), riskiest_scanned(version, false));
     // Four fifths of the budget go by risk, and the draw breaks ties.
     assert!(first.min(last) >= 70, "{first} and {last} of 100");
 }
 
-proptest! {
-    #![proptest_config(ProptestConfig::with_cases(96))]
-
-    /// Each step sends one of the documents, and the cluster may or may not act before the next.
-    #[test]
-    fn the_same_documents_give_the_same_controls_in_any_order(
+/// Each step sends one of the documents, and the cluster may or may not act before the next.
+#[apply(from_v4!)]
+fn the_same_documents_give_the_same_controls_in_any_order(version: Version) {
+    let config = ProptestConfig::with_cases(96);
+    proptest!(config, |(
         (planned_t, ruled, listed, portal) in (prop_oneof![Just(12_u64), Just(30)], any::<bool>(), any::<bool>(), any::<bool>()),
         steps in prop::collection::vec((0..3_usize, any::<bool>()), 0..6)
             .prop_map(|repeats| [vec![(0, true), (1, false), (2, true)], repeats].concat())
-            .prop_shuffle(),
-    ) {
+            .prop_shuffle()
+    )| {
         let mut discharge = plan("D1", planned_t);
         let document = discharge.document.as_mut().unwrap();
         (document.format, document.digest) = ("edifact/coprar/d95b".into(), Digest([9; 32]));
         let documents = [plan("P1", planned_t), discharge, coffee()];
-        let mut port = if portal { with_portal() } else { selective() };
+        let mut port = if portal { with_portal(version) } else { selective(version) };
         if ruled {
             port.add_rule("BR", Channel::Scan).unwrap();
         }
@@ -703,5 +703,5 @@ proptest! {
         }
         prop_assert_eq!(port.depart(BOX).is_ok(), !listed && !contradicted);
         port.check();
-    }
+    });
 }

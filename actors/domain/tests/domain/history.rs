@@ -74,19 +74,24 @@ impl History {
 /// Histories of up to `longest` draws. In some of them the cluster is upgraded on the way, in some right after its founding.
 pub(crate) fn histories(longest: usize) -> impl Strategy<Value = History> {
     let upgraded_at = prop_oneof![Just(None), Just(Some(0)), (0..longest).prop_map(Some)];
-    (proptest::collection::vec(any::<Draw>(), 0..longest), upgraded_at)
-        .prop_map(|(draws, upgraded_at)| play(&draws, upgraded_at))
+    let upgraded_to = prop_oneof![Just(Version::V5), Just(Version::NEWEST)];
+    (
+        proptest::collection::vec(any::<Draw>(), 0..longest),
+        upgraded_at,
+        upgraded_to,
+    )
+        .prop_map(|(draws, upgraded_at, upgraded_to)| play(&draws, upgraded_at, upgraded_to))
 }
 
 const BOXES: [&str; 4] = ["MSKU1234565", "TEMU3412100", "CONU1234567", "DM1234"];
 const START: u64 = 1_767_225_600_000;
 
-fn play(draws: &[Draw], upgraded_at: Option<usize>) -> History {
+fn play(draws: &[Draw], upgraded_at: Option<usize>, upgraded_to: Version) -> History {
     let mut driver = Driver::new();
     driver.set_up();
     for (index, draw) in draws.iter().enumerate() {
         if upgraded_at == Some(index) {
-            driver.upgrade();
+            driver.upgrade(upgraded_to);
         }
         driver.step(*draw);
     }
@@ -244,13 +249,12 @@ impl Driver {
         self.cluster(body);
     }
 
-    /// One node after the other comes up with the newest program. Refused when others were taken in and never came up.
-    fn upgrade(&mut self) {
-        self.version = Version::NEWEST;
+    /// One node after the other comes up with the program of this version. Refused when others were taken in and never came up.
+    fn upgrade(&mut self, version: Version) {
+        self.version = version;
         for node in 1..=3 {
             self.node_up(NodeId(node));
         }
-        let version = self.version;
         self.external(1, ExternalBody::FinishUpgrade { version });
     }
 

@@ -1,25 +1,26 @@
 //! Observe-only lanes, shadow and canary runs, and checkpoints.
 
+use macro_rules_attribute::apply;
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::audit::Audit;
 use portcullis_domain::codec::to_bytes;
-use portcullis_domain::command::{ActorBody, ClusterCommand, Command, CommandBody, ExternalBody, RolloutCommand};
+use portcullis_domain::command::{ClusterCommand, Command, CommandBody, ExternalBody, RolloutCommand};
 use portcullis_domain::event::{Event, Leaf};
-use portcullis_domain::evidence::{Evidence, Modality, Noted, ReadingRange, ThreatFamily};
+use portcullis_domain::evidence::{Evidence, Modality, Noted, ThreatFamily};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::fusion::{Reason, Verdict};
 use portcullis_domain::id::{Digest, EntryNo, LaneId, SampleNo};
 use portcullis_domain::inspection::{Ruling, Stage};
 use portcullis_domain::ledger::{Checkpoint, Ending, Ledger, Run};
 use portcullis_domain::outcome::RefusalReason::{self, CheckpointUnmet, InvalidArgument, OwnRuling, StalePlan};
-use portcullis_domain::placement::{ActorKey, shard_of};
 use portcullis_domain::policy::{Policy, SensorKind, Tier};
 use portcullis_domain::rollout::{Band, Canary, Comparison, Evaluation, FairnessCheck, Requirements, Side};
 use portcullis_domain::search::Disposition;
 use portcullis_domain::version::Version;
+use portcullis_driver::{build, from_v3};
 
-use crate::golden::{compare, damage};
-use crate::selection::port::{Done, PASSIVE, Port, SCANNING, policy};
+use crate::golden::damage;
+use crate::selection::port::{Done, PASSIVE, Port, SCANNING, policy, reason};
 
 type Change = dyn Fn(&mut Evidence);
 
@@ -155,30 +156,18 @@ impl Port {
     }
 
     /// Announces a container and completes its pass, without a conclusion.
-    fn measure(&mut self, container: &str, change: impl Fn(&mut Evidence)) {
+    fn record_pass(&mut self, container: &str, change: impl Fn(&mut Evidence)) {
         self.announce(container, "DE");
-        let (inspection, key) = (self.case(container).no, ActorKey::Lane(SCANNING));
-        self.actor(key.clone(), ActorBody::Claim { inspection }).unwrap();
-        self.actor(key.clone(), ActorBody::StartPass { inspection }).unwrap();
-        let number = self.commands.len() as u64;
-        let mut evidence = [Modality::Radiography, Modality::Radiation].map(|modality| Evidence {
-            readings: Some(ReadingRange {
-                device: format!("{SCANNING}-{modality}").parse().unwrap(),
-                boot: 1,
-                first: number,
-                last: number,
-            }),
-            digest: Digest::of(&to_bytes(&number)),
-            ..self.evidence(modality, 1, -1000)
-        });
-        evidence.iter_mut().for_each(change);
-        let record = ActorBody::RecordEvidence {
-            inspection,
-            pass: self.case(container).passes,
-            evidence: evidence.to_vec(),
-            completes_pass: true,
-        };
-        self.actor(key, record).unwrap();
+        let inspection = self.case(container).no;
+        self.start_pass(inspection, SCANNING).unwrap();
+        let mut evidence = self.measure(SCANNING, build::narcotics(-1000));
+        // The golden leaves have the image first.
+        evidence.sort_by_key(|one| one.modality != Modality::Radiography);
+        for one in &mut evidence {
+            one.digest = Digest::of(&to_bytes(&self.sent()));
+            change(one);
+        }
+        self.finish_pass(inspection, SCANNING, evidence).unwrap();
     }
 
     /// Assesses a container as the leader would, with models that change its evidence so.
@@ -198,15 +187,8 @@ impl Port {
     }
 
     fn conclude_by(&mut self, container: &str, digest: Digest) -> Result<Stage, RefusalReason> {
-        let recorded = self.case(container);
-        let case = recorded.as_judged_by(digest);
-        let conclude = ActorBody::Conclude {
-            inspection: case.no,
-            policy: digest,
-            evidence: case.evidence_set(),
-            verdict: self.ledger.verdict_of(&case, self.ledger.policy_of(&digest).unwrap()),
-        };
-        self.actor(ActorKey::Fusion(shard_of(case.no)), conclude)?;
+        let inspection = self.case(container).no;
+        self.conclude_under(inspection, digest).map_err(reason)?;
         Ok(self.stage(container))
     }
 
@@ -218,7 +200,7 @@ impl Port {
     }
 
     fn screen(&mut self, container: &str, change: impl Fn(&mut Evidence)) -> (Stage, bool) {
-        self.measure(container, change);
+        self.record_pass(container, change);
         if self.ledger.awaits_assessment(&self.case(container)) {
             self.assess(container, clean).unwrap();
         }
@@ -259,9 +241,9 @@ impl Port {
     }
 }
 
-#[test]
-fn an_observe_only_lane_neither_releases_nor_holds_and_its_containers_leave_without_alarm() {
-    let mut port = Port::new(None);
+#[apply(from_v3!)]
+fn an_observe_only_lane_neither_releases_nor_holds_and_its_containers_leave_without_alarm(version: Version) {
+    let mut port = Port::at(version, None);
     port.observe(true);
     let suspicious = weighing(Modality::Radiography, ThreatFamily::Narcotics, 60_000);
     assert_eq!(port.screen(BOX, clean).0, Stage::Observed);
@@ -283,9 +265,9 @@ fn an_observe_only_lane_neither_releases_nor_holds_and_its_containers_leave_with
     port.check_rollout();
 }
 
-#[test]
-fn holds_and_radiation_alarms_apply_on_an_observe_only_lane() {
-    let mut port = Port::new(None);
+#[apply(from_v3!)]
+fn holds_and_radiation_alarms_apply_on_an_observe_only_lane(version: Version) {
+    let mut port = Port::at(version, None);
     port.observe(true);
     port.hold(BOX).unwrap();
     assert_eq!(port.screen(BOX, clean).0, Stage::Held);
@@ -297,9 +279,9 @@ fn holds_and_radiation_alarms_apply_on_an_observe_only_lane() {
     port.check_rollout();
 }
 
-#[test]
-fn one_person_cannot_silently_stop_a_lane_from_enforcing_or_lower_a_checkpoint() {
-    let mut port = Port::new(None);
+#[apply(from_v3!)]
+fn one_person_cannot_silently_stop_a_lane_from_enforcing_or_lower_a_checkpoint(version: Version) {
+    let mut port = Port::at(version, None);
     port.screen(BOX, clean);
     port.require(Requirements {
         second_approver: true,
@@ -316,9 +298,9 @@ fn one_person_cannot_silently_stop_a_lane_from_enforcing_or_lower_a_checkpoint()
     assert_eq!(port.ledger.alarms().iter().count(), 0);
 }
 
-#[test]
-fn the_audit_finds_a_proposal_from_a_lane_that_enforces() {
-    let mut port = Port::new(None);
+#[apply(from_v3!)]
+fn the_audit_finds_a_proposal_from_a_lane_that_enforces(version: Version) {
+    let mut port = Port::at(version, None);
     port.observe(true);
     port.screen(BOX, clean);
     let mut audit = Audit::default();
@@ -329,9 +311,9 @@ fn the_audit_finds_a_proposal_from_a_lane_that_enforces() {
     assert!(audit.breaches()[0].what.ends_with("which enforces"));
 }
 
-#[test]
-fn a_shadow_run_changes_no_inspection_and_counts_each_conclusion_once() {
-    let mut port = Port::new(None);
+#[apply(from_v3!)]
+fn a_shadow_run_changes_no_inspection_and_counts_each_conclusion_once(version: Version) {
+    let mut port = Port::at(version, None);
     port.screen(&container(1), clean);
     port.start(&strict(), None).unwrap();
     assert_eq!(port.screen(BOX, clean), (Stage::Released, true));
@@ -350,10 +332,10 @@ fn a_shadow_run_changes_no_inspection_and_counts_each_conclusion_once() {
     port.check_rollout();
 }
 
-#[test]
-fn a_canary_rolls_back_in_either_direction_and_the_active_policy_decides_from_then_on() {
+#[apply(from_v3!)]
+fn a_canary_rolls_back_in_either_direction_and_the_active_policy_decides_from_then_on(version: Version) {
     for (candidate, side, expected) in [(strict(), Side::Above, 8), (lenient(), Side::Below, 35)] {
-        let mut port = Port::new(None);
+        let mut port = Port::at(version, None);
         port.start(&candidate, canary(1_000_000, &[])).unwrap();
         let by_active = |number: &usize| port.screen(&container(*number), clean).1;
         assert_eq!((1..100).find(by_active), Some(expected));
@@ -364,9 +346,9 @@ fn a_canary_rolls_back_in_either_direction_and_the_active_policy_decides_from_th
     }
 }
 
-#[test]
-fn a_canary_inside_its_band_keeps_running_and_ends_with_its_activation() {
-    let (mut port, candidate) = (Port::new(None), moved(1));
+#[apply(from_v3!)]
+fn a_canary_inside_its_band_keeps_running_and_ends_with_its_activation(version: Version) {
+    let (mut port, candidate) = (Port::at(version, None), moved(1));
     port.start(&candidate, canary(1_000_000, &[])).unwrap();
     for number in 0..200 {
         let weight = if number % 4 == 0 { 20_000 } else { 0 };
@@ -374,7 +356,7 @@ fn a_canary_inside_its_band_keeps_running_and_ends_with_its_activation() {
         assert!(!port.screen(&container(number), change).1);
     }
     // A container that is assessed before the activation keeps the evidence of these models.
-    port.measure(BOX, clean);
+    port.record_pass(BOX, clean);
     port.assess(BOX, weighing(Modality::Radiography, ThreatFamily::Weapons, 60_000))
         .unwrap();
     port.activate(&candidate).unwrap();
@@ -385,9 +367,9 @@ fn a_canary_inside_its_band_keeps_running_and_ends_with_its_activation() {
     port.check_rollout();
 }
 
-#[test]
-fn a_canary_releases_by_its_own_models_but_nothing_that_the_active_policy_holds_as_nuclear() {
-    let mut port = Port::new(None);
+#[apply(from_v3!)]
+fn a_canary_releases_by_its_own_models_but_nothing_that_the_active_policy_holds_as_nuclear(version: Version) {
+    let mut port = Port::at(version, None);
     port.start(&lenient(), canary(1_000_000, &[])).unwrap();
     let blind = |one: &mut Evidence| {
         one.steps[0].weights = Default::default();
@@ -404,7 +386,7 @@ fn a_canary_releases_by_its_own_models_but_nothing_that_the_active_policy_holds_
     ];
     for (number, (change, expected)) in cases.into_iter().enumerate() {
         let container = container(number);
-        port.measure(&container, change);
+        port.record_pass(&container, change);
         port.assess(&container, blind).unwrap();
         if expected.1 {
             let refused = port.conclude_by(&container, lenient().digest());
@@ -413,7 +395,7 @@ fn a_canary_releases_by_its_own_models_but_nothing_that_the_active_policy_holds_
         assert_eq!(port.finish(&container), expected);
     }
     // The candidate holds this one too, but would tell the officer nothing of the dense object.
-    port.measure(BOX, &dense);
+    port.record_pass(BOX, &dense);
     let harsher = |one: &mut Evidence| {
         blind(one);
         weighing(Modality::Radiography, ThreatFamily::People, 70_000)(one);
@@ -427,9 +409,9 @@ fn a_canary_releases_by_its_own_models_but_nothing_that_the_active_policy_holds_
     port.check_rollout();
 }
 
-#[test]
-fn a_canary_releases_nothing_for_which_the_active_policy_lacks_evidence() {
-    let mut port = Port::new(None);
+#[apply(from_v3!)]
+fn a_canary_releases_nothing_for_which_the_active_policy_lacks_evidence(version: Version) {
+    let mut port = Port::at(version, None);
     port.start(&lenient(), canary(1_000_000, &[])).unwrap();
     let opaque = |one: &mut Evidence| {
         if one.modality == Modality::Radiography {
@@ -441,9 +423,9 @@ fn a_canary_releases_nothing_for_which_the_active_policy_lacks_evidence() {
     port.check_rollout();
 }
 
-#[test]
-fn a_canary_that_holds_for_a_blind_portal_does_not_replace_a_nuclear_detection() {
-    let mut port = Port::new(None);
+#[apply(from_v3!)]
+fn a_canary_that_holds_for_a_blind_portal_does_not_replace_a_nuclear_detection(version: Version) {
+    let mut port = Port::at(version, None);
     let mut candidate = moved(50_000);
     candidate.required[0].degraded_is_enough = false;
     port.start(&candidate, canary(1_000_000, &[])).unwrap();
@@ -455,9 +437,9 @@ fn a_canary_that_holds_for_a_blind_portal_does_not_replace_a_nuclear_detection()
     assert_eq!((port.run().tally.candidate_held(), port.run().tally.nuclear), (1, 1));
 }
 
-#[test]
-fn dropping_a_custom_sensor_counts_as_nuclear_if_it_feeds_that_family() {
-    let mut port = Port::new(None);
+#[apply(from_v3!)]
+fn dropping_a_custom_sensor_counts_as_nuclear_if_it_feeds_that_family(version: Version) {
+    let mut port = Port::at(version, None);
     port.screen(BOX, clean);
     let (case, name) = (port.case(BOX), "muon".parse().unwrap());
     let conclusion = case.conclusion.as_ref().unwrap();
@@ -481,13 +463,13 @@ fn dropping_a_custom_sensor_counts_as_nuclear_if_it_feeds_that_family() {
     }
 }
 
-#[test]
-fn a_canary_that_misses_five_containers_in_a_row_is_stopped_with_an_alarm() {
-    let mut port = Port::new(None);
+#[apply(from_v3!)]
+fn a_canary_that_misses_five_containers_in_a_row_is_stopped_with_an_alarm(version: Version) {
+    let mut port = Port::at(version, None);
     port.start(&moved(1), canary(1_000_000, &[])).unwrap();
     for number in 1..=10 {
         assert_eq!(port.ending(), None);
-        port.measure(&container(number), clean);
+        port.record_pass(&container(number), clean);
         if number == 5 {
             port.assess(&container(number), clean).unwrap();
         }
@@ -498,11 +480,11 @@ fn a_canary_that_misses_five_containers_in_a_row_is_stopped_with_an_alarm() {
     port.check_rollout();
 }
 
-#[test]
-fn an_assessment_cannot_drop_a_refused_reading_or_bring_other_readings() {
-    let mut port = Port::new(None);
+#[apply(from_v3!)]
+fn an_assessment_cannot_drop_a_refused_reading_or_bring_other_readings(version: Version) {
+    let mut port = Port::at(version, None);
     port.start(&moved(1), canary(1_000_000, &[])).unwrap();
-    port.measure(BOX, finding(FindingCode::ReadingRefused));
+    port.record_pass(BOX, finding(FindingCode::ReadingRefused));
     assert_eq!(port.assess(BOX, |one| one.findings.clear()), Err(InvalidArgument));
     assert_eq!(port.assess(BOX, |one| one.captured_at.0 += 1), Err(InvalidArgument));
     let other = |one: &mut Evidence| one.readings.iter_mut().for_each(|range| range.boot += 1);
@@ -511,10 +493,10 @@ fn an_assessment_cannot_drop_a_refused_reading_or_bring_other_readings() {
     assert_eq!((port.run().tally.skipped, port.run().tally.containers()), (1, 0));
 }
 
-#[test]
-fn a_canary_takes_its_share_by_the_readings_and_only_on_its_lanes() {
-    let mut port = Port::new(None);
-    port.measure(BOX, clean);
+#[apply(from_v3!)]
+fn a_canary_takes_its_share_by_the_readings_and_only_on_its_lanes(version: Version) {
+    let mut port = Port::at(version, None);
+    port.record_pass(BOX, clean);
     let mut case = portcullis_domain::inspection::Inspection::clone(&port.case(BOX));
     let mut taken = |canary: Option<Canary>| {
         let canary = canary.unwrap();
@@ -533,9 +515,9 @@ fn a_canary_takes_its_share_by_the_readings_and_only_on_its_lanes() {
     assert_eq!(unknown, Err(RefusalReason::UnknownLane));
 }
 
-#[test]
-fn checkpoints_gate_canary_and_activation_but_not_a_rollback() {
-    let (mut port, candidate) = (Port::new(None), strict());
+#[apply(from_v3!)]
+fn checkpoints_gate_canary_and_activation_but_not_a_rollback(version: Version) {
+    let (mut port, candidate) = (Port::at(version, None), strict());
     port.adopt(moved(1));
     port.adopt(policy(None));
     port.require(Requirements {
@@ -573,9 +555,9 @@ fn checkpoints_gate_canary_and_activation_but_not_a_rollback() {
     port.check_rollout();
 }
 
-#[test]
-fn a_required_fairness_check_has_to_cover_enough_containers_and_its_latest_result_counts() {
-    let mut port = Port::new(None);
+#[apply(from_v3!)]
+fn a_required_fairness_check_has_to_cover_enough_containers_and_its_latest_result_counts(version: Version) {
+    let mut port = Port::at(version, None);
     port.require(Requirements {
         fairness_containers: 2,
         ..Requirements::default()
@@ -607,9 +589,9 @@ fn a_required_fairness_check_has_to_cover_enough_containers_and_its_latest_resul
     port.check_rollout();
 }
 
-#[test]
-fn commands_and_events_of_a_rollout_need_version_3_and_keep_their_bytes() {
-    let mut port = Port::new(None);
+#[apply(from_v3!)]
+fn commands_and_events_of_a_rollout_need_version_3_and_keep_their_bytes(version: Version) {
+    let mut port = Port::at(version, None);
     let start = (port.commands.len(), port.leaves.len());
     port.require(Requirements {
         evaluation: true,
@@ -651,8 +633,9 @@ fn commands_and_events_of_a_rollout_need_version_3_and_keep_their_bytes() {
         (leaf.event.kind().to_owned(), leaf.clone())
     };
     assert_eq!(commands.len(), 9);
-    compare("rollout-commands.hex", &commands);
-    compare(
+    port.compare_golden(Version::V3, "rollout-commands.hex", &commands);
+    port.compare_golden(
+        Version::V3,
         "rollout-leaves.hex",
         &Vec::from_iter((94..=103).chain([138]).map(of_tag)),
     );

@@ -5,6 +5,7 @@ mod suspicion;
 
 use std::sync::Arc;
 
+use macro_rules_attribute::apply;
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::command::{ActorBody, ClusterCommand, CommandBody, ExternalBody, ScanCommand};
 use portcullis_domain::event::Leaf;
@@ -17,16 +18,17 @@ use portcullis_domain::inspection::{Ruling, Stage};
 use portcullis_domain::ledger::ScanTarget;
 use portcullis_domain::manifest::Announcement;
 use portcullis_domain::overdue::{Deadlines, alarm_changes};
-use portcullis_domain::placement::{ActorKey, shard_of};
+use portcullis_domain::placement::ActorKey;
 use portcullis_domain::policy::{Coefficient, Tier};
 use portcullis_domain::scan::{Analysis, Fingerprint, Origin, Scan, ScannerSpec, Setup};
 use portcullis_domain::scans::Flaw;
 use portcullis_domain::selection::{Channel, SelectionPolicy};
 use portcullis_domain::version::Version;
+use portcullis_driver::{build, from_v5};
 use proptest::prelude::*;
 
 use crate::documents::{announcement, cuscar};
-use crate::golden::{compare, damage};
+use crate::golden::damage;
 use crate::selection::port::{Port, SCANNING, id, policy};
 
 const BOX: &str = "MSKU1234565";
@@ -39,8 +41,8 @@ const CONTRABAND: i32 = 60_000;
 const UNSEEN: i32 = 0;
 
 /// A port that needs only an X-ray image. Without a selection section it scans everything.
-fn port(selection: Option<SelectionPolicy>) -> Port {
-    let mut port = Port::at(Version::V5, selection.clone());
+fn port(version: Version, selection: Option<SelectionPolicy>) -> Port {
+    let mut port = Port::at(version, selection.clone());
     let mut only = policy(selection);
     only.required.retain(|one| one.modality == Modality::Radiography);
     only.coefficients.retain(|one| one.modality != Modality::Radiography);
@@ -91,7 +93,7 @@ fn record(port: &Port, number: u8, container: &str) -> Scan {
 fn image(port: &Port, device: &str, weight: i32) -> Evidence {
     let (number, mut evidence) = (
         port.commands.len() as u64,
-        port.evidence(Modality::Radiography, 1, weight),
+        build::evidence(Modality::Radiography, port.ledger.now(), build::narcotics(weight)),
     );
     if weight == UNSEEN {
         evidence.steps[0].ability = Ability::Shielded;
@@ -181,21 +183,15 @@ fn settle(port: &mut Port, container: &str) -> Stage {
         .unwrap();
     }
     port.settle(container);
-    let (case, (digest, policy)) = (port.case(container), port.ledger.policy().unwrap());
+    let case = port.case(container);
     if port.ledger.is_satisfied_by_scans(&case) {
-        let conclude = ActorBody::Conclude {
-            inspection: case.no,
-            policy: digest,
-            evidence: case.evidence_set(),
-            verdict: port.ledger.verdict_of(&case, policy),
-        };
-        port.actor(ActorKey::Fusion(shard_of(case.no)), conclude).unwrap();
+        port.conclude(case.no).unwrap();
     }
     port.stage(container)
 }
 
-fn released(container: &str) -> Port {
-    let mut port = port(None);
+fn released(version: Version, container: &str) -> Port {
+    let mut port = port(version, None);
     declare(&mut port, container, "M");
     scan(&mut port, 1, container, CLEAN);
     assert_eq!(settle(&mut port, container), Stage::Released);
@@ -223,9 +219,9 @@ fn alarms(port: &mut Port) -> Vec<String> {
         .collect()
 }
 
-#[test]
-fn a_later_scan_revokes_a_release_and_a_clean_one_lifts_no_suspicion() {
-    let mut port = released(BOX);
+#[apply(from_v5!)]
+fn a_later_scan_revokes_a_release_and_a_clean_one_lifts_no_suspicion(version: Version) {
+    let mut port = released(version, BOX);
     scan(&mut port, 2, BOX, CONTRABAND);
     assert_eq!(
         (port.stage(BOX), port.leaves.last().unwrap().event.clearance()),
@@ -242,13 +238,13 @@ fn a_later_scan_revokes_a_release_and_a_clean_one_lifts_no_suspicion() {
     port.check();
 }
 
-#[test]
-fn a_vendors_alarm_needs_an_officer_once_and_its_failure_stops_nothing() {
+#[apply(from_v5!)]
+fn a_vendors_alarm_needs_an_officer_once_and_its_failure_stops_nothing(version: Version) {
     for (code, stage) in [
         (FindingCode::RecognitionIncomplete, Stage::Released),
         (FindingCode::RecognitionAlarm, Stage::UnderReview),
     ] {
-        let mut port = released(BOX);
+        let mut port = released(version, BOX);
         let mut flagged = record(&port, 2, BOX);
         flagged.findings.push(Finding::new(code, "record", "ARD"));
         submit(&mut port, &flagged, CLEAN);
@@ -261,10 +257,10 @@ fn a_vendors_alarm_needs_an_officer_once_and_its_failure_stops_nothing() {
     }
 }
 
-#[test]
-fn a_suspicious_scan_after_the_departure_raises_an_alarm() {
+#[apply(from_v5!)]
+fn a_suspicious_scan_after_the_departure_raises_an_alarm(version: Version) {
     for (weight, expected) in [(CLEAN, vec![]), (CONTRABAND, vec![format!("late:{BOX}")])] {
-        let mut port = released(BOX);
+        let mut port = released(version, BOX);
         let late = record(&port, 2, BOX);
         port.depart(BOX).unwrap();
         submit(&mut port, &late, weight);
@@ -276,8 +272,8 @@ fn a_suspicious_scan_after_the_departure_raises_an_alarm() {
     }
 }
 
-#[test]
-fn an_old_a_future_a_foreign_and_a_copied_scan_satisfy_no_selection() {
+#[apply(from_v5!)]
+fn an_old_a_future_a_foreign_and_a_copied_scan_satisfy_no_selection(version: Version) {
     let changes: [(fn(&mut Scan), _); 4] = [
         (|scan| scan.limited_to = "south".parse().ok(), Flaw::OtherTerminal),
         (|scan| scan.captured_at.0 -= 48 * HOUR_MS, Flaw::TooOld),
@@ -288,7 +284,7 @@ fn an_old_a_future_a_foreign_and_a_copied_scan_satisfy_no_selection() {
         ),
     ];
     for (change, flaw) in changes {
-        let mut port = released(SECOND);
+        let mut port = released(version, SECOND);
         declare(&mut port, BOX, "M");
         let mut flawed = record(&port, 2, BOX);
         change(&mut flawed);
@@ -313,9 +309,9 @@ fn an_old_a_future_a_foreign_and_a_copied_scan_satisfy_no_selection() {
     }
 }
 
-#[test]
-fn an_unannounced_container_is_kept_until_its_documents_come_or_for_a_week() {
-    let mut port = port(None);
+#[apply(from_v5!)]
+fn an_unannounced_container_is_kept_until_its_documents_come_or_for_a_week(version: Version) {
+    let mut port = port(version, None);
     scan(&mut port, 1, BOX, CLEAN);
     scan(&mut port, 2, SECOND, CLEAN);
     let no = port.case(BOX).no;
@@ -329,7 +325,8 @@ fn an_unannounced_container_is_kept_until_its_documents_come_or_for_a_week() {
         .commands
         .iter()
         .filter(|one| matches!(one.body, CommandBody::Cluster(_)) && one.body.needs() == Version::V5);
-    compare(
+    port.compare_golden(
+        Version::V5,
         "scan-leader-commands.hex",
         &Vec::from_iter(
             (0..)
@@ -340,9 +337,9 @@ fn an_unannounced_container_is_kept_until_its_documents_come_or_for_a_week() {
     port.check();
 }
 
-#[test]
-fn a_misread_number_goes_to_an_officer_with_its_candidate() {
-    let mut port = port(None);
+#[apply(from_v5!)]
+fn a_misread_number_goes_to_an_officer_with_its_candidate(version: Version) {
+    let mut port = port(version, None);
     let (first_leaf, first_command) = (port.leaves.len() - 1, port.commands.len() - 1);
     declare(&mut port, BOX, "M");
     settle(&mut port, BOX);
@@ -380,14 +377,15 @@ fn a_misread_number_goes_to_an_officer_with_its_candidate() {
             .zip(leaves)
             .map(|(at, leaf)| (format!("{}-{at}", leaf.event.kind()), leaf.clone())),
     );
-    compare("scan-leaves.hex", &leaves);
+    port.compare_golden(Version::V5, "scan-leaves.hex", &leaves);
     leaves
         .iter()
         .for_each(|(name, leaf)| damage::<Leaf>(name, &leaf.bytes()));
     let commands = port.commands[first_command..]
         .iter()
         .filter(|one| one.body.needs() == Version::V5);
-    compare(
+    port.compare_golden(
+        Version::V5,
         "scan-commands.hex",
         &Vec::from_iter(
             (0..)
@@ -397,10 +395,10 @@ fn a_misread_number_goes_to_an_officer_with_its_candidate() {
     );
 }
 
-#[test]
-fn a_repeat_pass_on_a_lane_can_revoke_a_release() {
+#[apply(from_v5!)]
+fn a_repeat_pass_on_a_lane_can_revoke_a_release(version: Version) {
     for (weight, stage) in [(CLEAN, Stage::Released), (CONTRABAND, Stage::Held)] {
-        let mut port = released(BOX);
+        let mut port = released(version, BOX);
         let case = port.case(BOX);
         let body = ActorBody::RecordEvidence {
             inspection: case.no,
@@ -414,9 +412,9 @@ fn a_repeat_pass_on_a_lane_can_revoke_a_release() {
     }
 }
 
-#[test]
-fn volume_and_downtime_go_by_capture_time_so_catching_up_closes_a_gap() {
-    let mut port = released(BOX);
+#[apply(from_v5!)]
+fn volume_and_downtime_go_by_capture_time_so_catching_up_closes_a_gap(version: Version) {
+    let mut port = released(version, BOX);
     port.wait(10 * HOUR_MS);
     let figures = |port: &Port| {
         let (scanner, now) = (port.ledger.scanners().next().unwrap(), port.ledger.now());
@@ -447,20 +445,22 @@ fn orders(count: usize) -> Vec<Vec<usize>> {
     })
 }
 
-proptest! {
-    #![proptest_config(ProptestConfig { rng_seed: prop::test_runner::RngSeed::Fixed(22), ..ProptestConfig::with_cases(32) })]
-
-    /// The steps are two scans, an update of the first, and the manifest twice. The cluster may or may not act between them.
-    #[test]
-    fn scans_and_documents_give_the_same_controls_in_every_order(
+/// The steps are two scans, an update of the first, and the manifest twice. The cluster may or may not act between them.
+#[apply(from_v5!)]
+fn scans_and_documents_give_the_same_controls_in_every_order(version: Version) {
+    let config = ProptestConfig {
+        rng_seed: prop::test_runner::RngSeed::Fixed(22),
+        ..ProptestConfig::with_cases(32)
+    };
+    proptest!(config, |(
         weights in prop::array::uniform2(prop_oneof![Just(CLEAN), 12_000..18_000, 0..CONTRABAND]),
         rule in prop::option::of(prop::sample::select(vec![Channel::DocumentCheck, Channel::Scan, Channel::Examination])),
         selective in any::<bool>(),
-        acts in any::<[bool; 5]>(),
-    ) {
+        acts in any::<[bool; 5]>()
+    )| {
         let mut results = std::collections::BTreeMap::new();
         for order in orders(5) {
-            let mut port = port(selective.then(|| SelectionPolicy::with_budget(0)));
+            let mut port = port(version, selective.then(|| SelectionPolicy::with_budget(0)));
             rule.inspect(|channel| drop(port.add_rule("", *channel)));
             for &step in &order {
                 match step {
@@ -482,12 +482,12 @@ proptest! {
             results.insert(format!("{stage} {controls:?} {} {}", case.suspicion(), case.scans.len()), order);
         }
         prop_assert_eq!(results.len(), 1, "{:?}", results);
-    }
+    });
 }
 
-#[test]
-fn a_terminal_hears_of_an_unannounced_container_when_it_is_stopped_or_announced() {
-    let mut port = port(None);
+#[apply(from_v5!)]
+fn a_terminal_hears_of_an_unannounced_container_when_it_is_stopped_or_announced(version: Version) {
+    let mut port = port(version, None);
     let told = |port: &Port| port.leaves.last().unwrap().event.clearance();
     scan(&mut port, 1, BOX, CLEAN);
     assert_eq!(told(&port), None);
@@ -498,9 +498,9 @@ fn a_terminal_hears_of_an_unannounced_container_when_it_is_stopped_or_announced(
     port.check();
 }
 
-#[test]
-fn moving_a_suspicious_scan_away_from_a_valid_number_raises_an_alarm() {
-    let mut port = released(SECOND);
+#[apply(from_v5!)]
+fn moving_a_suspicious_scan_away_from_a_valid_number_raises_an_alarm(version: Version) {
+    let mut port = released(version, SECOND);
     let suspicious = record(&port, 2, BOX);
     submit(&mut port, &suspicious, CONTRABAND);
     let to = port.case(SECOND).no;
@@ -509,9 +509,9 @@ fn moving_a_suspicious_scan_away_from_a_valid_number_raises_an_alarm() {
     port.check();
 }
 
-#[test]
-fn a_repeat_pass_that_an_exit_overtakes_is_recorded_and_raises_an_alarm() {
-    let mut port = released(BOX);
+#[apply(from_v5!)]
+fn a_repeat_pass_that_an_exit_overtakes_is_recorded_and_raises_an_alarm(version: Version) {
+    let mut port = released(version, BOX);
     let case = port.case(BOX);
     port.depart(BOX).unwrap();
     let body = ActorBody::RecordEvidence {
@@ -526,8 +526,8 @@ fn a_repeat_pass_that_an_exit_overtakes_is_recorded_and_raises_an_alarm() {
 }
 
 /// A container that a lane has called up, under a policy that may also require its radiation portal.
-fn called_up(needs_portal: bool) -> Port {
-    let mut port = port(None);
+fn called_up(version: Version, needs_portal: bool) -> Port {
+    let mut port = port(version, None);
     let mut active = (**port.ledger.policy().unwrap().1).clone();
     let mut portal = active.required[0].clone();
     portal.modality = Modality::Radiation;
@@ -544,8 +544,8 @@ fn called_up(needs_portal: bool) -> Port {
     port
 }
 
-#[test]
-fn a_scan_decides_a_container_that_a_lane_has_called_up_unless_that_lane_has_more_to_add() {
+#[apply(from_v5!)]
+fn a_scan_decides_a_container_that_a_lane_has_called_up_unless_that_lane_has_more_to_add(version: Version) {
     let waiting = Stage::Assigned { lane: SCANNING };
     for (needs_portal, weight, stage) in [
         (false, CLEAN, Stage::Released),
@@ -553,7 +553,7 @@ fn a_scan_decides_a_container_that_a_lane_has_called_up_unless_that_lane_has_mor
         (true, CLEAN, waiting),
         (true, CONTRABAND, Stage::Held),
     ] {
-        let mut port = called_up(needs_portal);
+        let mut port = called_up(version, needs_portal);
         scan(&mut port, 1, BOX, weight);
         assert_eq!(settle(&mut port, BOX), stage);
         assert_eq!(port.ledger.lane(SCANNING).unwrap().is_busy(), stage == waiting);
@@ -561,9 +561,9 @@ fn a_scan_decides_a_container_that_a_lane_has_called_up_unless_that_lane_has_mor
     }
 }
 
-#[test]
-fn a_suspicious_scan_of_a_container_that_waits_for_its_lane_raises_an_alarm() {
-    let mut port = called_up(true);
+#[apply(from_v5!)]
+fn a_suspicious_scan_of_a_container_that_waits_for_its_lane_raises_an_alarm(version: Version) {
+    let mut port = called_up(version, true);
     let mut flagged = record(&port, 1, BOX);
     flagged
         .findings
@@ -572,10 +572,10 @@ fn a_suspicious_scan_of_a_container_that_waits_for_its_lane_raises_an_alarm() {
     assert_eq!(alarms(&mut port), [format!("scan:{BOX}")]);
 }
 
-#[test]
-fn an_unseen_load_is_not_headlined_as_clean_and_not_released() {
+#[apply(from_v5!)]
+fn an_unseen_load_is_not_headlined_as_clean_and_not_released(version: Version) {
     for (weight, is_clean) in [(CLEAN, true), (UNSEEN, false)] {
-        let mut port = port(None);
+        let mut port = port(version, None);
         scan(&mut port, 1, BOX, weight);
         let cause = headline(&port.case(BOX), None, Reader::Customs).cause;
         assert_eq!(cause.is_some(), is_clean);

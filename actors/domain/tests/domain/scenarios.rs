@@ -191,7 +191,7 @@ fn blessing_rejects_unexplained_differences_and_wrong_clauses() {
     for (clauses, expected) in [
         ("", "at version 2: line 3: add policy strict\n  - applied"),
         ("  since ReleasesAreGated\n", "at version 2: line 3:"),
-        ("  since NoSuchRule\n", "is not a rule"),
+        ("  since NoSuchRule\n", "is not the name of a `Rule`"),
         (
             "  since PoliciesAreAdopted\n  since ReleasesAreGated\n",
             "does not change",

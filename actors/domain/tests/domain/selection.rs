@@ -6,11 +6,13 @@ mod sharing;
 
 use std::collections::BTreeMap;
 
+use macro_rules_attribute::apply;
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::command::{ClusterCommand, Command, CommandBody, ExternalBody, Summary, TargetingCommand};
 use portcullis_domain::event::Leaf;
 use portcullis_domain::evidence::Modality;
+use portcullis_domain::gate::Blocker;
 use portcullis_domain::id::Digest;
 use portcullis_domain::inspection::{Ruling, Stage};
 use portcullis_domain::outcome::{Answer, RefusalReason};
@@ -20,10 +22,12 @@ use portcullis_domain::ruling::TwoOfficers;
 use portcullis_domain::selection::draw::SecretKey;
 use portcullis_domain::selection::{CERTAIN_PPM, Channel, Ground, Inputs, ListHit, SelectionPolicy};
 use portcullis_domain::targeting::{Action, ListVersion};
+use portcullis_domain::version::{Rule, Version};
+use portcullis_driver::from_v3;
 use proptest::prelude::*;
 
 use self::port::{NOTE, PASSIVE, Port, SCANNING, examination, id, policy};
-use crate::golden::{compare, damage};
+use crate::golden::damage;
 
 const BOX: &str = "MSKU1234565";
 
@@ -42,23 +46,36 @@ pub(crate) fn hit() -> Inputs {
     }
 }
 
+/// Where there is a gate, an open hit blocks every release until two officers dismiss it.
+fn dismiss_gated_hit(port: &mut Port) {
+    if port.ledger.holds(Rule::ReleasesAreGated) {
+        assert!(
+            port.ledger
+                .release_gate(&port.case(BOX))
+                .contains(&Blocker::WatchlistHit)
+        );
+        let (inspection, hit) = (port.case(BOX).no, hit().hits[0].record);
+        port.approve_twice(&Action::DismissHit { inspection, hit }).unwrap();
+    }
+}
+
 fn waiver(port: &Port) -> Action {
     Action::Waive {
         inspection: port.case(BOX).no,
     }
 }
 
-#[test]
-fn a_policy_without_selection_queues_every_container_and_logs_no_selection() {
-    let mut port = Port::new(None);
+#[apply(from_v3!)]
+fn a_policy_without_selection_queues_every_container_and_logs_no_selection(version: Version) {
+    let mut port = Port::at(version, None);
     assert_eq!(port.announce(BOX, "DE"), Stage::Queued);
     assert_eq!(port.pass(BOX, SCANNING), Ok(Stage::Released));
     assert_eq!(port.case(BOX).targeting.selection, None);
 }
 
-#[test]
-fn an_unselected_container_is_released_on_documents_without_a_lane() {
-    let mut port = Port::without_budget();
+#[apply(from_v3!)]
+fn an_unselected_container_is_released_on_documents_without_a_lane(version: Version) {
+    let mut port = Port::without_budget(version);
     port.announce_only(BOX, "DE");
     port.profile(BOX);
     assert_eq!(
@@ -71,13 +88,16 @@ fn an_unselected_container_is_released_on_documents_without_a_lane() {
     assert_eq!(port.depart(BOX), Ok(Answer::Done));
 }
 
-#[test]
-fn a_passive_check_needs_only_its_sensor_and_a_selected_scan_needs_all() {
-    let mut port = Port::new(Some(SelectionPolicy {
-        passive: vec![Modality::Radiation],
-        scan_from: Some(5000),
-        ..SelectionPolicy::with_budget(0)
-    }));
+#[apply(from_v3!)]
+fn a_passive_check_needs_only_its_sensor_and_a_selected_scan_needs_all(version: Version) {
+    let mut port = Port::at(
+        version,
+        Some(SelectionPolicy {
+            passive: vec![Modality::Radiation],
+            scan_from: Some(5000),
+            ..SelectionPolicy::with_budget(0)
+        }),
+    );
     assert_eq!(port.announce("A1", "DE"), Stage::Queued);
     assert_eq!(port.pass("A1", PASSIVE), Ok(Stage::Released));
     port.announce(BOX, "CO");
@@ -91,9 +111,9 @@ fn a_passive_check_needs_only_its_sensor_and_a_selected_scan_needs_all() {
     port.check();
 }
 
-#[test]
-fn the_budget_goes_to_risks_and_mandatory_rules_come_on_top() {
-    let mut port = Port::new(Some(SelectionPolicy::with_budget(100_000)));
+#[apply(from_v3!)]
+fn the_budget_goes_to_risks_and_mandatory_rules_come_on_top(version: Version) {
+    let mut port = Port::at(version, Some(SelectionPolicy::with_budget(100_000)));
     port.add_rule("EC", Channel::Scan).unwrap();
     let mut by_budget = BTreeMap::<&str, u32>::new();
     for number in 0..500 {
@@ -111,9 +131,9 @@ fn the_budget_goes_to_risks_and_mandatory_rules_come_on_top() {
     assert_eq!(port.ledger.rules().next().unwrap().1.hits, 100);
 }
 
-#[test]
-fn a_draw_needs_a_proof_under_the_logged_key() {
-    let mut port = Port::without_budget();
+#[apply(from_v3!)]
+fn a_draw_needs_a_proof_under_the_logged_key(version: Version) {
+    let mut port = Port::without_budget(version);
     port.announce_only(BOX, "DE");
     port.profile(BOX);
     let case = port.case(BOX);
@@ -136,9 +156,9 @@ fn a_draw_needs_a_proof_under_the_logged_key() {
     }
 }
 
-#[test]
-fn neither_an_amendment_nor_a_new_announcement_gives_a_new_draw_or_fewer_controls() {
-    let mut port = Port::without_budget();
+#[apply(from_v3!)]
+fn neither_an_amendment_nor_a_new_announcement_gives_a_new_draw_or_fewer_controls(version: Version) {
+    let mut port = Port::without_budget(version);
     port.add_rule("CO", Channel::Examination).unwrap();
     assert_eq!(port.announce(BOX, "DE"), Stage::Released);
     let draw = port.case(BOX).targeting.selection.clone().unwrap().draw.clone();
@@ -155,9 +175,9 @@ fn neither_an_amendment_nor_a_new_announcement_gives_a_new_draw_or_fewer_control
     port.check();
 }
 
-#[test]
-fn a_rule_without_a_result_leads_to_a_document_check() {
-    let mut port = Port::without_budget();
+#[apply(from_v3!)]
+fn a_rule_without_a_result_leads_to_a_document_check(version: Version) {
+    let mut port = Port::without_budget(version);
     port.add_rule("CO", Channel::Scan).unwrap();
     assert_eq!(port.announce(BOX, ""), Stage::UnderReview);
     assert!(port.case(BOX).decide_by().is_some());
@@ -170,26 +190,28 @@ fn a_rule_without_a_result_leads_to_a_document_check() {
     assert_eq!(port.select(BOX, hit()), Stage::UnderReview, "a new one does");
 }
 
-#[test]
-fn a_clean_scan_does_not_replace_a_document_check() {
-    let mut port = Port::without_budget();
+#[apply(from_v3!)]
+fn a_clean_scan_does_not_replace_a_document_check(version: Version) {
+    let mut port = Port::without_budget(version);
     port.announce(BOX, "DE");
     assert_eq!(port.select(BOX, hit()), Stage::UnderReview);
     port.refer(BOX, Channel::Scan).unwrap();
     assert_eq!(port.pass(BOX, SCANNING), Ok(Stage::UnderReview));
+    dismiss_gated_hit(&mut port);
     port.rule(BOX, Ruling::Release).unwrap();
     port.check();
 }
 
-#[test]
-fn a_waiver_takes_two_officers_and_lapses_when_the_selection_changes() {
-    let mut port = Port::without_budget();
+#[apply(from_v3!)]
+fn a_waiver_takes_two_officers_and_lapses_when_the_selection_changes(version: Version) {
+    let mut port = Port::without_budget(version);
     port.add_rule("CO", Channel::Scan).unwrap();
     assert_eq!(port.announce(BOX, "CO"), Stage::Queued);
     let waive = waiver(&port);
     assert_eq!(port.approve("ana", &waive), Ok(Answer::AwaitsOfficer));
     assert_eq!(port.approve("ana", &waive), Err(RefusalReason::OwnRuling));
     port.select(BOX, hit());
+    dismiss_gated_hit(&mut port);
     assert_eq!(port.approve("ben", &waive), Ok(Answer::AwaitsOfficer));
     assert_eq!(port.stage(BOX), Stage::Queued);
     assert_eq!(port.approve("ana", &waive), Ok(Answer::Done));
@@ -203,9 +225,9 @@ fn a_waiver_takes_two_officers_and_lapses_when_the_selection_changes() {
     port.check();
 }
 
-#[test]
-fn a_find_cannot_be_withdrawn_or_released_alone_by_way_of_a_scan() {
-    let mut port = Port::without_budget();
+#[apply(from_v3!)]
+fn a_find_cannot_be_withdrawn_or_released_alone_by_way_of_a_scan(version: Version) {
+    let mut port = Port::without_budget(version);
     port.adopt(Policy {
         two_officers: vec![TwoOfficers::LETTING_GO],
         ..policy(Some(SelectionPolicy::with_budget(0)))
@@ -219,9 +241,9 @@ fn a_find_cannot_be_withdrawn_or_released_alone_by_way_of_a_scan() {
     assert!(port.rule(BOX, Ruling::Release).is_err());
 }
 
-#[test]
-fn a_referred_case_has_no_deadline_until_its_examination_is_recorded() {
-    let mut port = Port::without_budget();
+#[apply(from_v3!)]
+fn a_referred_case_has_no_deadline_until_its_examination_is_recorded(version: Version) {
+    let mut port = Port::without_budget(version);
     port.announce(BOX, "DE");
     port.refer(BOX, Channel::Examination).unwrap();
     assert_eq!((port.stage(BOX), port.case(BOX).decide_by()), (Stage::Held, None));
@@ -231,9 +253,9 @@ fn a_referred_case_has_no_deadline_until_its_examination_is_recorded() {
     assert_eq!(case.decide_by(), Some(recorded.plus_millis(3_600_000)));
 }
 
-#[test]
-fn a_correction_to_a_find_holds_a_released_container() {
-    let mut port = Port::without_budget();
+#[apply(from_v3!)]
+fn a_correction_to_a_find_holds_a_released_container(version: Version) {
+    let mut port = Port::without_budget(version);
     port.announce(BOX, "DE");
     port.refer(BOX, Channel::Examination).unwrap();
     port.examine(BOX, false).unwrap();
@@ -252,18 +274,18 @@ fn a_correction_to_a_find_holds_a_released_container() {
     port.check();
 }
 
-#[test]
-fn a_port_in_service_that_stops_scanning_everything_raises_an_alarm() {
-    let mut port = Port::new(None);
+#[apply(from_v3!)]
+fn a_port_in_service_that_stops_scanning_everything_raises_an_alarm(version: Version) {
+    let mut port = Port::at(version, None);
     port.announce(BOX, "DE");
     port.adopt(policy(Some(SelectionPolicy::with_budget(50_000))));
     assert!(port.ledger.alarms().stands(&AlarmKey::Draw));
 }
 
-#[test]
-fn a_hold_before_the_announcement_leads_to_a_scan_and_takes_two_officers_to_lift() {
+#[apply(from_v3!)]
+fn a_hold_before_the_announcement_leads_to_a_scan_and_takes_two_officers_to_lift(version: Version) {
     for selection in [None, Some(SelectionPolicy::with_budget(0))] {
-        let mut port = Port::new(selection);
+        let mut port = Port::at(version, selection);
         port.hold(BOX).unwrap();
         assert_eq!(port.announce(BOX, "DE"), Stage::Queued);
         assert_eq!(port.pass(BOX, SCANNING), Ok(Stage::Held));
@@ -276,9 +298,9 @@ fn a_hold_before_the_announcement_leads_to_a_scan_and_takes_two_officers_to_lift
     }
 }
 
-#[test]
-fn a_lower_rate_of_the_draw_raises_an_alarm_that_its_author_cannot_close() {
-    let mut port = Port::new(Some(SelectionPolicy::with_budget(50_000)));
+#[apply(from_v3!)]
+fn a_lower_rate_of_the_draw_raises_an_alarm_that_its_author_cannot_close(version: Version) {
+    let mut port = Port::at(version, Some(SelectionPolicy::with_budget(50_000)));
     port.adopt(policy(None));
     assert!(!port.ledger.alarms().stands(&AlarmKey::Draw));
     port.adopt(policy(Some(SelectionPolicy::with_budget(0))));
@@ -291,10 +313,10 @@ fn a_lower_rate_of_the_draw_raises_an_alarm_that_its_author_cannot_close() {
 }
 
 /// One visit with every command and event of targeting.
-#[test]
-fn an_examination_is_corrected_after_departure_and_the_bytes_are_pinned() {
+#[apply(from_v3!)]
+fn an_examination_is_corrected_after_departure_and_the_bytes_are_pinned(version: Version) {
     use TargetingCommand as T;
-    let mut port = Port::without_budget();
+    let mut port = Port::without_budget(version);
     let reason = || "ordered".to_owned();
     port.add_rule("CO", Channel::Examination).unwrap();
     let list = ListVersion {
@@ -331,7 +353,13 @@ fn an_examination_is_corrected_after_departure_and_the_bytes_are_pinned() {
     .unwrap();
     port.rule(BOX, Ruling::Seize).unwrap();
     port.approve_twice(&Action::ReverseSeizure { inspection }).unwrap();
-    port.rule(BOX, Ruling::Release).unwrap();
+    if port.ledger.holds(Rule::ReleasesAreGated) {
+        // The find stands, so a release takes two officers.
+        assert_eq!(port.release("ana", BOX, false), Ok(Answer::AwaitsOfficer));
+        port.release("ben", BOX, false).unwrap();
+    } else {
+        port.rule(BOX, Ruling::Release).unwrap();
+    }
     port.depart(BOX).unwrap();
 
     let results = |port: &Port| {
@@ -415,8 +443,8 @@ fn an_examination_is_corrected_after_departure_and_the_bytes_are_pinned() {
     let commands = Vec::from_iter(BTreeMap::from_iter(commands));
     let leaves = Vec::from_iter(BTreeMap::from_iter(leaves));
     assert_eq!((commands.len(), leaves.len()), (15, 14));
-    compare("targeting-commands.hex", &commands);
-    compare("targeting-leaves.hex", &leaves);
+    port.compare_golden(Version::V3, "targeting-commands.hex", &commands);
+    port.compare_golden(Version::V3, "targeting-leaves.hex", &leaves);
     for (name, command) in commands {
         damage::<Command>(&name, &to_bytes(&command));
     }
@@ -425,20 +453,19 @@ fn an_examination_is_corrected_after_departure_and_the_bytes_are_pinned() {
     }
 }
 
-proptest! {
-    #![proptest_config(ProptestConfig::with_cases(300))]
-
-    /// P15: whatever a terminal system, an analyst and one officer do, in any order.
-    #[test]
-    fn one_officer_cannot_release_a_container_without_its_controls(
+/// P15: whatever a terminal system, an analyst and one officer do, in any order.
+#[apply(from_v3!)]
+fn one_officer_cannot_release_a_container_without_its_controls(version: Version) {
+    let config = ProptestConfig::with_cases(300);
+    proptest!(config, |(
         passive in any::<bool>(),
-        steps in prop::collection::vec((0..15_u8, prop::sample::select(vec!["DE", "CO", "EC"])), 1..40),
-    ) {
+        steps in prop::collection::vec((0..15_u8, prop::sample::select(vec!["DE", "CO", "EC"])), 1..40)
+    )| {
         let section = SelectionPolicy {
             passive: Vec::from_iter(passive.then_some(Modality::Radiation)),
             ..SelectionPolicy::with_budget(300_000)
         };
-        let mut port = Port::new(Some(section));
+        let mut port = Port::at(version, Some(section));
         port.announce_only(BOX, "DE");
         let (mut scan, mut examine, mut held) = (false, false, false);
         for (step, country) in steps {
@@ -469,5 +496,5 @@ proptest! {
             }
         }
         port.check();
-    }
+    });
 }

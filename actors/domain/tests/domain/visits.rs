@@ -9,6 +9,7 @@ mod reports;
 
 use std::collections::BTreeSet;
 
+use macro_rules_attribute::apply;
 use portcullis_domain::access::{Grant, Role};
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::calls::{Progress, calls};
@@ -26,15 +27,17 @@ use portcullis_domain::ledger::Scope;
 use portcullis_domain::manifest::{Announcement, GoodsItem, Manifest, Party, PartyRole, Personal};
 use portcullis_domain::outcome::{Answer, RefusalReason};
 use portcullis_domain::overdue::{Deadlines, alarm_changes};
+use portcullis_domain::packed::PackedManifest;
 use portcullis_domain::routing::{ArrivalMode, Bill, Direction, Routing, VesselCall};
 use portcullis_domain::selection::{Channel, SelectionPolicy};
 use portcullis_domain::targeting::{BinaryOp, Condition, Expr, Field, RuleSpec, UnaryOp};
-use portcullis_domain::version::Version;
+use portcullis_domain::version::{Rule, Version};
 use portcullis_domain::visit::{Agency, Closure, Collector, IdentityCheck, NqrStatus, StopKey, StopTarget};
+use portcullis_driver::from_v4;
 use proptest::prelude::*;
 
 use crate::documents::{announcement, cuscar, goods, plan};
-use crate::golden::{compare, damage};
+use crate::golden::damage;
 use crate::selection::hit;
 use crate::selection::port::{Done, NOTE, Port, SCANNING, id};
 
@@ -45,8 +48,8 @@ const COFFEE: &str = "090111";
 const HOUR_MS: u64 = 3600 * 1000;
 const DAY_MS: u64 = 24 * HOUR_MS;
 
-fn selective() -> Port {
-    Port::at(Version::V4, Some(SelectionPolicy::with_budget(0)))
+fn selective(version: Version) -> Port {
+    Port::at(version, Some(SelectionPolicy::with_budget(0)))
 }
 
 fn call(voyage: &str) -> Option<VesselCall> {
@@ -125,6 +128,14 @@ fn send_at(port: &mut Port, container: &str, terminal: &str, manifest: Manifest)
 
 fn send(port: &mut Port, container: &str, manifest: Manifest) -> Stage {
     send_at(port, container, "north", manifest)
+}
+
+/// Sends a document after the departure. From version 5 on, one about the ended visit opens no inspection to settle.
+fn send_late(port: &mut Port, manifest: Manifest) {
+    port.external("tos", declaration(BOX, "north", manifest)).unwrap();
+    if port.ledger.open_inspection(&id(BOX)).is_some() {
+        port.settle(BOX);
+    }
 }
 
 fn visit(port: &mut Port, by: &str, command: VisitCommand) -> Done {
@@ -222,8 +233,8 @@ fn equals(field: Field, text: &str) -> Expr {
     Expr::Binary(BinaryOp::Equal, field.into(), text.into())
 }
 
-#[test]
-fn a_later_voyage_opens_a_new_visit_with_a_new_draw_if_the_departure_was_never_reported() {
+#[apply(from_v4!)]
+fn a_later_voyage_opens_a_new_visit_with_a_new_draw_if_the_departure_was_never_reported(version: Version) {
     let mut other_vessel = inbound("2", plan("P2", 12));
     other_vessel.routing.inbound.as_mut().unwrap().vessel_name = "Baltic Dawn".into();
     // It was discharged, or it is only overdue; it returns with a manifest or with a plan, here or at another terminal.
@@ -234,7 +245,7 @@ fn a_later_voyage_opens_a_new_visit_with_a_new_draw_if_the_departure_was_never_r
         (true, "north", discharge("2")),
         (true, "north", gate_in()),
     ] {
-        let mut port = selective();
+        let mut port = selective(version);
         assert_eq!(send(&mut port, BOX, manifest("1")), Stage::Released);
         match discharged {
             true => assert_eq!(send(&mut port, BOX, discharge("1")), Stage::Released),
@@ -278,9 +289,9 @@ fn a_later_voyage_opens_a_new_visit_with_a_new_draw_if_the_departure_was_never_r
     }
 }
 
-#[test]
-fn another_voyage_takes_no_container_out_of_its_controls() {
-    let mut port = selective();
+#[apply(from_v4!)]
+fn another_voyage_takes_no_container_out_of_its_controls(version: Version) {
+    let mut port = selective(version);
     send(&mut port, BOX, manifest("1"));
     send(&mut port, BOX, discharge("1"));
     port.refer(BOX, Channel::Examination).unwrap();
@@ -303,9 +314,9 @@ fn another_voyage_takes_no_container_out_of_its_controls() {
     port.check();
 }
 
-#[test]
-fn neither_a_partners_manifest_nor_another_terminals_gate_ends_a_visit() {
-    let mut port = selective();
+#[apply(from_v4!)]
+fn neither_a_partners_manifest_nor_another_terminals_gate_ends_a_visit(version: Version) {
+    let mut port = selective(version);
     send(&mut port, BOX, manifest("1"));
     send(&mut port, BOX, discharge("1"));
     let no = port.case(BOX).no;
@@ -318,17 +329,17 @@ fn neither_a_partners_manifest_nor_another_terminals_gate_ends_a_visit() {
     port.check();
 }
 
-#[test]
-fn a_discharge_from_another_vessel_right_after_a_departure_opens_a_visit() {
-    let mut port = selective();
+#[apply(from_v4!)]
+fn a_discharge_from_another_vessel_right_after_a_departure_opens_a_visit(version: Version) {
+    let mut port = selective(version);
     send(&mut port, BOX, manifest("1"));
     port.depart(BOX).unwrap();
     assert_eq!(send_at(&mut port, BOX, "south", discharge("2")), Stage::Profiled);
 }
 
-#[test]
-fn a_move_is_watched_despite_a_late_discharge_report_and_closing_it_raises_an_alarm() {
-    let mut port = selective();
+#[apply(from_v4!)]
+fn a_move_is_watched_despite_a_late_discharge_report_and_closing_it_raises_an_alarm(version: Version) {
+    let mut port = selective(version);
     send(&mut port, BOX, manifest("1"));
     port.refer(BOX, Channel::Scan).unwrap();
     permit(&mut port, false).unwrap();
@@ -340,9 +351,9 @@ fn a_move_is_watched_despite_a_late_discharge_report_and_closing_it_raises_an_al
     port.check();
 }
 
-#[test]
-fn a_bill_that_follows_a_find_stops_its_containers_and_a_seizure_ends_no_other_agencys_hold() {
-    let mut port = selective();
+#[apply(from_v4!)]
+fn a_bill_that_follows_a_find_stops_its_containers_and_a_seizure_ends_no_other_agencys_hold(version: Version) {
+    let mut port = selective(version);
     send(&mut port, SECOND, manifest("1"));
     send(&mut port, BOX, cuscar("no bill", COFFEE, 12));
     port.refer(BOX, Channel::Examination).unwrap();
@@ -360,9 +371,9 @@ fn a_bill_that_follows_a_find_stops_its_containers_and_a_seizure_ends_no_other_a
     port.check();
 }
 
-#[test]
-fn a_pending_ruling_outlasts_a_discharge_and_unread_text_in_an_unchanged_amendment_counts() {
-    let mut port = selective();
+#[apply(from_v4!)]
+fn a_pending_ruling_outlasts_a_discharge_and_unread_text_in_an_unchanged_amendment_counts(version: Version) {
+    let mut port = selective(version);
     send(&mut port, BOX, manifest("1"));
     let amend = ExternalBody::Amend {
         equipment: id(BOX),
@@ -394,9 +405,9 @@ fn a_pending_ruling_outlasts_a_discharge_and_unread_text_in_an_unchanged_amendme
     port.check();
 }
 
-#[test]
-fn a_refused_announcement_leaves_the_earlier_visit_open() {
-    let mut port = selective();
+#[apply(from_v4!)]
+fn a_refused_announcement_leaves_the_earlier_visit_open(version: Version) {
+    let mut port = selective(version);
     send(&mut port, BOX, manifest("1"));
     send(&mut port, BOX, discharge("1"));
     let (before, entries) = (port.case(BOX), port.leaves.len());
@@ -410,9 +421,9 @@ fn a_refused_announcement_leaves_the_earlier_visit_open() {
     port.check();
 }
 
-#[test]
-fn a_container_rolled_to_another_terminal_keeps_its_inspection_and_meets_the_rules_again() {
-    let mut port = selective();
+#[apply(from_v4!)]
+fn a_container_rolled_to_another_terminal_keeps_its_inspection_and_meets_the_rules_again(version: Version) {
+    let mut port = selective(version);
     add_rule(&mut port, equals(Field::Voyage, "2")).unwrap();
     assert_eq!(send(&mut port, BOX, manifest("1")), Stage::Released);
     let no = port.case(BOX).no;
@@ -425,9 +436,9 @@ fn a_container_rolled_to_another_terminal_keeps_its_inspection_and_meets_the_rul
     port.check();
 }
 
-#[test]
-fn a_partners_voyage_number_and_a_loading_order_belong_to_the_same_visit() {
-    let mut port = selective();
+#[apply(from_v4!)]
+fn a_partners_voyage_number_and_a_loading_order_belong_to_the_same_visit(version: Version) {
+    let mut port = selective(version);
     add_rule(&mut port, equals(Field::Direction, "transhipment")).unwrap();
     send(&mut port, BOX, manifest("1"));
     let no = port.case(BOX).no;
@@ -459,9 +470,9 @@ fn a_partners_voyage_number_and_a_loading_order_belong_to_the_same_visit() {
     port.check();
 }
 
-#[test]
-fn an_arrival_makes_a_container_available_and_a_returning_empty_or_a_late_report_opens_no_visit() {
-    let mut port = selective();
+#[apply(from_v4!)]
+fn an_arrival_makes_a_container_available_and_a_returning_empty_or_a_late_report_opens_no_visit(version: Version) {
+    let mut port = selective(version);
     let at_sea = Announcement {
         ready_at: Some(port.ledger.now().plus_millis(5 * DAY_MS)),
         ..announcement(manifest("1"))
@@ -478,10 +489,12 @@ fn an_arrival_makes_a_container_available_and_a_returning_empty_or_a_late_report
             ..gate_in()
         },
     ] {
-        assert_eq!(
-            port.external("tos", declaration(BOX, "north", report)),
-            Ok(Answer::Done)
-        );
+        let is_filed = !report.empty && port.ledger.holds(Rule::ReportsAreReconciled);
+        match port.external("tos", declaration(BOX, "north", report)).unwrap() {
+            Answer::Announced { stage, .. } if is_filed => assert_eq!(stage, Stage::Departed),
+            answer => assert_eq!((answer, is_filed), (Answer::Done, false)),
+        }
+        assert_eq!(port.ledger.open_inspection(&id(BOX)), None);
     }
     assert_eq!(
         (send(&mut port, BOX, gate_in()), gate(&port, BOX)),
@@ -491,10 +504,10 @@ fn an_arrival_makes_a_container_available_and_a_returning_empty_or_a_late_report
     port.check();
 }
 
-#[test]
-fn a_planned_empty_that_is_reported_full_needs_a_manifest_and_a_review() {
+#[apply(from_v4!)]
+fn a_planned_empty_that_is_reported_full_needs_a_manifest_and_a_review(version: Version) {
     for mass in [None, Some(12_000_000)] {
-        let mut port = selective();
+        let mut port = selective(version);
         let empty = Manifest {
             empty: true,
             ..inbound("1", plan("P", 0))
@@ -510,23 +523,25 @@ fn a_planned_empty_that_is_reported_full_needs_a_manifest_and_a_review() {
     }
 }
 
-#[test]
-fn a_contradiction_after_a_normal_departure_raises_an_alarm_and_the_next_voyage_does_not() {
+#[apply(from_v4!)]
+fn a_contradiction_after_a_normal_departure_raises_an_alarm_and_the_next_voyage_does_not(version: Version) {
     for (voyage, expected) in [("1", vec![format!("late:{BOX}")]), ("2", vec![])] {
-        let mut port = selective();
+        let mut port = selective(version);
         send(&mut port, BOX, manifest("1"));
         port.depart(BOX).unwrap();
         let mut rifles = manifest(voyage);
         rifles.goods[0].commodity_code = "930330".into();
-        send(&mut port, BOX, rifles);
+        send_late(&mut port, rifles);
+        let is_filed = voyage == "1" && port.ledger.holds(Rule::ReportsAreReconciled);
+        assert_eq!(port.ledger.open_inspection(&id(BOX)).is_none(), is_filed);
         assert_eq!(alarms(&port), expected);
         port.check();
     }
 }
 
-#[test]
-fn cargo_for_another_port_and_unread_text_are_not_released() {
-    let mut port = selective();
+#[apply(from_v4!)]
+fn cargo_for_another_port_and_unread_text_are_not_released(version: Version) {
+    let mut port = selective(version);
     let mut on_board = manifest("1");
     on_board.routing.direction = Some(Direction::RemainingOnBoard);
     assert_eq!(send(&mut port, SECOND, on_board), Stage::UnderReview);
@@ -544,11 +559,18 @@ fn cargo_for_another_port_and_unread_text_are_not_released() {
         parties: vec![party(PartyRole::Notify, "Zarvenko Shipping")],
         ..manifest("1")
     };
-    // The ledger stores none of these, and must not forget what they said.
+    // None of these becomes a declaration, and the ledger must not forget what they said.
     for later in [unread(manifest("1")), unread(plan("P", 12)), announcement(other_party)] {
-        let mut port = selective();
+        let mut port = selective(version);
         assert_eq!(send(&mut port, BOX, manifest("1")), Stage::Released);
+        let is_screened = later.findings.is_empty() && port.ledger.holds(Rule::ReportsAreReconciled);
         port.external("tos", ExternalBody::Announce(later)).unwrap();
+        if is_screened {
+            // The other party is kept in a report, and the selector screens it like any other.
+            assert!(port.case(BOX).documents().any(|one| !one.parties.is_empty()));
+            assert_eq!(port.select(BOX, hit()), Stage::UnderReview);
+            continue;
+        }
         assert_eq!(
             (port.settle(BOX), gate(&port, BOX)),
             (Stage::UnderReview, vec![Blocker::UnreadText])
@@ -558,24 +580,28 @@ fn cargo_for_another_port_and_unread_text_are_not_released() {
     }
 }
 
-#[test]
-fn a_plans_description_that_the_manifest_replaces_is_reported_in_either_order() {
+#[apply(from_v4!)]
+fn a_plans_description_that_the_manifest_replaces_is_reported_in_either_order(version: Version) {
     let mut cars = plan("P", 12);
     cars.goods = vec![GoodsItem {
         description: "USED CARS".into(),
         ..GoodsItem::default()
     }];
     for documents in [[cars.clone(), manifest("1")], [manifest("1"), cars]] {
-        let mut port = selective();
+        let mut port = selective(version);
         for document in documents {
             send(&mut port, BOX, document);
         }
-        assert!(has_finding(&port, FindingCode::ElementUnused));
+        // From version 5 on the plan is kept and screened, so nothing is unused.
+        let kept = port.ledger.holds(Rule::ReportsAreReconciled);
+        let names_cars = |one: &PackedManifest| one.goods.iter().any(|item| item.description == "USED CARS");
+        assert!(!kept || port.case(BOX).documents().any(names_cars));
+        assert_eq!(has_finding(&port, FindingCode::ElementUnused), !kept);
     }
 }
 
-#[test]
-fn equal_lots_of_two_declarants_or_on_two_bills_add_up() {
+#[apply(from_v4!)]
+fn equal_lots_of_two_declarants_or_on_two_bills_add_up(version: Version) {
     let lot = |number: &str, declarant: &str| Manifest {
         parties: vec![party(PartyRole::Declarant, declarant)],
         ..goods("wco-dm/3.6", number, COFFEE, 9, "BR")
@@ -589,7 +615,7 @@ fn equal_lots_of_two_declarants_or_on_two_bills_add_up() {
         (vec![plan("P", 14), lot("K-3", "A"), lot("R-88", "B")], 18),
         (vec![manifest("1"), other_bill], 24),
     ] {
-        let mut port = selective();
+        let mut port = selective(version);
         for document in documents {
             send(&mut port, BOX, document);
         }
@@ -598,9 +624,9 @@ fn equal_lots_of_two_declarants_or_on_two_bills_add_up() {
     }
 }
 
-#[test]
-fn each_agency_lifts_its_own_hold_and_the_last_one_restores_the_release() {
-    let mut port = selective();
+#[apply(from_v4!)]
+fn each_agency_lifts_its_own_hold_and_the_last_one_restores_the_release(version: Version) {
+    let mut port = selective(version);
     for (name, role) in [("person/cop", Role::Police), ("person/officer", Role::Officer)] {
         let grant = Grant {
             name: name.parse().unwrap(),
@@ -640,9 +666,9 @@ fn each_agency_lifts_its_own_hold_and_the_last_one_restores_the_release() {
     port.check();
 }
 
-#[test]
-fn a_hold_on_a_bill_stops_its_containers_whenever_and_however_they_are_announced() {
-    let mut port = selective();
+#[apply(from_v4!)]
+fn a_hold_on_a_bill_stops_its_containers_whenever_and_however_they_are_announced(version: Version) {
+    let mut port = selective(version);
     send(&mut port, BOX, manifest("1"));
     send(&mut port, THIRD, manifest("2"));
     let key = stop(Agency::Customs, "B-1");
@@ -669,9 +695,9 @@ fn a_hold_on_a_bill_stops_its_containers_whenever_and_however_they_are_announced
     );
 }
 
-#[test]
-fn a_find_stops_the_other_containers_of_its_bill_until_an_officer_has_seen_to_each() {
-    let mut port = selective();
+#[apply(from_v4!)]
+fn a_find_stops_the_other_containers_of_its_bill_until_an_officer_has_seen_to_each(version: Version) {
+    let mut port = selective(version);
     for container in [BOX, SECOND] {
         send(&mut port, container, manifest("1"));
     }
@@ -695,9 +721,9 @@ fn a_find_stops_the_other_containers_of_its_bill_until_an_officer_has_seen_to_ea
     port.check();
 }
 
-#[test]
-fn a_permit_moves_a_held_container_there_and_back_and_only_a_missing_arrival_raises_an_alarm() {
-    let mut port = selective();
+#[apply(from_v4!)]
+fn a_permit_moves_a_held_container_there_and_back_and_only_a_missing_arrival_raises_an_alarm(version: Version) {
+    let mut port = selective(version);
     send(&mut port, BOX, manifest("1"));
     send(&mut port, BOX, discharge("1"));
     port.refer(BOX, Channel::Scan).unwrap();
@@ -748,8 +774,8 @@ fn a_permit_moves_a_held_container_there_and_back_and_only_a_missing_arrival_rai
     port.check();
 }
 
-#[test]
-fn a_collector_is_logged_sealed_and_a_failed_check_or_a_hit_raises_an_alarm_even_after_the_exit() {
+#[apply(from_v4!)]
+fn a_collector_is_logged_sealed_and_a_failed_check_or_a_hit_raises_an_alarm_even_after_the_exit(version: Version) {
     let driver = Collector {
         parties: vec![party(PartyRole::Driver, "Jonna Brellik")],
         identity_check: IdentityCheck::Passed,
@@ -770,7 +796,7 @@ fn a_collector_is_logged_sealed_and_a_failed_check_or_a_hit_raises_an_alarm_even
         },
     ];
     for suspect in suspects {
-        let mut port = selective();
+        let mut port = selective(version);
         send(&mut port, BOX, manifest("1"));
         let no = port.case(BOX).no;
         assert!(matches!(
@@ -787,9 +813,9 @@ fn a_collector_is_logged_sealed_and_a_failed_check_or_a_hit_raises_an_alarm_even
     }
 }
 
-#[test]
-fn closing_a_visit_releases_nothing_and_the_next_one_inherits_its_controls() {
-    let mut port = selective();
+#[apply(from_v4!)]
+fn closing_a_visit_releases_nothing_and_the_next_one_inherits_its_controls(version: Version) {
+    let mut port = selective(version);
     send(&mut port, BOX, manifest("1"));
     send(&mut port, BOX, discharge("1"));
     port.select(BOX, hit());
@@ -807,9 +833,9 @@ fn closing_a_visit_releases_nothing_and_the_next_one_inherits_its_controls() {
     port.check();
 }
 
-#[test]
-fn a_cluster_of_version_3_takes_a_manifest_without_its_routing_and_no_rule_about_it() {
-    let mut port = Port::without_budget();
+#[apply(from_v4!)]
+fn a_cluster_of_version_3_takes_a_manifest_without_its_routing_and_no_rule_about_it(version: Version) {
+    let mut port = Port::without_budget(Version::V3);
     let in_bills = Expr::Unary(UnaryOp::InBills, Expr::String("b-1".to_owned()).into());
     assert_eq!(
         add_rule(&mut port, in_bills.clone()),
@@ -825,15 +851,15 @@ fn a_cluster_of_version_3_takes_a_manifest_without_its_routing_and_no_rule_about
     body.word_findings_for(Version::V3);
     assert_eq!(body.needs(), Version::V3);
 
-    let mut port = selective();
+    let mut port = selective(version);
     add_rule(&mut port, in_bills).unwrap();
     assert_eq!(send(&mut port, BOX, routed), Stage::Queued);
     assert_eq!(send(&mut port, SECOND, manifest("2")), Stage::Released);
 }
 
-#[test]
-fn commands_leaves_and_state_of_visits_have_the_bytes_they_always_had() {
-    let mut port = selective();
+#[apply(from_v4!)]
+fn commands_leaves_and_state_of_visits_have_the_bytes_they_always_had(version: Version) {
+    let mut port = selective(version);
     let (first_command, first_leaf) = (port.commands.len(), port.leaves.len());
     for container in [BOX, SECOND] {
         send(&mut port, container, manifest("1"));
@@ -869,7 +895,7 @@ fn commands_leaves_and_state_of_visits_have_the_bytes_they_always_had() {
     let is_new = |leaf: &&Leaf| to_bytes(&leaf.event)[0] >= 140 && tags.insert(to_bytes(&leaf.event)[0]);
     let leaves = port.leaves[first_leaf..].iter().filter(is_new);
     let leaves = Vec::from_iter(leaves.map(|leaf| (leaf.event.kind().to_owned(), leaf.clone())));
-    compare("visit-leaves.hex", &leaves);
+    port.compare_golden(Version::V4, "visit-leaves.hex", &leaves);
     for (name, leaf) in &leaves {
         damage::<Leaf>(name, &leaf.bytes());
     }
@@ -881,23 +907,26 @@ fn commands_leaves_and_state_of_visits_have_the_bytes_they_always_had() {
             .zip(commands)
             .map(|(at, one)| (format!("command-{at}"), one.clone())),
     );
-    compare("visit-commands.hex", &commands);
-    compare("visit.hex", &[("visit".to_owned(), port.case(SECOND).visit.clone())]);
+    port.compare_golden(Version::V4, "visit-commands.hex", &commands);
+    port.compare_golden(
+        Version::V4,
+        "visit.hex",
+        &[("visit".to_owned(), port.case(SECOND).visit.clone())],
+    );
 }
 
-proptest! {
-    #![proptest_config(ProptestConfig::with_cases(48))]
-
-    /// Each step sends one document of a call for some of its containers, some hours after the last. The cluster may or may not
-    /// act before the next.
-    #[test]
-    fn the_documents_of_a_call_give_the_same_controls_in_any_order(
+/// Each step sends one document of a call for some of its containers, some hours after the last. The cluster may or may not
+/// act before the next.
+#[apply(from_v4!)]
+fn the_documents_of_a_call_give_the_same_controls_in_any_order(version: Version) {
+    let config = ProptestConfig::with_cases(48);
+    proptest!(config, |(
         steps in prop::collection::vec((0..4_usize, 1..8_usize, 0..12_u64, any::<bool>()), 0..6)
             .prop_map(|repeats| [Vec::from_iter((0..4).map(|one| (one, 7, 1, one % 2 == 0))), repeats].concat())
-            .prop_shuffle(),
-    ) {
+            .prop_shuffle()
+    )| {
         let containers = [BOX, SECOND, THIRD];
-        let mut port = selective();
+        let mut port = selective(version);
         // Only the plan names the port of loading. The second container's plan contradicts its manifest.
         add_rule(&mut port, equals(Field::LoadingPort, "ECGYE")).unwrap();
         let planned = |container| {
@@ -930,5 +959,5 @@ proptest! {
         let calls = calls(&port.ledger, |_| true);
         prop_assert!(calls.len() == 1 && calls[0].containers.iter().all(|one| !one.expected));
         port.check();
-    }
+    });
 }

@@ -1,5 +1,6 @@
 //! Webhooks in the ledger: cursors, replays, rotations, restores, and releases that no longer hold.
 
+use macro_rules_attribute::apply;
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::codec::{from_bytes, to_bytes};
 use portcullis_domain::command::{ClusterCommand, Command, ExternalBody, WebhookCommand};
@@ -10,8 +11,9 @@ use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::RefusalReason::{InvalidArgument, TooMany, UnknownWebhook};
 use portcullis_domain::version::Version;
 use portcullis_domain::webhook::{OVERLAP_MAX_MS, Progress, Suspension, Target, WEBHOOKS_MAX, Webhook};
+use portcullis_driver::from_v3;
 
-use crate::golden::{compare, damage};
+use crate::golden::damage;
 use crate::selection::port::{Done, PASSIVE, Port};
 
 const SECRET: Digest = Digest([0x31; 32]);
@@ -80,15 +82,15 @@ impl Port {
     }
 }
 
-fn subscribed() -> Port {
-    let mut port = Port::without_budget();
+fn subscribed(version: Version) -> Port {
+    let mut port = Port::without_budget(version);
     port.add_webhook("tos", "a", Some(10)).unwrap();
     port
 }
 
-#[test]
-fn a_webhook_starts_after_its_own_entry_and_names_and_urls_are_unique() {
-    let mut port = Port::without_budget();
+#[apply(from_v3!)]
+fn a_webhook_starts_after_its_own_entry_and_names_and_urls_are_unique(version: Version) {
+    let mut port = Port::without_budget(version);
     port.add_webhook("tos", "a", None).unwrap();
     assert_eq!(port.webhook().cursor.0, port.leaves.len() as u64);
     assert_eq!(port.add_webhook("tos", "b", None), Err(InvalidArgument));
@@ -102,9 +104,9 @@ fn a_webhook_starts_after_its_own_entry_and_names_and_urls_are_unique() {
     port.check_webhooks();
 }
 
-#[test]
-fn a_replay_never_skips_and_late_progress_does_not_undo_it() {
-    let mut port = subscribed();
+#[apply(from_v3!)]
+fn a_replay_never_skips_and_late_progress_does_not_undo_it(version: Version) {
+    let mut port = subscribed(version);
     let first_run = port.webhook().run;
     port.advance_webhook(first_run, 30);
     let entries = port.leaves.len();
@@ -125,9 +127,9 @@ fn a_replay_never_skips_and_late_progress_does_not_undo_it() {
     port.check_webhooks();
 }
 
-#[test]
-fn a_suspension_raises_the_alarm_until_a_replay_or_the_removal() {
-    let mut port = subscribed();
+#[apply(from_v3!)]
+fn a_suspension_raises_the_alarm_until_a_replay_or_the_removal(version: Version) {
+    let mut port = subscribed(version);
     port.suspend_webhook(port.webhook().run);
     assert!(port.webhook_alarm() && port.webhook().suspended == Some(Suspension::Gone));
     port.replay_webhook(None).unwrap();
@@ -138,9 +140,9 @@ fn a_suspension_raises_the_alarm_until_a_replay_or_the_removal() {
     port.check_webhooks();
 }
 
-#[test]
-fn a_replaced_secret_signs_during_the_overlap_and_secrets_in_use_cannot_be_erased() {
-    let mut port = subscribed();
+#[apply(from_v3!)]
+fn a_replaced_secret_signs_during_the_overlap_and_secrets_in_use_cannot_be_erased(version: Version) {
+    let mut port = subscribed(version);
     let erase = |port: &mut Port| {
         let records = vec![(None, SECRET)];
         port.cluster(ClusterCommand::ExpirePersonalData { records })
@@ -159,9 +161,9 @@ fn a_replaced_secret_signs_during_the_overlap_and_secrets_in_use_cannot_be_erase
     erase(&mut port).unwrap();
 }
 
-#[test]
-fn a_restore_suspends_webhooks_and_earlier_entries_keep_their_origin() {
-    let mut port = subscribed();
+#[apply(from_v3!)]
+fn a_restore_suspends_webhooks_and_earlier_entries_keep_their_origin(version: Version) {
+    let mut port = subscribed(version);
     let mut firsts = vec![EntryNo(0)];
     for number in [2, 3] {
         port.ledger = port.ledger.detached();
@@ -185,9 +187,9 @@ fn a_restore_suspends_webhooks_and_earlier_entries_keep_their_origin() {
     port.check_webhooks();
 }
 
-#[test]
-fn a_release_is_superseded_by_a_hold_and_by_the_end_of_the_visit() {
-    let mut port = Port::without_budget();
+#[apply(from_v3!)]
+fn a_release_is_superseded_by_a_hold_and_by_the_end_of_the_visit(version: Version) {
+    let mut port = Port::without_budget(version);
     for (container, hold) in [("MSKU1234565", true), ("CSQU3054383", false)] {
         if port.announce(container, "NL") != Stage::Released {
             assert_eq!(port.pass(container, PASSIVE), Ok(Stage::Released));
@@ -206,9 +208,9 @@ fn a_release_is_superseded_by_a_hold_and_by_the_end_of_the_visit() {
     }
 }
 
-#[test]
-fn commands_and_events_of_webhooks_need_version_3_and_keep_their_bytes() {
-    let mut port = Port::without_budget();
+#[apply(from_v3!)]
+fn commands_and_events_of_webhooks_need_version_3_and_keep_their_bytes(version: Version) {
+    let mut port = Port::without_budget(version);
     let start = (port.commands.len(), port.leaves.len());
     port.add_webhook("tos", "a", Some(10)).unwrap();
     port.advance_webhook(port.webhook().run, 30);
@@ -224,6 +226,6 @@ fn commands_and_events_of_webhooks_need_version_3_and_keep_their_bytes() {
         damage::<Command>(name, &to_bytes(command));
         damage::<Leaf>(name, &leaf.bytes());
     }
-    compare("webhook-commands.hex", &commands);
-    compare("webhook-leaves.hex", &leaves);
+    port.compare_golden(Version::V3, "webhook-commands.hex", &commands);
+    port.compare_golden(Version::V3, "webhook-leaves.hex", &leaves);
 }

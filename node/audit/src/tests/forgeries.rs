@@ -1,6 +1,7 @@
 use std::fs;
 use std::sync::Arc;
 
+use macro_rules_attribute::apply;
 use portcullis_domain::event::{Actor, Amendment, Event, Leaf};
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_domain::inspection::Stage;
@@ -8,14 +9,16 @@ use portcullis_domain::policy::Tier;
 use portcullis_domain::selection::draw::SecretKey;
 use portcullis_domain::selection::{Controls, Draw, Selection, draw};
 use portcullis_domain::targeting::Action;
+use portcullis_domain::version::Version;
+use portcullis_driver::from_v3;
 
 use super::assert_fails;
 use super::port::{Log, SUSPECT, log, trust, weighing};
 
 /// Changes the last entry of a kind and signs the result. The period and the case must both fail there.
 #[track_caller]
-fn assert_caught(kind: &str, with: [&str; 2], forge: impl FnOnce(&mut Leaf)) {
-    let mut log = log();
+fn assert_caught(version: Version, kind: &str, with: [&str; 2], forge: impl FnOnce(&mut Leaf)) {
+    let mut log = log(version);
     let entry = log.last(kind);
     forge(&mut log.leaves[entry]);
     assert_both_fail(&log, entry, with);
@@ -41,8 +44,8 @@ fn act_as(leaf: &mut Leaf, officer: &str) {
 }
 
 /// A harmless change to a reason, a removed entry, and two entries swapped, each at the returned entry.
-fn edits() -> (usize, [Log; 3]) {
-    let [mut changed, mut removed, mut reordered] = [log(), log(), log()];
+fn edits(version: Version) -> (usize, [Log; 3]) {
+    let [mut changed, mut removed, mut reordered] = [log(version), log(version), log(version)];
     let entry = changed.last("approval_requested");
     if let Event::ApprovalRequested { reason, .. } = &mut changed.leaves[entry].event {
         reason.push('!');
@@ -52,11 +55,11 @@ fn edits() -> (usize, [Log; 3]) {
     (entry, [changed, removed, reordered])
 }
 
-#[test]
-fn a_changed_removed_or_reordered_entry_is_named_when_the_forger_lacks_the_key() {
-    let (entry, forged) = edits();
+#[apply(from_v3!)]
+fn a_changed_removed_or_reordered_entry_is_named_when_the_forger_lacks_the_key(version: Version) {
+    let (entry, forged) = edits(version);
     for forged in forged {
-        let (pack, forged) = (log().period(), forged.period());
+        let (pack, forged) = (log(version).period(), forged.period());
         fs::copy(forged.path("log/entries"), pack.path("log/entries")).unwrap();
         assert_fails(&pack.verified(), Some(entry), "changed, removed or moved");
         for file in ["log/hashes", "pack.json"] {
@@ -68,19 +71,19 @@ fn a_changed_removed_or_reordered_entry_is_named_when_the_forger_lacks_the_key()
     }
 }
 
-#[test]
-fn a_changed_or_moved_entry_of_a_case_fails_its_proof() {
-    let (entry, [changed, _, reordered]) = edits();
+#[apply(from_v3!)]
+fn a_changed_or_moved_entry_of_a_case_fails_its_proof(version: Version) {
+    let (entry, [changed, _, reordered]) = edits(version);
     for forged in [changed, reordered] {
-        let (pack, name) = (log().case(&[]), format!("entries/{entry}.leaf"));
+        let (pack, name) = (log(version).case(&[]), format!("entries/{entry}.leaf"));
         fs::copy(forged.case(&[]).path(&name), pack.path(&name)).unwrap();
         assert_fails(&pack.verified(), Some(entry), "changed or moved");
     }
 }
 
-#[test]
-fn a_removed_or_reordered_entry_breaks_a_rule_even_under_the_real_key() {
-    let (entry, [_, removed, reordered]) = edits();
+#[apply(from_v3!)]
+fn a_removed_or_reordered_entry_breaks_a_rule_even_under_the_real_key(version: Version) {
+    let (entry, [_, removed, reordered]) = edits(version);
     for forged in [removed, reordered] {
         assert_fails(
             &forged.period().verified(),
@@ -88,15 +91,15 @@ fn a_removed_or_reordered_entry_breaks_a_rule_even_under_the_real_key() {
             "no other officer has a current request",
         );
     }
-    let mut log = log();
+    let mut log = log(version);
     let entry = log.last("evidence_recorded");
     log.leaves.remove(entry);
     assert_both_fail(&log, entry, ["scanned completely", "other evidence"]);
 }
 
-#[test]
-fn a_fork_under_the_real_key_fails_against_a_kept_checkpoint_which_narrows_it_down() {
-    let (honest, (entry, [forked, ..])) = (log(), edits());
+#[apply(from_v3!)]
+fn a_fork_under_the_real_key_fails_against_a_kept_checkpoint_which_narrows_it_down(version: Version) {
+    let (honest, (entry, [forked, ..])) = (log(version), edits(version));
     assert!(forked.period().verified().verified, "no rule shows this change");
     let (before, after) = (entry - 2, entry + 2);
     let kept = [honest.checkpoint(after), honest.checkpoint(before)];
@@ -112,25 +115,25 @@ fn a_fork_under_the_real_key_fails_against_a_kept_checkpoint_which_narrows_it_do
     assert_fails(&ends_earlier.against(Some(&trust()), &kept), None, "forked");
 }
 
-#[test]
-fn a_log_that_was_cut_back_fails_against_a_kept_checkpoint() {
-    let mut log = log();
+#[apply(from_v3!)]
+fn a_log_that_was_cut_back_fails_against_a_kept_checkpoint(version: Version) {
+    let mut log = log(version);
     let kept = [log.checkpoint(log.leaves.len())];
     log.leaves.pop();
     assert_fails(&log.period().against(Some(&trust()), &kept), None, "cut back");
 }
 
-#[test]
-fn a_skipped_invented_or_repeated_draw_is_named() {
-    assert_caught("selected", ["draw is missing", "has no draw"], |leaf| {
+#[apply(from_v3!)]
+fn a_skipped_invented_or_repeated_draw_is_named(version: Version) {
+    assert_caught(version, "selected", ["draw is missing", "has no draw"], |leaf| {
         selection(leaf).draw = None
     });
-    assert_caught("selected", ["does not follow from its proof"; 2], |leaf| {
+    assert_caught(version, "selected", ["does not follow from its proof"; 2], |leaf| {
         selection(leaf).draw.iter_mut().for_each(|draw| draw.lot ^= 1);
     });
     // Valid proofs: under a key of the forger's choice, and for a later visit.
     for (key, later) in [(SecretKey([2; 32]), 0), (SecretKey([9; 32]), 1)] {
-        assert_caught("selected", ["not this visit's draw"; 2], |leaf| {
+        assert_caught(version, "selected", ["not this visit's draw"; 2], |leaf| {
             let (selection, equipment) = (selection(leaf), SUSPECT.parse().unwrap());
             let visit = InspectionNo(selection.draw.as_ref().unwrap().visit.0 + later);
             let proof = key.prove(&draw::input(&equipment, visit));
@@ -139,9 +142,9 @@ fn a_skipped_invented_or_repeated_draw_is_named() {
     }
 }
 
-#[test]
-fn a_container_that_is_queued_without_its_selection_is_named() {
-    let mut log = log();
+#[apply(from_v3!)]
+fn a_container_that_is_queued_without_its_selection_is_named(version: Version) {
+    let mut log = log(version);
     let entry = log.last("profiled");
     log.leaves.remove(entry + 1);
     assert_fails(&log.period().verified(), Some(entry + 1), "have to be selected");
@@ -151,9 +154,9 @@ fn a_container_that_is_queued_without_its_selection_is_named() {
     assert_fails(&log.period().verified(), Some(entry), "skips its selection");
 }
 
-#[test]
-fn a_dispute_or_amendment_that_takes_a_container_past_its_selection_is_named() {
-    let mut log = log();
+#[apply(from_v3!)]
+fn a_dispute_or_amendment_that_takes_a_container_past_its_selection_is_named(version: Version) {
+    let mut log = log(version);
     let entry = log.last("profiled");
     let inspection = log.leaves[entry].event.subjects().inspections[0];
     let disputed = Event::Disputed {
@@ -177,31 +180,36 @@ fn a_dispute_or_amendment_that_takes_a_container_past_its_selection_is_named() {
     }
 }
 
-#[test]
-fn a_selection_by_somebody_other_than_the_cluster_is_named() {
-    let officer = log().leaves.last().unwrap().actor.clone();
-    assert_caught("selected", ["is not selected yet", "no officer's referral"], |leaf| {
-        leaf.actor = officer;
-        if let Event::Selected { reason, .. } = &mut leaf.event {
-            reason.push_str("a tip");
-        }
-    });
+#[apply(from_v3!)]
+fn a_selection_by_somebody_other_than_the_cluster_is_named(version: Version) {
+    let officer = log(version).leaves.last().unwrap().actor.clone();
+    assert_caught(
+        version,
+        "selected",
+        ["is not selected yet", "no officer's referral"],
+        |leaf| {
+            leaf.actor = officer;
+            if let Event::Selected { reason, .. } = &mut leaf.event {
+                reason.push_str("a tip");
+            }
+        },
+    );
 }
 
-#[test]
-fn a_waiver_that_nobody_requested_is_named() {
-    let log = log();
+#[apply(from_v3!)]
+fn a_waiver_that_nobody_requested_is_named(version: Version) {
+    let log = log(version);
     let inspection = log.leaves[log.last("concluded")].event.subjects().inspections[0];
-    assert_caught("approved", ["waive", "no current request"], |leaf| {
+    assert_caught(version, "approved", ["waive", "no current request"], |leaf| {
         if let Event::Approved { action, .. } = &mut leaf.event {
             *action = Action::Waive { inspection };
         }
     });
 }
 
-#[test]
-fn a_draw_that_claims_an_earlier_visit_fails_a_period_and_is_unchecked_in_a_case() {
-    let (mut log, key, equipment) = (log(), SecretKey([2; 32]), SUSPECT.parse().unwrap());
+#[apply(from_v3!)]
+fn a_draw_that_claims_an_earlier_visit_fails_a_period_and_is_unchecked_in_a_case(version: Version) {
+    let (mut log, key, equipment) = (log(version), SecretKey([2; 32]), SUSPECT.parse().unwrap());
     let (entry, visit) = (log.last("selected"), InspectionNo(1));
     let proof = key.prove(&draw::input(&equipment, visit));
     selection(&mut log.leaves[entry]).draw = Draw::verified(key.public(), &equipment, visit, proof);
@@ -213,51 +221,56 @@ fn a_draw_that_claims_an_earlier_visit_fails_a_period_and_is_unchecked_in_a_case
     );
 }
 
-#[test]
-fn a_wrong_selection_is_named() {
-    assert_caught("selected", ["the rules select scan", "logged rates"], |leaf| {
+#[apply(from_v3!)]
+fn a_wrong_selection_is_named(version: Version) {
+    assert_caught(version, "selected", ["the rules select scan", "logged rates"], |leaf| {
         (selection(leaf).controls, selection(leaf).grounds) = Default::default();
         if let Event::Selected { added, stage, .. } = &mut leaf.event {
             (*added, *stage) = (Controls::default(), Stage::Released);
         }
     });
-    assert_caught("selected", ["risk -5", "a risk of 0"], |leaf| selection(leaf).risk = -5);
+    assert_caught(version, "selected", ["risk -5", "a risk of 0"], |leaf| {
+        selection(leaf).risk = -5
+    });
 }
 
-#[test]
-fn a_wrong_conclusion_is_named() {
-    assert_caught("concluded", ["the evidence gives exam"; 2], |leaf| {
+#[apply(from_v3!)]
+fn a_wrong_conclusion_is_named(version: Version) {
+    assert_caught(version, "concluded", ["the evidence gives exam"; 2], |leaf| {
         if let Event::Concluded { verdict, .. } = &mut leaf.event {
             verdict.tier = Tier::Release;
         }
     });
-    assert_caught("concluded", ["named are [0]", "other evidence"], |leaf| {
+    assert_caught(version, "concluded", ["named are [0]", "other evidence"], |leaf| {
         if let Event::Concluded { evidence, .. } = &mut leaf.event {
             evidence.pop();
         }
     });
 }
 
-#[test]
-fn a_self_approval_is_named() {
+#[apply(from_v3!)]
+fn a_self_approval_is_named(version: Version) {
     assert_caught(
+        version,
         "approved",
         ["another officer has to approve", "ana alone decides"],
         |leaf| {
             act_as(leaf, "ana");
         },
     );
-    assert_caught("ruled", ["another officer has to"; 2], |leaf| act_as(leaf, "ana"));
-    assert_caught("ruled", ["no pending sealed ruling of eve"; 2], |leaf| {
+    assert_caught(version, "ruled", ["another officer has to"; 2], |leaf| {
+        act_as(leaf, "ana")
+    });
+    assert_caught(version, "ruled", ["no pending sealed ruling of eve"; 2], |leaf| {
         if let Event::Ruled { first: Some(first), .. } = &mut leaf.event {
             first.adjudication.by = "eve".parse().unwrap();
         }
     });
 }
 
-#[test]
-fn a_release_by_one_officer_that_takes_two_is_named() {
-    let mut log = log();
+#[apply(from_v3!)]
+fn a_release_by_one_officer_that_takes_two_is_named(version: Version) {
+    let mut log = log(version);
     let entry = log.last("ruling_sealed");
     log.leaves.remove(entry);
     let Event::Ruled {
@@ -279,9 +292,9 @@ fn a_release_by_one_officer_that_takes_two_is_named() {
     assert_both_fail(&log, entry, ["four-eyes approval is required"; 2]);
 }
 
-#[test]
-fn a_swapped_reading_is_named() {
-    let honest = log();
+#[apply(from_v3!)]
+fn a_swapped_reading_is_named(version: Version) {
+    let honest = log(version);
     let digest_at = |entry: usize| honest.leaves[entry].event.evidence()[0].digest;
     let entry = honest.last("evidence_recorded");
     let first = honest
@@ -310,10 +323,10 @@ fn a_swapped_reading_is_named() {
     }
 }
 
-#[test]
-fn a_note_cannot_lose_its_beginning_to_the_salt_or_gain_the_end_of_it() {
+#[apply(from_v3!)]
+fn a_note_cannot_lose_its_beginning_to_the_salt_or_gain_the_end_of_it(version: Version) {
     for split in [15, 17] {
-        let mut log = log();
+        let mut log = log(version);
         for (salt, content) in log.files.values_mut().filter(|(salt, _)| !salt.is_empty()) {
             let all = [&salt[..], content].concat();
             (*salt, *content) = (all[..split].to_vec(), all[split..].to_vec());

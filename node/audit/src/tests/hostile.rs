@@ -2,8 +2,11 @@
 
 use std::fs;
 
+use macro_rules_attribute::apply;
 use portcullis_domain::codec::from_bytes;
 use portcullis_domain::id::Digest;
+use portcullis_domain::version::Version;
+use portcullis_driver::from_v3;
 
 use super::assert_fails;
 use super::port::{log, trust};
@@ -32,9 +35,9 @@ fn corrupt(bytes: &mut Vec<u8>, random: &[usize]) {
     }
 }
 
-#[test]
-fn a_corrupted_file_never_panics_and_corrupted_contents_never_pass() {
-    let log = log();
+#[apply(from_v3!)]
+fn a_corrupted_file_never_panics_and_corrupted_contents_never_pass(version: Version) {
+    let log = log(version);
     let kept = [log.checkpoint(9)];
     let packs = [log.period_until(log.leaves.len() - 1, &[]), log.case(&[9])];
     for (case, random) in cases(600) {
@@ -55,9 +58,9 @@ fn a_corrupted_file_never_panics_and_corrupted_contents_never_pass() {
     }
 }
 
-#[test]
-fn a_corrupted_entry_under_the_real_key_never_panics_and_no_earlier_entry_is_blamed() {
-    let honest = log();
+#[apply(from_v3!)]
+fn a_corrupted_entry_under_the_real_key_never_panics_and_no_earlier_entry_is_blamed(version: Version) {
+    let honest = log(version);
     let open = |entry: &usize| honest.leaves[*entry].event.kind() != "placed" || entry.is_multiple_of(16);
     let entries: Vec<usize> = (0..honest.leaves.len()).filter(open).collect();
     let mut refused = 0;
@@ -79,9 +82,9 @@ fn a_corrupted_entry_under_the_real_key_never_panics_and_no_earlier_entry_is_bla
 }
 
 #[cfg(unix)]
-#[test]
-fn a_link_is_not_followed_even_to_the_right_contents() {
-    let log = log();
+#[apply(from_v3!)]
+fn a_link_is_not_followed_even_to_the_right_contents(version: Version) {
+    let log = log(version);
     for (name, entry) in [("readings", Some(log.last("evidence_recorded"))), ("checkpoint", None)] {
         let pack = log.case(&[]);
         fs::rename(pack.path(name), pack.path("../outside")).unwrap();
@@ -90,9 +93,9 @@ fn a_link_is_not_followed_even_to_the_right_contents() {
     }
 }
 
-#[test]
-fn sizes_that_a_pack_states_or_has_are_refused_before_they_are_read() {
-    let log = log();
+#[apply(from_v3!)]
+fn sizes_that_a_pack_states_or_has_are_refused_before_they_are_read(version: Version) {
+    let log = log(version);
     let pack = log.period();
     let manifest = fs::read_to_string(pack.path("pack.json")).unwrap();
     let huge = manifest.replace(
@@ -115,9 +118,9 @@ fn sizes_that_a_pack_states_or_has_are_refused_before_they_are_read() {
     );
 }
 
-#[test]
-fn a_file_that_no_entry_names_is_reported() {
-    let pack = log().case(&[]);
+#[apply(from_v3!)]
+fn a_file_that_no_entry_names_is_reported(version: Version) {
+    let pack = log(version).case(&[]);
     fs::write(pack.path("personal/confession.txt"), "planted").unwrap();
     let report = pack.verified();
     assert!(

@@ -7,11 +7,14 @@ mod port;
 
 use std::fs;
 
+use macro_rules_attribute::apply;
 use portcullis_domain::command::{ExternalBody, TargetingCommand};
 use portcullis_domain::event::{Actor, Event};
 use portcullis_domain::id::{BootId, InspectionNo, NodeId};
 use portcullis_domain::inspection::{Ruling, Stage};
 use portcullis_domain::selection::Channel;
+use portcullis_domain::version::Version;
+use portcullis_driver::from_v3;
 use portcullis_tlog::{Endorsement, KeyChain, Signer, Trust};
 
 use self::port::{HONEST, NOTE, SUSPECT, decide, log, log_with, signer};
@@ -28,9 +31,9 @@ fn assert_fails(report: &Report, entry: Option<usize>, with: &str) {
     );
 }
 
-#[test]
-fn an_honest_period_passes_and_the_report_counts_what_was_checked() {
-    let log = log();
+#[apply(from_v3!)]
+fn an_honest_period_passes_and_the_report_counts_what_was_checked(version: Version) {
+    let log = log(version);
     let report = log
         .period()
         .against(Some(&port::trust()), &[log.checkpoint(3), log.checkpoint(80)]);
@@ -42,9 +45,9 @@ fn an_honest_period_passes_and_the_report_counts_what_was_checked() {
     assert_eq!((checked.four_eyes, report.signed_readings), (2, 2));
 }
 
-#[test]
-fn a_period_that_ends_before_its_checkpoint_passes_and_names_the_unchecked_rest() {
-    let log = log();
+#[apply(from_v3!)]
+fn a_period_that_ends_before_its_checkpoint_passes_and_names_the_unchecked_rest(version: Version) {
+    let log = log(version);
     let report = log
         .period_until(75, &[80])
         .against(Some(&port::trust()), &[log.checkpoint(80)]);
@@ -52,9 +55,9 @@ fn a_period_that_ends_before_its_checkpoint_passes_and_names_the_unchecked_rest(
     assert!(report.not_checked.iter().any(|line| line.starts_with("Entries 75 to")));
 }
 
-#[test]
-fn an_honest_case_passes_and_holds_nothing_about_the_other_container() {
-    let log = log();
+#[apply(from_v3!)]
+fn an_honest_case_passes_and_holds_nothing_about_the_other_container(version: Version) {
+    let log = log(version);
     let pack = log.case(&[10]);
     let report = pack.against(Some(&port::trust()), &[log.checkpoint(10)]);
     assert!(report.verified && report.trusted, "{report:#?}");
@@ -68,9 +71,9 @@ fn an_honest_case_passes_and_holds_nothing_about_the_other_container() {
     assert!(has(SUSPECT.as_bytes()) && has(NOTE) && !has(HONEST.as_bytes()));
 }
 
-#[test]
-fn without_a_key_a_pack_is_not_trusted_and_another_key_fails_it() {
-    let pack = log().period();
+#[apply(from_v3!)]
+fn without_a_key_a_pack_is_not_trusted_and_another_key_fails_it(version: Version) {
+    let pack = log(version).period();
     let report = pack.against(None, &[]);
     assert!(report.verified && !report.trusted);
     assert!(report.not_checked[0].contains("no trusted key"));
@@ -85,9 +88,9 @@ fn without_a_key_a_pack_is_not_trusted_and_another_key_fails_it() {
     assert!(pack.against(Some(&trust), &[]).trusted, "the key was rotated");
 }
 
-#[test]
-fn an_absent_file_passes_only_with_a_stated_reason() {
-    let mut log = log();
+#[apply(from_v3!)]
+fn an_absent_file_passes_only_with_a_stated_reason(version: Version) {
+    let mut log = log(version);
     log.files.retain(|_, (salt, _)| salt.is_empty());
     let pack = log.case(&[]);
     let report = pack.verified();
@@ -102,20 +105,20 @@ fn an_absent_file_passes_only_with_a_stated_reason() {
     assert_fails(&pack.verified(), Some(log.last("hold_placed")), "gives no reason");
 }
 
-#[test]
-fn an_unfinished_pack_leaves_nothing_and_an_existing_one_is_not_overwritten() {
+#[apply(from_v3!)]
+fn an_unfinished_pack_leaves_nothing_and_an_existing_one_is_not_overwritten(version: Version) {
     let directory = tempfile::tempdir().unwrap();
     let mut writer = Writer::create(&directory.path().join("pack")).unwrap();
     writer.append(&[b"entry"]).unwrap();
     drop(writer);
     assert_eq!(directory.path().read_dir().unwrap().count(), 0);
-    let error = Writer::create(&log().period().path("")).unwrap_err();
+    let error = Writer::create(&log(version).period().path("")).unwrap_err();
     assert!(error.why.contains("already exists"));
 }
 
-#[test]
-fn a_node_failure_that_aborts_several_passes_is_part_of_the_case() {
-    let mut log = log();
+#[apply(from_v3!)]
+fn a_node_failure_that_aborts_several_passes_is_part_of_the_case(version: Version) {
+    let mut log = log(version);
     let started = log.last("pass_started");
     log.leaves.truncate(started + 2);
     let own = log.leaves[started].event.subjects().inspections[0];
@@ -134,9 +137,9 @@ fn a_node_failure_that_aborts_several_passes_is_part_of_the_case() {
     );
 }
 
-#[test]
-fn a_referral_after_a_release_passes() {
-    let log = log_with(-1000, |inspection| {
+#[apply(from_v3!)]
+fn a_referral_after_a_release_passes(version: Version) {
+    let log = log_with(version, -1000, |inspection| {
         let refer = TargetingCommand::Refer {
             inspection,
             channel: Channel::Examination,
@@ -149,9 +152,9 @@ fn a_referral_after_a_release_passes() {
     }
 }
 
-#[test]
-fn a_seized_container_that_leaves_without_an_authorized_removal_is_noted() {
-    let log = log_with(60_000, |inspection| {
+#[apply(from_v3!)]
+fn a_seized_container_that_leaves_without_an_authorized_removal_is_noted(version: Version) {
+    let log = log_with(version, 60_000, |inspection| {
         let equipment = SUSPECT.parse().unwrap();
         vec![
             ("ana", decide(inspection, Ruling::Seize)),

@@ -5,20 +5,13 @@ use std::path::PathBuf;
 
 use ed25519_dalek::{Signer as _, SigningKey};
 use portcullis_domain::codec::to_bytes;
-use portcullis_domain::command::{
-    ActorBody, ActorCommand, ClusterCommand, Command, CommandBody, ExternalBody, ExternalCommand, TargetingCommand,
-};
+use portcullis_domain::command::{ExternalBody, TargetingCommand};
 use portcullis_domain::event::{Event, Leaf};
-use portcullis_domain::evidence::{Ability, Evidence, Modality, ReadingRange, Step, ThreatFamily, Weights};
-use portcullis_domain::id::{
-    BootId, ClusterId, CommandNo, Digest, Epoch, InspectionNo, LaneId, NodeId, PassNo, SampleNo, Sequence, Timestamp,
-};
+use portcullis_domain::evidence::{Modality, ReadingRange, Weights};
+use portcullis_domain::id::{CommandNo, Digest, InspectionNo, LaneId, PassNo, SampleNo, Timestamp};
 use portcullis_domain::inspection::Ruling;
-use portcullis_domain::lane::{DeviceKind, DeviceSpec, LaneSpec};
-use portcullis_domain::ledger::Ledger;
-use portcullis_domain::manifest::{Announcement, Manifest as Declared};
+use portcullis_domain::manifest::{GoodsItem, Manifest as Declared};
 use portcullis_domain::merkle::{leaf_hash, root_of};
-use portcullis_domain::placement::{ActorKey, FUSION_SHARDS, shard_of};
 use portcullis_domain::policy::{Policy, SelectionPolicy, Tier};
 use portcullis_domain::reading::{Reading, ReadingContent, ReadingHeader, SignedReading, Weighing};
 use portcullis_domain::ruling::TwoOfficers;
@@ -26,6 +19,8 @@ use portcullis_domain::selection::Inputs;
 use portcullis_domain::selection::draw::SecretKey;
 use portcullis_domain::targeting::Action;
 use portcullis_domain::version::Version;
+use portcullis_driver::LedgerDriver;
+use portcullis_driver::build::{self, CLUSTER};
 use portcullis_tlog::proof::{prove_consistency, prove_inclusion};
 use portcullis_tlog::{Checkpoint, ConsistencyProof, KeyChain, Receipt, Signer, Trust, origin};
 use portcullis_wire::reading::encode_reading;
@@ -37,7 +32,6 @@ pub(super) const SUSPECT: &str = "MSKU1234565";
 pub(super) const HONEST: &str = "CSQU3054383";
 pub(super) const SALT: [u8; 16] = [5; 16];
 pub(super) const NOTE: &[u8] = b"tip from the harbour police";
-const CLUSTER: ClusterId = ClusterId([1; 16]);
 const DRAW: SecretKey = SecretKey([9; 32]);
 const LANE: LaneId = LaneId(1);
 const SCALE: [u8; 32] = [3; 32];
@@ -50,9 +44,8 @@ pub(super) struct Log {
     pub(super) files: BTreeMap<Digest, (Vec<u8>, Vec<u8>)>,
 }
 
-#[derive(Default)]
 struct Port {
-    ledger: Ledger,
+    driver: LedgerDriver,
     log: Log,
 }
 
@@ -100,9 +93,8 @@ pub(super) fn weighing(key: [u8; 32], inspection: InspectionNo, sequence: u64) -
 }
 
 /// An honest container leaves. A suspect one is held, and two officers lift its hold and release it.
-pub(super) fn log() -> Log {
-    let mut port = Port::default();
-    port.found();
+pub(super) fn log(version: Version) -> Log {
+    let mut port = Port::new(version);
     port.scan(HONEST, -1000);
     port.depart(HONEST);
     let inspection = port.scan(SUSPECT, 60_000);
@@ -126,17 +118,20 @@ pub(super) fn log() -> Log {
         port.external(officer, decide(inspection, Ruling::Release));
     }
     port.depart(SUSPECT);
-    port.log
+    port.into_log()
 }
 
 /// The suspect container is scanned and concluded with this weight. Then people send the commands that `then` gives for it.
-pub(super) fn log_with(narcotics: i32, then: impl FnOnce(InspectionNo) -> Vec<(&'static str, ExternalBody)>) -> Log {
-    let mut port = Port::default();
-    port.found();
+pub(super) fn log_with(
+    version: Version,
+    narcotics: i32,
+    then: impl FnOnce(InspectionNo) -> Vec<(&'static str, ExternalBody)>,
+) -> Log {
+    let mut port = Port::new(version);
     for (by, body) in then(port.scan(SUSPECT, narcotics)) {
         port.external(by, body);
     }
-    port.log
+    port.into_log()
 }
 
 pub(super) fn decide(inspection: InspectionNo, ruling: Ruling) -> ExternalBody {
@@ -151,44 +146,13 @@ pub(super) fn decide(inspection: InspectionNo, ruling: Ruling) -> ExternalBody {
 }
 
 impl Port {
-    fn found(&mut self) {
-        let mut policy = Policy::first();
-        let (node, boot, version) = (NodeId(1), BootId(1), Version::V3);
-        self.apply(CommandBody::Cluster(ClusterCommand::Found {
-            cluster: CLUSTER,
-            policy: policy.clone().into(),
-        }));
-        self.apply(CommandBody::Cluster(ClusterCommand::NodeUp {
-            node,
-            boot,
-            expect: None,
-            capacity: 1,
-            version: version.number(),
-        }));
-        self.external("admin", ExternalBody::FinishUpgrade { version });
-        let scale = DeviceSpec {
-            id: "scale".parse().unwrap(),
-            kind: DeviceKind::Sensor(Modality::Weighbridge),
-            public_key: SigningKey::from_bytes(&SCALE).verifying_key().to_bytes(),
-        };
-        let lane = LaneSpec {
-            id: LANE,
-            terminal: "T1".parse().unwrap(),
-            devices: vec![scale],
-            nodes: Vec::new(),
-            usual_pass_s: 60,
-            scheduled: true,
-        };
-        self.external("admin", ExternalBody::DefineLane(lane));
-        for key in (0..FUSION_SHARDS).map(ActorKey::Fusion).chain([ActorKey::Lane(LANE)]) {
-            let expect = Epoch::NONE;
-            self.apply(CommandBody::Cluster(ClusterCommand::Place {
-                key,
-                expect,
-                node,
-                boot,
-            }));
-        }
+    fn new(version: Version) -> Self {
+        let (mut driver, mut policy) = (LedgerDriver::at(version), Policy::first());
+        driver.tick_ms = 1000;
+        let mut lane = build::lane(LANE, "T1", &[Modality::Weighbridge]);
+        lane.devices[0].id = "scale".parse().unwrap();
+        lane.devices[0].public_key = SigningKey::from_bytes(&SCALE).verifying_key().to_bytes();
+        driver.install_lanes([lane]).unwrap();
         policy.required.retain(|one| one.modality == Modality::Weighbridge);
         policy.two_officers = vec![TwoOfficers {
             concluded: Tier::Exam,
@@ -200,87 +164,37 @@ impl Port {
             random_examination_ppm: 0,
             ..SelectionPolicy::with_budget(1_000_000)
         });
-        let (policy, reason) = (policy.into(), String::new());
-        self.external("analyst", ExternalBody::AdoptPolicy { policy, reason });
-        self.apply(CommandBody::Cluster(ClusterCommand::SetDrawKey {
-            public: DRAW.public(),
-            secret: Digest([6; 32]),
-            replaces: None,
-        }));
+        driver.adopt(policy).unwrap();
+        driver.set_draw_key(&DRAW, Digest([6; 32])).unwrap();
+        let log = Log::default();
+        Self { driver, log }
     }
 
     fn scan(&mut self, container: &str, narcotics: i32) -> InspectionNo {
-        let announcement = Announcement {
-            equipment: container.parse().unwrap(),
-            terminal: "T1".parse().unwrap(),
-            ready_at: None,
-            due_at: None,
-            priority: 0,
-            manifest: Declared::default().into(),
-            findings: Vec::new(),
+        let driver = &mut self.driver;
+        let coffee = GoodsItem {
+            commodity_code: "090111".into(),
+            ..GoodsItem::default()
         };
-        self.external("tos", ExternalBody::Announce(announcement));
-        let inspection = InspectionNo(self.ledger.number().0);
-        let case = |port: &Self| port.ledger.inspection(inspection).unwrap().clone();
-        let (fusion, lane) = (ActorKey::Fusion(shard_of(inspection)), ActorKey::Lane(LANE));
-        let step = |sample, weight| Step {
-            sample: SampleNo(sample),
-            ability: Ability::Clear,
-            weights: Weights::ZERO.with(ThreatFamily::Narcotics, weight),
+        let declared = Declared {
+            goods: vec![coffee],
+            ..Declared::default()
         };
-        let evidence = Evidence {
-            modality: Modality::Manifest,
-            readings: None,
-            digest: case(self).manifest_digest(),
-            interpreter: "test/1".to_owned(),
-            captured_at: self.ledger.now(),
-            findings: Vec::new(),
-            steps: vec![step(0, 0)],
-            score: None,
-            gases: Vec::new(),
-        };
+        let announcement = build::announcement(container.parse().unwrap(), "T1", declared);
+        let inspection = driver.announce(announcement).unwrap();
+        driver.profile(inspection, Weights::ZERO).unwrap();
+        driver.select(inspection, &DRAW, Inputs::default()).unwrap();
+        driver.start_pass(inspection, LANE).unwrap();
         let kept = weighing(SCALE, inspection, inspection.0);
-        let weighed = Evidence {
-            modality: Modality::Weighbridge,
-            readings: Some(ReadingRange {
-                device: "scale".parse().unwrap(),
-                boot: 1,
-                first: inspection.0,
-                last: inspection.0,
-            }),
-            digest: Digest::of(&kept),
-            steps: vec![step(1, narcotics)],
-            ..evidence.clone()
-        };
+        let mut weighed = build::evidence(Modality::Weighbridge, driver.now, build::narcotics(narcotics));
+        weighed.digest = Digest::of(&kept);
+        weighed.readings = Some(ReadingRange {
+            device: "scale".parse().unwrap(),
+            ..build::reading(LANE, Modality::Weighbridge, inspection.0)
+        });
         self.log.files.insert(weighed.digest, (Vec::new(), kept));
-        self.actor(&fusion, ActorBody::Profile { inspection, evidence });
-        let inputs = Inputs {
-            proof: self.ledger.draw_input(&case(self)).map(|input| DRAW.prove(&input)),
-            ..Inputs::default()
-        };
-        let expect = case(self).version;
-        self.apply(CommandBody::Cluster(ClusterCommand::Select {
-            inspection,
-            expect,
-            inputs,
-        }));
-        self.actor(&lane, ActorBody::Claim { inspection });
-        self.actor(&lane, ActorBody::StartPass { inspection });
-        let record = ActorBody::RecordEvidence {
-            inspection,
-            pass: PassNo(1),
-            evidence: vec![weighed],
-            completes_pass: true,
-        };
-        self.actor(&lane, record);
-        let (policy, rules) = self.ledger.policy().unwrap();
-        let conclude = ActorBody::Conclude {
-            inspection,
-            policy,
-            evidence: case(self).evidence_set(),
-            verdict: self.ledger.verdict_of(&case(self), rules),
-        };
-        self.actor(&fusion, conclude);
+        driver.finish_pass(inspection, LANE, vec![weighed]).unwrap();
+        driver.conclude(inspection).unwrap();
         inspection
     }
 
@@ -290,33 +204,16 @@ impl Port {
     }
 
     fn external(&mut self, by: &str, body: ExternalBody) {
-        self.apply(CommandBody::External(ExternalCommand {
-            source: "test".parse().unwrap(),
-            request: self.log.leaves.len().to_string().parse().unwrap(),
-            principal: by.parse().unwrap(),
-            body,
-        }));
+        let entries = self.driver.leaves.len();
+        let answer = self.driver.external(by, body);
+        assert!(self.driver.leaves.len() > entries, "{answer:?}");
     }
 
-    fn actor(&mut self, key: &ActorKey, body: ActorBody) {
-        self.apply(CommandBody::Actor(ActorCommand {
-            key: key.clone(),
-            epoch: self.ledger.placement(key).unwrap().epoch,
-            sequence: Sequence(self.log.leaves.len() as u64),
-            body,
-        }));
-    }
-
-    fn apply(&mut self, body: CommandBody) {
-        let application = self.ledger.apply(Command {
-            at: Timestamp(1_767_225_600_000 + 1000 * self.log.leaves.len() as u64),
-            traceparent: String::new(),
-            body,
-        });
-        assert!(application.entry.is_some(), "{:?}", application.outcome);
-        self.log
-            .leaves
-            .extend(application.into_entries().map(|entry| entry.leaf()));
+    fn into_log(self) -> Log {
+        Log {
+            leaves: self.driver.leaves,
+            ..self.log
+        }
     }
 }
 

@@ -50,8 +50,8 @@ fn set_section(port: &mut Port, image_review: Option<ImageReviewPolicy>) -> Done
     )
 }
 
-fn room(selection: Option<SelectionPolicy>) -> Port {
-    let mut port = port(selection);
+fn room(version: Version, selection: Option<SelectionPolicy>) -> Port {
+    let mut port = port(version, selection);
     set_section(&mut port, Some(every_image())).unwrap();
     port
 }
@@ -64,8 +64,8 @@ fn arrive(port: &mut Port, number: u8, container: &str, weight: i32) -> Stage {
 }
 
 /// An ordinary container whose image is unread.
-fn waiting() -> Port {
-    let mut port = room(None);
+fn waiting(version: Version) -> Port {
+    let mut port = room(version, None);
     assert_eq!(arrive(&mut port, 1, BOX, CLEAN), Stage::UnderReview);
     port
 }
@@ -210,9 +210,9 @@ fn grounds(port: &Port, container: &str) -> Vec<ReviewGround> {
     Vec::from_iter(port.case(container).image_reviews.iter().map(|one| one.task.ground))
 }
 
-#[test]
-fn commands_and_events_keep_their_bytes() {
-    let mut port = waiting();
+#[apply(from_v5!)]
+fn commands_and_events_keep_their_bytes(version: Version) {
+    let mut port = waiting(version);
     let first = port.commands.len();
     let review = read_as(&mut port, "ida", Suspicious, TWICE);
     read_as(&mut port, "jan", Clear, ONCE);
@@ -223,7 +223,7 @@ fn commands_and_events_keep_their_bytes() {
     };
     let leaves = (0..).zip(port.leaves.iter().filter(is_own));
     let leaves = Vec::from_iter(leaves.map(|(at, leaf)| (format!("{}-{at}", leaf.event.kind()), leaf.clone())));
-    compare("image-review-leaves.hex", &leaves);
+    port.compare_golden(Version::V5, "image-review-leaves.hex", &leaves);
     leaves
         .iter()
         .for_each(|(name, leaf)| damage::<Leaf>(name, &leaf.bytes()));
@@ -233,16 +233,16 @@ fn commands_and_events_keep_their_bytes() {
             .map(|(at, one)| (format!("command-{at}"), one.clone())),
     );
     assert!(commands.iter().all(|(_, one)| one.body.needs() == Version::V5));
-    compare("image-review-commands.hex", &commands);
+    port.compare_golden(Version::V5, "image-review-commands.hex", &commands);
 }
 
-#[test]
-fn a_policy_chooses_images_by_rule_by_score_and_at_random() {
+#[apply(from_v5!)]
+fn a_policy_chooses_images_by_rule_by_score_and_at_random(version: Version) {
     let section = ImageReviewPolicy {
         rules: vec!["from-CO".parse().unwrap()],
         ..ImageReviewPolicy::default()
     };
-    let mut by_rule = port(None);
+    let mut by_rule = port(version, None);
     assert_eq!(
         set_section(&mut by_rule, Some(section.clone())),
         Err(RefusalReason::InvalidArgument)
@@ -258,7 +258,7 @@ fn a_policy_chooses_images_by_rule_by_score_and_at_random() {
     assert!(matches!(grounds(&by_rule, BOX)[..], [ReviewGround::Rule(_)]));
     by_rule.check();
 
-    let mut by_score = released(SECOND);
+    let mut by_score = released(version, SECOND);
     let usual = by_score.case(SECOND).scans[0]
         .verdict
         .scores
@@ -278,7 +278,7 @@ fn a_policy_chooses_images_by_rule_by_score_and_at_random() {
     scan(&mut by_score, 3, BOX, CONTRABAND);
     assert_eq!(grounds(&by_score, BOX), [ReviewGround::Score]);
 
-    let mut by_lot = port(None);
+    let mut by_lot = port(version, None);
     set_section(
         &mut by_lot,
         Some(ImageReviewPolicy {
@@ -300,8 +300,8 @@ fn a_policy_chooses_images_by_rule_by_score_and_at_random() {
     );
 }
 
-#[test]
-fn only_customs_read_an_analysts_verdict_in_the_headline() {
+#[apply(from_v5!)]
+fn only_customs_read_an_analysts_verdict_in_the_headline(version: Version) {
     use portcullis_domain::explanation::{Control, Reader, headline};
     let controls = |port: &mut Port| {
         [Reader::Customs, Reader::Public].map(|reader| headline(&port.case(BOX), None, reader).control)
@@ -310,7 +310,7 @@ fn only_customs_read_an_analysts_verdict_in_the_headline() {
         (ImageVerdict::Suspicious, Control::ReadSuspicious),
         (ImageVerdict::Unreadable, Control::ReadUnreadable),
     ] {
-        let mut port = waiting();
+        let mut port = waiting(version);
         assert_eq!(controls(&mut port), [Some(Control::AwaitsReading), None]);
         read(&mut port, verdict);
         assert_eq!(controls(&mut port), [Some(control), None]);

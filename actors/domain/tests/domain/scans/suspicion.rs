@@ -6,8 +6,8 @@ use portcullis_domain::id::ClusterId;
 
 use super::*;
 
-fn selective() -> Port {
-    port(Some(SelectionPolicy::with_budget(0)))
+fn selective(version: Version) -> Port {
+    port(version, Some(SelectionPolicy::with_budget(0)))
 }
 
 fn with_alarm(mut scan: Scan) -> Scan {
@@ -37,11 +37,11 @@ fn rewrite(port: &mut Port, image: u8, container: &str) {
     }
 }
 
-#[test]
-fn the_next_visit_inherits_the_suspicion_of_a_closed_one() {
+#[apply(from_v5!)]
+fn the_next_visit_inherits_the_suspicion_of_a_closed_one(version: Version) {
     for (weight, stage) in [(CLEAN, Stage::UnderReview), (CONTRABAND, Stage::Held)] {
         for announced in [false, true] {
-            let mut port = selective();
+            let mut port = selective(version);
             if announced {
                 declare(&mut port, BOX, "M");
                 settle(&mut port, BOX);
@@ -58,10 +58,10 @@ fn the_next_visit_inherits_the_suspicion_of_a_closed_one() {
     }
 }
 
-#[test]
-fn a_vendors_alarm_outlasts_an_update_and_follows_a_corrected_number() {
+#[apply(from_v5!)]
+fn a_vendors_alarm_outlasts_an_update_and_follows_a_corrected_number(version: Version) {
     for first in [BOX, MISREAD, SECOND] {
-        let mut port = port(None);
+        let mut port = port(version, None);
         declare(&mut port, BOX, "M");
         let flagged = with_alarm(record(&port, 1, first));
         submit(&mut port, &flagged, CLEAN);
@@ -73,10 +73,10 @@ fn a_vendors_alarm_outlasts_an_update_and_follows_a_corrected_number() {
     }
 }
 
-#[test]
-fn a_suspicious_image_stays_with_an_officer_when_an_update_replaces_it() {
+#[apply(from_v5!)]
+fn a_suspicious_image_stays_with_an_officer_when_an_update_replaces_it(version: Version) {
     for (first, control) in [(BOX, Control::ScanRevised), (MISREAD, Control::Unidentified)] {
-        let mut port = selective();
+        let mut port = selective(version);
         declare(&mut port, BOX, "M");
         settle(&mut port, BOX);
         scan(&mut port, 1, first, CONTRABAND);
@@ -94,9 +94,9 @@ fn a_suspicious_image_stays_with_an_officer_when_an_update_replaces_it() {
     }
 }
 
-#[test]
-fn a_suspicious_scan_with_a_misread_number_raises_an_alarm_and_offers_a_container_that_has_left() {
-    let mut port = released(BOX);
+#[apply(from_v5!)]
+fn a_suspicious_scan_with_a_misread_number_raises_an_alarm_and_offers_a_container_that_has_left(version: Version) {
+    let mut port = released(version, BOX);
     let right = port.case(BOX).no;
     scan(&mut port, 2, MISREAD, CONTRABAND);
     assert_eq!(alarms(&mut port), [format!("scan:{MISREAD}")]);
@@ -107,9 +107,9 @@ fn a_suspicious_scan_with_a_misread_number_raises_an_alarm_and_offers_a_containe
     );
 }
 
-#[test]
-fn a_referral_needs_a_scan_that_was_captured_after_it() {
-    let mut port = selective();
+#[apply(from_v5!)]
+fn a_referral_needs_a_scan_that_was_captured_after_it(version: Version) {
+    let mut port = selective(version);
     declare(&mut port, BOX, "M");
     scan(&mut port, 1, BOX, CLEAN);
     assert_eq!(settle(&mut port, BOX), Stage::Released);
@@ -126,10 +126,10 @@ fn a_referral_needs_a_scan_that_was_captured_after_it() {
     port.check();
 }
 
-#[test]
-fn an_old_image_stays_old_under_a_new_date_but_its_contraband_holds_the_container() {
+#[apply(from_v5!)]
+fn an_old_image_stays_old_under_a_new_date_but_its_contraband_holds_the_container(version: Version) {
     for (weight, stage) in [(CLEAN, Stage::Queued), (CONTRABAND, Stage::Held)] {
-        let mut port = port(None);
+        let mut port = port(version, None);
         declare(&mut port, BOX, "M");
         let mut old = record(&port, 1, BOX);
         old.captured_at.0 -= 72 * HOUR_MS;
@@ -158,9 +158,9 @@ fn an_old_image_stays_old_under_a_new_date_but_its_contraband_holds_the_containe
     }
 }
 
-#[test]
-fn contraband_in_a_copied_image_does_not_use_up_the_selection() {
-    let mut port = released(SECOND);
+#[apply(from_v5!)]
+fn contraband_in_a_copied_image_does_not_use_up_the_selection(version: Version) {
+    let mut port = released(version, SECOND);
     declare(&mut port, BOX, "M");
     let copy = Scan {
         fingerprint: record(&port, 1, BOX).fingerprint,
@@ -173,9 +173,9 @@ fn contraband_in_a_copied_image_does_not_use_up_the_selection() {
     );
 }
 
-#[test]
-fn a_restored_cluster_remembers_how_far_each_scanner_had_come() {
-    let mut port = released(BOX);
+#[apply(from_v5!)]
+fn a_restored_cluster_remembers_how_far_each_scanner_had_come(version: Version) {
+    let mut port = released(version, BOX);
     let scanner = |port: &Port| port.ledger.scanners().next().unwrap().clone();
     let (last, size, root) = (
         scanner(&port).last_recorded.unwrap(),

@@ -4,19 +4,6 @@ use std::fmt;
 
 use portcullis_domain::version::{Rule, Version};
 
-/// The rules that scripts may name. Add a rule here when a script first needs it.
-const RULES: &[Rule] = &[
-    Rule::AlarmsStand,
-    Rule::DeclarationsAreJudged,
-    Rule::PoliciesAreAdopted,
-    Rule::AllEvidenceIsWeighed,
-    Rule::RadiationRaisesAlarm,
-    Rule::RemovalsAreAuthorized,
-    Rule::ReleasesAreGated,
-    Rule::ReportsAreReconciled,
-    Rule::RestoresFreeze,
-];
-
 #[derive(Clone)]
 pub(super) struct Script {
     pub(super) steps: Vec<Step>,
@@ -53,8 +40,8 @@ impl Variant {
             Some((name, command)) => (name, Some(command.to_owned())),
             None => (clause, None),
         };
-        let rule = RULES.iter().find(|rule| format!("{rule:?}") == name);
-        let rule = rule.ok_or_else(|| format!("line {line}: {name:?} is not a rule listed in `script::RULES`"))?;
+        let rule = Rule::ALL.iter().find(|rule| format!("{rule:?}") == name);
+        let rule = rule.ok_or_else(|| format!("line {line}: {name:?} is not the name of a `Rule`"))?;
         Ok(Self {
             line,
             rule: Some(*rule),

@@ -1,5 +1,6 @@
 //! Notes, reassignment and radiation alarms.
 
+use macro_rules_attribute::apply;
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::casework::{ImageMark, NOTES_MAX};
 use portcullis_domain::codec::to_bytes;
@@ -9,14 +10,15 @@ use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::SampleNo;
 use portcullis_domain::inspection::{Ruling, Stage};
 use portcullis_domain::outcome::RefusalReason;
+use portcullis_domain::version::Version;
+use portcullis_driver::from_v3;
 
 use super::BOX;
 use super::port::{NOTE, Port, SCANNING, id};
-use crate::golden::compare;
 
 /// A port with one scanned container, of which one modality has these findings and this nuclear weight.
-fn scanned(modality: Modality, weight: i32, findings: &[(FindingCode, &str)]) -> Port {
-    let mut port = Port::new(None);
+fn scanned(version: Version, modality: Modality, weight: i32, findings: &[(FindingCode, &str)]) -> Port {
+    let mut port = Port::at(version, None);
     port.announce(BOX, "DE");
     let change = |evidence: &mut Evidence| {
         if evidence.modality == modality {
@@ -31,14 +33,19 @@ fn scanned(modality: Modality, weight: i32, findings: &[(FindingCode, &str)]) ->
     port
 }
 
-fn with_source() -> Port {
+fn with_source(version: Version) -> Port {
     let named = (FindingCode::NuclideFound, "Cs137 5200 counts, Co60 310 counts");
-    scanned(Modality::Radiation, 40_000, &[(FindingCode::GammaAlarm, ""), named])
+    scanned(
+        version,
+        Modality::Radiation,
+        40_000,
+        &[(FindingCode::GammaAlarm, ""), named],
+    )
 }
 
-#[test]
-fn a_source_raises_an_alarm_that_names_its_nuclides_until_the_container_is_seized() {
-    let mut port = with_source();
+#[apply(from_v3!)]
+fn a_source_raises_an_alarm_that_names_its_nuclides_until_the_container_is_seized(version: Version) {
+    let mut port = with_source(version);
     let key = AlarmKey::Radiation(id(BOX));
     let detail = &port.ledger.alarms().get(&key).unwrap().detail;
     assert!(detail.contains(BOX) && detail.contains("Cs-137, Co-60"), "{detail}");
@@ -48,24 +55,24 @@ fn a_source_raises_an_alarm_that_names_its_nuclides_until_the_container_is_seize
     port.check();
 }
 
-#[test]
-fn harmless_radiation_and_dense_objects_raise_no_radiation_alarm() {
+#[apply(from_v3!)]
+fn harmless_radiation_and_dense_objects_raise_no_radiation_alarm(version: Version) {
     let potash = [
         (FindingCode::GammaAlarm, ""),
         (FindingCode::NuclideFound, "K40 900 counts"),
     ];
     for (port, stage) in [
-        (scanned(Modality::Radiation, -3000, &potash), Stage::Released),
-        (scanned(Modality::Radiography, 40_000, &[]), Stage::Held),
+        (scanned(version, Modality::Radiation, -3000, &potash), Stage::Released),
+        (scanned(version, Modality::Radiography, 40_000, &[]), Stage::Held),
     ] {
         assert_eq!((port.stage(BOX), port.case(BOX).radiation_alarm()), (stage, None));
         assert_eq!(port.ledger.alarms().get(&AlarmKey::Radiation(id(BOX))), None);
     }
 }
 
-#[test]
-fn a_case_is_handed_over_with_notes_and_the_bytes_are_pinned() {
-    let mut port = with_source();
+#[apply(from_v3!)]
+fn a_case_is_handed_over_with_notes_and_the_bytes_are_pinned(version: Version) {
+    let mut port = with_source(version);
     let (inspection, facts) = (port.case(BOX).no, port.case(BOX).facts());
     let reserve = ExternalBody::Reserve {
         inspection,
@@ -90,11 +97,13 @@ fn a_case_is_handed_over_with_notes_and_the_bytes_are_pinned() {
     port.targeting("sam", T::SetSafetyInstruction("Keep 30 m away.".to_owned()))
         .unwrap();
     let kinds = port.leaves[leaves..].iter().map(|leaf| leaf.event.kind().to_owned());
-    compare(
+    port.compare_golden(
+        Version::V3,
         "casework-commands.hex",
         &Vec::from_iter(kinds.clone().zip(port.commands[commands..].to_vec())),
     );
-    compare(
+    port.compare_golden(
+        Version::V3,
         "casework-leaves.hex",
         &Vec::from_iter(kinds.zip(port.leaves[leaves..].to_vec())),
     );

@@ -1,30 +1,28 @@
 //! A port with a passive lane and a scanning lane, whose actors and selector act when a test says so.
 
+use std::fmt::Debug;
+use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 
-use portcullis_domain::codec::{from_bytes, to_bytes};
-use portcullis_domain::command::{
-    ActorBody, ActorCommand, ClusterCommand, Command, CommandBody, ExternalBody, ExternalCommand, TargetingCommand,
-};
+use portcullis_domain::codec::{Canonical, from_bytes, to_bytes};
+use portcullis_domain::command::{ActorBody, ClusterCommand, ExternalBody, TargetingCommand};
 use portcullis_domain::equipment::EquipmentId;
-use portcullis_domain::event::{Amendment, Event, Leaf};
-use portcullis_domain::evidence::{Ability, Evidence, Modality, ReadingRange, Step, ThreatFamily, Weights};
+use portcullis_domain::event::{Amendment, Event};
+use portcullis_domain::evidence::{Evidence, Modality, ThreatFamily};
 use portcullis_domain::examination::{Examination, Find, Method};
-use portcullis_domain::id::{
-    BootId, ClusterId, Digest, EntryNo, Epoch, InspectionNo, LaneId, NodeId, PassNo, SampleNo, Sequence, Timestamp,
-};
+use portcullis_domain::id::{CommandNo, Digest, EntryNo, InspectionNo, LaneId};
 use portcullis_domain::inspection::{Inspection, Ruling, Stage};
-use portcullis_domain::lane::{DeviceKind, DeviceSpec, LaneSpec};
 use portcullis_domain::ledger::Ledger;
-use portcullis_domain::manifest::{Announcement, Manifest};
-use portcullis_domain::outcome::{Answer, Outcome, RefusalReason};
-use portcullis_domain::placement::{ActorKey, FUSION_SHARDS, shard_of};
+use portcullis_domain::manifest::{GoodsItem, Manifest};
+use portcullis_domain::outcome::{Answer, Refusal, RefusalReason};
+use portcullis_domain::placement::ActorKey;
 use portcullis_domain::policy::{Policy, Requirement, Scope, Tier};
 use portcullis_domain::rebuilding::rebuild;
 use portcullis_domain::selection::draw::SecretKey;
 use portcullis_domain::selection::{Channel, Inputs, SelectionPolicy};
 use portcullis_domain::targeting::{Action, BinaryOp, Condition, Expr, Field, RuleSpec};
-use portcullis_domain::version::Version;
+use portcullis_domain::version::{Rule, Version};
+use portcullis_driver::{LedgerDriver, build};
 
 pub(crate) const SECRET: SecretKey = SecretKey([9; 32]);
 pub(crate) const PASSIVE: LaneId = LaneId(1);
@@ -33,11 +31,25 @@ pub(crate) const NOTE: Digest = Digest([0x77; 32]);
 
 pub(crate) type Done = Result<Answer, RefusalReason>;
 
-pub(crate) struct Port {
-    pub(crate) ledger: Ledger,
-    pub(crate) commands: Vec<Command>,
-    pub(crate) leaves: Vec<Leaf>,
-    waited_ms: u64,
+/// Adds to the driver what tests of the rules need: containers by their number, officers' actions, and a final check.
+pub(crate) struct Port(LedgerDriver);
+
+impl Deref for Port {
+    type Target = LedgerDriver;
+
+    fn deref(&self) -> &LedgerDriver {
+        &self.0
+    }
+}
+
+impl DerefMut for Port {
+    fn deref_mut(&mut self) -> &mut LedgerDriver {
+        &mut self.0
+    }
+}
+
+pub(crate) fn reason(refusal: Refusal) -> RefusalReason {
+    refusal.reason
 }
 
 pub(crate) fn id(text: &str) -> EquipmentId {
@@ -58,122 +70,35 @@ pub(crate) fn policy(selection: Option<SelectionPolicy>) -> Policy {
     }
 }
 
-fn manifest(country: &str) -> Manifest {
-    Manifest {
-        dispatch_country: country.into(),
-        ..Manifest::default()
-    }
-}
-
 impl Port {
-    /// At cluster version 3, whose rules and bytes must not change.
-    pub(crate) fn new(selection: Option<SelectionPolicy>) -> Self {
-        Self::at(Version::V3, selection)
-    }
-
     pub(crate) fn at(version: Version, selection: Option<SelectionPolicy>) -> Self {
-        let mut port = Self {
-            ledger: Ledger::new(),
-            commands: Vec::new(),
-            leaves: Vec::new(),
-            waited_ms: 0,
-        };
-        let (node, boot) = (NodeId(1), BootId(1));
-        let found = ClusterCommand::Found {
-            cluster: ClusterId([1; 16]),
-            policy: Policy::first().into(),
-        };
-        port.cluster(found).unwrap();
-        port.cluster(ClusterCommand::NodeUp {
-            node,
-            boot,
-            expect: None,
-            capacity: 1,
-            version: version.number(),
-        })
-        .unwrap();
-        port.external("admin", ExternalBody::FinishUpgrade { version }).unwrap();
-        for (lane, sensors) in [
-            (PASSIVE, &[Modality::Radiation][..]),
-            (SCANNING, &[Modality::Radiation, Modality::Radiography]),
-        ] {
-            let device = |name: &str, kind| DeviceSpec {
-                id: format!("{lane}-{name}").parse().unwrap(),
-                kind,
-                public_key: [1; 32],
-            };
-            let devices = sensors.iter().map(|one| device(one.as_str(), DeviceKind::Sensor(*one)));
-            let spec = LaneSpec {
-                id: lane,
-                terminal: "north".parse().unwrap(),
-                devices: devices.chain([device("control", DeviceKind::Controller)]).collect(),
-                nodes: Vec::new(),
-                usual_pass_s: 60,
-                scheduled: true,
-            };
-            port.external("admin", ExternalBody::DefineLane(spec)).unwrap();
-        }
-        for key in (0..FUSION_SHARDS)
-            .map(ActorKey::Fusion)
-            .chain([PASSIVE, SCANNING].map(ActorKey::Lane))
-        {
-            port.cluster(ClusterCommand::Place {
-                key,
-                expect: Epoch::NONE,
-                node,
-                boot,
-            })
-            .unwrap();
-        }
-        port.adopt(policy(selection));
-        let key = ClusterCommand::SetDrawKey {
-            public: SECRET.public(),
-            secret: Digest([0x55; 32]),
-            replaces: None,
-        };
-        port.cluster(key).unwrap();
-        port
+        let mut driver = LedgerDriver::at(version);
+        let passive = build::lane(PASSIVE, "north", &[Modality::Radiation]);
+        let scanning = build::lane(SCANNING, "north", &[Modality::Radiation, Modality::Radiography]);
+        driver.install_lanes([passive, scanning]).unwrap();
+        driver.adopt(policy(selection)).unwrap();
+        driver.set_draw_key(&SECRET, Digest([0x55; 32])).unwrap();
+        Self(driver)
     }
 
     /// A port that selects nothing by risk or at random.
-    pub(crate) fn without_budget() -> Self {
-        Self::new(Some(SelectionPolicy::with_budget(0)))
-    }
-
-    fn apply(&mut self, body: CommandBody) -> Done {
-        let command = Command {
-            at: Timestamp(1_767_225_600_000 + self.waited_ms + self.commands.len() as u64),
-            traceparent: String::new(),
-            body,
-        };
-        self.commands.push(command.clone());
-        let application = self.ledger.apply(command);
-        let outcome = application.outcome.clone();
-        self.leaves.extend(application.into_entries().map(|entry| entry.leaf()));
-        match outcome {
-            Outcome::Applied(applied) => Ok(applied.answer),
-            Outcome::Refused(refusal) => Err(refusal.reason),
-        }
+    pub(crate) fn without_budget(version: Version) -> Self {
+        Self::at(version, Some(SelectionPolicy::with_budget(0)))
     }
 
     /// Advances log time.
     pub(crate) fn wait(&mut self, ms: u64) {
-        self.waited_ms += ms;
+        self.now.0 += ms;
         let alarm = portcullis_domain::alarm::AlarmKey::Fairness;
         self.cluster(ClusterCommand::ClearAlarm { alarm }).unwrap();
     }
 
     pub(crate) fn cluster(&mut self, command: ClusterCommand) -> Done {
-        self.apply(CommandBody::Cluster(command))
+        self.0.cluster(command).map_err(reason)
     }
 
     pub(crate) fn external(&mut self, by: &str, body: ExternalBody) -> Done {
-        self.apply(CommandBody::External(ExternalCommand {
-            source: "test".parse().unwrap(),
-            request: self.commands.len().to_string().parse().unwrap(),
-            principal: by.parse().unwrap(),
-            body,
-        }))
+        self.0.external(by, body).map_err(reason)
     }
 
     pub(crate) fn targeting(&mut self, by: &str, command: TargetingCommand) -> Done {
@@ -181,18 +106,11 @@ impl Port {
     }
 
     pub(crate) fn actor(&mut self, key: ActorKey, body: ActorBody) -> Done {
-        self.apply(CommandBody::Actor(ActorCommand {
-            epoch: self.ledger.placement(&key).unwrap().epoch,
-            key,
-            sequence: Sequence(self.commands.len() as u64),
-            body,
-        }))
+        self.0.actor(key, body).map_err(reason)
     }
 
     pub(crate) fn adopt(&mut self, policy: Policy) {
-        let (policy, reason) = (policy.into(), String::new());
-        self.external("analyst", ExternalBody::AdoptPolicy { policy, reason })
-            .unwrap();
+        self.0.adopt(policy).unwrap();
     }
 
     pub(crate) fn case(&self, container: &str) -> Arc<Inspection> {
@@ -203,17 +121,22 @@ impl Port {
         self.case(container).stage
     }
 
-    pub(crate) fn announce_only(&mut self, container: &str, country: &str) {
-        let announcement = Announcement {
-            equipment: id(container),
-            terminal: "north".parse().unwrap(),
-            ready_at: None,
-            due_at: None,
-            priority: 0,
-            manifest: manifest(country).into(),
-            findings: Vec::new(),
+    /// The least that lets a container be selected. The gate waits for goods, so they are named where there is one.
+    fn manifest(&self, country: &str) -> Manifest {
+        let coffee = GoodsItem {
+            commodity_code: "090111".into(),
+            ..GoodsItem::default()
         };
-        self.external("tos", ExternalBody::Announce(announcement)).unwrap();
+        Manifest {
+            dispatch_country: country.into(),
+            goods: Vec::from_iter(self.ledger.holds(Rule::ReleasesAreGated).then_some(coffee)),
+            ..Manifest::default()
+        }
+    }
+
+    pub(crate) fn announce_only(&mut self, container: &str, country: &str) {
+        let announcement = build::announcement(id(container), "north", self.manifest(country));
+        self.0.announce(announcement).unwrap();
     }
 
     pub(crate) fn announce(&mut self, container: &str, country: &str) -> Stage {
@@ -225,7 +148,7 @@ impl Port {
         let amend = ExternalBody::Amend {
             equipment: id(container),
             amendment: Amendment::default(),
-            declaration: Some(manifest(country).into()),
+            declaration: Some(self.manifest(country).into()),
             replaces: None,
             findings: Vec::new(),
         };
@@ -255,29 +178,12 @@ impl Port {
             } else {
                 -1000
             };
-            let evidence = Evidence {
-                digest: case.manifest_digest(),
-                ..self.evidence(Modality::Manifest, 0, weight)
-            };
-            let profile = ActorBody::Profile {
-                inspection: case.no,
-                evidence,
-            };
-            self.actor(ActorKey::Fusion(shard_of(case.no)), profile).unwrap();
+            self.0.profile(case.no, build::narcotics(weight)).unwrap();
         }
     }
 
-    pub(crate) fn select(&mut self, container: &str, mut inputs: Inputs) -> Stage {
-        let case = self.case(container);
-        inputs.proof = self.ledger.draw_input(&case).map(|input| SECRET.prove(&input));
-        if self.ledger.would_select(&case, &inputs) {
-            self.cluster(ClusterCommand::Select {
-                inspection: case.no,
-                expect: case.version,
-                inputs,
-            })
-            .unwrap();
-        }
+    pub(crate) fn select(&mut self, container: &str, inputs: Inputs) -> Stage {
+        self.0.select(self.case(container).no, &SECRET, inputs).unwrap();
         self.stage(container)
     }
 
@@ -285,24 +191,6 @@ impl Port {
     pub(crate) fn settle(&mut self, container: &str) -> Stage {
         self.profile(container);
         self.select(container, Inputs::default())
-    }
-
-    pub(crate) fn evidence(&self, modality: Modality, sample: u32, weight: i32) -> Evidence {
-        Evidence {
-            modality,
-            readings: None,
-            digest: Digest([2; 32]),
-            interpreter: "test/1".to_owned(),
-            score: None,
-            gases: Vec::new(),
-            captured_at: self.ledger.now(),
-            findings: Vec::new(),
-            steps: vec![Step {
-                sample: SampleNo(sample),
-                ability: Ability::Clear,
-                weights: Weights::ZERO.with(ThreatFamily::Narcotics, weight),
-            }],
-        }
     }
 
     /// Takes a container through a lane that finds nothing.
@@ -317,46 +205,12 @@ impl Port {
         lane: LaneId,
         change: impl Fn(&mut Evidence),
     ) -> Result<Stage, RefusalReason> {
-        let (inspection, key) = (self.case(container).no, ActorKey::Lane(lane));
-        self.actor(key.clone(), ActorBody::Claim { inspection })?;
-        self.actor(key.clone(), ActorBody::StartPass { inspection })?;
-        let number = self.commands.len() as u64;
-        let read = |modality: Modality| Evidence {
-            readings: Some(ReadingRange {
-                device: format!("{lane}-{}", modality.as_str()).parse().unwrap(),
-                boot: 1,
-                first: number,
-                last: number,
-            }),
-            ..self.evidence(modality, 1, -1000)
-        };
-        let mut evidence: Vec<Evidence> = self
-            .ledger
-            .lane(lane)
-            .unwrap()
-            .spec
-            .modalities()
-            .into_iter()
-            .map(read)
-            .collect();
+        let inspection = self.case(container).no;
+        self.start_pass(inspection, lane).map_err(reason)?;
+        let mut evidence = self.measure(lane, build::narcotics(-1000));
         evidence.iter_mut().for_each(change);
-        self.actor(
-            key,
-            ActorBody::RecordEvidence {
-                inspection,
-                pass: PassNo(1),
-                evidence,
-                completes_pass: true,
-            },
-        )?;
-        let (case, (digest, policy)) = (self.case(container), self.ledger.policy().unwrap());
-        let conclude = ActorBody::Conclude {
-            inspection,
-            policy: digest,
-            evidence: case.evidence_set(),
-            verdict: self.ledger.verdict_of(&case, policy),
-        };
-        self.actor(ActorKey::Fusion(shard_of(inspection)), conclude)?;
+        self.finish_pass(inspection, lane, evidence).map_err(reason)?;
+        self.conclude(inspection).map_err(reason)?;
         Ok(self.stage(container))
     }
 
@@ -397,6 +251,19 @@ impl Port {
                 reason,
             },
         )
+    }
+
+    /// One officer's ruling for a release, which may wait for a second one. `alone` makes it an emergency release.
+    pub(crate) fn release(&mut self, by: &str, container: &str, alone: bool) -> Done {
+        let decide = ExternalBody::Decide {
+            inspection: self.case(container).no,
+            ruling: Ruling::Release,
+            reason: "checked".to_owned(),
+            facts: CommandNo(0),
+            alone,
+            salt: [7; 16],
+        };
+        self.external(by, decide)
     }
 
     pub(crate) fn approve(&mut self, by: &str, action: &Action) -> Done {
@@ -441,6 +308,21 @@ impl Port {
     pub(crate) fn rebuilt(&self, no: InspectionNo) -> Inspection {
         let entries = (0..).map(EntryNo).zip(self.leaves.iter().cloned());
         rebuild(entries.filter(|(_, leaf)| leaf.event.subjects().inspections.contains(&no))).unwrap()
+    }
+
+    /// Compares values with their golden file at the version that it pins. At any other, they only have to survive their encoding.
+    pub(crate) fn compare_golden<T: Canonical + PartialEq + Debug>(
+        &self,
+        pinned: Version,
+        file: &str,
+        values: &[(String, T)],
+    ) {
+        if self.ledger.version() == pinned.number() {
+            return crate::golden::compare(file, values);
+        }
+        for (name, value) in values {
+            assert_eq!(from_bytes(&to_bytes(value)).as_ref(), Ok(value), "{name}");
+        }
     }
 
     /// The snapshot, the replayed log and the rebuilt inspections all agree with the ledger, and each selection re-derives.

@@ -1,5 +1,6 @@
 //! Shares with their quotas, and containers that a partner could not check.
 
+use macro_rules_attribute::apply;
 use portcullis_domain::command::{ClusterCommand, TargetingCommand as T};
 use portcullis_domain::id::{Digest, ListName};
 use portcullis_domain::inspection::Stage;
@@ -7,10 +8,11 @@ use portcullis_domain::outcome::RefusalReason as R;
 use portcullis_domain::selection::{Ground, Inputs};
 use portcullis_domain::sharing::{Change, ChangeKind, Partner, Terms};
 use portcullis_domain::targeting::ListVersion;
+use portcullis_domain::version::Version;
+use portcullis_driver::from_v3;
 
 use super::port::{Done, Port};
 use super::{BOX, hit};
-use crate::golden::compare;
 
 const SECRET: Digest = Digest([5; 32]);
 
@@ -50,8 +52,8 @@ fn charge(port: &mut Port, rotations: u32, identifiers: u32) -> Result<(), R> {
     port.cluster(command).map(drop)
 }
 
-fn with_list() -> Port {
-    let mut port = Port::without_budget();
+fn with_list(version: Version) -> Port {
+    let mut port = Port::without_budget(version);
     let list = ListVersion {
         name: name("tips"),
         version: Digest([1; 32]),
@@ -63,9 +65,9 @@ fn with_list() -> Port {
     port
 }
 
-#[test]
-fn a_quota_is_charged_in_whole_and_outlasts_rotations_and_new_grants_until_midnight() {
-    let port = &mut with_list();
+#[apply(from_v3!)]
+fn a_quota_is_charged_in_whole_and_outlasts_rotations_and_new_grants_until_midnight(version: Version) {
+    let port = &mut with_list(version);
     change(port, grant("system/north", 10, SECRET)).unwrap();
     assert_eq!(
         [7, 4, 3].map(|size| charge(port, 0, size)),
@@ -91,11 +93,14 @@ fn a_quota_is_charged_in_whole_and_outlasts_rotations_and_new_grants_until_midni
     port.check();
 }
 
-#[test]
-fn a_share_needs_its_list_and_secret_and_keeps_its_partner() {
+#[apply(from_v3!)]
+fn a_share_needs_its_list_and_secret_and_keeps_its_partner(version: Version) {
     let first = grant("system/north", 10, SECRET);
-    assert_eq!(change(&mut Port::without_budget(), first.clone()), Err(R::UnknownList));
-    let port = &mut with_list();
+    assert_eq!(
+        change(&mut Port::without_budget(version), first.clone()),
+        Err(R::UnknownList)
+    );
+    let port = &mut with_list(version);
     change(port, first).unwrap();
     assert_eq!(change(port, grant("system/other", 10, SECRET)), Err(R::InvalidArgument));
     let reason = "ended".to_owned();
@@ -109,9 +114,9 @@ fn a_share_needs_its_list_and_secret_and_keeps_its_partner() {
     }
 }
 
-#[test]
-fn an_unchecked_container_goes_on_and_a_late_hit_takes_its_release_back() {
-    let port = &mut Port::without_budget();
+#[apply(from_v3!)]
+fn an_unchecked_container_goes_on_and_a_late_hit_takes_its_release_back(version: Version) {
+    let port = &mut Port::without_budget(version);
     change(port, partner()).unwrap();
     port.announce_only(BOX, "DE");
     port.profile(BOX);
@@ -135,9 +140,9 @@ fn an_unchecked_container_goes_on_and_a_late_hit_takes_its_release_back() {
     port.check();
 }
 
-#[test]
-fn the_bytes_of_sharing_do_not_change() {
-    let port = &mut with_list();
+#[apply(from_v3!)]
+fn the_bytes_of_sharing_do_not_change(version: Version) {
+    let port = &mut with_list(version);
     let (commands, leaves) = (port.commands.len(), port.leaves.len());
     change(port, grant("system/north", 10, SECRET)).unwrap();
     charge(port, 0, 3).unwrap();
@@ -151,7 +156,7 @@ fn the_bytes_of_sharing_do_not_change() {
     }
     let names = ["grant", "query", "rotate", "revoke", "add_partner", "remove_partner"].map(str::to_owned);
     let commands = names.clone().into_iter().zip(port.commands[commands..].to_vec());
-    compare("sharing-commands.hex", &Vec::from_iter(commands));
+    port.compare_golden(Version::V3, "sharing-commands.hex", &Vec::from_iter(commands));
     let leaves = names.into_iter().zip(port.leaves[leaves..].to_vec());
-    compare("sharing-leaves.hex", &Vec::from_iter(leaves));
+    port.compare_golden(Version::V3, "sharing-leaves.hex", &Vec::from_iter(leaves));
 }

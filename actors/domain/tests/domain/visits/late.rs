@@ -2,6 +2,7 @@
 
 use portcullis_domain::command::Summary;
 use portcullis_domain::id::Digest;
+use portcullis_domain::policy::{Difference, Response};
 use portcullis_domain::selection::draw::SecretKey;
 
 use super::*;
@@ -21,15 +22,24 @@ fn export(voyage: &str) -> Manifest {
     export
 }
 
+/// From version 5 on, every export with a manifest waits for its gate-in unless the policy only notes a missing one.
+fn without_required_gate_ins(version: Version) -> Port {
+    let mut port = selective(version);
+    if port.ledger.holds(Rule::ReportsAreReconciled) {
+        super::reports::respond(&mut port, Difference::MissingGateIn, Response::Note);
+    }
+    port
+}
+
 fn is_contradicted(port: &Port) -> bool {
     assert_eq!(crate::replay::rederive(&port.leaves), Ok(()));
     gate(port, BOX).contains(&Blocker::Contradiction)
 }
 
-#[test]
-fn a_find_after_the_departure_stops_the_bill_or_says_that_it_could_not() {
+#[apply(from_v4!)]
+fn a_find_after_the_departure_stops_the_bill_or_says_that_it_could_not(version: Version) {
     for (days, stopped) in [(0, true), (29, true), (31, false)] {
-        let mut port = selective();
+        let mut port = selective(version);
         send(&mut port, BOX, manifest("1"));
         send(&mut port, SECOND, manifest("1"));
         send(&mut port, THIRD, manifest("2"));
@@ -53,8 +63,8 @@ fn a_find_after_the_departure_stops_the_bill_or_says_that_it_could_not() {
     }
 }
 
-#[test]
-fn a_hit_or_other_goods_weeks_after_the_departure_raise_an_alarm_unless_they_are_of_the_next_voyage() {
+#[apply(from_v4!)]
+fn a_hit_or_other_goods_weeks_after_the_departure_raise_an_alarm_unless_they_are_of_the_next_voyage(version: Version) {
     let described = |voyage, text: &str| {
         let mut manifest = manifest(voyage);
         (manifest.goods[0].commodity_code, manifest.goods[0].description) = ("".into(), text.into());
@@ -66,12 +76,24 @@ fn a_hit_or_other_goods_weeks_after_the_departure_raise_an_alarm_unless_they_are
         ("1", "coffee", false, false),
         ("2", "rifles", true, false),
     ] {
-        let mut port = selective();
+        let mut port = selective(version);
         send(&mut port, BOX, described("1", "coffee"));
+        let ended = port.case(BOX).no;
         port.depart(BOX).unwrap();
         port.wait(20 * DAY_MS);
-        send(&mut port, BOX, described(voyage, text));
-        if listed {
+        let mut document = described(voyage, text);
+        document
+            .parties
+            .extend(listed.then(|| party(PartyRole::Notify, "Zarvenko Shipping")));
+        send_late(&mut port, document);
+        if listed && voyage == "1" && port.ledger.holds(Rule::ReportsAreReconciled) {
+            // No inspection opens. The leader screens the parties of the logged report, and raises the alarm.
+            let Event::Reported { inspection, report, .. } = &port.leaves.last().unwrap().event else {
+                panic!("the document is not kept");
+            };
+            assert_eq!((*inspection, report.content.parties.len()), (Some(ended), 1));
+            continue;
+        } else if listed {
             port.select(BOX, hit());
         }
         assert_eq!(
@@ -83,9 +105,9 @@ fn a_hit_or_other_goods_weeks_after_the_departure_raise_an_alarm_unless_they_are
     }
 }
 
-#[test]
-fn the_documents_of_an_ended_visit_leave_the_state_after_30_days() {
-    let mut port = selective();
+#[apply(from_v4!)]
+fn the_documents_of_an_ended_visit_leave_the_state_after_30_days(version: Version) {
+    let mut port = selective(version);
     for (container, voyage, kept) in [(BOX, "FIRST", true), (SECOND, "2", true), (THIRD, "3", false)] {
         send(&mut port, container, manifest(voyage));
         port.depart(container).unwrap();
@@ -94,11 +116,11 @@ fn the_documents_of_an_ended_visit_leave_the_state_after_30_days() {
     }
 }
 
-#[test]
-fn a_manifest_that_is_cancelled_and_resent_with_other_goods_is_reviewed() {
+#[apply(from_v4!)]
+fn a_manifest_that_is_cancelled_and_resent_with_other_goods_is_reviewed(version: Version) {
     for planned in [false, true] {
         for code in [COFFEE, RIFLES] {
-            let mut port = selective();
+            let mut port = selective(version);
             if planned {
                 send(&mut port, BOX, plan("P", 12));
             }
@@ -109,20 +131,20 @@ fn a_manifest_that_is_cancelled_and_resent_with_other_goods_is_reviewed() {
             port.check();
         }
     }
-    let mut port = selective();
+    let mut port = selective(version);
     send(&mut port, BOX, manifest("1"));
     port.withdraw(BOX).unwrap();
     let other_booking = inbound("2", cuscar("M2", RIFLES, 12));
     assert_eq!(send(&mut port, BOX, other_booking), Stage::Released);
 }
 
-#[test]
-fn a_further_consignment_is_compared_with_the_plan_wherever_that_comes() {
+#[apply(from_v4!)]
+fn a_further_consignment_is_compared_with_the_plan_wherever_that_comes(version: Version) {
     for position in 0..3 {
         for (tonnes, differs) in [(2, false), (14, true)] {
             let mut documents = vec![cuscar("M1", COFFEE, 12), cuscar("M2", "180100", tonnes)];
             documents.insert(position, plan("P", 12));
-            let mut port = selective();
+            let mut port = selective(version);
             for document in documents {
                 send(&mut port, BOX, inbound("1", document));
             }
@@ -132,12 +154,12 @@ fn a_further_consignment_is_compared_with_the_plan_wherever_that_comes() {
     }
 }
 
-#[test]
-fn a_declaration_of_another_hs_chapter_than_the_manifest_is_reviewed_in_either_order() {
+#[apply(from_v4!)]
+fn a_declaration_of_another_hs_chapter_than_the_manifest_is_reviewed_in_either_order(version: Version) {
     for (code, differs) in [(RIFLES, true), ("090240", false), ("", false)] {
         let declared = goods("wco-dm/3.6", "D", code, 12, "BR");
         for documents in [[manifest("1"), declared.clone()], [declared.clone(), manifest("1")]] {
-            let mut port = selective();
+            let mut port = selective(version);
             for document in documents {
                 send(&mut port, BOX, document);
             }
@@ -146,8 +168,8 @@ fn a_declaration_of_another_hs_chapter_than_the_manifest_is_reviewed_in_either_o
     }
 }
 
-#[test]
-fn an_old_release_is_reviewed_once_if_a_document_may_be_about_another_visit() {
+#[apply(from_v4!)]
+fn an_old_release_is_reviewed_once_if_a_document_may_be_about_another_visit(version: Version) {
     let bare = || goods("wco-dm/3.6", "D", COFFEE, 12, "BR");
     for (first, days, second, reviewed) in [
         (bare(), 35, bare(), true),
@@ -156,7 +178,7 @@ fn an_old_release_is_reviewed_once_if_a_document_may_be_about_another_visit() {
         (export("1"), 10, export("2"), false),
         (export("1"), 35, export("1"), false),
     ] {
-        let mut port = selective();
+        let mut port = without_required_gate_ins(version);
         assert_eq!(send(&mut port, BOX, first), Stage::Released);
         port.wait(days * DAY_MS);
         send(&mut port, BOX, second.clone());
@@ -169,11 +191,11 @@ fn an_old_release_is_reviewed_once_if_a_document_may_be_about_another_visit() {
     }
 }
 
-#[test]
-fn a_second_arrival_revokes_a_release_and_a_repeated_report_does_not() {
+#[apply(from_v4!)]
+fn a_second_arrival_revokes_a_release_and_a_repeated_report_does_not(version: Version) {
     use ArrivalMode::{Discharge, GateIn};
     for (days, second, revoked) in [(1, GateIn, true), (8, Discharge, true), (1, Discharge, false)] {
-        let mut port = selective();
+        let mut port = selective(version);
         send(&mut port, BOX, manifest("1"));
         for mode in [Discharge, second] {
             let (equipment, terminal) = (id(BOX), "north".parse().unwrap());
@@ -194,10 +216,10 @@ fn a_second_arrival_revokes_a_release_and_a_repeated_report_does_not() {
     }
 }
 
-#[test]
-fn the_same_cargo_on_another_voyage_is_a_later_visit_once_the_first_vessel_has_called() {
+#[apply(from_v4!)]
+fn the_same_cargo_on_another_voyage_is_a_later_visit_once_the_first_vessel_has_called(version: Version) {
     for (days, rolled) in [(2, true), (4, false)] {
-        let mut port = selective();
+        let mut port = selective(version);
         let mut first = manifest("1");
         first.routing.inbound.as_mut().unwrap().arrives_at = Some(port.ledger.now().plus_millis(2 * DAY_MS));
         send(&mut port, BOX, first);
@@ -209,9 +231,17 @@ fn the_same_cargo_on_another_voyage_is_a_later_visit_once_the_first_vessel_has_c
     }
 }
 
-#[test]
-fn an_export_is_selected_on_arrival_at_a_terminal_that_reports_gate_ins() {
-    let mut port = selective();
+#[apply(from_v4!)]
+fn an_export_with_a_manifest_waits_for_its_gate_in_at_every_terminal_from_version_5_on(version: Version) {
+    let mut port = selective(version);
+    send(&mut port, BOX, export("1"));
+    let waits = port.ledger.holds(Rule::ReportsAreReconciled);
+    assert_eq!(gate(&port, BOX), Vec::from_iter(waits.then_some(Blocker::Arrival)));
+}
+
+#[apply(from_v4!)]
+fn an_export_is_selected_on_arrival_at_a_terminal_that_reports_gate_ins(version: Version) {
+    let mut port = without_required_gate_ins(version);
     send(&mut port, SECOND, gate_in());
     assert_eq!(send(&mut port, SECOND, export("1")), Stage::Released);
     assert_eq!(send_at(&mut port, "MSKU0000001", "south", export("1")), Stage::Released);
@@ -234,9 +264,9 @@ fn an_export_is_selected_on_arrival_at_a_terminal_that_reports_gate_ins() {
     port.check();
 }
 
-#[test]
-fn a_restow_raises_an_alarm_only_for_a_container_that_must_not_leave() {
-    let mut port = selective();
+#[apply(from_v4!)]
+fn a_restow_raises_an_alarm_only_for_a_container_that_must_not_leave(version: Version) {
+    let mut port = selective(version);
     send(&mut port, BOX, manifest("1"));
     send(&mut port, SECOND, manifest("1"));
     port.hold(BOX).unwrap();
@@ -254,7 +284,10 @@ fn a_restow_raises_an_alarm_only_for_a_container_that_must_not_leave() {
 
 #[test]
 fn a_replaced_draw_key_renews_a_shelved_alarm_from_version_4_on() {
-    for (version, renewed) in [(Version::V3, false), (Version::V4, true)] {
+    for (version, renewed) in Version::ALL[2..]
+        .iter()
+        .map(|version| (*version, *version >= Version::V4))
+    {
         let mut port = Port::at(version, Some(SelectionPolicy::with_budget(50_000)));
         port.adopt(policy(Some(SelectionPolicy::with_budget(0))));
         let shelve = ExternalBody::ShelveAlarm {
@@ -282,10 +315,10 @@ fn a_replaced_draw_key_renews_a_shelved_alarm_from_version_4_on() {
     }
 }
 
-#[test]
-fn another_cause_renews_an_alarm_and_a_repetition_or_a_newer_measurement_does_not() {
+#[apply(from_v4!)]
+fn another_cause_renews_an_alarm_and_a_repetition_or_a_newer_measurement_does_not(version: Version) {
     for (name, times) in [("security:denied", 2), ("list:un", 2), ("disk:1", 1)] {
-        let (mut port, key) = (selective(), name.parse::<AlarmKey>().unwrap());
+        let (mut port, key) = (selective(version), name.parse::<AlarmKey>().unwrap());
         for detail in ["first", "second", "first", "second"] {
             let (alarm, detail) = (key.clone(), detail.to_owned());
             port.cluster(ClusterCommand::RaiseAlarm { alarm, detail }).unwrap();

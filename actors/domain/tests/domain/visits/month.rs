@@ -2,6 +2,7 @@
 
 use portcullis_domain::id::{Digest, Timestamp};
 use portcullis_domain::report::ReportKind::{self, GateOut, Loading};
+use portcullis_driver::from_v5;
 
 use super::reports::{RIFLES, a_move, at, house, outbound, port, reporting, sealed, weighed, with_goods};
 use super::*;
@@ -151,8 +152,8 @@ impl Story {
     }
 }
 
-fn month(seed: u32) {
-    let mut port = port();
+fn month(version: Version, seed: u32) {
+    let mut port = port(version);
     let (mut reports, mut truths) = (Vec::new(), Vec::new());
     for number in 0..60 {
         let container = format!("TSTU{seed:03}{number:03}");
@@ -214,13 +215,13 @@ fn month(seed: u32) {
     port.check();
 }
 
-#[test]
-fn no_other_load_leaves_unseen_and_no_ordinary_one_is_stopped() {
-    (0..3).for_each(month);
+#[apply(from_v5!)]
+fn no_other_load_leaves_unseen_and_no_ordinary_one_is_stopped(version: Version) {
+    (0..3).for_each(|seed| month(version, seed));
 }
 
 #[test]
 #[ignore = "slow: screening"]
 fn the_same_holds_in_many_months() {
-    (3..40).for_each(month);
+    (3..40).for_each(|seed| month(Version::NEWEST, seed));
 }

@@ -4,6 +4,7 @@ use portcullis_domain::command::CallChange;
 use portcullis_domain::report::ReportKind;
 use portcullis_domain::targeting::ListVersion;
 use portcullis_domain::visit::Cause;
+use portcullis_driver::from_v5;
 
 use super::reports::{a_move, alarm_kinds, moves, outbound, port, reporting, with_import};
 use super::*;
@@ -72,9 +73,9 @@ fn correct(port: &mut Port, container: &str) {
     .unwrap();
 }
 
-#[test]
-fn a_call_is_moved_and_cancelled_with_its_holds() {
-    let mut port = with_import();
+#[apply(from_v5!)]
+fn a_call_is_moved_and_cancelled_with_its_holds(version: Version) {
+    let mut port = with_import(version);
     for container in [SECOND, THIRD] {
         send(&mut port, container, manifest("1"));
     }
@@ -107,10 +108,10 @@ fn a_call_is_moved_and_cancelled_with_its_holds() {
     port.check();
 }
 
-#[test]
-fn cargo_of_an_omitted_call_comes_on_a_feeder_whichever_document_is_cancelled_first() {
+#[apply(from_v5!)]
+fn cargo_of_an_omitted_call_comes_on_a_feeder_whichever_document_is_cancelled_first(version: Version) {
     for order in [["P", "M"], ["M", "P"]] {
-        let mut port = port();
+        let mut port = port(version);
         send(&mut port, BOX, inbound("1", plan("P", 12)));
         send(&mut port, BOX, inbound("1", cuscar("M", COFFEE, 12)));
         for number in order {
@@ -123,8 +124,8 @@ fn cargo_of_an_omitted_call_comes_on_a_feeder_whichever_document_is_cancelled_fi
     }
 }
 
-#[test]
-fn a_discharge_shows_shortlanded_and_overlanded_containers() {
+#[apply(from_v5!)]
+fn a_discharge_shows_shortlanded_and_overlanded_containers(version: Version) {
     let flags = |port: &Port| {
         Vec::from_iter(
             calls(&port.ledger, |_| true)[0]
@@ -133,7 +134,7 @@ fn a_discharge_shows_shortlanded_and_overlanded_containers() {
                 .map(|one| (one.shortlanded, one.overlanded)),
         )
     };
-    let mut port = port();
+    let mut port = port(version);
     send(&mut port, SECOND, manifest("1"));
     assert_eq!(flags(&port), [(false, false)]);
     send(&mut port, BOX, manifest("1"));
@@ -144,10 +145,10 @@ fn a_discharge_shows_shortlanded_and_overlanded_containers() {
     assert_eq!(flags(&port), [(true, false), (false, true)]);
 }
 
-#[test]
-fn a_standing_permit_moves_a_transhipment_with_its_release_in_either_order_of_reports() {
+#[apply(from_v5!)]
+fn a_standing_permit_moves_a_transhipment_with_its_release_in_either_order_of_reports(version: Version) {
     for gate_out_first in [true, false] {
-        let mut port = with_import();
+        let mut port = with_import(version);
         let no = port.case(BOX).no;
         permit_to_south(&mut port);
         send(&mut port, BOX, outbound("2", a_move()));
@@ -171,10 +172,10 @@ fn a_standing_permit_moves_a_transhipment_with_its_release_in_either_order_of_re
     }
 }
 
-#[test]
-fn a_standing_permit_covers_neither_an_import_nor_a_held_container() {
+#[apply(from_v5!)]
+fn a_standing_permit_covers_neither_an_import_nor_a_held_container(version: Version) {
     for held in [true, false] {
-        let mut port = with_import();
+        let mut port = with_import(version);
         permit_to_south(&mut port);
         if held {
             send(&mut port, BOX, outbound("2", a_move()));
@@ -184,10 +185,10 @@ fn a_standing_permit_covers_neither_an_import_nor_a_held_container() {
     }
 }
 
-#[test]
-fn a_withdrawn_find_releases_its_bill_unless_another_find_stands() {
+#[apply(from_v5!)]
+fn a_withdrawn_find_releases_its_bill_unless_another_find_stands(version: Version) {
     for other_find in [false, true] {
-        let mut port = with_import();
+        let mut port = with_import(version);
         for container in [SECOND, THIRD] {
             send(&mut port, container, manifest("1"));
         }
@@ -206,9 +207,9 @@ fn a_withdrawn_find_releases_its_bill_unless_another_find_stands() {
     }
 }
 
-#[test]
-fn a_find_that_a_wrong_one_displaced_counts_again() {
-    let mut port = with_import();
+#[apply(from_v5!)]
+fn a_find_that_a_wrong_one_displaced_counts_again(version: Version) {
+    let mut port = with_import(version);
     send(&mut port, SECOND, manifest("1"));
     find_in(&mut port, BOX);
     let wrong = find_in(&mut port, SECOND);
@@ -219,9 +220,9 @@ fn a_find_that_a_wrong_one_displaced_counts_again() {
     port.check();
 }
 
-#[test]
-fn a_withdrawn_list_releases_what_nothing_else_stops() {
-    let mut port = port();
+#[apply(from_v5!)]
+fn a_withdrawn_list_releases_what_nothing_else_stops(version: Version) {
+    let mut port = port(version);
     let list = ListVersion {
         name: "un".parse().unwrap(),
         version: NOTE,
@@ -258,8 +259,8 @@ fn a_withdrawn_list_releases_what_nothing_else_stops() {
     port.check();
 }
 
-#[test]
-fn a_hold_that_has_not_reached_its_terminal_raises_an_alarm() {
+#[apply(from_v5!)]
+fn a_hold_that_has_not_reached_its_terminal_raises_an_alarm(version: Version) {
     let check = |port: &mut Port| {
         port.wait(HOUR_MS);
         let deadlines = Deadlines {
@@ -271,7 +272,7 @@ fn a_hold_that_has_not_reached_its_terminal_raises_an_alarm() {
         }
         port.ledger.alarms().stands(&"undelivered:north".parse().unwrap())
     };
-    let mut port = with_import();
+    let mut port = with_import(version);
     confirm(&mut port);
     assert!(!check(&mut port));
     port.hold(BOX).unwrap();
@@ -281,9 +282,9 @@ fn a_hold_that_has_not_reached_its_terminal_raises_an_alarm() {
     port.check();
 }
 
-#[test]
-fn the_entries_of_reconciliation_keep_their_bytes() {
-    let mut port = with_import();
+#[apply(from_v5!)]
+fn the_entries_of_reconciliation_keep_their_bytes(version: Version) {
+    let mut port = with_import(version);
     confirm(&mut port);
     permit_to_south(&mut port);
     port.select(BOX, hit());
@@ -299,9 +300,10 @@ fn the_entries_of_reconciliation_keep_their_bytes() {
         .iter()
         .filter(|leaf| (157..=162).contains(&to_bytes(&leaf.event)[0]));
     let leaves = Vec::from_iter(own.map(|leaf| (leaf.event.kind().to_owned(), leaf.clone())));
-    compare("report-leaves.hex", &leaves);
+    port.compare_golden(Version::V5, "report-leaves.hex", &leaves);
     let commands = port.commands.iter().filter(|one| one.body.needs() == Version::V5);
-    compare(
+    port.compare_golden(
+        Version::V5,
         "report-commands.hex",
         &Vec::from_iter((1..).map(|at: u32| at.to_string()).zip(commands.cloned())),
     );

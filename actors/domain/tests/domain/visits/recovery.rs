@@ -7,6 +7,7 @@ use portcullis_domain::placement::ActorKey;
 use portcullis_domain::recovery::{EntryState, Lost};
 use portcullis_domain::report::ReportKind;
 use portcullis_domain::ruling::WAITS_MS;
+use portcullis_driver::from_v5;
 
 use super::reports::{a_move, at, moves, reporting, with_import};
 use super::*;
@@ -20,8 +21,8 @@ fn restore(port: &mut Port) {
 }
 
 /// Entry 1 is the terminal, which has reported.
-pub(super) fn restored() -> Port {
-    let mut port = with_import();
+pub(super) fn restored(version: Version) -> Port {
+    let mut port = with_import(version);
     restore(&mut port);
     report_lost(&mut port, &[]);
     port
@@ -66,7 +67,7 @@ fn states(port: &Port) -> Vec<EntryState> {
 
 #[test]
 fn old_and_new_releases_wait_for_two_officers_whatever_the_version_of_the_backup() {
-    for version in [Version::V3, Version::V4, Version::V5] {
+    for &version in Version::ALL.iter().filter(|version| **version >= Version::V3) {
         let mut port = Port::at(version, Some(SelectionPolicy::with_budget(0)));
         assert_eq!(send(&mut port, BOX, cuscar("M1", COFFEE, 12)), Stage::Released);
         restore(&mut port);
@@ -96,9 +97,9 @@ fn old_and_new_releases_wait_for_two_officers_whatever_the_version_of_the_backup
     }
 }
 
-#[test]
-fn lost_holds_are_placed_again_also_on_bills_and_unknown_containers() {
-    let mut port = restored();
+#[apply(from_v5!)]
+fn lost_holds_are_placed_again_also_on_bills_and_unknown_containers(version: Version) {
+    let mut port = restored(version);
     // This review does not stand for the lost one.
     port.refer(BOX, Channel::Examination).unwrap();
     report_lost(
@@ -135,9 +136,9 @@ fn lost_holds_are_placed_again_also_on_bills_and_unknown_containers() {
     port.check();
 }
 
-#[test]
-fn a_first_confirmation_lapses_with_a_new_entry_with_time_and_with_another_restore() {
-    let mut port = restored();
+#[apply(from_v5!)]
+fn a_first_confirmation_lapses_with_a_new_entry_with_time_and_with_another_restore(version: Version) {
+    let mut port = restored(version);
     confirm(&mut port, "ana", &[]).unwrap();
     report_lost(&mut port, &[Lost::hold(id(BOX))]);
     assert_eq!(confirm(&mut port, "ben", &[]), Err(RefusalReason::ControlOutstanding));
@@ -160,9 +161,9 @@ fn a_first_confirmation_lapses_with_a_new_entry_with_time_and_with_another_resto
     port.check();
 }
 
-#[test]
-fn a_gateway_is_awaited_and_its_late_report_stops_containers_at_once() {
-    let mut port = with_import();
+#[apply(from_v5!)]
+fn a_gateway_is_awaited_and_its_late_report_stops_containers_at_once(version: Version) {
+    let mut port = with_import(version);
     let (terminal, log_size) = ("north".parse().unwrap(), Some(1));
     visit(&mut port, "edi", VisitCommand::ConfirmDelivery { terminal, log_size }).unwrap();
     restore(&mut port);
@@ -177,9 +178,9 @@ fn a_gateway_is_awaited_and_its_late_report_stops_containers_at_once() {
     port.check();
 }
 
-#[test]
-fn a_gate_out_during_the_freeze_raises_an_alarm_even_with_a_permit() {
-    let mut port = with_import();
+#[apply(from_v5!)]
+fn a_gate_out_during_the_freeze_raises_an_alarm_even_with_a_permit(version: Version) {
+    let mut port = with_import(version);
     permit(&mut port, false).unwrap();
     restore(&mut port);
     report_lost(&mut port, &[]);
@@ -194,9 +195,9 @@ fn a_gate_out_during_the_freeze_raises_an_alarm_even_with_a_permit() {
     port.check();
 }
 
-#[test]
-fn a_resent_gate_out_from_before_the_restore_ends_the_visit_unless_the_container_is_listed() {
-    let bill = StopTarget::Bill(with_import().case(BOX).routing().bills[0].number.clone());
+#[apply(from_v5!)]
+fn a_resent_gate_out_from_before_the_restore_ends_the_visit_unless_the_container_is_listed(version: Version) {
+    let bill = StopTarget::Bill(with_import(version).case(BOX).routing().bills[0].number.clone());
     let [other, own] = [SECOND, BOX].map(|one| StopTarget::Container(id(one)));
     for (target, stays) in [(other, false), (own, true), (bill, true)] {
         let alarm = if stays {
@@ -204,7 +205,7 @@ fn a_resent_gate_out_from_before_the_restore_ends_the_visit_unless_the_container
         } else {
             "recovery:exits".to_owned()
         };
-        let mut port = with_import();
+        let mut port = with_import(version);
         let exit = reporting(BOX, "north", ReportKind::GateOut, at(port.ledger.now(), a_move()));
         restore(&mut port);
         report_lost(
@@ -221,8 +222,8 @@ fn a_resent_gate_out_from_before_the_restore_ends_the_visit_unless_the_container
     }
 }
 
-#[test]
-fn a_lane_epoch_outranks_those_that_the_former_cluster_gave_out_after_the_backup() {
+#[apply(from_v5!)]
+fn a_lane_epoch_outranks_those_that_the_former_cluster_gave_out_after_the_backup(version: Version) {
     let place_lane = |port: &mut Port| {
         let key = ActorKey::Lane(SCANNING);
         let epoch = |port: &Port| port.ledger.placement(&ActorKey::Lane(SCANNING)).unwrap().epoch;
@@ -236,15 +237,15 @@ fn a_lane_epoch_outranks_those_that_the_former_cluster_gave_out_after_the_backup
         .unwrap();
         epoch(port)
     };
-    let (mut former, mut port) = (with_import(), restored());
+    let (mut former, mut port) = (with_import(version), restored(version));
     let latest = (0..100).map(|_| place_lane(&mut former)).max();
     assert!(Some(place_lane(&mut port)) > latest);
     port.check();
 }
 
-#[test]
-fn an_audit_finds_a_departure_during_the_freeze_and_a_confirmation_by_one_officer() {
-    let mut port = restored();
+#[apply(from_v5!)]
+fn an_audit_finds_a_departure_during_the_freeze_and_a_confirmation_by_one_officer(version: Version) {
+    let mut port = restored(version);
     confirm(&mut port, "ana", &[]).unwrap();
     let departure = Event::Departed {
         inspection: port.case(BOX).no,
@@ -276,9 +277,10 @@ fn an_audit_finds_a_departure_during_the_freeze_and_a_confirmation_by_one_office
     }
 }
 
+/// Only releases that do not know version 5 send this command.
 #[test]
 fn a_log_with_a_restore_of_an_earlier_release_rederives_without_a_freeze() {
-    let mut port = selective();
+    let mut port = selective(Version::V4);
     send(&mut port, BOX, manifest("1"));
     let (size, root) = (port.ledger.log().size(), port.ledger.log().root());
     let (former, cluster) = (ClusterId([1; 16]), ClusterId([2; 16]));
@@ -294,9 +296,9 @@ fn a_log_with_a_restore_of_an_earlier_release_rederives_without_a_freeze() {
     port.check();
 }
 
-#[test]
-fn the_entries_of_a_recovery_keep_their_bytes() {
-    let mut port = restored();
+#[apply(from_v5!)]
+fn the_entries_of_a_recovery_keep_their_bytes(version: Version) {
+    let mut port = restored(version);
     let first = port.commands.len() - 2;
     report_lost(
         &mut port,
@@ -313,11 +315,12 @@ fn the_entries_of_a_recovery_keep_their_bytes() {
         .iter()
         .filter(|leaf| (163..=167).contains(&to_bytes(&leaf.event)[0]));
     let leaves = Vec::from_iter(own.map(|leaf| (format!("{}-{}", leaf.event.kind(), leaf.number.0), leaf.clone())));
-    compare("recovery-leaves.hex", &leaves);
+    port.compare_golden(Version::V5, "recovery-leaves.hex", &leaves);
     let names = (1..).map(|at: u32| at.to_string());
-    compare(
+    port.compare_golden(
+        Version::V5,
         "recovery-commands.hex",
-        &Vec::from_iter(names.zip(port.commands.split_off(first))),
+        &Vec::from_iter(names.zip(port.commands[first..].to_vec())),
     );
     for (name, leaf) in &leaves {
         damage::<Leaf>(name, &leaf.bytes());

@@ -4,6 +4,7 @@ use portcullis_domain::approval::RequestKey;
 use portcullis_domain::command::TargetingCommand;
 use portcullis_domain::targeting::{Action, ListVersion};
 use portcullis_domain::visit::Cause;
+use portcullis_driver::from_v5;
 
 use super::recovery::{confirm, restored};
 use super::*;
@@ -24,9 +25,9 @@ fn request(port: &mut Port, by: &str, key: &RequestKey) -> Done {
     }
 }
 
-#[test]
-fn a_rejected_request_of_any_kind_takes_two_officers_again() {
-    let mut port = restored();
+#[apply(from_v5!)]
+fn a_rejected_request_of_any_kind_takes_two_officers_again(version: Version) {
+    let mut port = restored(version);
     let list = ListVersion {
         name: "un".parse().unwrap(),
         version: NOTE,
@@ -62,6 +63,6 @@ fn a_rejected_request_of_any_kind_takes_two_officers_again() {
         assert_eq!(port.targeting("ben", reject), Err(RefusalReason::WrongStage), "{key}");
     }
     port.check();
-    crate::golden::compare("rejection-leaves.hex", &leaves);
-    crate::golden::compare("rejection-commands.hex", &commands);
+    port.compare_golden(Version::V5, "rejection-leaves.hex", &leaves);
+    port.compare_golden(Version::V5, "rejection-commands.hex", &commands);
 }

@@ -6,19 +6,20 @@ use portcullis_domain::policy::{Difference, Policy, Response};
 use portcullis_domain::report::{Report, ReportKind};
 use portcullis_domain::selection::Inputs;
 use portcullis_domain::targeting::Quantifier;
+use portcullis_driver::from_v5;
 
 use super::*;
 use crate::documents::declare;
 
 pub(super) const RIFLES: &str = "930330";
 
-pub(super) fn port() -> Port {
-    Port::at(Version::V5, Some(SelectionPolicy::with_budget(0)))
+pub(super) fn port(version: Version) -> Port {
+    Port::at(version, Some(SelectionPolicy::with_budget(0)))
 }
 
 /// A port with one import, released and discharged.
-pub(super) fn with_import() -> Port {
-    let mut port = port();
+pub(super) fn with_import(version: Version) -> Port {
+    let mut port = port(version);
     send(&mut port, BOX, sealed("S1", manifest("1")));
     assert_eq!(send(&mut port, BOX, discharge("1")), Stage::Released);
     port
@@ -115,7 +116,7 @@ fn hold_bill(port: &mut Port, number: &str) {
     place(port, "eva", &key).unwrap();
 }
 
-fn respond(port: &mut Port, difference: Difference, response: Response) {
+pub(super) fn respond(port: &mut Port, difference: Difference, response: Response) {
     let policy = Policy::clone(port.ledger.policy().unwrap().1);
     port.adopt(Policy {
         differences: vec![(difference, response)],
@@ -123,9 +124,9 @@ fn respond(port: &mut Port, difference: Difference, response: Response) {
     });
 }
 
-#[test]
-fn a_late_manifest_releases_no_later_load() {
-    let mut port = with_import();
+#[apply(from_v5!)]
+fn a_late_manifest_releases_no_later_load(version: Version) {
+    let mut port = with_import(version);
     let first = port.case(BOX).no;
     moves(&mut port, ReportKind::GateOut, a_move());
     port.wait(2 * DAY_MS);
@@ -146,19 +147,19 @@ fn a_late_manifest_releases_no_later_load() {
     port.check();
 }
 
-#[test]
-fn a_manifest_that_is_too_late_to_find_its_visit_releases_no_export() {
-    let mut port = with_import();
+#[apply(from_v5!)]
+fn a_manifest_that_is_too_late_to_find_its_visit_releases_no_export(version: Version) {
+    let mut port = with_import(version);
     moves(&mut port, ReportKind::GateOut, a_move());
     port.wait(40 * DAY_MS);
     send(&mut port, BOX, manifest("1"));
     assert_eq!(send(&mut port, BOX, weighed(12, gate_in())), Stage::UnderReview);
 }
 
-#[test]
-fn a_late_document_with_a_held_bill_or_for_a_rule_raises_an_alarm() {
+#[apply(from_v5!)]
+fn a_late_document_with_a_held_bill_or_for_a_rule_raises_an_alarm(version: Version) {
     for held in [true, false] {
-        let mut port = with_import();
+        let mut port = with_import(version);
         moves(&mut port, ReportKind::GateOut, a_move());
         match held {
             true => hold_bill(&mut port, "H1"),
@@ -171,10 +172,10 @@ fn a_late_document_with_a_held_bill_or_for_a_rule_raises_an_alarm() {
     }
 }
 
-#[test]
-fn only_the_same_move_is_a_repetition() {
+#[apply(from_v5!)]
+fn only_the_same_move_is_a_repetition(version: Version) {
     for (hours, seal, expected) in [(0, "S1", &[][..]), (0, "S2", &["exit"]), (10, "S1", &["exit"])] {
-        let mut port = with_import();
+        let mut port = with_import(version);
         let left_at = port.ledger.now();
         moves(&mut port, ReportKind::GateOut, sealed("S1", a_move()));
         port.wait(3 * DAY_MS);
@@ -186,9 +187,9 @@ fn only_the_same_move_is_a_repetition() {
     }
 }
 
-#[test]
-fn a_hold_after_a_mistaken_gate_out_reaches_the_terminal() {
-    let mut port = with_import();
+#[apply(from_v5!)]
+fn a_hold_after_a_mistaken_gate_out_reaches_the_terminal(version: Version) {
+    let mut port = with_import(version);
     moves(&mut port, ReportKind::GateOut, a_move());
     assert!(matches!(port.hold(BOX), Ok(Answer::OnHold { .. })));
     assert_eq!(port.leaves.last().unwrap().event.clearance(), Some(false));
@@ -198,8 +199,8 @@ fn a_hold_after_a_mistaken_gate_out_reaches_the_terminal() {
     port.check();
 }
 
-#[test]
-fn an_exit_is_compared_with_what_was_released() {
+#[apply(from_v5!)]
+fn an_exit_is_compared_with_what_was_released(version: Version) {
     let mut transhipment = manifest("1");
     transhipment.routing.direction = Some(Direction::Transhipment);
     for (released, leaves_with, alarmed) in [
@@ -210,7 +211,7 @@ fn an_exit_is_compared_with_what_was_released() {
         (weighed(0, discharge("1")), 2, true),
         (transhipment, 12, true),
     ] {
-        let mut port = port();
+        let mut port = port(version);
         assert_eq!(send(&mut port, BOX, released), Stage::Released);
         let answer = moves(&mut port, ReportKind::GateOut, weighed(leaves_with, a_move()));
         assert!(
@@ -222,9 +223,9 @@ fn an_exit_is_compared_with_what_was_released() {
     }
 }
 
-#[test]
-fn a_heavy_empty_is_stopped_and_a_light_one_is_only_recorded() {
-    let mut port = port();
+#[apply(from_v5!)]
+fn a_heavy_empty_is_stopped_and_a_light_one_is_only_recorded(version: Version) {
+    let mut port = port(version);
     port.external("tos", declaration(BOX, "north", weighed(0, gate_in())))
         .unwrap();
     assert_eq!(
@@ -249,10 +250,10 @@ fn a_heavy_empty_is_stopped_and_a_light_one_is_only_recorded() {
     );
 }
 
-#[test]
-fn what_an_officer_has_accepted_stops_nothing_again() {
+#[apply(from_v5!)]
+fn what_an_officer_has_accepted_stops_nothing_again(version: Version) {
     for (leaves_with, alarmed) in [(21, 0), (27, 1)] {
-        let mut port = with_import();
+        let mut port = with_import(version);
         assert_eq!(send(&mut port, BOX, plan("P", 20)), Stage::UnderReview);
         port.rule(BOX, Ruling::Release).unwrap();
         assert!(port.ledger.may_leave(&port.case(BOX)));
@@ -262,14 +263,14 @@ fn what_an_officer_has_accepted_stops_nothing_again() {
     }
 }
 
-#[test]
-fn the_policy_says_what_follows_from_another_seal() {
+#[apply(from_v5!)]
+fn the_policy_says_what_follows_from_another_seal(version: Version) {
     for (response, at_once, settled) in [
         (Response::Note, Stage::Released, Stage::Released),
         (Response::SelectAgain, Stage::Announced, Stage::Released),
         (Response::Stop, Stage::UnderReview, Stage::UnderReview),
     ] {
-        let mut port = with_import();
+        let mut port = with_import(version);
         respond(&mut port, Difference::Seal, response);
         assert_eq!(send(&mut port, BOX, sealed("s-1", plan("P", 12))), Stage::Released);
         declare(&mut port, sealed("S2", discharge("1")), Revision::Original).unwrap();
@@ -280,8 +281,8 @@ fn the_policy_says_what_follows_from_another_seal() {
     }
 }
 
-#[test]
-fn corrections_are_noted_and_other_goods_are_stopped() {
+#[apply(from_v5!)]
+fn corrections_are_noted_and_other_goods_are_stopped(version: Version) {
     let described = |text: &str| {
         let mut manifest = with_goods("", 12, manifest("1"));
         manifest.goods[0].description = text.into();
@@ -298,7 +299,7 @@ fn corrections_are_noted_and_other_goods_are_stopped() {
         ),
         (described("ceramic tiles"), described("ceramic rifles"), Stage::Queued),
     ] {
-        let mut port = port();
+        let mut port = port(version);
         send(&mut port, BOX, first);
         assert_eq!(revise(&mut port, second, Revision::Replacement), expected);
         assert_eq!(
@@ -312,9 +313,9 @@ fn corrections_are_noted_and_other_goods_are_stopped() {
     }
 }
 
-#[test]
-fn other_goods_before_a_cancellation_or_in_a_sensitive_chapter_are_stopped() {
-    let mut port = port();
+#[apply(from_v5!)]
+fn other_goods_before_a_cancellation_or_in_a_sensitive_chapter_are_stopped(version: Version) {
+    let mut port = port(version);
     send(&mut port, BOX, cuscar("M1", COFFEE, 12));
     send(&mut port, BOX, cuscar("M2", RIFLES, 12));
     crate::documents::cancel(&mut port, "M1").unwrap();
@@ -331,8 +332,8 @@ fn other_goods_before_a_cancellation_or_in_a_sensitive_chapter_are_stopped() {
     }
 }
 
-#[test]
-fn a_change_or_deletion_touches_only_the_bills_that_it_names() {
+#[apply(from_v5!)]
+fn a_change_or_deletion_touches_only_the_bills_that_it_names(version: Version) {
     let lots = |lots: &[(&str, &str, u64)]| {
         let mut manifest = manifest("1");
         manifest.goods = lots
@@ -355,7 +356,7 @@ fn a_change_or_deletion_touches_only_the_bills_that_it_names() {
             all.parties.len(),
         )
     };
-    let mut port = port();
+    let mut port = port(version);
     send(&mut port, BOX, lots(&[("B1", COFFEE, 4), ("B2", "1806", 8)]));
     assert_eq!(
         revise(&mut port, lots(&[("B1", COFFEE, 5)]), Revision::Change),
@@ -375,9 +376,9 @@ fn a_change_or_deletion_touches_only_the_bills_that_it_names() {
     port.check();
 }
 
-#[test]
-fn house_bills_and_the_second_leg_are_not_added_to_the_load() {
-    let mut port = with_import();
+#[apply(from_v5!)]
+fn house_bills_and_the_second_leg_are_not_added_to_the_load(version: Version) {
+    let mut port = with_import(version);
     send(&mut port, BOX, plan("P", 12));
     for further in [
         house("1", "H1", COFFEE, 7),
@@ -391,8 +392,8 @@ fn house_bills_and_the_second_leg_are_not_added_to_the_load() {
     port.check();
 }
 
-#[test]
-fn a_held_bill_stops_its_container_in_any_field_spelling_and_order() {
+#[apply(from_v5!)]
+fn a_held_bill_stops_its_container_in_any_field_spelling_and_order(version: Version) {
     let places: [fn(&mut Manifest, &str); 4] = [
         |one, number| one.routing.bills.push(bill(number, true)),
         |one, number| one.routing.details.references.push(number.into()),
@@ -405,7 +406,7 @@ fn a_held_bill_stops_its_container_in_any_field_spelling_and_order() {
         ("EXLU6265500", "MAEU6265500", false),
     ] {
         for (plant, held_first) in places.into_iter().flat_map(|one| [(one, true), (one, false)]) {
-            let (mut port, mut order) = (with_import(), plan("P", 12));
+            let (mut port, mut order) = (with_import(version), plan("P", 12));
             plant(&mut order, written);
             for holds in [held_first, !held_first] {
                 match holds {
@@ -419,9 +420,9 @@ fn a_held_bill_stops_its_container_in_any_field_spelling_and_order() {
     }
 }
 
-#[test]
-fn the_parties_of_every_order_are_kept_and_unread_text_stops_each_time() {
-    let mut port = with_import();
+#[apply(from_v5!)]
+fn the_parties_of_every_order_are_kept_and_unread_text_stops_each_time(version: Version) {
+    let mut port = with_import(version);
     for (number, name) in ["Example Tiles", "Zarvenko"].into_iter().enumerate() {
         let order = Manifest {
             parties: vec![party(PartyRole::Consignee, name)],
@@ -444,10 +445,10 @@ fn the_parties_of_every_order_are_kept_and_unread_text_stops_each_time() {
     assert!(!format!("{:?}", port.leaves).contains("Zarvenko"));
 }
 
-#[test]
-fn rules_see_the_destination_of_an_order_and_of_a_loading() {
+#[apply(from_v5!)]
+fn rules_see_the_destination_of_an_order_and_of_a_loading(version: Version) {
     for is_loaded in [false, true] {
-        let mut port = port();
+        let mut port = port(version);
         add_rule(&mut port, equals(Field::DischargePort, "KPNAM")).unwrap();
         let (mut export, mut order) = (outbound("2", manifest("2")), outbound("2", a_move()));
         (export.routing.discharge_port, order.routing.discharge_port) = ("AEJEA".into(), "KPNAM".into());
@@ -464,21 +465,21 @@ fn rules_see_the_destination_of_an_order_and_of_a_loading() {
     }
 }
 
-#[test]
-fn a_port_without_gate_reports_can_select_its_exports() {
-    let mut port = port();
+#[apply(from_v5!)]
+fn a_port_without_gate_reports_can_select_its_exports(version: Version) {
+    let mut port = port(version);
     respond(&mut port, Difference::MissingGateIn, Response::Note);
     assert_eq!(send(&mut port, BOX, outbound("2", manifest("2"))), Stage::Released);
 }
 
-#[test]
-fn no_container_of_a_refused_document_leaves_unnoticed() {
+#[apply(from_v5!)]
+fn no_container_of_a_refused_document_leaves_unnoticed(version: Version) {
     for (content, resent, expected) in [
         (house("1", "H1", RIFLES, 12), false, &["exit", "refused"][..]),
         (Manifest::default(), false, &["late", "refused"]),
         (Manifest::default(), true, &["refused"]),
     ] {
-        let mut port = with_import();
+        let mut port = with_import(version);
         let refuse = DocumentCommand::Refuse {
             terminal: "south".parse().unwrap(),
             document: Digest([5; 32]),
@@ -497,10 +498,10 @@ fn no_container_of_a_refused_document_leaves_unnoticed() {
     }
 }
 
-#[test]
-fn a_permit_covers_no_loading_and_ends_with_a_hit() {
+#[apply(from_v5!)]
+fn a_permit_covers_no_loading_and_ends_with_a_hit(version: Version) {
     for kind in [ReportKind::Loading, ReportKind::GateOut] {
-        let mut port = with_import();
+        let mut port = with_import(version);
         port.hold(BOX).unwrap();
         permit(&mut port, false).unwrap();
         if kind == ReportKind::GateOut {
@@ -512,9 +513,9 @@ fn a_permit_covers_no_loading_and_ends_with_a_hit() {
     }
 }
 
-#[test]
-fn unscreened_names_take_two_officers() {
-    let mut port = with_import();
+#[apply(from_v5!)]
+fn unscreened_names_take_two_officers(version: Version) {
+    let mut port = with_import(version);
     port.select(
         BOX,
         Inputs {
@@ -527,9 +528,9 @@ fn unscreened_names_take_two_officers() {
     assert_eq!(port.stage(BOX), Stage::UnderReview);
 }
 
-#[test]
-fn the_gate_catches_a_missed_revocation() {
-    let mut port = with_import();
+#[apply(from_v5!)]
+fn the_gate_catches_a_missed_revocation(version: Version) {
+    let mut port = with_import(version);
     send(&mut port, BOX, plan("P", 20));
     port.rule(BOX, Ruling::Release).unwrap();
     // A further contradiction that leaves the stage as it is, which the ledger itself never writes.
@@ -539,10 +540,8 @@ fn the_gate_catches_a_missed_revocation() {
         equipment: id(BOX),
         findings,
     };
-    port.ledger.replay(Leaf {
-        event,
-        ..port.leaves.last().unwrap().clone()
-    });
+    let last = port.leaves.last().unwrap().clone();
+    port.ledger.replay(Leaf { event, ..last });
     assert_eq!(
         (port.stage(BOX), gate(&port, BOX)),
         (Stage::Released, vec![Blocker::Contradiction])
@@ -550,15 +549,15 @@ fn the_gate_catches_a_missed_revocation() {
     assert_eq!(port.depart(BOX), Err(RefusalReason::NotReleased));
 }
 
-#[test]
-fn rules_see_the_goods_of_a_document_that_changes_no_declaration() {
+#[apply(from_v5!)]
+fn rules_see_the_goods_of_a_document_that_changes_no_declaration(version: Version) {
     let mut order = with_goods("", 12, plan("O", 12));
     order.goods[0].description = "rifles".into();
     for (field, value, document) in [
         (Field::HsCode, "090112", with_goods("090112", 12, manifest("1"))),
         (Field::Description, "rifles", order),
     ] {
-        let mut port = with_import();
+        let mut port = with_import(version);
         add_rule(&mut port, Expr::Goods(Quantifier::Exists, equals(field, value).into())).unwrap();
         assert_eq!(
             (port.settle(BOX), send(&mut port, BOX, document)),
@@ -568,10 +567,10 @@ fn rules_see_the_goods_of_a_document_that_changes_no_declaration() {
     }
 }
 
-#[test]
-fn an_officers_release_of_other_goods_covers_no_further_ones() {
+#[apply(from_v5!)]
+fn an_officers_release_of_other_goods_covers_no_further_ones(version: Version) {
     let (mut port, mut resent) = (
-        port(),
+        port(version),
         Manifest {
             goods: Vec::new(),
             ..manifest("1")
@@ -591,9 +590,9 @@ fn an_officers_release_of_other_goods_covers_no_further_ones() {
     }
 }
 
-#[test]
-fn a_displaced_plan_counts_and_so_does_an_exit_before_the_release() {
-    let mut port = port();
+#[apply(from_v5!)]
+fn a_displaced_plan_counts_and_so_does_an_exit_before_the_release(version: Version) {
+    let mut port = port(version);
     send(&mut port, BOX, plan("P", 26));
     send(&mut port, BOX, plan("O", 12));
     assert_eq!(send(&mut port, BOX, manifest("1")), Stage::UnderReview);
@@ -605,9 +604,9 @@ fn a_displaced_plan_counts_and_so_does_an_exit_before_the_release() {
     assert_eq!(alarm_kinds(&port), ["exit"]);
 }
 
-#[test]
-fn the_empty_may_be_back_at_another_terminal_before_its_exit_is_reported() {
-    let mut port = with_import();
+#[apply(from_v5!)]
+fn the_empty_may_be_back_at_another_terminal_before_its_exit_is_reported(version: Version) {
+    let mut port = with_import(version);
     let back = declaration(BOX, "south", weighed(0, gate_in()));
     assert_eq!(
         (port.ledger.scopes_of(&back).len(), port.external("tos", back)),
@@ -617,9 +616,9 @@ fn the_empty_may_be_back_at_another_terminal_before_its_exit_is_reported() {
     assert!(alarms(&port).is_empty() && port.ledger.inspection_count() == 0);
 }
 
-#[test]
-fn no_policy_leaves_a_release_standing_without_declared_goods() {
-    let mut port = port();
+#[apply(from_v5!)]
+fn no_policy_leaves_a_release_standing_without_declared_goods(version: Version) {
+    let mut port = port(version);
     respond(&mut port, Difference::Goods, Response::Note);
     send(&mut port, BOX, plan("P", 12));
     send(&mut port, BOX, cuscar("M", COFFEE, 12));
@@ -629,18 +628,18 @@ fn no_policy_leaves_a_release_standing_without_declared_goods() {
     assert_eq!(port.stage(BOX), Stage::UnderReview);
 }
 
-#[test]
-fn a_terminals_list_weighs_the_load_even_if_it_names_the_carrier() {
+#[apply(from_v5!)]
+fn a_terminals_list_weighs_the_load_even_if_it_names_the_carrier(version: Version) {
     for (tonnes, expected) in [(3, Stage::Released), (26, Stage::UnderReview)] {
         let mut list = weighed(tonnes, report("container-list/csv", Routing::default()));
         list.parties.push(party(PartyRole::Carrier, "EXL"));
-        assert_eq!(send(&mut with_import(), BOX, list), expected);
+        assert_eq!(send(&mut with_import(version), BOX, list), expected);
     }
 }
 
-#[test]
-fn a_change_of_status_is_compared_too() {
-    let mut port = port();
+#[apply(from_v5!)]
+fn a_change_of_status_is_compared_too(version: Version) {
+    let mut port = port(version);
     assert_eq!(send(&mut port, BOX, weighed(0, discharge("1"))), Stage::Released);
     moves(&mut port, ReportKind::Document, weighed(12, a_move()));
     assert_eq!(gate(&port, BOX), [Blocker::Contradiction]);

@@ -7,15 +7,15 @@ use portcullis_domain::session::Login;
 
 use super::*;
 
-fn backlog(count: u8) -> Port {
-    let mut port = room(None);
+fn backlog(version: Version, count: u8) -> Port {
+    let mut port = room(version, None);
     (0..count).for_each(|number| scan(&mut port, number, &format!("TSTU{number:07}"), CLEAN));
     port
 }
 
-#[test]
-fn the_seed_decides_who_gets_which_of_the_oldest_images() {
-    let mut port = backlog(20);
+#[apply(from_v5!)]
+fn the_seed_decides_who_gets_which_of_the_oldest_images(version: Version) {
+    let mut port = backlog(version, 20);
     sign_on(&mut port, "ida");
     sign_on(&mut port, "jan");
     let mut counts = BTreeMap::new();
@@ -40,9 +40,9 @@ fn the_seed_decides_who_gets_which_of_the_oldest_images() {
     );
 }
 
-#[test]
-fn an_analyst_can_neither_choose_nor_skip_an_image() {
-    let mut port = backlog(20);
+#[apply(from_v5!)]
+fn an_analyst_can_neither_choose_nor_skip_an_image(version: Version) {
+    let mut port = backlog(version, 20);
     sign_on(&mut port, "ida");
     allocate(&mut port);
     let own = held(&port, "ida");
@@ -61,9 +61,9 @@ fn an_analyst_can_neither_choose_nor_skip_an_image() {
     port.check();
 }
 
-#[test]
-fn images_that_nobody_on_duty_may_see_raise_an_alarm() {
-    let mut port = waiting();
+#[apply(from_v5!)]
+fn images_that_nobody_on_duty_may_see_raise_an_alarm(version: Version) {
+    let mut port = waiting(version);
     ask(
         &mut port,
         "ida",
@@ -81,10 +81,10 @@ fn images_that_nobody_on_duty_may_see_raise_an_alarm() {
     assert!(alarms(&mut port).is_empty());
 }
 
-#[test]
-fn an_image_left_lying_is_taken_back_and_takes_a_late_verdict_until_a_colleague_has_it() {
+#[apply(from_v5!)]
+fn an_image_left_lying_is_taken_back_and_takes_a_late_verdict_until_a_colleague_has_it(version: Version) {
     for (colleague, answer) in [(None, Ok(Answer::Done)), (Some("jan"), Err(RefusalReason::Reserved))] {
-        let mut port = backlog(2);
+        let mut port = backlog(version, 2);
         sign_on(&mut port, "ida");
         allocate(&mut port);
         let own = held(&port, "ida");
@@ -105,15 +105,15 @@ fn an_image_left_lying_is_taken_back_and_takes_a_late_verdict_until_a_colleague_
     }
 }
 
-#[test]
-fn a_second_reading_is_blind_and_a_disagreement_goes_to_a_third_person() {
+#[apply(from_v5!)]
+fn a_second_reading_is_blind_and_a_disagreement_goes_to_a_third_person(version: Version) {
     for (first, second, third, outcome) in [
         (Clear, Clear, None, Clear),
         (Unreadable, Suspicious, None, Suspicious),
         (Suspicious, Clear, Some(Clear), Clear),
         (Clear, Unreadable, Some(Suspicious), Suspicious),
     ] {
-        let mut port = waiting();
+        let mut port = waiting(version);
         let seen = |port: &Port| {
             (
                 gate(port, BOX),
@@ -148,9 +148,9 @@ fn a_second_reading_is_blind_and_a_disagreement_goes_to_a_third_person() {
     }
 }
 
-#[test]
-fn marks_have_to_fit_the_verdict_and_the_image_and_their_text_is_personal() {
-    let mut port = waiting();
+#[apply(from_v5!)]
+fn marks_have_to_fit_the_verdict_and_the_image_and_their_text_is_personal(version: Version) {
+    let mut port = waiting(version);
     sign_on(&mut port, "ida");
     allocate(&mut port);
     let review = held(&port, "ida")[0];
@@ -189,9 +189,9 @@ fn marks_have_to_fit_the_verdict_and_the_image_and_their_text_is_personal() {
     );
 }
 
-#[test]
-fn readers_with_links_from_one_administrator_read_twice_and_overrule_with_an_alarm() {
-    let mut port = waiting();
+#[apply(from_v5!)]
+fn readers_with_links_from_one_administrator_read_twice_and_overrule_with_an_alarm(version: Version) {
+    let mut port = waiting(version);
     for who in ["person/ida", "person/jan", "person/sam"] {
         let (name, link): (Name, _) = (who.parse().unwrap(), Digest::of(who.as_bytes()));
         let grant = Grant {

@@ -54,15 +54,17 @@ fn step(port: &mut Port, number: u8, (kind, is_second, draw): (u8, bool, u8)) {
     }
 }
 
-proptest! {
-    #![proptest_config(ProptestConfig { rng_seed: prop::test_runner::RngSeed::Fixed(71), ..ProptestConfig::default() })]
-
-    #[test]
-    fn no_history_releases_an_unread_image_or_strands_a_review(
+#[apply(from_v5!)]
+fn no_history_releases_an_unread_image_or_strands_a_review(version: Version) {
+    let config = ProptestConfig {
+        rng_seed: prop::test_runner::RngSeed::Fixed(71),
+        ..ProptestConfig::default()
+    };
+    proptest!(config, |(
         selective in any::<bool>(),
-        steps in prop::collection::vec((0..31_u8, any::<bool>(), any::<u8>()), 20..90),
-    ) {
-        let mut port = room(selective.then(|| SelectionPolicy::with_budget(0)));
+        steps in prop::collection::vec((0..31_u8, any::<bool>(), any::<u8>()), 20..90)
+    )| {
+        let mut port = room(version, selective.then(|| SelectionPolicy::with_budget(0)));
         for (number, one) in (0..).zip(steps) {
             step(&mut port, number, one);
             let backlog = port.ledger.review_backlog();
@@ -83,12 +85,12 @@ proptest! {
             prop_assert!(port.ledger.may_leave(port.ledger.inspection(no).unwrap()));
         }
         port.check();
-    }
+    });
 }
 
-#[test]
-fn the_audit_finds_a_release_that_the_readings_do_not_give() {
-    let mut port = waiting();
+#[apply(from_v5!)]
+fn the_audit_finds_a_release_that_the_readings_do_not_give(version: Version) {
+    let mut port = waiting(version);
     read_as(&mut port, "ida", Clear, TWICE);
     read_as(&mut port, "jan", Clear, ONCE);
     // Each changes an event, or leaves it out.

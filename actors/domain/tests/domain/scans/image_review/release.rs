@@ -7,13 +7,13 @@ use portcullis_domain::scan::{FileKind, Order, ScanFile};
 
 use super::*;
 
-#[test]
-fn a_clear_verdict_releases_ordinary_cargo_from_a_scanner_and_from_a_lane() {
-    let mut from_lane = room(None);
+#[apply(from_v5!)]
+fn a_clear_verdict_releases_ordinary_cargo_from_a_scanner_and_from_a_lane(version: Version) {
+    let mut from_lane = room(version, None);
     declare(&mut from_lane, BOX, "M");
     from_lane.settle(BOX);
     from_lane.pass(BOX, SCANNING).unwrap();
-    for mut port in [waiting(), from_lane] {
+    for mut port in [waiting(version), from_lane] {
         let case = port.case(BOX);
         assert_eq!(gate(&port, BOX), [Blocker::ImageReview]);
         assert!(case.awaits_only_analyst() && case.decide_by().is_none());
@@ -35,14 +35,14 @@ fn a_clear_verdict_releases_ordinary_cargo_from_a_scanner_and_from_a_lane() {
     }
 }
 
-#[test]
-fn one_officer_overrules_an_analyst_only_after_an_examination() {
+#[apply(from_v5!)]
+fn one_officer_overrules_an_analyst_only_after_an_examination(version: Version) {
     for (verdict, blocker) in [
         (Suspicious, Blocker::SuspiciousImage),
         (Unreadable, Blocker::UnreadableImage),
     ] {
         for examined in [false, true] {
-            let mut port = waiting();
+            let mut port = waiting(version);
             read(&mut port, verdict);
             assert_eq!(gate(&port, BOX), [blocker]);
             if examined {
@@ -59,10 +59,10 @@ fn one_officer_overrules_an_analyst_only_after_an_examination() {
     }
 }
 
-#[test]
-fn a_clear_rescan_releases_nothing_that_an_analyst_has_stopped() {
+#[apply(from_v5!)]
+fn a_clear_rescan_releases_nothing_that_an_analyst_has_stopped(version: Version) {
     for (verdict, answer) in [(Suspicious, Answer::AwaitsOfficer), (Unreadable, Answer::Done)] {
-        let mut port = waiting();
+        let mut port = waiting(version);
         read(&mut port, verdict);
         scan(&mut port, 2, BOX, CLEAN);
         read(&mut port, Clear);
@@ -72,10 +72,10 @@ fn a_clear_rescan_releases_nothing_that_an_analyst_has_stopped() {
     }
 }
 
-#[test]
-fn a_clear_verdict_lifts_no_suspicion_of_the_machine() {
+#[apply(from_v5!)]
+fn a_clear_verdict_lifts_no_suspicion_of_the_machine(version: Version) {
     for (weight, stage) in [(CONTRABAND, Stage::Held), (UNSEEN, Stage::UnderReview)] {
-        let mut port = room(None);
+        let mut port = room(version, None);
         arrive(&mut port, 1, BOX, weight);
         assert!(!port.case(BOX).awaits_only_analyst() && gate(&port, BOX).len() == 2);
         read(&mut port, Clear);
@@ -84,10 +84,10 @@ fn a_clear_verdict_lifts_no_suspicion_of_the_machine() {
     }
 }
 
-#[test]
-fn a_release_from_before_the_scan_does_not_cover_its_conclusion() {
+#[apply(from_v5!)]
+fn a_release_from_before_the_scan_does_not_cover_its_conclusion(version: Version) {
     for reads in [true, false] {
-        let mut port = port(Some(SelectionPolicy::with_budget(0)));
+        let mut port = port(version, Some(SelectionPolicy::with_budget(0)));
         set_section(&mut port, reads.then(every_image)).unwrap();
         declare(&mut port, BOX, "M");
         settle(&mut port, BOX);
@@ -105,14 +105,14 @@ fn a_release_from_before_the_scan_does_not_cover_its_conclusion() {
     }
 }
 
-#[test]
-fn the_last_of_a_verdict_and_a_lifted_hold_releases() {
+#[apply(from_v5!)]
+fn the_last_of_a_verdict_and_a_lifted_hold_releases(version: Version) {
     let steps: [fn(&mut Port); 2] = [
         |port| read(port, Clear),
         |port| assert!(police(port, BOX, false).is_ok()),
     ];
     for order in orders(2) {
-        let mut port = waiting();
+        let mut port = waiting(version);
         police(&mut port, BOX, true).unwrap();
         for step in order {
             assert!(!may_leave(&port, BOX));
@@ -123,9 +123,9 @@ fn the_last_of_a_verdict_and_a_lifted_hold_releases() {
     }
 }
 
-#[test]
-fn another_image_suspends_a_release_and_a_rewritten_record_does_not() {
-    let mut port = room(Some(SelectionPolicy::with_budget(0)));
+#[apply(from_v5!)]
+fn another_image_suspends_a_release_and_a_rewritten_record_does_not(version: Version) {
+    let mut port = room(version, Some(SelectionPolicy::with_budget(0)));
     assert_eq!(
         arrive(&mut port, 1, BOX, CLEAN),
         Stage::UnderReview,
@@ -150,10 +150,10 @@ fn another_image_suspends_a_release_and_a_rewritten_record_does_not() {
     port.check();
 }
 
-#[test]
-fn an_emergency_release_raises_an_alarm_and_the_image_is_still_read() {
+#[apply(from_v5!)]
+fn an_emergency_release_raises_an_alarm_and_the_image_is_still_read(version: Version) {
     for has_left in [false, true] {
-        let mut port = waiting();
+        let mut port = waiting(version);
         let no = port.case(BOX).no;
         release_by(&mut port, "ana", BOX, true).unwrap();
         assert!(may_leave(&port, BOX) && alarms(&mut port).contains(&format!("alone:{BOX}")));
@@ -170,14 +170,14 @@ fn an_emergency_release_raises_an_alarm_and_the_image_is_still_read() {
     }
 }
 
-#[test]
-fn a_scan_that_comes_after_the_departure_is_read_once_or_expires_with_an_alarm() {
+#[apply(from_v5!)]
+fn a_scan_that_comes_after_the_departure_is_read_once_or_expires_with_an_alarm(version: Version) {
     for (verdict, alarm) in [
         (Some(Clear), None),
         (Some(Suspicious), Some(format!("late:{BOX}"))),
         (None, Some("image-review:expired".to_owned())),
     ] {
-        let mut port = waiting();
+        let mut port = waiting(version);
         read(&mut port, Clear);
         let mut late = record(&port, 2, BOX);
         port.depart(BOX).unwrap();
@@ -198,9 +198,9 @@ fn a_scan_that_comes_after_the_departure_is_read_once_or_expires_with_an_alarm()
     }
 }
 
-#[test]
-fn an_image_that_was_cleared_before_its_documents_is_read_against_them() {
-    let mut port = room(None);
+#[apply(from_v5!)]
+fn an_image_that_was_cleared_before_its_documents_is_read_against_them(version: Version) {
+    let mut port = room(version, None);
     scan(&mut port, 1, BOX, CLEAN);
     read(&mut port, Clear);
     declare(&mut port, BOX, "M");
@@ -218,13 +218,13 @@ fn an_image_that_was_cleared_before_its_documents_is_read_against_them() {
     port.check();
 }
 
-#[test]
-fn a_reassigned_scan_takes_its_review_and_its_suspicion_along() {
+#[apply(from_v5!)]
+fn a_reassigned_scan_takes_its_review_and_its_suspicion_along(version: Version) {
     for (verdict, blocker, open) in [
         (None, Blocker::ImageReview, 1),
         (Some(Suspicious), Blocker::SuspiciousImage, 0),
     ] {
-        let mut port = room(None);
+        let mut port = room(version, None);
         declare(&mut port, BOX, "M");
         let mut misread = record(&port, 1, MISREAD);
         misread.files.push(ScanFile {
@@ -247,10 +247,10 @@ fn a_reassigned_scan_takes_its_review_and_its_suspicion_along() {
     }
 }
 
-#[test]
-fn a_suspicion_stops_both_containers_of_a_trailer_unless_their_order_is_known() {
+#[apply(from_v5!)]
+fn a_suspicion_stops_both_containers_of_a_trailer_unless_their_order_is_known(version: Version) {
     for (order, free) in [(Order::LeftToRight, 1), (Order::Unknown, 0)] {
-        let mut port = room(None);
+        let mut port = room(version, None);
         for (position, container) in (0..).zip([BOX, SECOND]) {
             declare(&mut port, container, "M");
             let mut part = Scan {
@@ -272,9 +272,9 @@ fn a_suspicion_stops_both_containers_of_a_trailer_unless_their_order_is_known() 
     }
 }
 
-#[test]
-fn a_late_suspicion_names_both_containers_of_a_trailer_that_has_left() {
-    let mut port = room(None);
+#[apply(from_v5!)]
+fn a_late_suspicion_names_both_containers_of_a_trailer_that_has_left(version: Version) {
+    let mut port = room(version, None);
     for (image, container) in [(1, BOX), (2, SECOND)] {
         declare(&mut port, container, "M");
         scan(&mut port, image, container, CLEAN);
@@ -299,9 +299,9 @@ fn a_late_suspicion_names_both_containers_of_a_trailer_that_has_left() {
     port.check();
 }
 
-#[test]
-fn a_scan_that_is_reassigned_from_an_ended_visit_is_read_again() {
-    let mut port = room(None);
+#[apply(from_v5!)]
+fn a_scan_that_is_reassigned_from_an_ended_visit_is_read_again(version: Version) {
+    let mut port = room(version, None);
     declare(&mut port, BOX, "M");
     let misread = record(&port, 1, MISREAD);
     submit(&mut port, &misread, CLEAN);
@@ -315,9 +315,9 @@ fn a_scan_that_is_reassigned_from_an_ended_visit_is_read_again() {
     port.check();
 }
 
-#[test]
-fn closing_a_suspicious_visit_raises_an_alarm_and_the_next_one_is_examined() {
-    let mut port = room(None);
+#[apply(from_v5!)]
+fn closing_a_suspicious_visit_raises_an_alarm_and_the_next_one_is_examined(version: Version) {
+    let mut port = room(version, None);
     scan(&mut port, 1, BOX, CLEAN);
     read(&mut port, Suspicious);
     close(&mut port, BOX).unwrap();
@@ -327,9 +327,9 @@ fn closing_a_suspicious_visit_raises_an_alarm_and_the_next_one_is_examined() {
     port.check();
 }
 
-#[test]
-fn a_new_policy_reaches_unreleased_images_and_dropping_it_frees_none() {
-    let mut port = released(SECOND);
+#[apply(from_v5!)]
+fn a_new_policy_reaches_unreleased_images_and_dropping_it_frees_none(version: Version) {
+    let mut port = released(version, SECOND);
     declare(&mut port, BOX, "M");
     port.settle(BOX);
     scan(&mut port, 2, BOX, CLEAN);
@@ -342,10 +342,10 @@ fn a_new_policy_reaches_unreleased_images_and_dropping_it_frees_none() {
     port.check();
 }
 
-#[test]
-fn an_observe_only_lane_does_not_wait_but_a_suspicious_verdict_stops() {
+#[apply(from_v5!)]
+fn an_observe_only_lane_does_not_wait_but_a_suspicious_verdict_stops(version: Version) {
     for (verdict, stage) in [(Clear, Stage::Observed), (Suspicious, Stage::UnderReview)] {
-        let mut port = room(None);
+        let mut port = room(version, None);
         let observe = RolloutCommand::SetLaneMode {
             lane: SCANNING,
             observe_only: true,
@@ -361,9 +361,9 @@ fn an_observe_only_lane_does_not_wait_but_a_suspicious_verdict_stops() {
     }
 }
 
-#[test]
-fn a_clear_verdict_does_not_pass_a_freeze() {
-    let mut port = waiting();
+#[apply(from_v5!)]
+fn a_clear_verdict_does_not_pass_a_freeze(version: Version) {
+    let mut port = waiting(version);
     port.ledger = port.ledger.detached();
     let (cluster, until) = (ClusterId([2; 16]), port.ledger.now());
     port.cluster(ClusterCommand::RestoreFrozen { cluster, until }).unwrap();
@@ -375,9 +375,9 @@ fn a_clear_verdict_does_not_pass_a_freeze() {
     port.check();
 }
 
-#[test]
-fn an_examination_from_before_the_scan_answers_no_verdict() {
-    let mut port = room(None);
+#[apply(from_v5!)]
+fn an_examination_from_before_the_scan_answers_no_verdict(version: Version) {
+    let mut port = room(version, None);
     declare(&mut port, BOX, "M");
     let mut examination = crate::selection::port::examination(false);
     examination.examined_at = Some(port.ledger.now());
@@ -395,9 +395,9 @@ fn an_examination_from_before_the_scan_answers_no_verdict() {
     assert_eq!(gate(&port, BOX), [Blocker::SuspiciousImage]);
 }
 
-#[test]
-fn a_suspicion_that_never_gets_its_second_reading_raises_an_alarm() {
-    let mut port = waiting();
+#[apply(from_v5!)]
+fn a_suspicion_that_never_gets_its_second_reading_raises_an_alarm(version: Version) {
+    let mut port = waiting(version);
     read_as(&mut port, "ida", Suspicious, TWICE);
     release_by(&mut port, "ana", BOX, true).unwrap();
     port.depart(BOX).unwrap();
@@ -406,9 +406,11 @@ fn a_suspicion_that_never_gets_its_second_reading_raises_an_alarm() {
     assert!(alarms(&mut port).contains(&format!("late:{BOX}")));
 }
 
-#[test]
-fn a_container_that_its_scan_stops_before_its_selection_inherits_its_examination_and_passes_the_audit() {
-    let mut port = room(Some(SelectionPolicy::with_budget(0)));
+#[apply(from_v5!)]
+fn a_container_that_its_scan_stops_before_its_selection_inherits_its_examination_and_passes_the_audit(
+    version: Version,
+) {
+    let mut port = room(version, Some(SelectionPolicy::with_budget(0)));
     arrive(&mut port, 1, BOX, CLEAN);
     read(&mut port, Suspicious);
     close(&mut port, BOX).unwrap();
