@@ -25,8 +25,8 @@ ROOT = Path(__file__).resolve().parent.parent
 
 # In seconds.
 BUDGET = 720
-# A run within the budget that takes this long has hung.
-TIMEOUT = 1080
+# A run that takes this long has hung. On a slow machine, the suites that are never left out can exceed the budget.
+TIMEOUT = 2 * BUDGET
 # CI knows no base commit, so changes count by their age in commits.
 HALF_LIFE = 2
 HISTORY = 50

@@ -101,6 +101,7 @@ fn faults(source: ReadingSource, view: View, visit: &Visit) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow: models"]
 fn simulated_containers_are_located_under_every_condition_and_in_both_views() {
     const EACH: usize = 8;
     let plan = PortPlan::new(SEED, 6 * EACH as u32, PortOptions::for_terminal("T1").unwrap());

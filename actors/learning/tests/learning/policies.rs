@@ -210,6 +210,7 @@ fn threats_that_begin_to_shield_themselves_are_noticed_and_none_is_released_for_
 }
 
 #[test]
+#[ignore = "slow: models"]
 fn another_port_than_the_one_learned_in_is_noticed_by_what_changed() {
     let (learned, _) = calm();
     let home = world("calm");
@@ -238,6 +239,7 @@ fn another_port_than_the_one_learned_in_is_noticed_by_what_changed() {
 }
 
 #[test]
+#[ignore = "slow: models"]
 fn a_report_has_the_keys_that_its_readers_know() {
     let json = serde_json::to_value(&calm().1).unwrap();
     for key in [

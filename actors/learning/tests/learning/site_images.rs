@@ -304,6 +304,7 @@ fn a_site_model_is_small_needs_cluster_version_3_and_is_refused_when_damaged() {
 }
 
 #[test]
+#[ignore = "slow: models"]
 fn the_model_abstains_on_another_scanner_and_leaves_top_views_to_the_rules() {
     let Site { model, held_out, .. } = site();
     let scan = Honest::of(&held_out[0].visit, Condition::EightBit);
@@ -316,6 +317,7 @@ fn the_model_abstains_on_another_scanner_and_leaves_top_views_to_the_rules() {
 }
 
 #[test]
+#[ignore = "slow: models"]
 fn a_swapped_heading_weighs_for_undeclared_goods_and_an_unknown_one_is_not_judged() {
     let Site { model, held_out, .. } = site();
     assert_eq!(model.headings(), HEADINGS);

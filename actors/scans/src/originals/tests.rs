@@ -218,6 +218,7 @@ fn two_energies_come_from_two_files_or_two_pages_but_only_if_configured() {
 }
 
 #[test]
+#[ignore = "slow: scanners"]
 fn real_scans_differ_from_each_other_and_match_their_copies() {
     let Some(scans) = real("") else { return };
     let print = |bytes: &[u8]| fingerprint::of(&Scan::read(bytes).unwrap());
