@@ -566,9 +566,12 @@ fn cargo_for_another_port_and_unread_text_are_not_released(version: Version) {
         let is_screened = later.findings.is_empty() && port.ledger.holds(Rule::ReportsAreReconciled);
         port.external("tos", ExternalBody::Announce(later)).unwrap();
         if is_screened {
-            // The other party is kept in a report, and the selector screens it like any other.
+            // The other party is kept in a report. As with a list that is imported later, the release stands until the selector
+            // finds a hit.
             assert!(port.case(BOX).documents().any(|one| !one.parties.is_empty()));
+            assert_eq!((port.settle(BOX), gate(&port, BOX)), (Stage::Released, vec![]));
             assert_eq!(port.select(BOX, hit()), Stage::UnderReview);
+            port.check();
             continue;
         }
         assert_eq!(

@@ -87,11 +87,13 @@ fn a_hit_or_other_goods_weeks_after_the_departure_raise_an_alarm_unless_they_are
             .extend(listed.then(|| party(PartyRole::Notify, "Zarvenko Shipping")));
         send_late(&mut port, document);
         if listed && voyage == "1" && port.ledger.holds(Rule::ReportsAreReconciled) {
-            // No inspection opens. The leader screens the parties of the logged report, and raises the alarm.
+            // No inspection opens. The leader screens the parties of the logged report, and raises the alarm;
+            // `node/tests/cluster/reconciliation.rs` tests that.
             let Event::Reported { inspection, report, .. } = &port.leaves.last().unwrap().event else {
                 panic!("the document is not kept");
             };
             assert_eq!((*inspection, report.content.parties.len()), (Some(ended), 1));
+            port.check();
             continue;
         } else if listed {
             port.select(BOX, hit());
