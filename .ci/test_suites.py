@@ -48,7 +48,7 @@ class Choice(unittest.TestCase):
                     finished.append(suite)
             runs.append(names(finished))
         self.assertEqual(in_every_window(runs, 30), set(names(REAL)))
-        self.assertEqual(in_every_window(runs, 1), {"access", "recovery", "upgrade"})
+        self.assertEqual(in_every_window(runs, 1), {"access", "one-seed", "recovery", "upgrade"})
 
     def test_no_fixed_number_of_commits_between_runs_starves_a_suite(self):
         for suites in (REAL, SUITES[:24]):
