@@ -33,7 +33,7 @@ pub fn simulator() -> anyhow::Result<&'static Path> {
     found.as_deref().map_err(|why| anyhow::anyhow!("{why}"))
 }
 
-/// The `portcullis-sim` program with planted bugs. It is built into a folder of its own, so that no other build ever has one.
+/// The `portcullis-sim` program with planted bugs. It is built into a directory of its own.
 ///
 /// # Errors
 /// If it cannot be built.
