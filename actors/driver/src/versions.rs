@@ -35,6 +35,12 @@ macro_rules! from_v5 {
     ($($test:tt)*) => { $crate::at_versions!([pinned: V5, newest: NEWEST] $($test)*); };
 }
 
+/// Runs a test at version 6 and the newest.
+#[macro_export]
+macro_rules! from_v6 {
+    ($($test:tt)*) => { $crate::at_versions!([pinned: V6, newest: NEWEST] $($test)*); };
+}
+
 /// Defines the function, and a module of the same name with one test for each version.
 #[macro_export]
 macro_rules! at_versions {

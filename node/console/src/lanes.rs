@@ -164,7 +164,22 @@ fn detectors(lane: &pb::Lane) -> Vec<String> {
         Some(Kind::SensorKind(name)) => Some(name.clone()),
         _ => None,
     });
-    sensors.collect()
+    let installed = lane
+        .scanners
+        .iter()
+        .flat_map(|scanner| scanner.sensors().map(short_source));
+    sensors.chain(installed).collect()
+}
+
+/// The fault of an installed scanner, with its name; none if no fault is known.
+fn scanner_fault(scanner: &pb::LaneScanner) -> Option<String> {
+    let name = &scanner.name;
+    match scanner.state() {
+        pb::ScannerState::Unspecified | pb::ScannerState::Ok | pb::ScannerState::Closed => None,
+        pb::ScannerState::GatewaySilent => Some(say!("scanner-gateway-silent", scanner = name)),
+        pb::ScannerState::FolderUnreadable => Some(say!("scanner-folder-unreadable", scanner = name)),
+        pb::ScannerState::Quiet => Some(say!("scanner-quiet", scanner = name)),
+    }
 }
 
 fn row(frame: &Frame, lane: &pb::Lane, alike: &[String], near: &BTreeMap<u64, String>) -> Markup {
@@ -173,11 +188,20 @@ fn row(frame: &Frame, lane: &pb::Lane, alike: &[String], near: &BTreeMap<u64, St
     let usual = u64::from(definition.usual_pass_s.max(1)) * 1000;
     let since = frame.now().saturating_sub(lane.changed_at_ms);
     let scanned = lane.current_inspection.map(|_| since as f64 / usual as f64);
+    let faults = Vec::from_iter(lane.scanners.iter().filter_map(scanner_fault));
+    let is_ready = lane.absent.is_empty() && faults.is_empty();
+    let drifting_scanners = lane
+        .scanners
+        .iter()
+        .filter(|one| one.adrift)
+        .map(|one| one.name.clone());
+    let drifting_devices = (!lane.adrift.is_empty()).then(|| called(&definition, &lane.adrift));
+    let drifting = Vec::from_iter(drifting_devices.into_iter().chain(drifting_scanners));
     let state = match (lane.node, lane.open, scanned) {
         (None, ..) => say!("no-node-runs-it"),
         (_, _, Some(_)) => say!("scanning"),
         (_, false, None) => say!("closed"),
-        (_, true, None) if !lane.absent.is_empty() => say!("lane-not-ready"),
+        (_, true, None) if !is_ready => say!("lane-not-ready"),
         (_, true, None) => say!("free"),
     };
     let name = |inspection: u64| near.get(&inspection).map_or("", String::as_str);
@@ -186,9 +210,10 @@ fn row(frame: &Frame, lane: &pb::Lane, alike: &[String], near: &BTreeMap<u64, St
         tr id=(format!("lane-{}", definition.lane)) {
             td.no { (definition.lane) }
             td.nw.status {
-                @if lane.node.is_none() { b.late { (state) } } @else if lane.open && !lane.absent.is_empty() { b.soon { (state) } } @else { (state) }
+                @if lane.node.is_none() { b.late { (state) } } @else if lane.open && !is_ready { b.soon { (state) } } @else { (state) }
                 @if lane.observe_only { " " span.sim title=(say!("lane-observes-means")) { (say!("lane-observes")) } }
                 br; span.s.m { (definition.terminal) @if let Some(node) = lane.node { ", " (say!("on-node", node = node)) } }
+                @for scanner in &lane.scanners { br; span.s.m { (scanner.name) } }
             }
             td.box {
                 @if let Some(inspection) = lane.current_inspection {
@@ -205,9 +230,10 @@ fn row(frame: &Frame, lane: &pb::Lane, alike: &[String], near: &BTreeMap<u64, St
             td.nw.opt { @if let Some(inspection) = lane.next_inspection { a href=(format!("/case/{inspection}")) { (container(name(inspection))) } } }
             td.nw.rate { (lane.scanned) @if planned > 0 { " " span.s.m { (say!("of", count = planned)) } (share(lane.scanned, planned)) } }
             td.s.health {
-                @if lane.node.is_none() { "–" } @else if lane.absent.is_empty() && lane.adrift.is_empty() { span.m { (say!("all-fine")) } }
+                @if lane.node.is_none() { "–" } @else if is_ready && drifting.is_empty() { span.m { (say!("all-fine")) } }
                 @if !lane.absent.is_empty() { span class=(if definition.scheduled { "late" } else { "m" }) { (say!("missing", devices = called(&definition, &lane.absent))) } " " }
-                @if !lane.adrift.is_empty() { b.soon { (say!("drifts", devices = called(&definition, &lane.adrift))) } }
+                @for fault in &faults { span.late { (fault) } " " }
+                @if !drifting.is_empty() { b.soon { (say!("drifts", devices = drifting.join(", "))) } }
             }
             td.act {
                 @if frame.may("LaneService/OpenLane") { (switch_form(frame, lane, definition.lane)) }
@@ -253,7 +279,8 @@ fn switch_form(frame: &Frame, lane: &pb::Lane, number: u32) -> Markup {
                 // The same until the lane changes: sent twice it does the same once.
                 input type="hidden" name="request" value=(format!("{action}-{number}-{}-{}", lane.entry, person(&frame.name)));
                 label { span { (say!("reason")) } input name="reason" maxlength="512" required; }
-                @if lane.open { p.s.m { (say!("closing-means")) } }
+                @if lane.open && lane.scanners.is_empty() { p.s.m { (say!("closing-means")) } }
+                @else if lane.open { p.s.m { (say!("closing-means-for-scanners")) } }
                 button.go { (label) }
             }
         }

@@ -1,6 +1,6 @@
 //! What lanes did in the last hour of the port's clock, counted from the decision log.
 
-use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -31,6 +31,8 @@ struct Counted {
     called_up: HashMap<InspectionNo, LaneId>,
     /// By the minute in which they were concluded.
     scanned: BTreeMap<(u64, LaneId), u32>,
+    /// The containers that each lane's installed scanners have recorded, by the minute of capture.
+    recorded: BTreeSet<(u64, LaneId, InspectionNo)>,
     /// When a container was called up, to which lane, and how long it had waited, milliseconds.
     waits: VecDeque<(Timestamp, LaneId, u64)>,
 }
@@ -75,7 +77,13 @@ impl LastHour {
     pub fn scanned(&self, lane: LaneId, now: Timestamp) -> u32 {
         let counted = self.lock();
         let hour = counted.scanned.range((first_minute(now), LaneId(0))..);
-        hour.filter(|((_, of), _)| *of == lane).map(|(_, count)| count).sum()
+        let passes: u32 = hour.filter(|((_, of), _)| *of == lane).map(|(_, count)| count).sum();
+        // A container has several entries if the lane has several scanners, or if a record was revised.
+        let hour = counted
+            .recorded
+            .range((first_minute(now), LaneId(0), InspectionNo(0))..);
+        let recorded: HashSet<_> = hour.filter(|(_, of, _)| *of == lane).map(|(.., no)| no).collect();
+        passes + recorded.len() as u32
     }
 
     /// How long half of the containers had waited at most when one of these lanes called them up, milliseconds.
@@ -161,6 +169,11 @@ impl Counted {
                     *self.scanned.entry((leaf.at.0 / MINUTE_MS, lane)).or_default() += 1;
                 }
             }
+            Event::ScanRecorded { inspection, scan, .. } if scan.origin.scanner().is_some() => {
+                let minute = scan.captured_at.min(leaf.at).0 / MINUTE_MS;
+                self.recorded
+                    .extend(scan.origin.lane().map(|lane| (minute, lane, *inspection)));
+            }
             Event::Departed { inspection, .. }
             | Event::Withdrawn { inspection, .. }
             | Event::VisitClosed { inspection, .. } => {
@@ -172,6 +185,9 @@ impl Counted {
         }
         // Log time may come back, so that what lies ahead of it is left alone.
         self.scanned = self.scanned.split_off(&(first_minute(leaf.at), LaneId(0)));
+        self.recorded = self
+            .recorded
+            .split_off(&(first_minute(leaf.at), LaneId(0), InspectionNo(0)));
         let over = |wait: &(Timestamp, LaneId, u64)| leaf.at.millis_since(wait.0) >= HOUR_MS;
         while self.waits.front().is_some_and(over) || self.waits.len() > WAITS_MAX {
             self.waits.pop_front();

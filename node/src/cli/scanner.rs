@@ -3,13 +3,15 @@
 use std::path::PathBuf;
 
 use clap::Subcommand;
+use portcullis_domain::id::LaneId;
+use portcullis_domain::version::Rule;
 use portcullis_gateway::scanner::{self as gateway, GatewayCommand};
 use portcullis_proto::v1;
 use serde_json::json;
 
 use super::json::to_json;
 use super::request::{self, RequestOptions};
-use super::{GlobalOptions, case_file, files, inspection};
+use super::{GlobalOptions, case_file, files, inspection, words};
 use crate::client::Cluster;
 use crate::duration::{format_duration, parse_ahead};
 use crate::failure::{Exit, Failure};
@@ -31,13 +33,19 @@ enum ScannerCommand {
     /// Register a scanner, or change it. Options that are not given keep their values.
     #[command(after_help = "\
 Example:
-  portcullis scanner add north --terminal T1 --quiet 12h")]
+  portcullis scanner add north --terminal T1 --lane 3 --kind radiography --quiet 12h")]
     Add {
         /// Name of the scanner.
         name: String,
         /// The terminal or site where it stands.
         #[arg(long)]
         terminal: String,
+        /// Its lane, such as 3, which is created if it does not exist. By default a new scanner gets a lane of its own.
+        #[arg(long)]
+        lane: Option<LaneId>,
+        /// What it measures. Repeat it for a scanner that delivers both. By default this is inferred from its scans.
+        #[arg(long, value_delimiter = ',', ignore_case = true)]
+        kind: Vec<ScannerKind>,
         /// Its gateway's public key, from `scanner key`. Only records that are signed with it are then accepted.
         #[arg(long, value_name = "HEX", value_parser = parse_key)]
         key: Option<[u8; 32]>,
@@ -86,6 +94,26 @@ Example:
     },
 }
 
+/// The values of `--kind`.
+#[derive(Debug, Clone, Copy, clap::ValueEnum)]
+enum ScannerKind {
+    /// An X-ray scanner.
+    #[value(alias = "x-ray", alias = "xray")]
+    Radiography,
+    /// A radiation portal.
+    #[value(alias = "portal")]
+    Radiation,
+}
+
+impl ScannerKind {
+    fn modality(self) -> v1::Modality {
+        match self {
+            Self::Radiography => v1::Modality::Radiography,
+            Self::Radiation => v1::Modality::Radiation,
+        }
+    }
+}
+
 fn parse_key(text: &str) -> Result<[u8; 32], &'static str> {
     let mut key = [0; 32];
     let decoded = hex::decode_to_slice(text.trim(), &mut key);
@@ -107,20 +135,19 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Scan
         ScannerCommand::Add {
             name,
             terminal,
+            lane,
+            kind,
             key,
             no_key,
             quiet,
             options,
         } => {
-            let (context, done) = (
-                request::context(&options, None)?,
-                format!("Registered {name} at {terminal}"),
-            );
-            let (cluster, consistency) = (global.cluster()?, v1::Consistency::Quorum.into());
-            let listed = cluster.ask(&v1::ListScannersRequest { consistency }).await?.scanners;
-            let known = listed
-                .into_iter()
-                .find_map(|one| one.definition.filter(|known| known.name == name));
+            let (cluster, context) = (global.cluster()?, request::context(&options, None)?);
+            let mut done = format!("Registered {name} at {terminal}");
+            if lane.is_some() || !kind.is_empty() {
+                check_cluster_has_scanner_lanes(&cluster).await?;
+            }
+            let known = definition(&cluster, &name).await?;
             let quiet_ms = quiet.or(known.as_ref().map(|known| known.quiet_ms));
             let kept = known.filter(|_| !no_key).map(|known| known.public_key);
             let request = v1::DefineScannerRequest {
@@ -130,10 +157,27 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Scan
                     terminal,
                     public_key: key.map(|key| key.to_vec().into()).or(kept).unwrap_or_default(),
                     quiet_ms: quiet_ms.unwrap_or(QUIET_MS),
+                    lane: lane.map(|lane| lane.0),
+                    sensors: kind.iter().map(|kind| kind.modality().into()).collect(),
                 }),
             };
             let applied = cluster.ask(&request).await?.applied;
-            request::report(output, applied, &context, json!({ "scanner": name }), &done)
+            // The write has succeeded, so a failure to read the lane back is no error.
+            let lane = definition(&cluster, &name)
+                .await
+                .ok()
+                .flatten()
+                .and_then(|one| one.lane);
+            if let Some(lane) = lane {
+                done += &format!(" on {}", LaneId(lane));
+            }
+            request::report(
+                output,
+                applied,
+                &context,
+                json!({ "scanner": name, "lane": lane }),
+                &done,
+            )
         }
         ScannerCommand::Remove { name, options } => {
             let context = request::context(&options, None)?;
@@ -195,6 +239,36 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Scan
     }
 }
 
+/// The current definition of a scanner; none if it is not registered.
+async fn definition(cluster: &Cluster, name: &str) -> Result<Option<v1::ScannerDefinition>, Failure> {
+    let consistency = v1::Consistency::Quorum.into();
+    let listed = cluster.ask(&v1::ListScannersRequest { consistency }).await?.scanners;
+    let mut definitions = listed.into_iter().filter_map(|one| one.definition);
+    Ok(definitions.find(|known| known.name == name))
+}
+
+/// A node of 0.5.0 would register the scanner and ignore its lane and kind.
+async fn check_cluster_has_scanner_lanes(cluster: &Cluster) -> Result<(), Failure> {
+    let needed = Rule::ScannersBelongToLanes.since().number();
+    match cluster.status().await?.cluster_version {
+        active if active >= needed => Ok(()),
+        active => {
+            let what = format!("--lane and --kind need cluster version {needed}, and {active} is active.");
+            Err(Failure::new(Exit::Precondition, what).next("portcullis cluster upgrade status"))
+        }
+    }
+}
+
+/// The word for a scanner's health; none if no fault is known.
+pub(super) fn fault_word(state: v1::ScannerState) -> Option<&'static str> {
+    match state {
+        v1::ScannerState::Unspecified | v1::ScannerState::Ok | v1::ScannerState::Closed => None,
+        v1::ScannerState::GatewaySilent => Some("no gateway"),
+        v1::ScannerState::FolderUnreadable => Some("no folder"),
+        v1::ScannerState::Quiet => Some("quiet"),
+    }
+}
+
 async fn case(cluster: &Cluster, text: &str) -> Result<v1::Inspection, Failure> {
     let found = inspection::get(cluster, inspection::target(text, false)?, v1::InspectionView::Full).await?;
     Ok(found.inspection.unwrap_or_default())
@@ -206,14 +280,22 @@ fn scanners(listed: &v1::ListScannersResponse, layout: Layout) -> String {
     }
     let row = |one: &v1::list_scanners_response::Scanner| {
         let definition = one.definition.clone().unwrap_or_default();
+        let state = match one.state() {
+            v1::ScannerState::Closed => "closed",
+            v1::ScannerState::Unspecified if one.quiet => "quiet",
+            state => fault_word(state).unwrap_or("ok"),
+        };
+        let sensors = Vec::from_iter(one.sensors.iter().map(|sensor| words::modality(*sensor)));
         vec![
             definition.name,
             definition.terminal,
-            if one.quiet { "quiet" } else { "ok" }.to_owned(),
+            state.to_owned(),
             or_dash(one.last_scan_at_ms.map(|at| layout.time(at))),
             one.scans_last_day.to_string(),
             or_dash((definition.quiet_ms > 0).then(|| format_duration(definition.quiet_ms))),
             if definition.public_key.is_empty() { "no" } else { "yes" }.to_owned(),
+            or_dash(definition.lane.map(|lane| LaneId(lane).to_string())),
+            or_dash((!sensors.is_empty()).then(|| sensors.join(", "))),
         ]
     };
     let columns = [
@@ -224,6 +306,8 @@ fn scanners(listed: &v1::ListScannersResponse, layout: Layout) -> String {
         Column::main("LAST DAY").number(),
         Column::extra("QUIET AFTER"),
         Column::extra("SIGNED"),
+        Column::main("LANE"),
+        Column::extra("KIND"),
     ];
     layout.table(&columns, listed.scanners.iter().map(row).collect())
 }

@@ -56,6 +56,7 @@ mod restore;
 mod rolling_restart;
 mod rolling_upgrade;
 mod rollout;
+mod scanner_lanes;
 mod scanners;
 mod search;
 mod security;

@@ -152,6 +152,7 @@ impl Audience {
             | E::VersionActivated { .. }
             | E::LaneDefined { .. }
             | E::ScannerDefined { .. }
+            | E::ScannerInstalled { .. }
             | E::ScannerRemoved { .. }
             | E::LaneOpened { .. }
             | E::LaneClosed { .. }

@@ -134,7 +134,8 @@ fn lane_of(ledger: &Ledger, key: &ChartKey) -> Option<u32> {
     let ChartKey::Device(device) = key else { return None };
     let mut lanes = ledger.lanes();
     let found = lanes.find(|(_, lane)| lane.spec.device(device).is_some());
-    found.map(|(id, _)| id.0)
+    let of_scanner = || ledger.scanners().find(|one| one.devices().contains(device))?.lane();
+    found.map(|(id, _)| id).or_else(of_scanner).map(|id| id.0)
 }
 
 fn encode_chart(watch: Option<&Watch>, key: &ChartKey, chart: &Chart, standing: Option<&Standing>) -> pb::DriftChart {

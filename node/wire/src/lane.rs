@@ -66,6 +66,7 @@ pub fn encode_lane(lane: &Lane, placement: Option<&Placement>, queued: u32, char
         scanned: 0,
         observe_only: false,
         absent: Vec::new(),
+        scanners: Vec::new(),
     }
 }
 

@@ -3,9 +3,11 @@
 mod submission;
 
 use portcullis_domain::command::{ExternalBody, ExternalCommand, ScanCommand};
-use portcullis_domain::id::{DeviceId, Timestamp};
-use portcullis_domain::ledger::Scanner;
-use portcullis_domain::scan::{FileKind, Order, Origin, Scan, ScanFile, ScannerSpec, Setup};
+use portcullis_domain::drift::ChartKey;
+use portcullis_domain::evidence::Modality;
+use portcullis_domain::id::{DeviceId, LaneId, Timestamp};
+use portcullis_domain::ledger::{Ledger, Scanner, ScannerState};
+use portcullis_domain::scan::{FileKind, Order, Scan, ScanFile, ScannerSpec, Setup};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::scan_file::Kind;
 
@@ -16,7 +18,7 @@ pub use self::submission::{
 use crate::announcement::encode_digest;
 use crate::context::decode_context;
 use crate::invalid::{self, InvalidField};
-use crate::vocabulary::encode_finding;
+use crate::vocabulary::{decode_modality, encode_finding, encode_modality};
 
 /// It leaves room in a device id for the suffix of a portal's readings.
 const SCANNER_NAME_MAX: usize = 56;
@@ -81,7 +83,19 @@ pub fn decode_define(request: pb::DefineScannerRequest) -> Result<ExternalComman
             .transpose()?,
         quiet_ms: definition.quiet_ms,
     };
-    Ok(context.command(ExternalBody::Scan(ScanCommand::Define(spec))))
+    let lane = definition.lane.map(LaneId);
+    let sensors = invalid::list(
+        "definition.sensors",
+        definition.sensors,
+        Modality::ALL.len(),
+        |sensor| decode_modality("", sensor),
+    )?;
+    // Clusters before version 6 only accept the first form.
+    let command = match lane.is_none() && sensors.is_empty() {
+        true => ScanCommand::Define(spec),
+        false => ScanCommand::Install { spec, lane, sensors },
+    };
+    Ok(context.command(ExternalBody::Scan(command)))
 }
 
 /// Reads `RemoveScanner`.
@@ -94,23 +108,62 @@ pub fn decode_remove(request: pb::RemoveScannerRequest) -> Result<ExternalComman
     Ok(context.command(ExternalBody::Scan(ScanCommand::Remove(name))))
 }
 
-pub(crate) fn encode_definition(spec: &ScannerSpec) -> pb::ScannerDefinition {
+fn encode_sensors(sensors: &[Modality]) -> Vec<i32> {
+    sensors.iter().map(|sensor| encode_modality(*sensor).into()).collect()
+}
+
+/// Writes the health of a scanner.
+pub fn encode_state(state: ScannerState) -> pb::ScannerState {
+    match state {
+        ScannerState::Ok => pb::ScannerState::Ok,
+        ScannerState::Closed => pb::ScannerState::Closed,
+        ScannerState::GatewaySilent => pb::ScannerState::GatewaySilent,
+        ScannerState::FolderUnreadable => pb::ScannerState::FolderUnreadable,
+        ScannerState::Quiet => pb::ScannerState::Quiet,
+    }
+}
+
+/// Writes the installed scanners of a lane as they are `now`.
+pub fn encode_lane_scanners(ledger: &Ledger, lane: LaneId, now: Timestamp) -> Vec<pb::LaneScanner> {
+    let drifts = |device| ledger.charts().standing(&ChartKey::Device(device)).is_some();
+    let encode = |scanner: &Scanner| pb::LaneScanner {
+        name: scanner.spec.id.to_string(),
+        sensors: encode_sensors(&scanner.sensors()),
+        state: encode_state(ledger.scanner_state(scanner, now)).into(),
+        adrift: scanner.devices().into_iter().any(drifts),
+    };
+    ledger.scanners_of(lane).map(encode).collect()
+}
+
+pub(crate) fn encode_definition(
+    spec: &ScannerSpec,
+    lane: Option<LaneId>,
+    sensors: &[Modality],
+) -> pb::ScannerDefinition {
     pb::ScannerDefinition {
         name: spec.id.to_string(),
         terminal: spec.terminal.to_string(),
         public_key: spec.public_key.map(Vec::from).unwrap_or_default().into(),
         quiet_ms: spec.quiet_ms,
+        lane: lane.map(|lane| lane.0),
+        sensors: encode_sensors(sensors),
     }
 }
 
-/// Writes a scanner as it is `now`.
+/// Writes a scanner as it is `now`, apart from its `state`, which needs the ledger.
 pub fn encode_scanner(scanner: &Scanner, now: Timestamp) -> pb::list_scanners_response::Scanner {
     pb::list_scanners_response::Scanner {
-        definition: Some(encode_definition(&scanner.spec)),
+        definition: Some(encode_definition(
+            &scanner.spec,
+            scanner.lane(),
+            scanner.declared_sensors(),
+        )),
         last_scan_at_ms: scanner.last_recorded.map(|at| at.0),
         restored_until_ms: scanner.restored_until.map(|at| at.0),
         quiet: scanner.is_quiet(now),
         scans_last_day: scanner.volume(Timestamp(now.0.saturating_sub(DAY_MS)), now.plus_millis(1)),
+        state: pb::ScannerState::Unspecified.into(),
+        sensors: encode_sensors(&scanner.sensors()),
     }
 }
 
@@ -126,14 +179,13 @@ pub fn encode_file(file: &ScanFile) -> pb::ScanFile {
 
 /// The record alone.
 pub(crate) fn encode_scan(scan: &Scan) -> pb::Scan {
+    let (lane, is_installed) = (scan.origin.lane().map(|lane| lane.0), scan.origin.scanner().is_some());
     pb::Scan {
         id: encode_digest(&scan.id),
         scanner: scan.origin.scanner().map(ToString::to_string).unwrap_or_default(),
-        lane: match scan.origin {
-            Origin::Lane(lane) => Some(lane.0),
-            Origin::Scanner { .. } => None,
-        },
-        signed_by_gateway: matches!(scan.origin, Origin::Scanner { signed: true, .. }),
+        lane: lane.filter(|_| !is_installed),
+        scanner_lane: lane.filter(|_| is_installed),
+        signed_by_gateway: scan.origin.is_signed_by_gateway(),
         captured_at_ms: scan.captured_at.0,
         named: scan.named.to_string(),
         containers: scan.containers.into(),

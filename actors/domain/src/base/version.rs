@@ -70,7 +70,7 @@ versions! {
     3 V3 "0.3.0" "Policies have tagged sections, and all recorded evidence is weighed.",
     4 V4 "0.4.0" "Every release passes one gate.",
     5 V5 "0.5.0" "Scans and reports are records of their own.",
-    6 V6 "0.6.0" "Open to change until 0.6.0 is released. Its rules are those of version 5 so far.",
+    6 V6 "0.6.0" "Installed scanners belong to lanes. Open to change until 0.6.0 is released.",
 }
 
 rules! {
@@ -112,6 +112,7 @@ rules! {
     V5 RestoresFreeze "A restored cluster lets no container leave until two officers have confirmed.",
     V5 ReportsAreReconciled "Every report is kept with its visit, and the policy's table of differences says what follows from it.",
     V5 StandbysNeverVote "A standby is a member that never votes, runs actors or counts as a replica.",
+    V6 ScannersBelongToLanes "Every installed scanner is a device of a lane, whose mode, drift charts and canary apply to its scans.",
 }
 
 impl Version {

@@ -88,7 +88,9 @@ impl Ledger {
             ExternalBody::Amend {
                 equipment, amendment, ..
             } => [of_container(equipment), amendment.terminal.as_ref()],
-            ExternalBody::Scan(ScanCommand::Define(spec)) => [Some(&spec.terminal), of_scanner(&spec.id)],
+            ExternalBody::Scan(ScanCommand::Define(spec) | ScanCommand::Install { spec, .. }) => {
+                [Some(&spec.terminal), of_scanner(&spec.id)]
+            }
             ExternalBody::Scan(ScanCommand::Remove(id)) => [of_scanner(id), None],
             ExternalBody::Targeting(TargetingCommand::Reject {
                 request: RequestKey::Action(action),

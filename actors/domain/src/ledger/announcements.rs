@@ -117,7 +117,9 @@ impl Ledger {
 
     /// A port without any lane is still being set up, and nothing is odd about a terminal then.
     fn unknown_terminal(&self, terminal: &TerminalId) -> Option<Finding> {
-        let known = self.lanes.is_empty() || self.lanes.values().any(|lane| lane.spec.terminal == *terminal);
+        // Installed scanners also serve other terminals, so their lanes say nothing about which terminals exist.
+        let known = self.lanes.values().any(|lane| lane.spec.terminal == *terminal)
+            || self.lanes.values().all(|lane| self.has_only_scanners(lane));
         let known = known || self.scanners().any(|scanner| scanner.spec.terminal == *terminal);
         (!known).then(|| {
             let with_lanes: Vec<String> = self.terminals().iter().map(ToString::to_string).collect();

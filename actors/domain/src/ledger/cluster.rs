@@ -112,6 +112,10 @@ impl Ledger {
             } => self.reanalyse_scan(*inspection, *scan, analysis.clone()),
             ClusterCommand::Allocation(command) => self.decide_allocation(command.clone()),
             ClusterCommand::LapseVisit { inspection } => self.lapse(*inspection),
+            ClusterCommand::ScannerHeartbeat { scanner, .. } => {
+                self.known_scanner(scanner)?;
+                Decision::nothing_new(Answer::Done)
+            }
             ClusterCommand::NoteBill { inspection, bill } => self.note_bill(*inspection, bill),
             ClusterCommand::SetZone { node, zone } => self.set_zone(*node, zone),
             ClusterCommand::DeleteReadings {

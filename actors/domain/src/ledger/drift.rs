@@ -1,7 +1,10 @@
 //! The drift charts of a running cluster: when they count, and who may set them back.
 
-use super::{Decision, Ledger};
+use std::collections::BTreeSet;
+
+use super::{Decision, Ledger, Scanner};
 use crate::base::id::InspectionNo;
+use crate::base::version::Rule;
 use crate::freight::manifest::TEXT_MAX;
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
@@ -46,9 +49,10 @@ impl Ledger {
             case.targeting.selection.is_some() || case.targeting.hold.is_some() || !case.image_reviews.is_empty();
         let by_evidence = by_evidence.then(|| verdict.without_outstanding());
         let verdict = by_evidence.as_ref().unwrap_or(verdict);
+        let scan_lane = case.weighed_scans().last().and_then(|one| self.lane_of_scan(&one.scan));
         let observed = Observed {
             inspection: no,
-            lane: case.stage.lane(),
+            lane: scan_lane.or(case.stage.lane()),
             at: spot.at,
             evidence: &case.evidence_at(evidence),
             verdict,
@@ -59,8 +63,11 @@ impl Ledger {
     /// Charts are kept for devices that some lane has, so that there are never more of them than devices.
     pub(super) fn forget_charts(&mut self) {
         let lanes = &self.lanes;
-        self.charts
-            .keep_devices(|device| lanes.values().any(|lane| lane.spec.device(device).is_some()));
+        let scanners = self.scanners().filter(|_| self.holds(Rule::ScannersBelongToLanes));
+        let of_scanners = BTreeSet::from_iter(scanners.flat_map(Scanner::devices));
+        self.charts.keep_devices(|device| {
+            of_scanners.contains(device) || lanes.values().any(|lane| lane.spec.device(device).is_some())
+        });
         self.forget_settled_drift();
     }
 

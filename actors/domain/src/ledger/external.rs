@@ -93,7 +93,10 @@ impl Ledger {
                     "lane",
                     format!("{lane} is open; close it first (`lane close`)"),
                 )),
-                _ => Decision::event(Event::LaneRemoved { lane }),
+                _ => {
+                    self.check_no_scanners(lane, "remove the lane")?;
+                    Decision::event(Event::LaneRemoved { lane })
+                }
             },
             ExternalBody::GrantRole { grant, reason } => self.grant_role(grant, reason),
             ExternalBody::RevokeRole { grant, reason } => self.revoke_role(grant, reason),
@@ -258,6 +261,9 @@ impl Ledger {
         if let Some(lane) = self.lanes.get(&spec.id) {
             if lane.spec == spec {
                 return Decision::nothing_new(Answer::Done);
+            }
+            if lane.spec.terminal != spec.terminal {
+                self.check_no_scanners(spec.id, "change the lane's terminal")?;
             }
             let may_change = self.holds(Rule::LanesChange) && lane.spec.measures_as(&spec);
             if lane.is_busy() && !may_change {

@@ -73,7 +73,7 @@ pub use policies::Activation;
 pub use replay::{Excerpt, Proved, Replay};
 pub use reports::StandingPermit;
 pub use rollout::{COMPARISONS_MAX, Candidate, Checkpoint, Ending, Rollout, Run};
-pub use scans::{Downtime, ScanTarget, Scanner};
+pub use scans::{Downtime, ScanTarget, Scanner, ScannerState};
 pub use state::Ledger;
 pub use targeting::{CARRIED_MS, HOLDS_MAX};
 pub use upgrade::Behind;
@@ -236,6 +236,14 @@ impl Ledger {
                     return self.restore_frozen(*cluster, former, *until, leaves);
                 }
                 let decision = self.decide_cluster(&body);
+                if let ClusterCommand::ScannerHeartbeat {
+                    scanner,
+                    valid_ms,
+                    folder_readable,
+                } = &body
+                {
+                    self.record_heartbeat(scanner, *valid_ms, *folder_readable);
+                }
                 self.carry_out(Actor::Cluster, decision, leaves)
             }
         }

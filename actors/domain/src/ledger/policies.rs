@@ -213,7 +213,7 @@ impl Ledger {
         for lane in self
             .lanes
             .values()
-            .filter(|lane| !scheduled.contains(&lane.spec.terminal))
+            .filter(|lane| !scheduled.contains(&lane.spec.terminal) && !self.has_only_scanners(lane))
         {
             equipped
                 .entry(&lane.spec.terminal)

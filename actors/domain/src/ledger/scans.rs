@@ -1,11 +1,14 @@
 //! Scans as records of their own (P22): the visit that each belongs to, its verdict, and its effect on the release.
 
 mod evolve;
+mod health;
+mod lanes;
 mod registry;
 mod visits;
 
 use std::sync::Arc;
 
+pub use self::health::ScannerState;
 pub(super) use self::registry::Registry;
 pub use self::registry::{Downtime, Scanner};
 pub use self::visits::ScanTarget;
@@ -39,6 +42,7 @@ impl Ledger {
     pub(super) fn decide_scan(&self, command: ScanCommand) -> Result<Decision, Refusal> {
         match command {
             ScanCommand::Define(spec) => self.define_scanner(spec),
+            ScanCommand::Install { spec, lane, sensors } => self.install_scanner(spec, lane, sensors),
             ScanCommand::Remove(scanner) => {
                 self.known_scanner(&scanner)?;
                 Decision::event(Event::ScannerRemoved { scanner })
@@ -101,7 +105,8 @@ impl Ledger {
         };
         let copy_of = self.scans.copy_of(&scan, no);
         let copy_of = copy_of.filter(|other| self.cases.get(*other).is_none_or(|other| !is_same_scan(other)));
-        self.scan_event(no, equipment, self.merge_revisions(scan), analysis, copy_of)
+        let scan = self.merge_revisions(self.with_lane(scan));
+        self.scan_event(no, equipment, scan, analysis, copy_of)
     }
 
     /// Rewriting a record neither makes its image newer nor takes its vendor's alarm back, even if it then names another container.
@@ -366,7 +371,7 @@ impl Ledger {
                 .filter_map(|one| self.scanner(one.scan.origin.scanner()?));
             scanner.spec.terminal == case.terminal || used.any(|one| one.spec.terminal == scanner.spec.terminal)
         };
-        let by_scanner = |need| self.scanners().filter(is_near).any(|one| one.modalities.contains(need));
+        let by_scanner = |need| self.scanners().filter(is_near).any(|one| one.provides(need));
         lacking.is_empty()
             || needs_examination
             || (lacking.len() < needs.len() && !by_lane() && !lacking.iter().all(by_scanner))

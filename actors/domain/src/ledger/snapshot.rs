@@ -148,6 +148,9 @@ impl Canonical for Ledger {
             self.cases.put_image_reviews(out);
             self.room.put(out);
         }
+        if self.holds(Rule::ScannersBelongToLanes) {
+            self.scans.put_installations(out);
+        }
     }
 
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
@@ -313,6 +316,9 @@ impl Canonical for Ledger {
             ledger.cases.take_image_reviews(from)?;
             ledger.room = Canonical::take(from)?;
             ledger.room.reindex();
+        }
+        if ledger.holds(Rule::ScannersBelongToLanes) {
+            ledger.scans.take_installations(from)?;
         }
         ledger.stops.index_stems();
         ledger.restore_pinned_responses();

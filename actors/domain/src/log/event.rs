@@ -554,6 +554,15 @@ events! {
             /// How it is configured.
             spec: ScannerSpec,
         },
+        /// An installed scanner was registered or changed, together with its lane and sensors.
+        201 => ScannerInstalled as "scanner_installed" about [lane] {
+            /// Its definition.
+            spec: ScannerSpec,
+            /// Its lane. If that does not exist yet, the next entry defines it.
+            lane: LaneId,
+            /// Its declared sensors; empty if they are inferred from its scans.
+            sensors: Vec<Modality>,
+        },
         /// An installed scanner was removed.
         154 => ScannerRemoved as "scanner_removed" about [] {
             /// Which.

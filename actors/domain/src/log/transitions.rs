@@ -92,6 +92,15 @@ impl Inspection {
 
     /// Applies an event that concerns only this inspection; other events change only the version.
     pub(crate) fn follow(&mut self, spot: Spot, by: &Actor, event: Event) {
+        // Unlike a complete pass, the set of usable scans can change between a canary's assessment and the conclusion.
+        let assessed = (self.rollout.assessment.is_some() && !self.pass_complete).then(|| self.evidence_set());
+        self.apply_event(spot, by, event);
+        if assessed.is_some_and(|assessed| assessed != self.evidence_set()) {
+            self.rollout.assessment = None;
+        }
+    }
+
+    fn apply_event(&mut self, spot: Spot, by: &Actor, event: Event) {
         let facts = self.facts();
         self.version = spot.number;
         if self.apply_casework(spot, by, &event) {

@@ -1,4 +1,4 @@
-//! Whatever has lasted too long: a missing manifest, a storage deadline, a move, a suspicious scan without an officer, a quiet scanner,
+//! Whatever has lasted too long: a missing manifest, a storage deadline, a move, a suspicious scan without an officer, a silent scanner,
 //! an undelivered hold, an unread image.
 
 use std::collections::BTreeMap;
@@ -7,7 +7,7 @@ use crate::base::id::{InspectionNo, Timestamp};
 use crate::base::version::Rule;
 use crate::cluster::alarm::{ALARMS_MAX, AlarmKey};
 use crate::freight::equipment::EquipmentId;
-use crate::ledger::Ledger;
+use crate::ledger::{Ledger, ScannerState};
 use crate::log::command::ClusterCommand;
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::Tier;
@@ -100,10 +100,22 @@ fn causes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> BTreeMap<Ala
             stored.push(&**case);
         }
     }
-    for scanner in ledger.scanners().filter(|scanner| scanner.is_quiet(now)) {
+    for scanner in ledger.scanners() {
         let (id, minutes) = (&scanner.spec.id, scanner.spec.quiet_ms.div_ceil(60_000));
-        let detail =
-            format!("{id} has delivered no scan for over {minutes} min; check the scanner, its folder and its gateway");
+        let detail = match ledger.scanner_state(scanner, now) {
+            ScannerState::Ok | ScannerState::Closed => continue,
+            ScannerState::GatewaySilent => {
+                format!("the gateway of {id} has stopped reporting; check that it runs and can reach the cluster")
+            }
+            ScannerState::FolderUnreadable => {
+                format!(
+                    "the gateway of {id} cannot read the scanner's folder; check the mount, and see the gateway's log"
+                )
+            }
+            ScannerState::Quiet => format!(
+                "{id} has delivered no scan for over {minutes} min; check the scanner, its folder and its gateway"
+            ),
+        };
         causes.insert(AlarmKey::Scanner(id.clone()), detail);
     }
     causes.extend(ledger.undelivered(now));

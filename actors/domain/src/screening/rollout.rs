@@ -11,6 +11,7 @@ use crate::base::codec::{canonical, to_bytes};
 use crate::base::id::{Digest, EntryNo, LaneId, PassNo, Timestamp};
 use crate::screening::inspection::{Inspection, RecordedEvidence};
 use crate::screening::policy::CERTAIN_PPM;
+use crate::screening::scans::FIRST_SCAN_PASS;
 use crate::sensing::evidence::{Evidence, Modality};
 
 pub use band::{Band, BandTest, Side};
@@ -35,8 +36,13 @@ impl Canary {
     /// The lot is a hash over the digests of the signed readings. They do not exist before the scan, so neither the number, the
     /// time nor the text of an announcement can steer it, and an auditor can compute it from the log.
     pub fn takes(&self, run: EntryNo, case: &Inspection) -> bool {
-        let on_lane = |lane| self.lanes.is_empty() || self.lanes.contains(&lane);
-        if !case.pass_complete || case.is_simulated() || !case.stage.lane().is_some_and(on_lane) {
+        case.pass_complete && self.takes_from(run, case, case.stage.lane().as_slice())
+    }
+
+    /// Like [`Self::takes`], for a container that is ready for its conclusion and was measured on `lanes`. The canary must cover them all.
+    pub(crate) fn takes_from(&self, run: EntryNo, case: &Inspection, lanes: &[LaneId]) -> bool {
+        let is_covered = |lane| self.lanes.is_empty() || self.lanes.contains(lane);
+        if lanes.is_empty() || case.is_simulated() || !lanes.iter().all(is_covered) {
             return false;
         }
         let mut input = [b"portcullis.canary.v1".to_vec(), to_bytes(&(run, case.no))].concat();
@@ -157,7 +163,7 @@ impl Inspection {
     }
 
     /// The inspection with other interpretations of its readings. Each piece replaces the one of the same modality and
-    /// readings in the evidence set, or else joins the last pass.
+    /// readings in the evidence set, or else joins the pass or scan that has those readings.
     #[must_use]
     pub fn with_evidence(&self, evidence: &[Evidence], entry: EntryNo, at: Timestamp) -> Self {
         let mut case = self.clone();
@@ -170,10 +176,34 @@ impl Inspection {
             };
             match self.position_of(one) {
                 Some(position) => case.evidence[position] = recorded(self.evidence[position].pass),
-                None => case.evidence.push(recorded(self.passes)),
+                None => {
+                    let pass = self.scan_pass_with_readings_of(one).unwrap_or(self.passes);
+                    case.push_weighed_evidence(recorded(pass));
+                }
             }
         }
         case
+    }
+
+    /// The pass number of the weighed scan whose readings `evidence` interprets.
+    fn scan_pass_with_readings_of(&self, evidence: &Evidence) -> Option<PassNo> {
+        let weighed = self.evidence_set().into_iter().map(|at| &self.evidence[at as usize]);
+        let mut same_readings = weighed.filter(|one| one.evidence.readings == evidence.readings);
+        same_readings
+            .find(|one| one.pass >= FIRST_SCAN_PASS)
+            .map(|one| one.pass)
+    }
+
+    /// Adds evidence so that it becomes part of the evidence set. A scan lists its evidence, and so does a conclusion that rests on scans.
+    fn push_weighed_evidence(&mut self, recorded: RecordedEvidence) {
+        let position = self.evidence.len() as u32;
+        if let Some(scan) = self.scans.iter_mut().find(|scan| scan.pass == recorded.pass) {
+            scan.evidence.push(position);
+            if let Some(conclusion) = &mut self.conclusion {
+                Arc::make_mut(conclusion).evidence.push(position);
+            }
+        }
+        self.evidence.push(recorded);
     }
 
     /// Where the evidence set has the piece of the same modality and readings.

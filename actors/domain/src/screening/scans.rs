@@ -12,7 +12,7 @@ use crate::screening::image_review::ImageVerdict;
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::{Policy, Tier};
 use crate::sensing::evidence::{Ability, Evidence, Modality};
-use crate::sensing::scan::{Origin, Scan};
+use crate::sensing::scan::Scan;
 
 /// The evidence of a visit's first scan has this pass number. Those of lane passes start at 1.
 pub const FIRST_SCAN_PASS: PassNo = PassNo(1001);
@@ -301,6 +301,18 @@ impl Inspection {
         positions
     }
 
+    /// The scans that contribute to its [evidence set](Self::evidence_set), in order of recording.
+    pub fn weighed_scans(&self) -> impl Iterator<Item = &RecordedScan> {
+        let positions = if self.scans.is_empty() {
+            Vec::new()
+        } else {
+            self.evidence_set()
+        };
+        let is_weighed =
+            move |scan: &&RecordedScan| positions.iter().any(|at| self.evidence[*at as usize].pass == scan.pass);
+        self.scans.iter().filter(is_weighed)
+    }
+
     /// Whether its conclusion rests on this scan.
     pub fn rests_on(&self, scan: &RecordedScan) -> bool {
         let mut weighed = self.conclusion.iter().flat_map(|one| &one.evidence);
@@ -331,7 +343,7 @@ impl Inspection {
         }
         let current = self.current_manifest_evidence()?.digest;
         self.scans.iter().find(|one| {
-            let is_readable = matches!(one.scan.origin, Origin::Scanner { .. }) && !self.scan_evidence(one).is_empty();
+            let is_readable = one.scan.origin.scanner().is_some() && !self.scan_evidence(one).is_empty();
             is_readable && !one.detached && one.manifest != Some(current)
         })
     }

@@ -4,7 +4,7 @@ use crate::base::codec::canonical;
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::{DeviceId, Digest, LaneId, TerminalId, Timestamp};
 use crate::freight::equipment::EquipmentId;
-use crate::sensing::evidence::Evidence;
+use crate::sensing::evidence::{Evidence, Modality};
 
 /// The most files of one record.
 pub const FILES_MAX: usize = 64;
@@ -32,10 +32,20 @@ pub struct ScannerSpec {
 
 canonical!(struct ScannerSpec { id, terminal, public_key, quiet_ms });
 
+/// The sensors whose records an installed scanner can deliver.
+pub const SCANNER_SENSORS: [Modality; 2] = [Modality::Radiography, Modality::Radiation];
+
+/// The device name under which the readings and the drift chart of a scanner's sensor are kept. Readings are looked up by device, so a
+/// scanner's portal needs a name of its own.
+pub fn sensor_device(scanner: &DeviceId, sensor: Modality) -> DeviceId {
+    let portal = (sensor == Modality::Radiation).then(|| DeviceId::new(format!("{scanner}/portal")));
+    portal.and_then(Result::ok).unwrap_or_else(|| scanner.clone())
+}
+
 /// Who made a scan, and who vouches for it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Origin {
-    /// An installed scanner. The device itself signs nothing.
+    /// An installed scanner. The device itself signs nothing. From cluster version 6, the ledger records it as [`Self::LaneScanner`].
     Scanner {
         /// Its name.
         id: DeviceId,
@@ -44,17 +54,42 @@ pub enum Origin {
     },
     /// A lane's repeat pass, whose devices signed their readings.
     Lane(LaneId),
+    /// An installed scanner, with the lane that it belonged to when the scan was first recorded.
+    LaneScanner {
+        /// The scanner's name.
+        id: DeviceId,
+        /// Its gateway signed the record.
+        signed: bool,
+        /// The scanner's lane.
+        lane: LaneId,
+    },
 }
 
-canonical!(enum Origin { 1 => Scanner { id, signed }, 2 => Lane(lane) });
+canonical!(enum Origin { 1 => Scanner { id, signed }, 2 => Lane(lane), 3 => LaneScanner { id, signed, lane } });
 
 impl Origin {
     /// The installed scanner, unless it is a lane.
     pub fn scanner(&self) -> Option<&DeviceId> {
         match self {
-            Self::Scanner { id, .. } => Some(id),
+            Self::Scanner { id, .. } | Self::LaneScanner { id, .. } => Some(id),
             Self::Lane(_) => None,
         }
+    }
+
+    /// The lane on which the scan was made. An installed scanner's scans from before cluster version 6 have none.
+    pub fn lane(&self) -> Option<LaneId> {
+        match self {
+            Self::Lane(lane) | Self::LaneScanner { lane, .. } => Some(*lane),
+            Self::Scanner { .. } => None,
+        }
+    }
+
+    /// Whether a gateway signed the record.
+    pub fn is_signed_by_gateway(&self) -> bool {
+        matches!(
+            self,
+            Self::Scanner { signed: true, .. } | Self::LaneScanner { signed: true, .. }
+        )
     }
 }
 

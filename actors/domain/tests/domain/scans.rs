@@ -1,6 +1,7 @@
 //! Scans as records of their own (P22): selections, revocations, unannounced and misread containers, and the order of arrival.
 
 mod image_review;
+mod lanes;
 mod suspicion;
 
 use std::sync::Arc;

@@ -65,6 +65,11 @@ fn lanes(ledger: &Ledger) -> Section {
             "enforcing"
         };
         let devices = lane.spec.devices.iter().map(|one| format!("{} ({})", one.id, one.kind));
+        let scanners = ledger.scanners_of(id).map(|one| {
+            let sensors = one.sensors().into_iter().map(|sensor| sensor.to_string());
+            format!("{} ({})", one.spec.id, list(sensors, "no scan yet"))
+        });
+        let devices = devices.chain(scanners);
         let cells = vec![text(&lane.spec.terminal), text(mode), text(list(devices, "none"))];
         Row::new(id.0.to_string(), id.to_string(), cells)
     });

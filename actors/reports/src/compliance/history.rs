@@ -251,6 +251,7 @@ impl History {
             Event::RolloutRequirementsSet { reason, .. } => ("requirements for new policies".to_owned(), reason),
             Event::LaneDefined { spec } => (spec.id.to_string(), ""),
             Event::LaneRemoved { lane } => (lane.to_string(), ""),
+            Event::ScannerInstalled { spec, lane, .. } => (format!("{lane}: {}", spec.id), ""),
             Event::LaneModeSet {
                 lane,
                 observe_only,

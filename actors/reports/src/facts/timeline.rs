@@ -67,6 +67,17 @@ impl Timeline {
         }
     }
 
+    /// Takes the lane and the time of the pass from the scans that a conclusion rests on.
+    fn note_scans(&mut self, case: &Inspection) {
+        for one in case.weighed_scans() {
+            if let Some(lane) = one.scan.origin.lane() {
+                let captured_at = one.scan.captured_at.min(one.at);
+                self.pass_at = Some(self.pass_at.map_or(captured_at, |first| first.min(captured_at)));
+                self.lane = Some(lane);
+            }
+        }
+    }
+
     fn change(&mut self, from: Stage, to: Stage, at: Timestamp) {
         if matches!(from, Stage::InPass { .. }) {
             self.lane_ms += at.millis_since(self.changed_at);
@@ -129,10 +140,14 @@ impl Tracked {
             self.timeline.ready_at = ready_at.max(self.case.announced_at);
             self.timeline.queued_at = self.timeline.queued_at.filter(|_| ready_at <= at);
         }
+        let is_conclusion = matches!(leaf.event, Event::Concluded { .. } | Event::Observed { .. });
         let is_ruling = matches!(leaf.event, Event::Adjudicated { .. } | Event::Ruled { .. });
         let proposed = is_ruling.then(|| proposal(&self.case)).flatten();
         rebuilding::advance(&mut self.case, entry, leaf);
         self.proposals.resize(self.case.adjudications.len(), proposed);
+        if is_conclusion {
+            self.timeline.note_scans(&self.case);
+        }
         if self.case.stage != before {
             self.timeline.change(before, self.case.stage, at);
         }

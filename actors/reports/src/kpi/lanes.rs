@@ -1,11 +1,12 @@
 //! How long each lane was open and running, and with which sensors.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use portcullis_domain::event::Event;
 use portcullis_domain::evidence::Modality;
-use portcullis_domain::id::{LaneId, NodeId, Timestamp};
+use portcullis_domain::id::{DeviceId, LaneId, NodeId, Timestamp};
 use portcullis_domain::placement::ActorKey;
+use portcullis_domain::scan::ScannerSpec;
 
 use crate::document::{Cell, Measure, Unit};
 use crate::period::{DAY_MS, Period};
@@ -27,6 +28,8 @@ pub(super) struct LaneHistory {
 struct State {
     /// None while it is not defined.
     sensors: Option<Vec<Modality>>,
+    /// The declared sensors of its installed scanners.
+    scanners: BTreeMap<DeviceId, Vec<Modality>>,
     open: bool,
     node: Option<NodeId>,
     since: Timestamp,
@@ -53,7 +56,8 @@ impl State {
         let Some(sensors) = self.sensors.as_ref().filter(|_| from < until) else {
             return;
         };
-        *self.history.open_ms.entry(sensors.clone()).or_default() += u64::from(self.open) * (until - from);
+        let sensors = BTreeSet::from_iter(sensors.iter().chain(self.scanners.values().flatten()).copied());
+        *self.history.open_ms.entry(Vec::from_iter(sensors)).or_default() += u64::from(self.open) * (until - from);
         while from < until {
             let total = (DAY_MS - from % DAY_MS).min(until - from);
             let events = u64::from(self.open && self.node.is_some()) * total;
@@ -72,6 +76,17 @@ pub(super) fn history(source: &dyn Source, period: Period, now: Timestamp) -> Re
     let (mut lanes, mut founded) = (BTreeMap::<LaneId, State>::new(), None);
     source.events(period.until, &mut |_, leaf| {
         founded.get_or_insert(leaf.at);
+        if let Event::ScannerInstalled {
+            spec: ScannerSpec { id, .. },
+            ..
+        }
+        | Event::ScannerRemoved { scanner: id } = &leaf.event
+        {
+            for lane in lanes.values_mut().filter(|lane| lane.scanners.contains_key(id)) {
+                lane.advance(leaf.at, period);
+                lane.scanners.remove(id);
+            }
+        }
         let mut change = |id: &LaneId, change: &dyn Fn(&mut State)| {
             let lane = lanes.entry(*id).or_default();
             lane.advance(leaf.at, period);
@@ -81,6 +96,11 @@ pub(super) fn history(source: &dyn Source, period: Period, now: Timestamp) -> Re
             Event::LaneDefined { spec } => {
                 return change(&spec.id, &|lane| {
                     lane.open |= lane.sensors.replace(spec.modalities()).is_none()
+                });
+            }
+            Event::ScannerInstalled { spec, lane, sensors } => {
+                return change(lane, &|lane| {
+                    drop(lane.scanners.insert(spec.id.clone(), sensors.clone()))
                 });
             }
             Event::LaneOpened { lane } => return change(lane, &|lane| lane.open = true),

@@ -232,7 +232,9 @@ impl Tally {
         let times = &facts.timeline;
         let between = |from: Option<Timestamp>, to: Option<Timestamp>| Some(to?.millis_since(from?));
         self.waiting.add(between(times.queued_at, times.pass_at));
-        self.in_lane.add(facts.tier.map(|_| times.lane_ms));
+        // Installed scanners report when a container passed, but not how long that took.
+        self.in_lane
+            .add(facts.tier.filter(|_| times.passes > 0).map(|_| times.lane_ms));
         self.holding.add(between(times.stopped_at, times.released_at));
         self.release.add(facts.release_ms());
         self.controlled_release.add(facts.controlled_release_ms());

@@ -7,6 +7,7 @@ use portcullis_domain::inspection::Stage;
 use portcullis_domain::lane::{DeviceKind, DeviceSpec, LaneSpec};
 use portcullis_domain::placement::ActorKey;
 use portcullis_domain::routing::Direction;
+use portcullis_domain::scan::ScannerSpec;
 use portcullis_domain::selection::Channel;
 
 use super::*;
@@ -271,6 +272,38 @@ fn a_lane_is_available_while_it_is_open_and_placed_and_costs_while_it_is_open() 
         cost("per_find").value,
         cost("total").value / hits.events.unwrap() as f64
     );
+}
+
+#[test]
+fn a_lane_has_the_sensors_of_its_installed_scanners_while_they_belong_to_it() {
+    let install = |lane| Event::ScannerInstalled {
+        spec: ScannerSpec {
+            id: "portal".parse().unwrap(),
+            terminal: "T1".parse().unwrap(),
+            public_key: None,
+            quiet_ms: 0,
+        },
+        lane: LaneId(lane),
+        sensors: vec![Modality::Radiation],
+    };
+    let (mut source, scanner) = (port(), "portal".parse().unwrap());
+    log(&mut source, 2, install(1));
+    log(&mut source, 5, install(2));
+    log(&mut source, 15, Event::ScannerRemoved { scanner });
+    let rates = CostRates {
+        sensor_hours: vec![(Modality::Radiation, 1.0)],
+        ..CostRates::default()
+    };
+    let hours = |lane| {
+        measure(
+            &ask(&source, &[lane], None, Some(&rates)).unwrap(),
+            "costs",
+            "lanes",
+            "value",
+        )
+        .value
+    };
+    assert_eq!([1, 2, 3].map(hours), [3.0 * 24.0, 10.0 * 24.0, 0.0]);
 }
 
 #[test]

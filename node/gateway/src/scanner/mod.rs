@@ -1,6 +1,7 @@
 //! `portcullis scanner run` and `submit`: take the files of installed scanners from their folders to the cluster.
 
 mod groups;
+mod heartbeat;
 mod journal;
 mod listing;
 mod metrics;

@@ -111,6 +111,14 @@ impl Sender {
         }
     }
 
+    pub(super) async fn send_heartbeat(&self, scanner: &str, folder_unreadable: bool) -> Result<(), Failure> {
+        let request = v1::SendHeartbeatRequest {
+            scanner: scanner.to_owned(),
+            folder_unreadable,
+        };
+        self.fence.site()?.cluster.ask(&request).await.map(drop)
+    }
+
     pub(super) async fn submit(&self, record: v1::ScanRecord, sign: bool) -> Result<v1::SubmitScanResponse, Failure> {
         let submission = decode_record(record.clone()).map_err(|error| Failure::new(Exit::Error, error.to_string()))?;
         let signature = self

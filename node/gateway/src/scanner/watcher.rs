@@ -1,6 +1,7 @@
 //! Watches one scanner's folder, and submits each scan once it is complete. The folder is the buffer while the link is down.
 
 use std::collections::BTreeMap;
+use std::rc::Rc;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -12,6 +13,7 @@ use portcullis_proto::v1;
 use tokio::time::sleep;
 
 use super::groups::{Group, Parsed};
+use super::heartbeat::{self, FolderHealth};
 use super::journal::Journal;
 use super::listing::{Stamp, list};
 use super::metrics::Counts;
@@ -64,6 +66,7 @@ pub(super) struct Watcher<'a> {
     /// Taken while it is being listed.
     folder: Option<Folder>,
     next_check: Instant,
+    health: Rc<FolderHealth>,
 }
 
 fn stamps(group: &Group) -> Vec<Stamp> {
@@ -131,24 +134,31 @@ impl<'a> Watcher<'a> {
             report,
             folder: Some(folder),
             next_check: Instant::now(),
+            health: Rc::default(),
         }
     }
 
     /// Returns only when nobody reads the output any more.
     pub(super) async fn run(mut self) -> Result<(), Failure> {
-        repeat(POLL, async || {
+        let (sender, scanner, health) = (self.sender, Arc::clone(&self.scanner), Rc::clone(&self.health));
+        let rounds = repeat(POLL, async || {
             let result = self.round().await;
             self.counts.failing.set(result.is_err().into());
             self.counts.refused_nodes.set(self.sender.fence.refused() as u64);
             result
-        })
-        .await
+        });
+        tokio::select! {
+            result = rounds => result,
+            never = Box::pin(heartbeat::send_forever(sender, &scanner.name, &health)) => never,
+        }
     }
 
     async fn round(&mut self) -> Result<(), Failure> {
         let (began, scanner) = (Instant::now(), Arc::clone(&self.scanner));
         let mut folder = self.folder.take().ok_or_else(|| Failure::silent(Exit::Error))?;
-        let (looked, mut folder) = blocking(move || (folder.look(&scanner), folder)).await?;
+        let listing = blocking(move || (folder.look(&scanner), folder));
+        let (looked, mut folder) = self.health.track(listing).await?;
+        self.health.note_listing(looked.is_ok(), began.elapsed());
         let pause = began.elapsed() * IDLE_FACTOR;
         let result = async {
             let (groups, unlisted) = looked?;
@@ -205,7 +215,8 @@ impl<'a> Watcher<'a> {
         // While the link is down, this fails before anything is read or counted.
         let registration = self.check(&mut folder.journal).await?;
         let (name, scanner) = (group.lead.name.clone(), Arc::clone(&self.scanner));
-        let Some(prepared) = blocking(move || prepare(&group, &scanner, extent)).await? else {
+        let reading = blocking(move || prepare(&group, &scanner, extent));
+        let Some(prepared) = self.health.track(reading).await? else {
             return Ok(());
         };
         if may_grow && prepared.is_truncated {

@@ -307,6 +307,7 @@ pub const METHODS: &[(&str, Who)] = &[
         ]),
     ),
     ("ScanService/RemoveScanner", Who::Roles(RUNS)),
+    ("ScanService/SendHeartbeat", Who::Roles(SUBMITTERS)),
     ("ScanService/SubmitScan", Who::Roles(SUBMITTERS)),
     ("SearchService/SearchInspections", Who::Roles(READERS)),
     ("SharingService/AddPartner", Who::Roles(TARGETERS)),
@@ -487,7 +488,7 @@ pub fn of_command(body: &ExternalBody) -> Who {
         },
         ExternalBody::OpenLane { .. } | ExternalBody::SwitchLane { open: true, .. } => "LaneService/OpenLane",
         ExternalBody::CloseLane { .. } | ExternalBody::SwitchLane { open: false, .. } => "LaneService/CloseLane",
-        ExternalBody::Scan(ScanCommand::Define(_)) => "ScanService/DefineScanner",
+        ExternalBody::Scan(ScanCommand::Define(_) | ScanCommand::Install { .. }) => "ScanService/DefineScanner",
         ExternalBody::Scan(ScanCommand::Remove(_)) => "ScanService/RemoveScanner",
         // Steps of `SubmitScan` and `IdentifyScan`, which check the role at the terminal themselves.
         ExternalBody::Scan(_) => return Who::Devices,

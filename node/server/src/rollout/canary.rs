@@ -1,4 +1,4 @@
-//! A canary: assesses each of its containers while that waits in the lane for its conclusion.
+//! A canary: assesses each of its containers while that waits for its conclusion.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -6,22 +6,28 @@ use std::sync::Arc;
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use portcullis_domain::command::ClusterCommand;
-use portcullis_domain::id::InspectionNo;
+use portcullis_domain::id::{CommandNo, InspectionNo};
 use portcullis_domain::inspection::Inspection;
 use tokio::time::sleep;
 
 use super::{POLL, Runner};
 
-/// At most one assessment for each lane runs at a time.
+/// Runs at most as many assessments at a time as there are lanes.
 pub(super) async fn assess_all(runner: &Runner<'_>) {
     let mut changes = runner.consensus.changes();
     let (mut busy, mut running) = (BTreeSet::new(), FuturesUnordered::new());
+    // A container can become ready without a change of its own, such as when the scanner that it waits for is removed.
+    let (mut unconcluded, mut seen) = (BTreeSet::new(), CommandNo(0));
     loop {
         changes.mark_unchanged();
         let waiting: Vec<Arc<Inspection>> = runner.consensus.peek(|ledger| {
-            let in_lanes = ledger.lanes().filter_map(|(_, lane)| ledger.inspection(lane.current?));
-            let waiting = in_lanes.filter(|case| !busy.contains(&case.no) && ledger.awaits_assessment(case));
-            waiting.cloned().collect()
+            unconcluded.extend(ledger.changed_since(seen).map(|case| case.no));
+            unconcluded.retain(|no| ledger.inspection(*no).is_some_and(|case| awaits_conclusion(case)));
+            seen = ledger.number();
+            let cases = unconcluded.difference(&busy).filter_map(|no| ledger.inspection(*no));
+            let waiting = cases.filter(|case| ledger.awaits_assessment(case));
+            let free_slots = ledger.lanes().count().saturating_sub(busy.len());
+            waiting.take(free_slots).cloned().collect()
         });
         for case in waiting {
             busy.insert(case.no);
@@ -35,6 +41,12 @@ pub(super) async fn assess_all(runner: &Runner<'_>) {
             },
         }
     }
+}
+
+/// Whether a container has been measured and announced, and has no conclusion yet.
+fn awaits_conclusion(case: &Inspection) -> bool {
+    let is_scanned = !case.scans.is_empty() && case.is_before_pass() && !case.is_unannounced();
+    case.conclusion.is_none() && (case.pass_complete || is_scanned)
 }
 
 /// After a failure the container is retried until its fusion shard gives up and concludes under the active policy.

@@ -129,6 +129,7 @@ impl LaneService for Gateway {
                 shown.current_inspection = shown.current_inspection.filter(is_own);
                 shown.scanned = self.last_hour.scanned(id, now);
                 shown.observe_only = ledger.is_observe_only(id);
+                shown.scanners = portcullis_wire::scan::encode_lane_scanners(ledger, id, now);
                 shown
             })
             .collect();

@@ -17,6 +17,10 @@ pub(in crate::cli) fn text(case: &v1::Inspection, records: &[v1::ScanRecord], la
             (None, true) => format!("{}, signed by its gateway", scan.scanner),
             (None, false) => format!("{}, unsigned", scan.scanner),
         };
+        let source = match scan.scanner_lane {
+            Some(lane) => format!("{source}, on lane-{lane}"),
+            None => source,
+        };
         let result = match (scan.flaw.as_str(), verdict.tier()) {
             ("unreadable", v1::Tier::Release) => String::new(),
             _ if scan.inconclusive => "inconclusive: it does not show the whole load".to_owned(),

@@ -3,6 +3,7 @@
 use portcullis_proto::v1;
 
 use super::super::json::to_json;
+use super::super::scanner::fault_word;
 use super::super::words;
 use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
@@ -54,9 +55,10 @@ fn text(lanes: &[v1::Lane], layout: Layout) -> String {
             (false, true) => "closed, observe-only",
         };
         let devices = definition.devices.iter().map(|one| device(one, lane));
+        let devices = devices.chain(lane.scanners.iter().map(scanner));
         vec![
             format!("lane-{}", definition.lane),
-            match lane.adrift.is_empty() {
+            match lane.adrift.is_empty() && lane.scanners.iter().all(|one| !one.adrift) {
                 true => state.to_owned(),
                 false => format!("{state}, ADRIFT"),
             },
@@ -86,6 +88,15 @@ fn device(device: &v1::Device, lane: &v1::Lane) -> String {
         (_, true) => format!("{word} ADRIFT"),
         _ => word,
     }
+}
+
+/// An installed scanner with its sensors, and its fault if it has one.
+fn scanner(scanner: &v1::LaneScanner) -> String {
+    let sensors = Vec::from_iter(scanner.sensors.iter().map(|sensor| words::modality(*sensor)));
+    let sensors = (!sensors.is_empty()).then(|| format!("({})", sensors.join(" and ")));
+    let fault = fault_word(scanner.state()).or(scanner.adrift.then_some("adrift"));
+    let parts = [Some(scanner.name.clone()), sensors, fault.map(str::to_uppercase)];
+    Vec::from_iter(parts.into_iter().flatten()).join(" ")
 }
 
 #[cfg(test)]
@@ -127,13 +138,19 @@ mod tests {
                     terminal: "T1".to_owned(),
                     ..Default::default()
                 }),
+                scanners: vec![v1::LaneScanner {
+                    name: "north".to_owned(),
+                    sensors: vec![v1::Modality::Radiation.into()],
+                    state: v1::ScannerState::GatewaySilent.into(),
+                    adrift: false,
+                }],
                 ..Default::default()
             },
         ];
         let expected = "\
 LANE    STATE         SCANNING  NEXT  QUEUED  NODE    TERMINAL  TAKES      EPOCH  DEVICES
 lane-1  open, ADRIFT  insp-41   -          3  node-2  T1        scheduled     17  controller, radiation ADRIFT
-lane-9  closed        -         -          0  -       T1        any            0";
+lane-9  closed        -         -          0  -       T1        any            0  north (radiation) NO GATEWAY";
         assert_eq!(text(&lanes, Layout::unbounded()), expected);
     }
 }

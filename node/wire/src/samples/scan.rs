@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use portcullis_domain::event::Event;
-use portcullis_domain::evidence::Weights;
+use portcullis_domain::evidence::{Modality, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::fusion::{Reason, Verdict};
-use portcullis_domain::id::{DeviceId, Digest, InspectionNo, SampleNo, Timestamp};
+use portcullis_domain::id::{DeviceId, Digest, InspectionNo, LaneId, SampleNo, Timestamp};
 use portcullis_domain::inspection::Stage;
 use portcullis_domain::policy::Tier;
 use portcullis_domain::scan::{Analysis, Origin, Scan, ScannerSpec, Setup};
@@ -50,7 +50,12 @@ pub(crate) fn scan_events() -> Vec<Event> {
         quiet_ms: 0,
     };
     vec![
-        Event::ScannerDefined { spec },
+        Event::ScannerDefined { spec: spec.clone() },
+        Event::ScannerInstalled {
+            spec,
+            lane: LaneId(3),
+            sensors: vec![Modality::Radiography],
+        },
         Event::ScannerRemoved { scanner: id },
         Event::ScanRecorded {
             inspection,

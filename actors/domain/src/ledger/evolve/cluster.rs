@@ -74,6 +74,7 @@ impl Ledger {
             Event::VersionActivated { version } => {
                 let reconciled = self.reconciles();
                 self.version = version;
+                self.note_scanner_change(None);
                 if self.reconciles() && !reconciled {
                     for no in Vec::from_iter(self.cases.from(crate::base::id::InspectionNo(0)).map(|case| case.no)) {
                         self.accept_causes(no);

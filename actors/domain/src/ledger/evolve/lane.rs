@@ -38,6 +38,7 @@ impl Ledger {
             }
             Event::LaneOpened { lane } => {
                 self.change_lane(spot, lane, |lane| lane.open = true);
+                self.scans.restart_quiet_limits(lane, spot.at);
                 self.switched.remove(&lane);
             }
             Event::LaneClosed { lane } => {
@@ -47,6 +48,9 @@ impl Ledger {
             Event::LaneSwitched { lane, open, .. } => {
                 self.change_lane(spot, lane, |lane| lane.open = open);
                 self.switched.insert(lane, spot.entry);
+                if open {
+                    self.scans.restart_quiet_limits(lane, spot.at);
+                }
             }
             Event::LaneRemoved { lane } => {
                 self.switched.remove(&lane);

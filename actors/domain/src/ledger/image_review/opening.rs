@@ -187,7 +187,9 @@ impl Ledger {
             None => return,
         };
         let terminal = case.map(|case| &case.terminal).or_else(|| match &scan.origin {
-            Origin::Scanner { id, .. } => self.scanner(id).map(|scanner| &scanner.spec.terminal),
+            Origin::Scanner { id, .. } | Origin::LaneScanner { id, .. } => {
+                self.scanner(id).map(|scanner| &scanner.spec.terminal)
+            }
             Origin::Lane(lane) => self.lane(*lane).map(|lane| &lane.spec.terminal),
         });
         let due = ground.map(|ground| (no, equipment.clone(), task(terminal, image, ground, inherited)));

@@ -334,6 +334,11 @@ fn external_command(event: &Event) -> Option<ExternalBody> {
             reason: reason.clone(),
             accepted: accepted.clone(),
         }),
+        Event::ScannerInstalled { spec, lane, sensors } => ExternalBody::Scan(ScanCommand::Install {
+            spec: spec.clone(),
+            lane: Some(*lane),
+            sensors: sensors.clone(),
+        }),
         Event::LaneDefined { spec } => ExternalBody::DefineLane(spec.clone()),
         Event::PolicyAdded { policy } => ExternalBody::AddPolicy(Arc::clone(policy)),
         Event::PolicyActivated { policy } => ExternalBody::ActivatePolicy { policy: *policy },

@@ -4,8 +4,9 @@
 //! interpreted again with the candidate's models. The ledger so has both verdicts, and leaves a container to the active policy
 //! if that holds it as nuclear or lacks evidence (P7). A container that is not assessed is concluded under the active policy, too.
 
-use crate::base::id::{Digest, EntryNo, InspectionNo, PassNo};
+use crate::base::id::{Digest, EntryNo, InspectionNo, LaneId, PassNo};
 use crate::base::refusal::{Refusal, RefusalReason};
+use crate::base::version::Rule;
 use crate::ledger::validation::invalid;
 use crate::ledger::{Decision, Ledger};
 use crate::log::event::Event;
@@ -26,11 +27,22 @@ impl Ledger {
         let assessment = case.rollout.assessment.as_ref();
         run.canary
             .as_ref()
-            .is_some_and(|one| one.takes(run.started.entry, case))
+            .is_some_and(|one| one.takes_from(run.started.entry, case, &self.lanes_to_conclude_on(case)))
             && assessment.is_none_or(|one| one.run != run.started.entry)
             && self
                 .second_look_due(case, active, &self.verdict_of(case, active))
                 .is_none()
+    }
+
+    /// The lanes that measured a container that is ready for its conclusion; empty if it is not ready.
+    fn lanes_to_conclude_on(&self, case: &Inspection) -> Vec<LaneId> {
+        if case.pass_complete {
+            Vec::from_iter(case.stage.lane())
+        } else if self.holds(Rule::ScannersBelongToLanes) && self.is_satisfied_by_scans(case) {
+            Vec::from_iter(case.weighed_scans().filter_map(|one| self.lane_of_scan(&one.scan)))
+        } else {
+            Vec::new()
+        }
     }
 
     /// The policy that concludes about a container now. It judges [`Inspection::as_judged_by`] its digest.

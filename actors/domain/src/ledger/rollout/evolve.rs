@@ -85,7 +85,7 @@ impl Ledger {
     }
 
     /// Raises an alarm that the person who caused it cannot close.
-    fn raise_about(&mut self, key: AlarmKey, spot: Spot, actor: &Actor, what: &str) {
+    pub(in crate::ledger) fn raise_about(&mut self, key: AlarmKey, spot: Spot, actor: &Actor, what: &str) {
         if let Actor::External { principal, .. } = actor {
             self.forget_unless_renewed(&key);
             self.raise(key.clone(), spot.entry, spot.at, format!("{principal} {what}"));

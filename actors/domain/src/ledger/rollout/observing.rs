@@ -24,9 +24,16 @@ impl Ledger {
         if self.rollout.observing.is_empty() || binding || case.second_look.is_some() {
             return false;
         }
-        match case.stage.lane().filter(|_| !case.is_before_pass()) {
+        let pass_lane = case.stage.lane().filter(|_| !case.is_before_pass());
+        let mut scans = case.scans.iter().filter(|one| !one.detached).peekable();
+        if self.holds(Rule::ScannersBelongToLanes) && scans.peek().is_some() {
+            // One enforcing lane is enough, or a driver could escape it by also passing an observe-only one.
+            let mut lanes = scans.map(|one| self.lane_of_scan(&one.scan)).chain(pass_lane.map(Some));
+            return lanes.all(|lane| lane.is_some_and(|lane| self.is_observe_only(lane)));
+        }
+        match pass_lane {
             Some(lane) => self.is_observe_only(lane),
-            // All its passes were aborted, or an installed scanner has scanned it.
+            // All its passes were aborted. Before cluster version 6, it may also have been scanned by a scanner without a lane.
             None => {
                 let mut lanes = self.lanes().filter(|(_, lane)| lane.spec.terminal == case.terminal);
                 lanes.next().is_some_and(|(id, _)| self.is_observe_only(id))

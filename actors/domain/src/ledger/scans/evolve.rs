@@ -1,5 +1,6 @@
 //! Applies events about scanners and scans, and raises their alarms.
 
+use super::Scanner;
 use super::visits::MISREAD_MAX;
 use crate::base::id::{DeviceId, Digest, InspectionNo};
 use crate::cluster::alarm::AlarmKey;
@@ -16,10 +17,19 @@ use crate::sensing::scan::{Origin, Scan, differences};
 impl Ledger {
     pub(in crate::ledger) fn evolve_scanner(&mut self, spot: Spot, actor: &Actor, event: Event) {
         match &event {
-            Event::ScannerDefined { spec } => self.scans.define(spec.clone(), spot.at),
+            Event::ScannerDefined { spec } => {
+                self.scans.define(spec.clone(), spot.at);
+                self.note_scanner_change(None);
+            }
+            Event::ScannerInstalled { spec, lane, sensors } => self.evolve_installed(spot, actor, spec, *lane, sensors),
             Event::ScannerRemoved { scanner } => {
+                let lane = self.scanner(scanner).and_then(Scanner::lane);
                 self.scans.remove(scanner);
                 self.alarms.forget(&AlarmKey::Scanner(scanner.clone()));
+                self.note_scanner_change(lane);
+                if lane.is_some() {
+                    self.forget_charts();
+                }
             }
             Event::ScanRecorded {
                 inspection,

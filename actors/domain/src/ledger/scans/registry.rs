@@ -2,8 +2,9 @@
 
 use imbl::{OrdMap, Vector};
 
+use super::lanes::{Installation, LaneCheck};
 use crate::base::codec::canonical;
-use crate::base::id::{DeviceId, Digest, InspectionNo, Timestamp};
+use crate::base::id::{DeviceId, Digest, InspectionNo, LaneId, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::validation::refuse;
@@ -36,9 +37,11 @@ pub struct Scanner {
     pub modalities: Vec<Modality>,
     /// Its scans by hour of capture, counted from 1970.
     hours: OrdMap<u64, u32>,
+    /// None before cluster version 6.
+    pub(super) installation: Option<Installation>,
 }
 
-canonical!(struct Scanner { spec, since, last_recorded, restored_until, modalities, hours });
+canonical!(struct Scanner { spec, since, last_recorded, restored_until, modalities, hours } besides { installation });
 
 /// A run of whole hours in which a scanner captured nothing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -50,9 +53,11 @@ pub struct Downtime {
 }
 
 impl Scanner {
-    /// Whether it has delivered nothing for longer than its limit.
+    /// Whether it has delivered nothing for longer than its limit, counted from the last reopening of its lane if that is later.
     pub fn is_quiet(&self, now: Timestamp) -> bool {
-        self.spec.quiet_ms > 0 && now.millis_since(self.last_recorded.unwrap_or(self.since)) > self.spec.quiet_ms
+        let reopened_at = self.installation.as_ref().and_then(|one| one.reopened_at);
+        let since = self.last_recorded.max(reopened_at).unwrap_or(self.since);
+        self.spec.quiet_ms > 0 && now.millis_since(since) > self.spec.quiet_ms
     }
 
     /// The scans captured in the hours that a period touches.
@@ -104,13 +109,15 @@ impl Slot {
 /// Empty before cluster version 5. Cloning is O(1).
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(in crate::ledger) struct Registry {
-    scanners: OrdMap<DeviceId, Scanner>,
+    pub(super) scanners: OrdMap<DeviceId, Scanner>,
     /// By the id of the scan and the number that it names.
     slots: OrdMap<(Digest, EquipmentId), Slot>,
     oldest_first: Vector<(Digest, EquipmentId)>,
+    /// None between commands.
+    pub(super) lane_check: Option<LaneCheck>,
 }
 
-canonical!(struct Registry { scanners, slots, oldest_first });
+canonical!(struct Registry { scanners, slots, oldest_first } besides { lane_check });
 
 impl Registry {
     pub(super) fn slot(&self, id: Digest, named: &EquipmentId) -> Option<&Slot> {
@@ -167,6 +174,7 @@ impl Registry {
             restored_until: None,
             modalities: Vec::new(),
             hours: OrdMap::new(),
+            installation: None,
         });
         scanner.spec = spec;
     }
@@ -264,13 +272,20 @@ impl Ledger {
     }
 
     pub(super) fn define_scanner(&self, spec: ScannerSpec) -> Result<Decision, Refusal> {
-        match self.scanner(&spec.id) {
-            Some(known) if known.spec == spec => Decision::nothing_new(Answer::Done),
-            None if self.scans.scanners.len() >= SCANNERS_MAX => {
-                let why = format!("there are {SCANNERS_MAX} scanners; remove those that are out of use");
-                refuse(RefusalReason::TooMany, "scanner", why)
-            }
-            _ => Decision::event(Event::ScannerDefined { spec }),
+        let known = self.scanner(&spec.id);
+        if known.is_some_and(|known| known.spec == spec) {
+            return Decision::nothing_new(Answer::Done);
         }
+        self.check_scanner(&spec, known.and_then(Scanner::lane))?;
+        Decision::event(Event::ScannerDefined { spec })
+    }
+
+    /// Checks that the registry, and `lane` if there is one, can take a new or changed scanner.
+    pub(super) fn check_scanner(&self, spec: &ScannerSpec, lane: Option<LaneId>) -> Result<(), Refusal> {
+        if self.scanner(&spec.id).is_none() && self.scans.scanners.len() >= SCANNERS_MAX {
+            let why = format!("there are {SCANNERS_MAX} scanners; remove those that are out of use");
+            return refuse(RefusalReason::TooMany, "scanner", why);
+        }
+        lane.map_or(Ok(()), |lane| self.check_lane_takes(lane, spec))
     }
 }

@@ -313,9 +313,7 @@ impl Ledger {
         let scanners = || self.scanners().filter(|one| one.spec.terminal == case.terminal);
         further.is_empty()
             || lanes.any(|lane| needs.iter().all(|need| lane.spec.modalities().contains(need)))
-            || needs
-                .iter()
-                .all(|need| scanners().any(|one| one.modalities.contains(need)))
+            || needs.iter().all(|need| scanners().any(|one| one.provides(need)))
     }
 
     /// Whether a finding about its documents forbids a release, or the manifest alone reaches a threshold for examination.

@@ -332,6 +332,7 @@ impl Ledger {
         self.review_entry_due()
             .or_else(|| self.permit_entry_due())
             .or_else(|| self.freeze_entry_due())
+            .or_else(|| self.lane_entry_due())
     }
 
     fn stop_entry_for(&self, case: &Inspection) -> Option<Event> {

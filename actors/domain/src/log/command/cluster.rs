@@ -241,6 +241,15 @@ pub enum ClusterCommand {
     },
     /// Allocates an image to an analyst, or takes it back.
     Allocation(super::AllocationCommand),
+    /// A scanner's gateway is running. This changes the replicated state, but adds no entry to the decision log.
+    ScannerHeartbeat {
+        /// The scanner.
+        scanner: crate::base::id::DeviceId,
+        /// The gateway counts as silent if no further heartbeat arrives within this time, in milliseconds.
+        valid_ms: u64,
+        /// The gateway can read the scanner's folder.
+        folder_readable: bool,
+    },
 }
 
 canonical!(enum ClusterCommand {
@@ -258,5 +267,6 @@ canonical!(enum ClusterCommand {
     22 => ChargeShare { share, secret, rotations, identifiers },
     16 => CompareShadow { run, comparisons }, 17 => AssessCanary { run, inspection, pass, evidence },
     27 => ReanalyseScan { inspection, scan, analysis }, 28 => LapseVisit { inspection },
-    29 => NoteBill { inspection, bill }, 35 => RestoreFrozen { cluster, until }, 36 => Allocation(command)
+    29 => NoteBill { inspection, bill }, 35 => RestoreFrozen { cluster, until }, 36 => Allocation(command),
+    37 => ScannerHeartbeat { scanner, valid_ms, folder_readable }
 });

@@ -54,6 +54,15 @@ impl CommandBody {
         use {ActorBody as A, ClusterCommand as C, DocumentCommand as D, ExternalBody as E, VisitCommand as V};
         match self {
             Self::External(ExternalCommand {
+                body: E::Scan(super::ScanCommand::Install { .. }),
+                ..
+            })
+            | Self::Cluster(C::ScannerHeartbeat { .. }) => Version::V6,
+            Self::External(ExternalCommand {
+                body: E::Scan(super::ScanCommand::Record { scan, .. }),
+                ..
+            }) if matches!(scan.origin, crate::sensing::scan::Origin::LaneScanner { .. }) => Version::V6,
+            Self::External(ExternalCommand {
                 body:
                     E::Announce(_)
                     | E::Adjudicate { .. }

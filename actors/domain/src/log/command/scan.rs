@@ -3,11 +3,12 @@
 use std::sync::Arc;
 
 use crate::base::codec::canonical;
-use crate::base::id::{DeviceId, Digest, InspectionNo};
+use crate::base::id::{DeviceId, Digest, InspectionNo, LaneId};
 use crate::freight::equipment::EquipmentId;
+use crate::sensing::evidence::Modality;
 use crate::sensing::scan::{Analysis, Scan, ScannerSpec};
 
-/// A command about a scanner or a scan. All need cluster version 5, and all are idempotent by their content.
+/// A command about a scanner or a scan. All need at least cluster version 5, and all are idempotent by their content.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ScanCommand {
     /// Registers a scanner, or changes it.
@@ -41,9 +42,19 @@ pub enum ScanCommand {
         /// The id of the scan.
         scan: Digest,
     },
+    /// Like [`Self::Define`], and also sets the scanner's lane or sensors. Needs cluster version 6.
+    Install {
+        /// The scanner.
+        spec: ScannerSpec,
+        /// Its lane, which is created if it does not exist. None keeps the current one, or gives a new scanner its own.
+        lane: Option<LaneId>,
+        /// Its sensors. Empty keeps the current ones.
+        sensors: Vec<Modality>,
+    },
 }
 
 canonical!(enum ScanCommand {
     1 => Define(spec), 2 => Remove(scanner), 3 => OpenVisit { scanner, equipment },
-    4 => Record { inspection, equipment, scan, analysis }, 5 => Detach { inspection, equipment, scan }
+    4 => Record { inspection, equipment, scan, analysis }, 5 => Detach { inspection, equipment, scan },
+    6 => Install { spec, lane, sensors }
 });

@@ -94,6 +94,7 @@ impl Event {
             | Self::Observed { .. }
             | Self::EvidenceAfterConclusion { .. }
             | Self::ScannerDefined { .. }
+            | Self::ScannerInstalled { .. }
             | Self::ScannerRemoved { .. }
             | Self::Reserved { .. }
             | Self::RulingSealed { .. }

@@ -3,11 +3,11 @@
 use bytes::Bytes;
 use portcullis_actors::{AlgorithmInput, block_in_place, evaluate};
 use portcullis_detectors::{Declared, algorithm};
-use portcullis_domain::evidence::{Modality, ReadingRange};
-use portcullis_domain::id::{DeviceId, Digest};
+use portcullis_domain::evidence::ReadingRange;
+use portcullis_domain::id::Digest;
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::ledger::Ledger;
-use portcullis_domain::scan::{Analysis, Scan, Setup};
+use portcullis_domain::scan::{Analysis, Scan, Setup, sensor_device};
 use portcullis_scans::originals::{Measured, Originals, Subject};
 use portcullis_wire::status;
 use tonic::Status;
@@ -57,9 +57,7 @@ impl Scans {
         };
         let (mut all, mut inputs, mut blobs) = (Vec::new(), Vec::new(), Vec::new());
         for Measured { mut evidence, readings } in block_in_place(|| originals.measure(&subject)) {
-            // Readings are looked up by device, so two sensors need two names.
-            let portal = (evidence.modality == Modality::Radiation).then(|| DeviceId::new(format!("{scanner}/portal")));
-            let device = portal.and_then(Result::ok).unwrap_or_else(|| scanner.clone());
+            let device = sensor_device(scanner, evidence.modality);
             let owner = Owner {
                 device: &device,
                 inspection: case.no,

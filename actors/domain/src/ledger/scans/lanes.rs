@@ -1,0 +1,304 @@
+//! Installed scanners as devices of lanes, from cluster version 6.
+//!
+//! The registry records each scanner's lane, because the encoding of [`LaneSpec`] is fixed and requires a key for every device. Lanes are
+//! created and removed by ordinary lane events, which the ledger appends after the entry that needs them. Activating version 6 gives the
+//! existing scanners their lanes in the same way.
+
+use std::sync::Arc;
+
+use imbl::OrdMap;
+
+use super::health::Heartbeat;
+use super::{Registry, Scanner};
+use crate::base::codec::{Canonical, CodecError, Reader, canonical};
+use crate::base::id::{DeviceId, LaneId, Timestamp};
+use crate::base::refusal::{Refusal, RefusalReason};
+use crate::base::version::Rule;
+use crate::cluster::alarm::AlarmKey;
+use crate::cluster::placement::ActorKey;
+use crate::ledger::validation::refuse;
+use crate::ledger::{Decision, Ledger};
+use crate::log::event::{Actor, Event};
+use crate::log::outcome::Answer;
+use crate::log::transitions::Spot;
+use crate::sensing::evidence::Modality;
+use crate::sensing::lane::{DEVICES_MAX, Lane, LaneSpec};
+use crate::sensing::scan::{Origin, SCANNER_SENSORS, Scan, ScannerSpec, sensor_device};
+
+/// Scanners that are registered without a lane get lanes from this number up, clear of those in configuration files.
+const FIRST_AUTOMATIC_LANE: LaneId = LaneId(9001);
+/// The initial `usual_pass_s` of a lane that is created for a scanner.
+const DEFAULT_PASS_S: u32 = 60;
+
+/// A scanner's membership of a lane.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Installation {
+    lane: LaneId,
+    /// In the order of [`SCANNER_SENSORS`]. If empty, the sensors are inferred from the scanner's scans.
+    declared_sensors: Vec<Modality>,
+    /// When the lane was last reopened.
+    pub(super) reopened_at: Option<Timestamp>,
+    /// None until a gateway has sent one.
+    pub(super) heartbeat: Option<Heartbeat>,
+}
+
+canonical!(struct Installation { lane, declared_sensors, reopened_at, heartbeat });
+
+/// Marks that scanners have changed during the current command, so that their lanes may need further entries.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct LaneCheck {
+    /// The lane that a scanner has left.
+    vacated: Option<LaneId>,
+}
+
+impl Scanner {
+    /// Its lane; none before cluster version 6.
+    pub fn lane(&self) -> Option<LaneId> {
+        self.installation.as_ref().map(|one| one.lane)
+    }
+
+    /// The sensors that it was registered with; empty if none were given.
+    pub fn declared_sensors(&self) -> &[Modality] {
+        self.installation.as_ref().map_or(&[], |one| &one.declared_sensors)
+    }
+
+    /// Its declared sensors, or else those that its scans have had.
+    pub fn sensors(&self) -> Vec<Modality> {
+        Vec::from_iter(SCANNER_SENSORS.into_iter().filter(|sensor| self.provides(sensor)))
+    }
+
+    /// Whether its scans are expected to have evidence of this kind.
+    pub(in crate::ledger) fn provides(&self, modality: &Modality) -> bool {
+        match self.declared_sensors() {
+            [] => self.modalities.contains(modality),
+            declared => declared.contains(modality),
+        }
+    }
+
+    /// The device names that its readings and drift charts can have.
+    pub fn devices(&self) -> [DeviceId; 2] {
+        SCANNER_SENSORS.map(|sensor| sensor_device(&self.spec.id, sensor))
+    }
+}
+
+impl Registry {
+    /// Gives the scanners of a reopened lane their full quiet limit, as they had nothing to scan while it was closed.
+    pub(in crate::ledger) fn restart_quiet_limits(&mut self, lane: LaneId, at: Timestamp) {
+        let on_lane = self.scanners.values().filter(|scanner| scanner.lane() == Some(lane));
+        for id in Vec::from_iter(on_lane.map(|scanner| scanner.spec.id.clone())) {
+            if let Some(installation) = self.installation_mut(&id) {
+                installation.reopened_at = Some(at);
+            }
+        }
+    }
+
+    pub(super) fn installation_mut(&mut self, id: &DeviceId) -> Option<&mut Installation> {
+        self.scanners.get_mut(id)?.installation.as_mut()
+    }
+
+    /// Writes the snapshot section of cluster version 6.
+    pub(in crate::ledger) fn put_installations(&self, out: &mut Vec<u8>) {
+        let scanners = self.scanners.iter();
+        let installations = scanners.filter_map(|(id, scanner)| Some((id.clone(), scanner.installation.clone()?)));
+        installations.collect::<OrdMap<DeviceId, Installation>>().put(out);
+    }
+
+    /// Reads what [`Self::put_installations`] wrote.
+    pub(in crate::ledger) fn take_installations(&mut self, from: &mut Reader<'_>) -> Result<(), CodecError> {
+        let installations: OrdMap<DeviceId, Installation> = Canonical::take(from)?;
+        for (id, installation) in installations {
+            let scanner = self.scanners.get_mut(&id).ok_or_else(|| CodecError::Invalid {
+                what: "scanner installation",
+                why: format!("{id} is not registered"),
+            })?;
+            scanner.installation = Some(installation);
+        }
+        Ok(())
+    }
+}
+
+impl Ledger {
+    /// The installed scanners of a lane, by name.
+    pub fn scanners_of(&self, lane: LaneId) -> impl Iterator<Item = &Scanner> {
+        self.scanners().filter(move |scanner| scanner.lane() == Some(lane))
+    }
+
+    /// The lane on which a scan was made. For one from before cluster version 6, this is the current lane of its scanner.
+    pub(in crate::ledger) fn lane_of_scan(&self, scan: &Scan) -> Option<LaneId> {
+        let current = || self.scanner(scan.origin.scanner()?)?.lane();
+        scan.origin.lane().or_else(current)
+    }
+
+    /// Whether a lane is unscheduled and has no devices that attach over gRPC. Always false before cluster version 6.
+    pub(in crate::ledger) fn has_only_scanners(&self, lane: &Lane) -> bool {
+        self.holds(Rule::ScannersBelongToLanes) && lane.spec.devices.is_empty() && !lane.spec.scheduled
+    }
+
+    /// Sets the lane of a submitted scan. A revised or reassigned scan keeps its lane, even if its scanner has moved since.
+    pub(super) fn with_lane(&self, mut scan: Arc<Scan>) -> Arc<Scan> {
+        let Some(id) = scan.origin.scanner().cloned() else {
+            return scan;
+        };
+        let recorded = self
+            .inspections_with_scan(scan.id)
+            .find_map(|no| self.cases.get(no)?.scan(scan.id)?.scan.origin.lane());
+        if let Some(lane) = recorded.or_else(|| self.scanner(&id)?.lane()) {
+            let signed = scan.origin.is_signed_by_gateway();
+            Arc::make_mut(&mut scan).origin = Origin::LaneScanner { id, signed, lane };
+        }
+        scan
+    }
+
+    pub(super) fn install_scanner(
+        &self,
+        spec: ScannerSpec,
+        lane: Option<LaneId>,
+        mut sensors: Vec<Modality>,
+    ) -> Result<Decision, Refusal> {
+        if let Some(other) = sensors.iter().find(|one| !SCANNER_SENSORS.contains(one)) {
+            let why = format!("records of the kind {other} cannot be read from files; use radiography or radiation");
+            return refuse(RefusalReason::InvalidArgument, "definition.sensors", why);
+        }
+        let known = self.scanner(&spec.id);
+        if sensors.is_empty() {
+            sensors.extend(known.map_or(&[][..], Scanner::declared_sensors));
+        }
+        let sensors = Vec::from_iter(SCANNER_SENSORS.into_iter().filter(|one| sensors.contains(one)));
+        let current_lane = known.and_then(Scanner::lane);
+        let lane = lane.or(current_lane).unwrap_or_else(|| self.unused_lane());
+        if current_lane == Some(lane) && known.is_some_and(|one| one.spec == spec && one.declared_sensors() == sensors)
+        {
+            return Decision::nothing_new(Answer::Done);
+        }
+        self.check_scanner(&spec, Some(lane))?;
+        Decision::event(Event::ScannerInstalled { spec, lane, sensors })
+    }
+
+    /// Checks that a scanner fits a lane. A lane's only device takes the lane along to another terminal.
+    pub(super) fn check_lane_takes(&self, id: LaneId, spec: &ScannerSpec) -> Result<(), Refusal> {
+        let Some(lane) = self.lane(id) else { return Ok(()) };
+        let is_member = self.scanner(&spec.id).is_some_and(|known| known.lane() == Some(id));
+        let other_scanners = self.scanners_of(id).count() - usize::from(is_member);
+        let is_alone = is_member && other_scanners == 0 && self.has_only_scanners(lane) && !lane.is_busy();
+        if lane.spec.terminal != spec.terminal && !is_alone {
+            let why = format!(
+                "{id} is at terminal {}, not at {}; choose another lane with --lane",
+                lane.spec.terminal, spec.terminal
+            );
+            return refuse(RefusalReason::InvalidArgument, "definition.lane", why);
+        }
+        if other_scanners >= DEVICES_MAX {
+            let why = format!("{id} already has {DEVICES_MAX} scanners; choose another lane with --lane");
+            return refuse(RefusalReason::TooMany, "definition.lane", why);
+        }
+        Ok(())
+    }
+
+    /// Refuses a change of a lane that would strand its scanners. `action` completes the sentence "before you ...".
+    pub(in crate::ledger) fn check_no_scanners(&self, lane: LaneId, action: &str) -> Result<(), Refusal> {
+        let Some(scanner) = self.scanners_of(lane).next() else {
+            return Ok(());
+        };
+        let why = format!(
+            "the scanner {} belongs to {lane}; move it (`scanner add --lane`) or remove it (`scanner remove`) before you {action}",
+            scanner.spec.id
+        );
+        refuse(RefusalReason::InvalidArgument, "lane", why)
+    }
+
+    /// The first automatic lane number that no lane has, and no removed lane has run under.
+    fn unused_lane(&self) -> LaneId {
+        let mut id = FIRST_AUTOMATIC_LANE;
+        while self.lanes.contains_key(&id) || self.placements.contains_key(&ActorKey::Lane(id)) {
+            id.0 += 1;
+        }
+        id
+    }
+
+    pub(super) fn evolve_installed(
+        &mut self,
+        spot: Spot,
+        by: &Actor,
+        spec: &ScannerSpec,
+        lane: LaneId,
+        sensors: &[Modality],
+    ) {
+        self.scans.define(spec.clone(), spot.at);
+        let Some(scanner) = self.scans.scanners.get_mut(&spec.id) else {
+            return;
+        };
+        let previous = scanner.installation.take();
+        let previous_lane = previous.as_ref().map(|one| one.lane);
+        scanner.installation = Some(Installation {
+            lane,
+            declared_sensors: sensors.to_vec(),
+            reopened_at: previous.as_ref().and_then(|one| one.reopened_at),
+            heartbeat: previous.and_then(|one| one.heartbeat),
+        });
+        self.note_scanner_change(previous_lane);
+        // An operator may not change a lane's mode, and this has the same effect on the scanner's containers.
+        let is_in_service = self.closed > 0 || self.cases.len() > 0;
+        if previous_lane != Some(lane) && self.is_observe_only(lane) && is_in_service {
+            let what = format!("put the scanner {} on {lane}, which is observe-only", spec.id);
+            self.raise_about(AlarmKey::Observing(lane), spot, by, &what);
+        }
+    }
+
+    /// Schedules [`Self::lane_entry_due`]. `vacated` is the lane that a scanner may have left.
+    pub(in crate::ledger) fn note_scanner_change(&mut self, vacated: Option<LaneId>) {
+        if self.holds(Rule::ScannersBelongToLanes) {
+            self.scans.lane_check = Some(LaneCheck { vacated });
+        }
+    }
+
+    /// The next entry that is needed so that every scanner has a lane at its terminal, and no automatic lane is left without devices.
+    pub(in crate::ledger) fn lane_entry_due(&mut self) -> Option<Event> {
+        let LaneCheck { vacated } = self.scans.lane_check?;
+        let due = self
+            .scanners()
+            .find_map(|scanner| self.lane_definition_for(scanner))
+            .or_else(|| self.lane_removal_for(vacated?))
+            .or_else(|| self.first_installation());
+        if due.is_none() {
+            self.scans.lane_check = None;
+        }
+        due
+    }
+
+    fn lane_definition_for(&self, scanner: &Scanner) -> Option<Event> {
+        let (id, terminal) = (scanner.lane()?, scanner.spec.terminal.clone());
+        let spec = match self.lane(id) {
+            Some(lane) if lane.spec.terminal == terminal => return None,
+            Some(lane) => LaneSpec {
+                terminal,
+                ..lane.spec.clone()
+            },
+            None => LaneSpec {
+                id,
+                terminal,
+                devices: Vec::new(),
+                nodes: Vec::new(),
+                usual_pass_s: DEFAULT_PASS_S,
+                scheduled: false,
+            },
+        };
+        Some(Event::LaneDefined { spec })
+    }
+
+    /// A lane whose number an operator chose stays, so that a replacement scanner finds it in the same mode.
+    fn lane_removal_for(&self, id: LaneId) -> Option<Event> {
+        let lane = self.lane(id).filter(|_| id >= FIRST_AUTOMATIC_LANE)?;
+        let is_empty = self.has_only_scanners(lane) && !lane.is_busy() && self.scanners_of(id).next().is_none();
+        is_empty.then_some(Event::LaneRemoved { lane: id })
+    }
+
+    /// Gives the first scanner without a lane its own, and declares the sensors that its scans have had.
+    fn first_installation(&self) -> Option<Event> {
+        let scanner = self.scanners().find(|scanner| scanner.lane().is_none())?;
+        Some(Event::ScannerInstalled {
+            spec: scanner.spec.clone(),
+            lane: self.unused_lane(),
+            sensors: scanner.sensors(),
+        })
+    }
+}

@@ -1,0 +1,92 @@
+//! Tells the cluster that the gateway is running, and whether it can read a scanner's folder.
+//!
+//! Heartbeats run beside the folder's watcher, so that neither a long upload nor a hung file server stops them.
+
+use std::cell::Cell;
+use std::time::{Duration, Instant};
+
+use tokio::time::sleep;
+
+use super::sender::Sender;
+
+const INTERVAL: Duration = Duration::from_secs(5);
+/// An access to the folder counts as hung after this long, unless the folder is known to be slow.
+const HUNG_AFTER_MIN: Duration = Duration::from_secs(60);
+/// For a slow folder, the limit is this multiple of the time that its last listing took.
+const HUNG_AFTER_LISTINGS: u32 = 3;
+
+/// The watcher's recent experience with its folder.
+#[derive(Debug, Default)]
+pub(super) struct FolderHealth {
+    /// The start of the file access that is under way.
+    busy_since: Cell<Option<Instant>>,
+    listing_failed: Cell<bool>,
+    /// The duration of the last successful listing.
+    listing_time: Cell<Duration>,
+}
+
+impl FolderHealth {
+    /// Runs an access to the folder, and notes for how long it is under way.
+    pub(super) async fn track<T>(&self, access: impl Future<Output = T>) -> T {
+        self.busy_since.set(Some(Instant::now()));
+        let result = access.await;
+        self.busy_since.set(None);
+        result
+    }
+
+    pub(super) fn note_listing(&self, succeeded: bool, took: Duration) {
+        self.listing_failed.set(!succeeded);
+        if succeeded {
+            self.listing_time.set(took);
+        }
+    }
+
+    fn is_unreadable(&self, now: Instant) -> bool {
+        let limit = HUNG_AFTER_MIN.max(self.listing_time.get() * HUNG_AFTER_LISTINGS);
+        self.listing_failed.get() || self.busy_since.get().is_some_and(|since| now - since > limit)
+    }
+}
+
+/// Sends heartbeats until it is dropped.
+///
+/// Failures are ignored: the watcher reports a lost link or a wrong registration, and nodes before 0.6.0 do not know the method.
+pub(super) async fn send_forever<T>(sender: &Sender, scanner: &str, folder: &FolderHealth) -> T {
+    loop {
+        // A gateway whose records would be refused must not make the scanner look healthy.
+        if sender.check(scanner).await.is_ok() {
+            let _ = sender
+                .send_heartbeat(scanner, folder.is_unreadable(Instant::now()))
+                .await;
+        }
+        sleep(INTERVAL).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_folder_is_unreadable_from_a_failed_listing_until_a_successful_one() {
+        let (folder, now) = (FolderHealth::default(), Instant::now());
+        assert!(!folder.is_unreadable(now));
+        folder.note_listing(false, Duration::ZERO);
+        assert!(folder.is_unreadable(now));
+        folder.note_listing(true, Duration::ZERO);
+        assert!(!folder.is_unreadable(now));
+    }
+
+    #[tokio::test]
+    async fn an_access_is_hung_after_a_minute_or_three_times_the_last_listing() {
+        let folder = FolderHealth::default();
+        let unreadable_after =
+            |seconds: [u64; 2]| seconds.map(|s| folder.is_unreadable(Instant::now() + Duration::from_secs(s)));
+        assert_eq!(folder.track(async { unreadable_after([30, 61]) }).await, [false, true]);
+        folder.note_listing(true, Duration::from_secs(100));
+        assert_eq!(
+            folder.track(async { unreadable_after([200, 301]) }).await,
+            [false, true]
+        );
+        assert_eq!(unreadable_after([30, 301]), [false, false], "no access is under way");
+    }
+}
