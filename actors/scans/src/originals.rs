@@ -13,7 +13,7 @@ use portcullis_domain::reading::{ImageStrip, ReadingContent};
 use portcullis_domain::scan::{FileKind, Fingerprint, Order, Setup};
 
 use crate::recording::{Background, Recording};
-use crate::scan_file::{Geometry, Pitch, Scan, ScanError, ends_early, two_pages};
+use crate::scan_file::{Geometry, OutlineCache, Pitch, Scan, ScanError, ends_early, two_pages};
 use crate::{fingerprint, numbered, sensor_evidence, trailer};
 
 /// A container of at least this length does not share a trailer, in millimetres.
@@ -35,6 +35,7 @@ struct Image {
     low: Option<Scan>,
     /// Its pixel size if no size type is declared. Finding it takes longer than judging the image.
     pitch: Pitch,
+    outlines: OutlineCache,
 }
 
 /// One container of a record, and what its part is judged by.
@@ -129,8 +130,14 @@ impl Originals {
 
     fn image(&self, bytes: &[u8]) -> Result<Image, ScanError> {
         let scaled = |scan: Scan, low| {
-            let pitch = scan.usable_pitch(&self.geometry(""))?;
-            Ok(Image { scan, low, pitch })
+            let outlines = OutlineCache::default();
+            let pitch = scan.usable_pitch(&self.geometry(""), &outlines)?;
+            Ok(Image {
+                scan,
+                low,
+                pitch,
+                outlines,
+            })
         };
         let pages = self.setup.low_endpoint_kev.and_then(|_| two_pages(bytes));
         let Some([first, second]) = pages else {
@@ -185,12 +192,17 @@ impl Originals {
     /// The whole of the first image, at its highest energy.
     pub fn first_image(&self) -> Option<Vec<ImageStrip>> {
         let image = self.images.first()?;
-        image.scan.strips_with(&self.geometry(""), Some(image.pitch), None).ok()
+        image
+            .scan
+            .strips_with(&self.geometry(""), Some(image.pitch), None, &image.outlines)
+            .ok()
     }
 
     /// How many containers the first image shows, up to two.
     pub fn containers_shown(&self) -> usize {
-        self.images.first().map_or(0, |image| image.scan.containers())
+        self.images
+            .first()
+            .map_or(0, |image| image.scan.containers(&image.outlines))
     }
 
     /// Sets the order to unknown, as when the record names fewer containers than the image shows.
@@ -220,12 +232,18 @@ impl Originals {
         worst.into_iter().flatten().collect()
     }
 
-    fn measure_image(&self, Image { scan, low, pitch }: &Image, subject: &Subject<'_>) -> Option<Measured> {
+    fn measure_image(&self, image: &Image, subject: &Subject<'_>) -> Option<Measured> {
+        let Image {
+            scan,
+            low,
+            pitch,
+            outlines,
+        } = image;
         let low = low.as_ref().zip(self.setup.low_endpoint_kev);
         let size_type = subject.declared.manifest.size_type.as_str();
         let strips = |size_type: &str| {
             let known = size_type.is_empty().then_some(*pitch);
-            scan.strips_with(&self.geometry(size_type), known, low).ok()
+            scan.strips_with(&self.geometry(size_type), known, low, outlines).ok()
         };
         let readings = |strips: &[ImageStrip]| {
             let strips = strips.iter().cloned().map(ReadingContent::ImageStrip);

@@ -4,6 +4,7 @@
 //! measured in the air around the vehicle, the second follows from the located container and its nominal size.
 
 mod margins;
+mod outlines;
 mod overlays;
 mod pages;
 mod scale;
@@ -22,6 +23,7 @@ use portcullis_domain::reading::{
     TRANSMISSION_FULL,
 };
 
+pub(crate) use self::outlines::OutlineCache;
 use self::overlays::Edge;
 pub(crate) use self::pages::two_pages;
 
@@ -118,7 +120,7 @@ impl Geometry {
 }
 
 /// Distances of two columns and of two rows, micrometres.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Pitch {
     column_um: u32,
     row_um: u32,
@@ -198,7 +200,7 @@ impl Scan {
     /// # Errors
     /// When the geometry cannot be used, or the pixel size is not stated and no container is found.
     pub fn strips(&self, geometry: &Geometry) -> Result<Vec<ImageStrip>, ScanError> {
-        self.strips_with(geometry, None, None)
+        self.strips_with(geometry, None, None, &OutlineCache::default())
     }
 
     /// The same with an image of this size at a lower energy, in keV. That is left out if both would be too large to store.
@@ -208,16 +210,17 @@ impl Scan {
         geometry: &Geometry,
         pitch: Option<Pitch>,
         low: Option<(&Self, u32)>,
+        outlines: &OutlineCache,
     ) -> Result<Vec<ImageStrip>, ScanError> {
         self.check_size()?;
         let low = low.filter(|_| self.pixels.len() <= TWO_ENERGIES_PIXELS_MAX);
-        self.cut(geometry, pitch.map_or_else(|| self.pitch(geometry), Ok)?, low)
+        self.cut(geometry, pitch.map_or_else(|| self.pitch(geometry, outlines), Ok)?, low)
     }
 
     /// The pixel size of [`Self::strips`], or why that would fail.
-    pub(crate) fn usable_pitch(&self, geometry: &Geometry) -> Result<Pitch, ScanError> {
+    pub(crate) fn usable_pitch(&self, geometry: &Geometry, outlines: &OutlineCache) -> Result<Pitch, ScanError> {
         self.check_size()?;
-        let pitch = self.pitch(geometry)?;
+        let pitch = self.pitch(geometry, outlines)?;
         self.cut(geometry, pitch, None).map(|_| pitch)
     }
 

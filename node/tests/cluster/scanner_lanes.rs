@@ -93,9 +93,13 @@ async fn a_scan_from_a_folder_follows_the_mode_and_the_canary_of_its_lane_and_co
             .replace("\"x-ray-only\"", "\"candidate\""),
     )
     .unwrap();
-    by(&port, ANA, &format!("policy canary {candidate} --lane 3 --hold-rate 0..50"))
-        .await
-        .good();
+    by(
+        &port,
+        ANA,
+        &format!("policy canary {candidate} --lane 3 --hold-rate 0..50"),
+    )
+    .await
+    .good();
 
     let declaration = repository_file("docs/samples/declaration.xml");
     by(

@@ -3,13 +3,10 @@
 //! Pixels are not square: the speed of the vehicle sets their width. So length and height are each scaled to the nominal size,
 //! and the aspect ratio says little about that size. The door frame does: it is equally deep on every box.
 
-use portcullis_detectors::radiography::{
-    Corners, HEIGHT_MAX_UM, LENGTH_MAX_UM, Outline, PITCH_UM, RadiographyInterpreter, SizeType,
-};
-use portcullis_domain::manifest::Manifest;
+use portcullis_detectors::radiography::{Corners, HEIGHT_MAX_UM, LENGTH_MAX_UM, Outline, PITCH_UM, SizeType};
 use portcullis_domain::reading::TRANSMISSION_FULL;
 
-use super::{Geometry, Pitch, Scan, ScanError};
+use super::{Geometry, OutlineCache, Pitch, Scan, ScanError};
 
 /// To find the container, the image is first taken for a vehicle of this length and height, micrometres.
 const VEHICLE_UM: (u32, u32) = (17_000_000, 4_400_000);
@@ -30,12 +27,12 @@ const CROPPED_SHARE: f64 = 0.98;
 
 impl Scan {
     /// The pixel size: as stated, and else as the container's size gives it.
-    pub(super) fn pitch(&self, geometry: &Geometry) -> Result<Pitch, ScanError> {
+    pub(super) fn pitch(&self, geometry: &Geometry, outlines: &OutlineCache) -> Result<Pitch, ScanError> {
         let stated = [geometry.column_um, geometry.row_um].map(|um| um.map(|um| um.saturating_mul(self.binning)));
         let [column_um, row_um] = match stated {
             [Some(column_um), Some(row_um)] => [column_um, row_um],
             _ => {
-                let derived = self.derived_pitch(geometry)?;
+                let derived = self.derived_pitch(geometry, outlines)?;
                 [0, 1].map(|axis| stated[axis].unwrap_or(derived[axis]))
             }
         };
@@ -60,15 +57,15 @@ impl Scan {
         Ok(Pitch { column_um, row_um })
     }
 
-    fn derived_pitch(&self, geometry: &Geometry) -> Result<[u32; 2], ScanError> {
-        let outline = self.outline(geometry, self.rough_pitch())?;
+    fn derived_pitch(&self, geometry: &Geometry, outlines: &OutlineCache) -> Result<[u32; 2], ScanError> {
+        let outline = outlines.locate(self, geometry, self.rough_pitch())?;
         let code = match geometry.stated_size_type() {
             Some(code) => code,
-            None => self.size_type_of(geometry, &outline),
+            None => self.size_type_of(geometry, &outline, outlines),
         };
         // The floor is found more exactly once the scale is about right.
         let [column_um, row_um] = self.nominal_pitch(&outline, code)?;
-        let closer = self.outline(geometry, Pitch { column_um, row_um });
+        let closer = outlines.locate(self, geometry, Pitch { column_um, row_um });
         let closer = closer.ok().filter(|closer| closer.boxes.len() == outline.boxes.len());
         self.nominal_pitch(&closer.unwrap_or(outline), code)
     }
@@ -95,12 +92,14 @@ impl Scan {
 
     /// The size and type that the image suggests; none if it shows no container.
     pub(super) fn likeliest_size_type(&self, geometry: &Geometry) -> Option<&'static str> {
-        Some(self.size_type_of(geometry, &self.outline(geometry, self.rough_pitch()).ok()?))
+        let outlines = OutlineCache::default();
+        let outline = outlines.locate(self, geometry, self.rough_pitch()).ok()?;
+        Some(self.size_type_of(geometry, &outline, &outlines))
     }
 
     /// How many containers it shows, up to two.
-    pub(crate) fn containers(&self) -> usize {
-        let outline = self.outline(&Geometry::default(), self.rough_pitch());
+    pub(crate) fn containers(&self, outlines: &OutlineCache) -> usize {
+        let outline = outlines.locate(self, &Geometry::default(), self.rough_pitch());
         outline.map_or(0, |outline| outline.boxes.len())
     }
 
@@ -112,18 +111,8 @@ impl Scan {
         }
     }
 
-    /// Where the container is, if pixels have this size.
-    fn outline(&self, geometry: &Geometry, pitch: Pitch) -> Result<Outline, ScanError> {
-        let mut interpreter = RadiographyInterpreter::new();
-        for strip in self.cut(geometry, pitch, None)? {
-            interpreter.push_strip(&strip);
-        }
-        interpreter.finish();
-        interpreter.outline(&Manifest::default()).ok_or(ScanError::NoContainer)
-    }
-
     /// Of 20-foot boxes most have the standard height, and of 40-foot ones most are high cubes.
-    fn size_type_of(&self, geometry: &Geometry, outline: &Outline) -> &'static str {
+    fn size_type_of(&self, geometry: &Geometry, outline: &Outline, outlines: &OutlineCache) -> &'static str {
         let long = match outline.boxes.as_slice() {
             [corners] => {
                 size(corners).0 >= LONG_SHARE_MIN * f64::from(self.width) && self.door_share(corners) < DOOR_SHARE_SHORT
@@ -133,7 +122,7 @@ impl Scan {
         let (dry, reefer) = if long { ("45G1", "45R1") } else { ("22G1", "22R1") };
         let scaled = self
             .nominal_pitch(outline, dry)
-            .and_then(|[column_um, row_um]| self.outline(geometry, Pitch { column_um, row_um }));
+            .and_then(|[column_um, row_um]| outlines.locate(self, geometry, Pitch { column_um, row_um }));
         if scaled.is_ok_and(|outline| outline.reefer_unit.is_some()) {
             reefer
         } else {
