@@ -56,12 +56,12 @@ async fn wait_for_state(port: &Port, state: &str) {
     .await;
 }
 
-/// Waits until the cause of the scanner's alarm contains `cause`, or until it has no active alarm.
-async fn wait_for_alarm(port: &Port, cause: Option<&str>) {
-    eventually(&format!("the scanner's alarm is {cause:?}"), async || {
+/// Waits until the cause of an alarm contains `cause`, or until it is not active.
+async fn wait_for_alarm(port: &Port, name: &str, cause: Option<&str>) {
+    eventually(&format!("the alarm {name} is {cause:?}"), async || {
         let listed = by(port, ANA, "alarm ls").await.good();
         let mut alarms = listed["alarms"].as_array().into_iter().flatten();
-        let active = alarms.find(|one| one["name"] == "scanner:north" && one["returned_at_ms"].is_null());
+        let active = alarms.find(|one| one["name"] == name && one["returned_at_ms"].is_null());
         let matches = match (active, cause) {
             (Some(alarm), Some(cause)) => alarm["detail"].as_str().is_some_and(|detail| detail.contains(cause)),
             (alarm, cause) => alarm.is_none() && cause.is_none(),
@@ -151,25 +151,46 @@ async fn a_vanished_folder_and_a_dead_gateway_raise_an_alarm_unless_the_lane_is_
     let mut gateway = site.start(&port, &port.addresses);
     let away = port.path("away");
     fs::rename(&site.folder, &away).unwrap();
-    wait_for_alarm(&port, Some("cannot read the scanner's folder")).await;
+    wait_for_alarm(&port, "scanner:north", Some("cannot read the scanner's folder")).await;
     assert_eq!(only_lane(&port).await["scanners"][0]["state"], "folder_unreadable");
     fs::rename(Path::new(&away), &site.folder).unwrap();
     wait_for_state(&port, "ok").await;
 
     gateway.kill().await.unwrap();
     let killed = std::time::Instant::now();
-    wait_for_alarm(&port, None).await;
+    wait_for_alarm(&port, "scanner:north", None).await;
     // The heartbeat stays valid for longer than one wait may take.
     let is_due = async || (killed.elapsed().as_secs() >= 30).then_some(()).ok_or(String::new());
     eventually("half of the heartbeat's validity has passed", is_due).await;
     wait_for_state(&port, "gateway_silent").await;
-    wait_for_alarm(&port, Some("has stopped reporting")).await;
+    wait_for_alarm(&port, "scanner:north", Some("has stopped reporting")).await;
 
     by(&port, ANA, "lane close 3 --reason maintenance").await.good();
     wait_for_state(&port, "closed").await;
-    wait_for_alarm(&port, None).await;
+    wait_for_alarm(&port, "scanner:north", None).await;
     refused(
         &by(&port, ANA, "lane remove 3").await,
         "the scanner north belongs to lane-3",
     );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: scanners"]
+async fn a_portals_daily_file_is_reported_by_the_dry_run_and_by_the_gateway() {
+    let (port, site) = port_with_scanner().await;
+    fs::write(
+        site.folder.join("2026-03-01.txt"),
+        "GA,000112,000074,000137,000078,15-05-05.173\n",
+    )
+    .unwrap();
+    let dry_run = run(&["scanner", "submit", site.folder.to_str().unwrap(), "--dry-run"]).await;
+    assert!(
+        dry_run.stderr.contains("no reader takes them: 2026-03-01.txt"),
+        "{dry_run:?}"
+    );
+
+    let config = fs::read_to_string(&site.config).unwrap();
+    fs::write(&site.config, format!("incomplete_timeout_s = 1\n{config}")).unwrap();
+    let _gateway = site.start(&port, &port.addresses);
+    wait_for_alarm(&port, "record:north", Some("data files that are not screened")).await;
 }

@@ -29,7 +29,7 @@ struct Scan {
 pub(crate) struct Site {
     name: &'static str,
     pub(crate) folder: PathBuf,
-    config: String,
+    pub(crate) config: String,
     metrics: String,
 }
 

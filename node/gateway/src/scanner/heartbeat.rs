@@ -5,6 +5,7 @@
 use std::cell::Cell;
 use std::time::{Duration, Instant};
 
+use portcullis_proto::v1;
 use tokio::time::sleep;
 
 use super::sender::Sender;
@@ -23,6 +24,8 @@ pub(super) struct FolderHealth {
     listing_failed: Cell<bool>,
     /// The duration of the last successful listing.
     listing_time: Cell<Duration>,
+    /// The number of unread data files, until the cluster has been told.
+    unread_files: Cell<usize>,
 }
 
 impl FolderHealth {
@@ -41,6 +44,10 @@ impl FolderHealth {
         }
     }
 
+    pub(super) fn note_unread_files(&self, count: usize) {
+        self.unread_files.update(|untold| untold.max(count));
+    }
+
     fn is_unreadable(&self, now: Instant) -> bool {
         let limit = HUNG_AFTER_MIN.max(self.listing_time.get() * HUNG_AFTER_LISTINGS);
         self.listing_failed.get() || self.busy_since.get().is_some_and(|since| now - since > limit)
@@ -54,9 +61,15 @@ pub(super) async fn send_forever<T>(sender: &Sender, scanner: &str, folder: &Fol
     loop {
         // A gateway whose records would be refused must not make the scanner look healthy.
         if sender.check(scanner).await.is_ok() {
-            let _ = sender
-                .send_heartbeat(scanner, folder.is_unreadable(Instant::now()))
-                .await;
+            let unread_files = folder.unread_files.take();
+            let request = v1::SendHeartbeatRequest {
+                scanner: scanner.to_owned(),
+                folder_unreadable: folder.is_unreadable(Instant::now()),
+                unread_files: u32::try_from(unread_files).unwrap_or(u32::MAX),
+            };
+            if sender.send_heartbeat(&request).await.is_err() {
+                folder.note_unread_files(unread_files);
+            }
         }
         sleep(INTERVAL).await;
     }

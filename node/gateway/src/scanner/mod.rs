@@ -11,6 +11,7 @@ mod settings;
 mod submit;
 #[cfg(test)]
 mod tests;
+mod unread;
 mod watcher;
 
 use std::cell::RefCell;

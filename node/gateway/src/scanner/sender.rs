@@ -111,12 +111,8 @@ impl Sender {
         }
     }
 
-    pub(super) async fn send_heartbeat(&self, scanner: &str, folder_unreadable: bool) -> Result<(), Failure> {
-        let request = v1::SendHeartbeatRequest {
-            scanner: scanner.to_owned(),
-            folder_unreadable,
-        };
-        self.fence.site()?.cluster.ask(&request).await.map(drop)
+    pub(super) async fn send_heartbeat(&self, request: &v1::SendHeartbeatRequest) -> Result<(), Failure> {
+        self.fence.site()?.cluster.ask(request).await.map(drop)
     }
 
     pub(super) async fn submit(&self, record: v1::ScanRecord, sign: bool) -> Result<v1::SubmitScanResponse, Failure> {

@@ -22,7 +22,7 @@ use super::request::{Extent, prepare};
 use super::sender::{Sender, key};
 use super::settings::{Scanner, Settings, read_mapping};
 use super::watcher::DEPTH_MAX;
-use super::{FOLLOW, report};
+use super::{FOLLOW, report, unread};
 use crate::fence::Fence;
 use crate::state::at;
 
@@ -80,6 +80,10 @@ fn find(path: &Path, scanner: &Scanner) -> Result<Vec<Group>, Failure> {
     }
     let is_wanted = |entry: &Entry| entry.path.starts_with(&real);
     let groups = Parsed::default().groups(&listing, scanner, &is_wanted);
+    let unread = unread::find(&listing, &groups, &is_wanted);
+    if !unread.is_empty() {
+        remark(plain(&unread::message(&unread)));
+    }
     match groups.is_empty() {
         true => Err(files::failure(path, "it has no scan").next("give an XML or JSON record, an image or an N42 file")),
         false => Ok(groups),

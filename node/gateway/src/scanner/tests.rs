@@ -65,6 +65,24 @@ fn a_path_in_a_record_cannot_leave_its_folder() {
 }
 
 #[test]
+fn a_data_file_is_unread_unless_a_record_names_it_or_it_is_ignored() {
+    let named = record(&["a.jpg", "notes.txt"]);
+    let (_root, mut scanner) = folder(&[
+        ("1.xml", named.as_bytes()),
+        ("a.jpg", JPEG),
+        ("notes.txt", b"x"),
+        ("portal/2026-03-01.TXT", b"GA,000112,000074,000137,000078,15-05-05.173"),
+        ("weights.csv", b"MSKU1234565,21000"),
+        ("index.csv", b"x"),
+        ("Thumbs.db", b""),
+    ]);
+    scanner.ignore.push("index.csv".to_owned());
+    let (listing, _) = listing::list(&scanner.folder, 9, &scanner.ignore).unwrap();
+    let unread = unread::find(&listing, &groups(&scanner), &|_| true);
+    assert_eq!(unread, ["portal/2026-03-01.TXT", "weights.csv"]);
+}
+
+#[test]
 fn every_file_belongs_to_one_scan_and_only_a_numbered_image_needs_no_record() {
     let whole = record(&["a.jpg"]);
     let (_root, mut scanner) = folder(&[

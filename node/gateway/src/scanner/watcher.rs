@@ -5,7 +5,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use portcullis_command::failure::{Exit, Failure};
+use portcullis_command::failure::{Exit, Failure, plain};
 use portcullis_command::output::remark;
 use portcullis_command::time;
 use portcullis_domain::backoff::Backoff;
@@ -20,6 +20,7 @@ use super::metrics::Counts;
 use super::request::{Extent, prepare};
 use super::sender::{Registration, Sender};
 use super::settings::Scanner;
+use super::unread::{self, UnreadFiles};
 use crate::state::repeat;
 
 const POLL: Duration = Duration::from_millis(250);
@@ -46,6 +47,9 @@ struct Folder {
     parsed: Parsed,
     /// The scans that are not in the journal, by the stamps of their files.
     pending: BTreeMap<Vec<Stamp>, Pending>,
+    unread: UnreadFiles,
+    /// The number of unread files that the next heartbeat has to report.
+    unread_to_report: usize,
 }
 
 #[derive(Debug)]
@@ -107,6 +111,12 @@ impl Folder {
             });
             self.pending.insert(key, pending);
         }
+        let unread = unread::find(&listing, &groups, &|entry| self.journal.is_new(entry));
+        let unread = self.unread.due(&unread, scanner.incomplete, now);
+        if !unread.is_empty() {
+            remark(plain(&format!("{}: {}", scanner.name, unread::message(&unread))));
+            self.unread_to_report = unread.len();
+        }
         if unlisted.is_none() {
             self.journal.forget_deleted(&listing)?;
         }
@@ -126,6 +136,8 @@ impl<'a> Watcher<'a> {
             journal,
             parsed: Parsed::default(),
             pending: BTreeMap::new(),
+            unread: UnreadFiles::default(),
+            unread_to_report: 0,
         };
         Self {
             scanner: Arc::new(scanner),
@@ -159,6 +171,8 @@ impl<'a> Watcher<'a> {
         let listing = blocking(move || (folder.look(&scanner), folder));
         let (looked, mut folder) = self.health.track(listing).await?;
         self.health.note_listing(looked.is_ok(), began.elapsed());
+        self.health
+            .note_unread_files(std::mem::take(&mut folder.unread_to_report));
         let pause = began.elapsed() * IDLE_FACTOR;
         let result = async {
             let (groups, unlisted) = looked?;

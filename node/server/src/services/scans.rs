@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use portcullis_actors::Models;
 use portcullis_domain::access::Role;
+use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::{ClusterCommand, CommandBody};
 use portcullis_domain::id::TerminalId;
 use portcullis_domain::ledger::{Ledger, Scope};
@@ -185,6 +186,16 @@ impl ScanService for Gateway {
         let (ledger, folder_readable) = (&view.ledger, !request.folder_unreadable);
         let scanner = ledger.known_scanner(&id).map_err(|refusal| status::refused(&refusal))?;
         check_terminal(ledger, &asked, SUBMITTERS, &scanner.spec.terminal)?;
+        if request.unread_files > 0 {
+            // File names can hold plates, so they stay out of the log.
+            let detail =
+                format!("the folder of {id} has data files that are not screened; the gateway's log names them");
+            let alarm = AlarmKey::Record(id.clone());
+            if ledger.is_new_cause(&alarm, &detail) {
+                let command = ClusterCommand::RaiseAlarm { alarm, detail };
+                self.core.propose(CommandBody::Cluster(command), &asked).await?;
+            }
+        }
         if scanner.needs_heartbeat(self.core.now(ledger), folder_readable) {
             let command = ClusterCommand::ScannerHeartbeat {
                 scanner: id,

@@ -1,0 +1,88 @@
+//! Finds data files that belong to no scan. One of them may be a portal's daily file with alarms, or a weighbridge's list, and its
+//! owner would otherwise assume that it is screened.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, Instant};
+
+use portcullis_scans::record::matches;
+
+use super::groups::Group;
+use super::listing::{Entry, Listing};
+
+/// The names of files that are no scans by themselves, but may hold measurements.
+const DATA_FILES: [&str; 2] = ["*.csv", "*.txt"];
+/// The same folder is reported at most this often.
+const REPORT_INTERVAL: Duration = Duration::from_secs(24 * 3600);
+/// A message names at most this many files.
+const NAMES_SHOWN: usize = 3;
+
+/// Returns the names of the data files for which `is_new` holds, and that none of `groups` has.
+pub(super) fn find<'a>(listing: &'a Listing, groups: &[Group], is_new: &dyn Fn(&Entry) -> bool) -> Vec<&'a str> {
+    let taken = BTreeSet::from_iter(groups.iter().flat_map(Group::entries).map(|entry| entry.stamp));
+    let is_data = |entry: &Entry| DATA_FILES.iter().any(|pattern| matches(pattern, entry.split().1));
+    let unread = listing
+        .values()
+        .filter(|entry| is_new(entry) && is_data(entry) && !taken.contains(&entry.stamp));
+    unread.map(|entry| entry.name.as_str()).collect()
+}
+
+/// The message about unread files, of which there is at least one.
+pub(super) fn message(names: &[&str]) -> String {
+    let mut shown = names[..names.len().min(NAMES_SHOWN)].join(", ");
+    if names.len() > NAMES_SHOWN {
+        shown += &format!(" and {} more", names.len() - NAMES_SHOWN);
+    }
+    format!(
+        "Not screened, because no reader takes them: {shown}. Export a portal's passes as N42 files. Add files without measurements to `ignore`."
+    )
+}
+
+/// Decides when a watched folder's unread files are reported.
+#[derive(Debug, Default)]
+pub(super) struct UnreadFiles {
+    /// By name, because a file that grows keeps nothing else.
+    first_seen: BTreeMap<String, Instant>,
+    reported_at: Option<Instant>,
+}
+
+impl UnreadFiles {
+    /// Takes the result of [`find`], and returns the files to report now. Each first waits for `grace`, as its record may still come.
+    pub(super) fn due<'a>(&mut self, names: &[&'a str], grace: Duration, now: Instant) -> Vec<&'a str> {
+        let since = |name: &str| self.first_seen.get(name).copied().unwrap_or(now);
+        let mut due = Vec::from_iter(names.iter().copied().filter(|name| now - since(name) >= grace));
+        self.first_seen = names.iter().map(|name| ((*name).to_owned(), since(name))).collect();
+        if self.reported_at.is_some_and(|at| now - at < REPORT_INTERVAL) {
+            due.clear();
+        } else if !due.is_empty() {
+            self.reported_at = Some(now);
+        }
+        due
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_is_reported_once_it_has_waited_for_its_record_and_then_daily() {
+        let (mut files, start) = (UnreadFiles::default(), Instant::now());
+        let mut due = |names: &[&'static str], minutes: u64| {
+            files.due(
+                names,
+                Duration::from_secs(120),
+                start + Duration::from_secs(60 * minutes),
+            )
+        };
+        assert_eq!(due(&["claimed.txt", "day.csv"], 0), [""; 0]);
+        assert_eq!(due(&["day.csv", "new.txt"], 2), ["day.csv"]);
+        assert_eq!(due(&["day.csv", "new.txt"], 60), [""; 0]);
+        assert_eq!(due(&["day.csv", "new.txt"], 25 * 60), ["day.csv", "new.txt"]);
+    }
+
+    #[test]
+    fn the_message_names_the_first_files_and_counts_the_rest() {
+        assert!(message(&["a", "b", "c", "d", "e"]).contains(": a, b, c and 2 more. "));
+        assert!(message(&["a"]).contains(": a. "));
+    }
+}
