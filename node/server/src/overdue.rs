@@ -1,10 +1,15 @@
 //! On the leader: raises and clears the alarms about overdue manifests and storage deadlines.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use portcullis_consensus::Consensus;
-use portcullis_domain::command::CommandBody;
+use portcullis_domain::alarm::AlarmKey;
+use portcullis_domain::command::{ClusterCommand, CommandBody};
+use portcullis_domain::id::Timestamp;
+use portcullis_domain::ledger::{Ledger, ScannerState};
 use portcullis_domain::overdue::{Deadlines, alarm_changes};
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use crate::actor_ports::unstamped;
@@ -13,6 +18,8 @@ use crate::tasks::while_leader;
 
 /// Each check reads every open inspection.
 const INTERVAL: Duration = Duration::from_secs(10);
+/// Heartbeats expire while the cluster has no leader, so a new leader gives gateways this long to send another.
+const GATEWAY_GRACE: Duration = Duration::from_secs(25);
 
 /// Works whenever this node leads, until `stop`.
 pub(crate) async fn watch(consensus: Consensus, port_time: PortTime, deadlines: Deadlines, stop: CancellationToken) {
@@ -20,10 +27,27 @@ pub(crate) async fn watch(consensus: Consensus, port_time: PortTime, deadlines: 
     while_leader(consensus.node(), consensus.leadership(), &stop, work).await;
 }
 
+fn reports_silent_gateway(ledger: &Ledger, change: &ClusterCommand, now: Timestamp) -> bool {
+    let ClusterCommand::RaiseAlarm {
+        alarm: AlarmKey::Scanner(id),
+        ..
+    } = change
+    else {
+        return false;
+    };
+    let state = ledger.scanner(id).map(|scanner| ledger.scanner_state(scanner, now));
+    state == Some(ScannerState::GatewaySilent)
+}
+
 async fn check(consensus: &Consensus, port_time: &PortTime, deadlines: Deadlines, stop: CancellationToken) {
+    let elected_at = Instant::now();
     while tokio::time::timeout(INTERVAL, stop.cancelled()).await.is_err() {
         // Log time stands still while nothing is written.
-        let changes = alarm_changes(&consensus.view().ledger, deadlines, port_time.now());
+        let (ledger, now) = (Arc::clone(&consensus.view().ledger), port_time.now());
+        let mut changes = alarm_changes(&ledger, deadlines, now);
+        if elected_at.elapsed() < GATEWAY_GRACE {
+            changes.retain(|change| !reports_silent_gateway(&ledger, change, now));
+        }
         if changes.is_empty() {
             continue;
         }

@@ -4,10 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::Coverage;
 use crate::base::finding::is_exercise;
-use crate::base::id::{InspectionNo, LaneId};
+use crate::base::id::{Digest, InspectionNo, LaneId};
 use crate::log::event::{Event, Leaf};
 use crate::screening::inspection::{Ruling, Stage};
 use crate::screening::policy::Tier;
+use crate::sensing::scan::Origin;
 
 #[derive(Debug, Default)]
 pub(super) struct Exits {
@@ -20,6 +21,8 @@ pub(super) struct Exits {
     observing: BTreeMap<LaneId, bool>,
     /// The lane of each pass under way.
     passes: BTreeMap<InspectionNo, LaneId>,
+    /// The lanes of the scans of each open inspection, by the id of the scan.
+    scans: BTreeMap<InspectionNo, BTreeMap<Digest, LaneId>>,
 }
 
 impl Exits {
@@ -29,15 +32,36 @@ impl Exits {
             Event::LaneModeSet { lane, observe_only, .. } => drop(self.observing.insert(*lane, *observe_only)),
             Event::LaneRemoved { lane } => drop(self.observing.insert(*lane, false)),
             Event::PassStarted { inspection, lane, .. } => drop(self.passes.insert(*inspection, *lane)),
-            Event::Concluded { inspection, .. } => drop(self.passes.remove(inspection)),
-            Event::Observed { inspection, .. } => {
-                if let Some(lane) = self.passes.remove(inspection)
-                    && !self.observing.get(&lane).copied().unwrap_or(!seen.is_all())
-                {
-                    found(format!("{inspection} is only observed on {lane}, which enforces"));
+            Event::Concluded { inspection, .. } | Event::Aborted { inspection, .. } => {
+                self.passes.remove(inspection);
+            }
+            Event::NodeUp { aborted, .. } | Event::NodeDown { aborted, .. } | Event::Placed { aborted, .. } => {
+                self.passes.retain(|inspection, _| !aborted.contains(inspection));
+            }
+            Event::ScanRecorded {
+                inspection,
+                scan,
+                result,
+                ..
+            } if result.stage.is_some() => {
+                if let Origin::LaneScanner { lane, .. } = scan.origin {
+                    self.scans.entry(*inspection).or_default().insert(scan.id, lane);
                 }
             }
-            _ => {}
+            Event::ScanDetached { inspection, scan, .. } => {
+                self.scans.get_mut(inspection).map(|scans| scans.remove(scan));
+            }
+            Event::Observed { inspection, .. } => {
+                let of_scans = self.scans.remove(inspection).unwrap_or_default().into_values();
+                for lane in BTreeSet::from_iter(of_scans.chain(self.passes.remove(inspection))) {
+                    if !self.observing.get(&lane).copied().unwrap_or(!seen.is_all()) {
+                        found(format!("{inspection} is only observed on {lane}, which enforces"));
+                    }
+                }
+            }
+            other => {
+                other.closes().map(|closed| self.scans.remove(&closed));
+            }
         }
     }
 

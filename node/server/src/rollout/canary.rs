@@ -12,7 +12,10 @@ use tokio::time::sleep;
 
 use super::{POLL, Runner};
 
-/// Runs at most as many assessments at a time as there are lanes.
+/// Bounds the memory for readings when many scanned containers become ready together. Live lanes hold one container each.
+const EXTRA_ASSESSMENTS: usize = 16;
+
+/// Runs one assessment for each lane at a time, and [`EXTRA_ASSESSMENTS`] more.
 pub(super) async fn assess_all(runner: &Runner<'_>) {
     let mut changes = runner.consensus.changes();
     let (mut busy, mut running) = (BTreeSet::new(), FuturesUnordered::new());
@@ -26,7 +29,7 @@ pub(super) async fn assess_all(runner: &Runner<'_>) {
             seen = ledger.number();
             let cases = unconcluded.difference(&busy).filter_map(|no| ledger.inspection(*no));
             let waiting = cases.filter(|case| ledger.awaits_assessment(case));
-            let free_slots = ledger.lanes().count().saturating_sub(busy.len());
+            let free_slots = (ledger.lanes().count() + EXTRA_ASSESSMENTS).saturating_sub(busy.len());
             waiting.take(free_slots).cloned().collect()
         });
         for case in waiting {

@@ -34,11 +34,15 @@ impl Ledger {
                 .is_none()
     }
 
-    /// The lanes that measured a container that is ready for its conclusion; empty if it is not ready.
+    /// The lanes that measured a container that is ready for its conclusion; empty if it is not ready, or cannot be assessed.
     fn lanes_to_conclude_on(&self, case: &Inspection) -> Vec<LaneId> {
         if case.pass_complete {
             Vec::from_iter(case.stage.lane())
         } else if self.holds(Rule::ScannersBelongToLanes) && self.is_satisfied_by_scans(case) {
+            // The stored readings of a shared image can show the whole trailer, which a replay would compare with one manifest.
+            if case.weighed_scans().any(|one| one.scan.containers > 1) {
+                return Vec::new();
+            }
             Vec::from_iter(case.weighed_scans().filter_map(|one| self.lane_of_scan(&one.scan)))
         } else {
             Vec::new()

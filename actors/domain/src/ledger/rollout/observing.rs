@@ -25,11 +25,18 @@ impl Ledger {
             return false;
         }
         let pass_lane = case.stage.lane().filter(|_| !case.is_before_pass());
-        let mut scans = case.scans.iter().filter(|one| !one.detached).peekable();
-        if self.holds(Rule::ScannersBelongToLanes) && scans.peek().is_some() {
+        if self.holds(Rule::ScannersBelongToLanes) {
             // One enforcing lane is enough, or a driver could escape it by also passing an observe-only one.
-            let mut lanes = scans.map(|one| self.lane_of_scan(&one.scan)).chain(pass_lane.map(Some));
-            return lanes.all(|lane| lane.is_some_and(|lane| self.is_observe_only(lane)));
+            let mut lanes = case
+                .scans
+                .iter()
+                .filter(|one| !one.detached)
+                .map(|one| self.lane_of_scan(&one.scan));
+            if !lanes.all(|lane| lane.is_some_and(|lane| self.is_observe_only(lane))) {
+                return false;
+            } else if pass_lane.is_none() && case.usable_scans().next().is_some() {
+                return true;
+            }
         }
         match pass_lane {
             Some(lane) => self.is_observe_only(lane),

@@ -1,6 +1,6 @@
 //! Installed scanners as devices of lanes: registration, the upgrade from version 5, modes, health, drift and the canary.
 
-use portcullis_domain::command::RolloutCommand;
+use portcullis_domain::command::{AbortCause, RolloutCommand};
 use portcullis_domain::drift::ChartKey;
 use portcullis_domain::id::{EntryNo, LaneId};
 use portcullis_domain::lane::LaneSpec;
@@ -294,6 +294,57 @@ fn a_pass_on_an_observe_only_lane_does_not_undo_a_scan_on_an_enforcing_one(versi
     scan(&mut port, 1, BOX, CLEAN);
     assert_eq!(port.pass(BOX, SCANNING), Ok(Stage::Released));
     port.check();
+}
+
+/// Starts a pass on the enforcing lane, and aborts it.
+fn abort_pass(port: &mut Port, container: &str) {
+    let inspection = port.case(container).no;
+    port.start_pass(inspection, SCANNING).unwrap();
+    let cause = AbortCause::DeviceLost;
+    port.actor(ActorKey::Lane(SCANNING), ActorBody::Abort { inspection, cause })
+        .unwrap();
+}
+
+#[apply(from_v6!)]
+fn an_aborted_pass_on_an_enforcing_lane_does_not_fail_the_audit_of_an_observed_scan(version: Version) {
+    let mut port = port(version, None);
+    observe(&mut port, OWN);
+    expect(&mut port, BOX);
+    abort_pass(&mut port, BOX);
+    scan(&mut port, 1, BOX, CLEAN);
+    assert_eq!(settle(&mut port, BOX), Stage::Observed);
+    port.check();
+}
+
+#[apply(from_v6!)]
+fn a_scan_that_does_not_count_makes_no_container_observed(version: Version) {
+    let mut port = port(version, None);
+    observe(&mut port, OWN);
+    expect(&mut port, BOX);
+    let mut old = record(&port, 1, BOX);
+    old.captured_at.0 -= 48 * HOUR_MS;
+    submit(&mut port, &old, CLEAN);
+    for _ in 0..active_policy(&port).passes_max {
+        abort_pass(&mut port, BOX);
+    }
+    let no = port.case(BOX).no;
+    port.conclude(no).unwrap();
+    assert_eq!(port.stage(BOX), Stage::UnderReview);
+    port.check();
+}
+
+#[apply(from_v6!)]
+fn a_canary_leaves_a_container_that_shares_its_image_to_the_active_policy(version: Version) {
+    let mut port = port(version, None);
+    start_canary(&mut port, &[]);
+    expect(&mut port, BOX);
+    let shared = Scan {
+        containers: 2,
+        ..record(&port, 1, BOX)
+    };
+    submit(&mut port, &shared, CLEAN);
+    assert!(!port.ledger.awaits_assessment(&port.case(BOX)));
+    assert_eq!(settle(&mut port, BOX), Stage::Released);
 }
 
 #[apply(from_v6!)]
