@@ -169,7 +169,13 @@ impl Counted {
                     *self.scanned.entry((leaf.at.0 / MINUTE_MS, lane)).or_default() += 1;
                 }
             }
-            Event::ScanRecorded { inspection, scan, .. } if scan.origin.scanner().is_some() => {
+            // A record without a valid number is usually of a truck that another record names.
+            Event::ScanRecorded {
+                inspection,
+                equipment,
+                scan,
+                ..
+            } if scan.origin.scanner().is_some() && equipment.findings().is_empty() => {
                 let minute = scan.captured_at.min(leaf.at).0 / MINUTE_MS;
                 self.recorded
                     .extend(scan.origin.lane().map(|lane| (minute, lane, *inspection)));

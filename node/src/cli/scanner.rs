@@ -1,6 +1,7 @@
 //! `portcullis scanner`: installed scanners and their scans. `portcullis-gateway` has the commands that read their files.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use clap::Subcommand;
 use portcullis_domain::id::LaneId;
@@ -13,7 +14,7 @@ use super::json::to_json;
 use super::request::{self, RequestOptions};
 use super::{GlobalOptions, case_file, files, inspection, words};
 use crate::client::Cluster;
-use crate::duration::{format_duration, parse_ahead};
+use crate::duration::{format_duration, parse_ahead, parse_duration};
 use crate::failure::{Exit, Failure};
 use crate::layout::{Column, Layout, or_dash};
 use crate::output::{Output, remark};
@@ -46,6 +47,12 @@ Example:
         /// What it measures. Repeat it for a scanner that delivers both. By default this is inferred from its scans.
         #[arg(long, value_delimiter = ',', ignore_case = true)]
         kind: Vec<ScannerKind>,
+        /// How much later than the lane's other devices it records the same truck, such as 20s, or -45s if earlier; 0 for a new scanner.
+        #[arg(long, value_name = "TIME", allow_hyphen_values = true, value_parser = parse_offset)]
+        offset: Option<i64>,
+        /// Its alarm without a container number stops the containers that passed the lane this long before or after; 30s for a new scanner.
+        #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+        window: Option<Duration>,
         /// Its gateway's public key, from `scanner key`. Only records that are signed with it are then accepted.
         #[arg(long, value_name = "HEX", value_parser = parse_key)]
         key: Option<[u8; 32]>,
@@ -122,6 +129,20 @@ fn parse_key(text: &str) -> Result<[u8; 32], &'static str> {
         .map_err(|_| "expected the 64 hex digits that `scanner key` prints")
 }
 
+fn parse_offset(text: &str) -> Result<i64, &'static str> {
+    let (sign, magnitude) = match text.strip_prefix('-') {
+        Some(magnitude) => (-1, magnitude),
+        None => (1, text.strip_prefix('+').unwrap_or(text)),
+    };
+    let ms = if matches!(magnitude, "0" | "0s") {
+        Some(0)
+    } else {
+        parse_ahead(magnitude)
+    };
+    ms.map(|ms| sign * ms as i64)
+        .ok_or("expected a time such as 20s, -45s, 2m or 0")
+}
+
 fn parse_quiet(text: &str) -> Result<u64, &'static str> {
     let never = text.eq_ignore_ascii_case("never").then_some(0);
     never
@@ -137,6 +158,8 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Scan
             terminal,
             lane,
             kind,
+            offset,
+            window,
             key,
             no_key,
             quiet,
@@ -144,7 +167,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Scan
         } => {
             let (cluster, context) = (global.cluster()?, request::context(&options, None)?);
             let mut done = format!("Registered {name} at {terminal}");
-            if lane.is_some() || !kind.is_empty() {
+            if lane.is_some() || !kind.is_empty() || offset.is_some() || window.is_some() {
                 check_cluster_has_scanner_lanes(&cluster).await?;
             }
             let known = definition(&cluster, &name).await?;
@@ -159,6 +182,8 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Scan
                     quiet_ms: quiet_ms.unwrap_or(QUIET_MS),
                     lane: lane.map(|lane| lane.0),
                     sensors: kind.iter().map(|kind| kind.modality().into()).collect(),
+                    offset_ms: offset,
+                    window_ms: window.map(|window| window.as_millis() as u64),
                 }),
             };
             let applied = cluster.ask(&request).await?.applied;
@@ -247,13 +272,14 @@ async fn definition(cluster: &Cluster, name: &str) -> Result<Option<v1::ScannerD
     Ok(definitions.find(|known| known.name == name))
 }
 
-/// A node of 0.5.0 would register the scanner and ignore its lane and kind.
+/// A node of 0.5.0 would register the scanner and ignore the options of its lane.
 async fn check_cluster_has_scanner_lanes(cluster: &Cluster) -> Result<(), Failure> {
     let needed = Rule::ScannersBelongToLanes.since().number();
     match cluster.status().await?.cluster_version {
         active if active >= needed => Ok(()),
         active => {
-            let what = format!("--lane and --kind need cluster version {needed}, and {active} is active.");
+            let what =
+                format!("--lane, --kind, --offset and --window need cluster version {needed}, and {active} is active.");
             Err(Failure::new(Exit::Precondition, what).next("portcullis cluster upgrade status"))
         }
     }
@@ -363,9 +389,11 @@ async fn show(cluster: &Cluster, output: &mut Output, inspection: &str, to: Opti
     };
     output.document(json, |layout| {
         let candidate = |one: &v1::get_scan_records_response::Candidate| {
-            let why = one.differences.map_or("waits for a scan".to_owned(), |count| {
-                format!("differs in {count} of its characters")
-            });
+            let why = match one.differences {
+                _ if one.nearby => "passed the lane at that time, and is stopped".to_owned(),
+                Some(count) => format!("differs in {count} of its characters"),
+                None => "waits for a scan".to_owned(),
+            };
             format!("{} (insp-{}) {why}", one.equipment_id, one.inspection)
         };
         let mut text = format!(

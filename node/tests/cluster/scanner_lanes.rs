@@ -1,13 +1,12 @@
 //! Installed scanners as devices of lanes, from the command line, on three nodes with TLS.
 
 use std::fs;
-use std::path::Path;
 
 use serde_json::{Value, json};
 
-use crate::certified::{Port, refused, run};
+use crate::certified::{Port, run};
 use crate::scanners::{Site, by, case_when};
-use crate::support::eventually;
+use crate::support::{Finished, eventually};
 
 const ANA: &str = "person-ana";
 const OFFICER: &str = "person-ben";
@@ -42,6 +41,14 @@ async fn port_with_scanner() -> (Port, Site) {
     (port, site)
 }
 
+#[track_caller]
+fn assert_fails(finished: &Finished, message: &str) {
+    assert!(
+        finished.code == Some(1) && finished.stderr.contains(message),
+        "{finished:?}"
+    );
+}
+
 async fn only_lane(port: &Port) -> Value {
     let mut lanes = by(port, ANA, "lane ls").await.good()["lanes"].take();
     assert!(lanes[1].is_null(), "{lanes}");
@@ -71,12 +78,33 @@ async fn wait_for_alarm(port: &Port, name: &str, cause: Option<&str>) {
     .await;
 }
 
+/// Exports the whole log and the case of the container, and re-derives both.
+async fn verify_audit_packs(port: &Port) {
+    let directory = tempfile::tempdir().unwrap();
+    let [key, log, pack] =
+        ["key", "log-pack", "case-pack"].map(|name| format!("{}/{name}", directory.path().display()));
+    fs::write(&key, by(port, ANA, "log key").await.stdout).unwrap();
+    for (scope, pack) in [(String::new(), &log), (format!(" --case {CONTAINER}"), &pack)] {
+        by(port, ANA, &format!("audit export{scope} --to {pack}")).await.good();
+        assert_eq!(
+            run(&["audit", "verify", pack, "--key", &key]).await.good()["verified"],
+            true
+        );
+    }
+}
+
+/// An N42 record without its start times, so that it is dated by its file.
+fn without_dates(record: &str) -> String {
+    let lines = record.lines().filter(|line| !line.contains("StartDateTime"));
+    Vec::from_iter(lines).join("\n")
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: scanners"]
 async fn a_scan_from_a_folder_follows_the_mode_and_the_canary_of_its_lane_and_counts_in_its_reports() {
     let (port, site) = port_with_scanner().await;
     let _gateway = site.start(&port, &port.addresses);
-    refused(
+    assert_fails(
         &by(&port, ANA, "scanner add south --terminal T2 --lane 3").await,
         "lane-3 is at terminal T1",
     );
@@ -128,20 +156,20 @@ async fn a_scan_from_a_folder_follows_the_mode_and_the_canary_of_its_lane_and_co
     let scanners = json!([{ "name": "north", "sensors": ["radiography"], "state": "ok", "adrift": false }]);
     assert_eq!((&lane["scanners"], &lane["scanned"]), (&scanners, &json!(1)));
     eventually("the lane's report has the container", async || {
-        let report = by(&port, OFFICER, "report kpi --since 1h --lane 3 -o csv").await.stdout;
-        report.contains("scanned").then_some(()).ok_or(report)
+        let report = by(&port, ANA, "report kpi --since 1h --lanes 3").await.good();
+        let lanes = report["sections"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .find(|one| one["id"] == "lanes")
+            .unwrap();
+        (lanes["rows"][0]["cells"]["containers"]["value"] == 1)
+            .then_some(())
+            .ok_or(lanes.to_string())
     })
     .await;
 
-    let [key, log, pack] = ["key", "log-pack", "case-pack"].map(|name| port.path(name));
-    fs::write(&key, by(&port, ANA, "log key").await.stdout).unwrap();
-    for (scope, pack) in [(String::new(), &log), (format!(" --case {CONTAINER}"), &pack)] {
-        by(&port, ANA, &format!("audit export{scope} --to {pack}")).await.good();
-        assert_eq!(
-            run(&["audit", "verify", pack, "--key", &key]).await.good()["verified"],
-            true
-        );
-    }
+    verify_audit_packs(&port).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -153,7 +181,7 @@ async fn a_vanished_folder_and_a_dead_gateway_raise_an_alarm_unless_the_lane_is_
     fs::rename(&site.folder, &away).unwrap();
     wait_for_alarm(&port, "scanner:north", Some("cannot read the scanner's folder")).await;
     assert_eq!(only_lane(&port).await["scanners"][0]["state"], "folder_unreadable");
-    fs::rename(Path::new(&away), &site.folder).unwrap();
+    fs::rename(&away, &site.folder).unwrap();
     wait_for_state(&port, "ok").await;
 
     gateway.kill().await.unwrap();
@@ -168,7 +196,7 @@ async fn a_vanished_folder_and_a_dead_gateway_raise_an_alarm_unless_the_lane_is_
     by(&port, ANA, "lane close 3 --reason maintenance").await.good();
     wait_for_state(&port, "closed").await;
     wait_for_alarm(&port, "scanner:north", None).await;
-    refused(
+    assert_fails(
         &by(&port, ANA, "lane remove 3").await,
         "the scanner north belongs to lane-3",
     );
@@ -193,4 +221,59 @@ async fn a_portals_daily_file_is_reported_by_the_dry_run_and_by_the_gateway() {
     fs::write(&site.config, format!("incomplete_timeout_s = 1\n{config}")).unwrap();
     let _gateway = site.start(&port, &port.addresses);
     wait_for_alarm(&port, "record:north", Some("data files that are not screened")).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: scanners"]
+async fn a_portal_alarm_without_a_number_stops_its_truck_and_a_clean_record_opens_no_case() {
+    let (port, x_ray) = port_with_scanner().await;
+    let portal = Site::register(&port, "portal", "T1").await;
+    by(
+        &port,
+        ANA,
+        "scanner add portal --terminal T1 --lane 3 --kind radiation --offset -5s --window 2m",
+    )
+    .await
+    .good();
+    let _gateways = [&x_ray, &portal].map(|site| site.start(&port, &port.addresses));
+    let declaration = repository_file("docs/samples/declaration.xml");
+    by(
+        &port,
+        "system-tos-1",
+        &format!("announce --declaration {declaration} --terminal T1"),
+    )
+    .await
+    .good();
+    fs::copy(
+        repository_file("docs/samples/honest.png"),
+        x_ray.folder.join(format!("{CONTAINER}.png")),
+    )
+    .unwrap();
+    for (sample, name) in [("quiet", "pass-1"), ("caesium", "pass-2")] {
+        let record = fs::read_to_string(repository_file(&format!("docs/samples/{sample}.n42"))).unwrap();
+        fs::write(portal.folder.join(format!("{name}.n42")), without_dates(&record)).unwrap();
+    }
+
+    let is_stopped = |case: &Value| case["release_gate"][0]["kind"] == "radiation" && case["conclusion"].is_object();
+    case_when(&port, CONTAINER, is_stopped).await;
+    wait_for_alarm(&port, &format!("radiation:{CONTAINER}"), Some("Cs-137")).await;
+    let queue = by(&port, OFFICER, "inspection queue").await.good();
+    let cases = queue["cases"].as_array().unwrap().iter();
+    let numbers = Vec::from_iter(cases.map(|case| case["inspection"]["equipment_id"].as_str().unwrap()));
+    let [unidentified] = Vec::from_iter(numbers.iter().filter(|number| **number != CONTAINER))[..] else {
+        panic!("only the alarm has a case of its own: {numbers:?}");
+    };
+    let candidate = by(&port, OFFICER, &format!("scanner show {unidentified}")).await.good()["candidates"][0].take();
+    assert_eq!(
+        (&candidate["equipment_id"], &candidate["nearby"]),
+        (&json!(CONTAINER), &json!(true))
+    );
+    verify_audit_packs(&port).await;
+
+    by(&port, OFFICER, &format!("scanner identify {unidentified} {CONTAINER}"))
+        .await
+        .good();
+    let case = case_when(&port, CONTAINER, |case| case["scans"][2].is_object()).await;
+    assert!(is_stopped(&case), "{}", case["release_gate"]);
+    verify_audit_packs(&port).await;
 }

@@ -275,6 +275,27 @@ fn start_stored_nodes(folder: &Path) -> [tokio::process::Child; 3] {
     })
 }
 
+/// Starts a gateway that watches `incoming` in `folder` for the scanner `old-gateway`. It is killed when dropped.
+fn start_gateway(program: &Path, folder: &Path, endpoints: &str) -> tokio::process::Child {
+    std::fs::create_dir(folder.join("incoming")).unwrap();
+    let config = "state_dir = 'old-gateway-state'\nsettle_ms = 100\n[scanners.old-gateway]\nfolder = 'incoming'\n";
+    std::fs::write(folder.join("old-gateway.toml"), config).unwrap();
+    tokio::process::Command::new(program)
+        .args([
+            "scanner",
+            "run",
+            "--config",
+            "old-gateway.toml",
+            "--endpoint",
+            endpoints,
+        ])
+        .current_dir(folder)
+        .stdout(Stdio::null())
+        .kill_on_drop(true)
+        .spawn()
+        .unwrap()
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: upgrade"]
 async fn the_stored_cluster_of_0_5_0_activates_the_newest_version_and_keeps_its_scans_and_log() {
@@ -313,6 +334,30 @@ async fn the_stored_cluster_of_0_5_0_activates_the_newest_version_and_keeps_its_
     assert_eq!(run(&all, "cluster upgrade status").await.good()["cluster_version"], 5);
     let scans = run(&all, "scanner show 244").await.good()["scans"].take();
     assert!(!scans.as_array().unwrap().is_empty());
+    run(&all, "scanner add old-gateway --terminal T1").await;
+    let Some(old) = release("a gateway of 0.5.0", "0.5.0/portcullis.xz").await else {
+        return;
+    };
+    let _gateway = start_gateway(&old.program, folder.path(), &all);
+    let deliver = async |sample: &str, container: &str| {
+        let sample = format!("{}/../docs/samples/{sample}", env!("CARGO_MANIFEST_DIR"));
+        std::fs::copy(sample, folder.path().join(format!("incoming/{container}.png"))).unwrap();
+        crate::support::eventually("the old gateway has delivered the scan", async || {
+            let shown = portcullis(&["scanner", "show", container, "--endpoint", &all], RUN).await;
+            let scan = (shown.code == Some(0)).then(|| shown.json()["scans"][0].clone());
+            scan.filter(|scan| scan.is_object()).ok_or(shown.stderr)
+        })
+        .await
+    };
+    assert!(deliver("honest.png", "TSTU2000034").await["scanner_lane"].is_null());
+    let decided = async || {
+        let listed = run(&all, "inspection ls --stage released,under_review,held --limit 0")
+            .await
+            .good();
+        let cases = listed["inspections"].as_array().unwrap().iter();
+        Vec::from_iter(cases.map(|case| (case["number"].clone(), case["stage"].clone())))
+    };
+    let before = decided().await;
     let finished = crate::support::eventually("the upgrade is finished", async || {
         let finished = portcullis(&["cluster", "upgrade", "finish", "--endpoint", &all], RUN).await;
         match finished.code {
@@ -322,6 +367,14 @@ async fn the_stored_cluster_of_0_5_0_activates_the_newest_version_and_keeps_its_
     })
     .await;
     assert_eq!(finished["cluster_version"], NEWEST);
+    assert!(!before.is_empty());
+    assert_eq!(
+        decided().await,
+        before,
+        "the upgrade opens no review and revokes no release"
+    );
+    let lane = deliver("hidden.png", "TSTU2000055").await["scanner_lane"].take();
+    assert!(lane.as_u64() > Some(9000), "{lane}");
 
     for mut node in nodes {
         node.kill().await.unwrap();

@@ -7,7 +7,7 @@ use portcullis_domain::drift::ChartKey;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::{DeviceId, LaneId, Timestamp};
 use portcullis_domain::ledger::{Ledger, Scanner, ScannerState};
-use portcullis_domain::scan::{FileKind, Order, Scan, ScanFile, ScannerSpec, Setup};
+use portcullis_domain::scan::{FileKind, Order, PassTiming, Scan, ScanFile, ScannerSpec, Setup};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::scan_file::Kind;
 
@@ -91,9 +91,16 @@ pub fn decode_define(request: pb::DefineScannerRequest) -> Result<ExternalComman
         |sensor| decode_modality("", sensor),
     )?;
     // Clusters before version 6 only accept the first form.
-    let command = match lane.is_none() && sensors.is_empty() {
+    let (offset_ms, window_ms) = (definition.offset_ms, definition.window_ms);
+    let command = match lane.is_none() && sensors.is_empty() && offset_ms.is_none() && window_ms.is_none() {
         true => ScanCommand::Define(spec),
-        false => ScanCommand::Install { spec, lane, sensors },
+        false => ScanCommand::Install {
+            spec,
+            lane,
+            sensors,
+            offset_ms,
+            window_ms,
+        },
     };
     Ok(context.command(ExternalBody::Scan(command)))
 }
@@ -137,27 +144,29 @@ pub fn encode_lane_scanners(ledger: &Ledger, lane: LaneId, now: Timestamp) -> Ve
 
 pub(crate) fn encode_definition(
     spec: &ScannerSpec,
-    lane: Option<LaneId>,
-    sensors: &[Modality],
+    installed: Option<(LaneId, &[Modality], PassTiming)>,
 ) -> pb::ScannerDefinition {
     pb::ScannerDefinition {
         name: spec.id.to_string(),
         terminal: spec.terminal.to_string(),
         public_key: spec.public_key.map(Vec::from).unwrap_or_default().into(),
         quiet_ms: spec.quiet_ms,
-        lane: lane.map(|lane| lane.0),
-        sensors: encode_sensors(sensors),
+        lane: installed.map(|(lane, ..)| lane.0),
+        sensors: installed
+            .map(|(_, sensors, _)| encode_sensors(sensors))
+            .unwrap_or_default(),
+        offset_ms: installed.map(|(.., timing)| timing.offset_ms),
+        window_ms: installed.map(|(.., timing)| timing.window_ms),
     }
 }
 
 /// Writes a scanner as it is `now`, apart from its `state`, which needs the ledger.
 pub fn encode_scanner(scanner: &Scanner, now: Timestamp) -> pb::list_scanners_response::Scanner {
+    let installed = scanner
+        .lane()
+        .map(|lane| (lane, scanner.declared_sensors(), scanner.timing()));
     pb::list_scanners_response::Scanner {
-        definition: Some(encode_definition(
-            &scanner.spec,
-            scanner.lane(),
-            scanner.declared_sensors(),
-        )),
+        definition: Some(encode_definition(&scanner.spec, installed)),
         last_scan_at_ms: scanner.last_recorded.map(|at| at.0),
         restored_until_ms: scanner.restored_until.map(|at| at.0),
         quiet: scanner.is_quiet(now),

@@ -181,6 +181,7 @@ finding_codes! {
     216 LoadSignature "LOAD_SIGNATURE" "The appearance of the load was recorded, to find similar scans.",
     217 ImageCopied "IMAGE_COPIED" "The image is a copy of an earlier scan of another visit.",
     218 SharedImage "SHARED_IMAGE" "Several containers share the image.",
+    219 AlarmNearby "ALARM_NEARBY" "A portal alarm without a container number was raised as this container passed the lane.",
     // About trace detection.
     220 CalibrantMissing "CALIBRANT_MISSING" "The calibrant ion, the reference for drift times, was not found.",
     221 BlankMissing "BLANK_MISSING" "No blank was analysed before the swab.",
@@ -243,6 +244,7 @@ impl FindingCode {
             Self::SealChanged | Self::MassChanged | Self::GoodsCorrected | Self::RouteChanged => Version::V5,
             Self::DocumentRefused | Self::SameLoad => Version::V5,
             Self::TraceUncalibrated | Self::CarbonDioxideHigh => Version::V5,
+            Self::AlarmNearby => Version::V6,
             _ => Version::V1,
         }
     }
@@ -312,6 +314,7 @@ impl FindingCode {
                 | Self::DensityAnomaly
                 | Self::ImageWeighed
                 | Self::RecognitionAlarm
+                | Self::AlarmNearby
                 | Self::ImageCopied
                 | Self::SharedImage
                 | Self::LoadInEmpty
@@ -499,6 +502,8 @@ mod tests {
             F::RouteChanged,
             F::DocumentRefused,
             F::SameLoad,
+            // Only the ledger of version 6 finds this.
+            F::AlarmNearby,
         ];
         for version in Version::ALL {
             for code in FindingCode::ALL {

@@ -113,6 +113,7 @@ rules! {
     V5 ReportsAreReconciled "Every report is kept with its visit, and the policy's table of differences says what follows from it.",
     V5 StandbysNeverVote "A standby is a member that never votes, runs actors or counts as a replica.",
     V6 ScannersBelongToLanes "Every installed scanner is a device of a lane, whose mode, drift charts and canary apply to its scans.",
+    V6 AlarmsAreJoined "A portal alarm without a container number stops the containers that passed its lane at that time, and a clean record opens no case.",
 }
 
 impl Version {

@@ -154,7 +154,10 @@ impl Ledger {
         if let Some(case) = stopped.filter(|case| self.holds(Rule::RadiationRaisesAlarm) && !case.is_simulated())
             && let Some(alarm) = case.radiation_alarm()
         {
-            let detail = format!("the radiation portal detected {alarm} in {}", case.equipment);
+            let detail = match case.scans.iter().any(|one| one.scan.is_nearby_alarm()) {
+                true => format!("the radiation portal detected {alarm} as {} passed", case.equipment),
+                false => format!("the radiation portal detected {alarm} in {}", case.equipment),
+            };
             let key = AlarmKey::Radiation(case.equipment.clone());
             self.raise(key, spot.entry, spot.at, detail);
         }

@@ -3,6 +3,7 @@
 mod evolve;
 mod health;
 mod lanes;
+mod nearby_alarms;
 mod registry;
 mod visits;
 
@@ -31,7 +32,7 @@ use crate::screening::policy::Tier;
 use crate::screening::scans::{FIRST_SCAN_PASS, ScanResult, judge};
 use crate::screening::visit::Closure;
 use crate::sensing::evidence::Evidence;
-use crate::sensing::scan::{Analysis, FILES_MAX, FINDINGS_MAX, NAMES_MAX, Origin, Scan, Setup};
+use crate::sensing::scan::{Analysis, FILES_MAX, FINDINGS_MAX, NAMES_MAX, Origin, PassTiming, Scan, Setup};
 
 /// The most scans of one visit.
 const SCANS_MAX: usize = 32;
@@ -42,7 +43,20 @@ impl Ledger {
     pub(super) fn decide_scan(&self, command: ScanCommand) -> Result<Decision, Refusal> {
         match command {
             ScanCommand::Define(spec) => self.define_scanner(spec),
-            ScanCommand::Install { spec, lane, sensors } => self.install_scanner(spec, lane, sensors),
+            ScanCommand::Install {
+                spec,
+                lane,
+                sensors,
+                offset_ms,
+                window_ms,
+            } => {
+                let current = self.scanner(&spec.id).map(Scanner::timing).unwrap_or_default();
+                let timing = PassTiming {
+                    offset_ms: offset_ms.unwrap_or(current.offset_ms),
+                    window_ms: window_ms.unwrap_or(current.window_ms),
+                };
+                self.install_scanner(spec, lane, sensors, timing)
+            }
             ScanCommand::Remove(scanner) => {
                 self.known_scanner(&scanner)?;
                 Decision::event(Event::ScannerRemoved { scanner })
@@ -269,7 +283,14 @@ impl Ledger {
             Some((case, known)) => known.suspicion_after(&scan, &verdict, case.adjudications.is_empty()),
             None => verdict.tier,
         };
-        let stage = case.map(|case| stage_under(case, suspicion));
+        let needs_no_officer = suspicion == Tier::Release && self.is_dispensable(policy, &scan, &analysis);
+        let stage = case.map(|case| {
+            if needs_no_officer {
+                case.stage
+            } else {
+                stage_under(case, suspicion)
+            }
+        });
         // Its terminal was told nothing when the visit opened.
         let stops = |case: &Inspection| case.is_waiting() && !case.is_unidentified();
         let result = ScanResult {
@@ -304,7 +325,8 @@ impl Ledger {
             let answer = Answer::Done;
             return Ok(Decision { event, answer });
         };
-        let Some(scan) = case.scan(id).filter(|scan| !scan.detached) else {
+        // Only officers' release takes a nearby alarm from a container.
+        let Some(scan) = case.scan(id).filter(|one| !one.detached && !one.scan.is_nearby_alarm()) else {
             return Decision::nothing_new(Answer::Done);
         };
         // A suspicious image stays with an officer if the record was rewritten with another one.

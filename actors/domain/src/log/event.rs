@@ -51,7 +51,7 @@ use crate::screening::targeting::{Action, ListVersion, RuleSpec};
 use crate::screening::visit::{Cause, Closure, Collector, NqrStatus, Stop, StopKey};
 use crate::sensing::evidence::{Evidence, Modality};
 use crate::sensing::lane::LaneSpec;
-use crate::sensing::scan::{Analysis, Scan, ScannerSpec};
+use crate::sensing::scan::{Analysis, PassTiming, Scan, ScannerSpec};
 
 pub use crate::auth::actor::Actor;
 pub use crate::freight::amendment::Amendment;
@@ -562,6 +562,8 @@ events! {
             lane: LaneId,
             /// Its declared sensors; empty if they are inferred from its scans.
             sensors: Vec<Modality>,
+            /// How its records are matched with those of the lane's other devices.
+            timing: PassTiming,
         },
         /// An installed scanner was removed.
         154 => ScannerRemoved as "scanner_removed" about [] {

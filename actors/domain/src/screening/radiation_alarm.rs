@@ -34,6 +34,8 @@ impl Inspection {
             .map(|recorded| &recorded.evidence);
         let portal = evidence.filter(|one| one.modality == Modality::Radiation);
         let findings = portal.flat_map(|one| &one.findings).map(|noted| &noted.finding);
+        let nearby = self.scans.iter().filter(|one| one.scan.is_nearby_alarm());
+        let findings = findings.chain(nearby.flat_map(|one| &one.scan.findings));
         let has = |code| findings.clone().any(|finding| finding.code == code);
         let is_nuclear = |reason: &Reason| {
             matches!(

@@ -21,7 +21,8 @@ const EARLY_MAX_MS: u64 = 36 * 3600 * 1000;
 /// The same before an export's gate-in: until then, its load can be changed.
 const EXPORT_EARLY_MAX_MS: u64 = 6 * 3600 * 1000;
 /// These findings need an officer under every policy.
-const ALWAYS_SUSPICIOUS: [FindingCode; 3] = [
+const ALWAYS_SUSPICIOUS: [FindingCode; 4] = [
+    FindingCode::AlarmNearby,
     FindingCode::RecognitionAlarm,
     FindingCode::NeutronAlarm,
     FindingCode::ImageCopied,
@@ -100,6 +101,8 @@ pub enum Flaw {
     OtherTerminal,
     /// An officer has asked for a scan since.
     BeforeReferral,
+    /// It stands for a portal alarm that was matched by time alone.
+    Nearby,
 }
 
 impl Flaw {
@@ -113,6 +116,7 @@ impl Flaw {
             Self::Future => "future",
             Self::OtherTerminal => "other_terminal",
             Self::BeforeReferral => "before_referral",
+            Self::Nearby => "nearby",
         }
     }
 
@@ -126,6 +130,7 @@ impl Flaw {
             Self::Future => "Its capture time is in the future; check the scanner's clock and time zone.",
             Self::OtherTerminal => "Its sender may submit scans only for another terminal.",
             Self::BeforeReferral => "An officer has asked for a scan since.",
+            Self::Nearby => "It was matched by time alone, so it may be of another container.",
         }
     }
 }
@@ -205,6 +210,12 @@ impl Inspection {
         self.scans.iter().find(|one| one.scan.id == id)
     }
 
+    /// Whether it was stopped by the alarm of an unidentified inspection.
+    pub fn has_nearby_alarm_of(&self, unidentified: &Self) -> bool {
+        let mut nearby = self.scans.iter().filter(|one| one.scan.is_nearby_alarm());
+        nearby.any(|one| unidentified.scan(one.scan.revision).is_some())
+    }
+
     /// The pass number that the evidence of a further scan gets.
     pub fn next_scan_pass(&self) -> PassNo {
         self.scans
@@ -264,6 +275,7 @@ impl Inspection {
             .is_some_and(|own| places.all(|place| place != own));
         let flaws = [
             (one.detached, Flaw::Detached),
+            (one.scan.is_nearby_alarm(), Flaw::Nearby),
             (one.copy_of.is_some(), Flaw::Copy),
             (self.scan_evidence(one).is_empty(), Flaw::Unreadable),
             (is_foreign, Flaw::OtherTerminal),

@@ -32,6 +32,37 @@ pub struct ScannerSpec {
 
 canonical!(struct ScannerSpec { id, terminal, public_key, quiet_ms });
 
+/// How a scanner's capture times relate to those of the other devices of its lane.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct PassTiming {
+    /// How much later than the lane's other devices it usually records the same truck, in milliseconds; negative if earlier.
+    pub offset_ms: i64,
+    /// Its alarm counts for every container that passed within this time before or after it, in milliseconds.
+    pub window_ms: u64,
+}
+
+canonical!(struct PassTiming { offset_ms, window_ms });
+
+impl PassTiming {
+    /// The limit of both values. A larger difference is a wrong clock or time zone.
+    pub const MAX_MS: u64 = 30 * 60 * 1000;
+
+    /// A capture time of this scanner, as the lane's other devices would have it.
+    pub fn lane_time(self, captured_at: Timestamp) -> Timestamp {
+        Timestamp(captured_at.0.saturating_add_signed(self.offset_ms.saturating_neg()))
+    }
+}
+
+impl Default for PassTiming {
+    /// The window allows for clocks that differ by 15 s, and for a pass of 15 s that one device dates by its start and another by its end.
+    fn default() -> Self {
+        Self {
+            offset_ms: 0,
+            window_ms: 30_000,
+        }
+    }
+}
+
 /// The sensors whose records an installed scanner can deliver.
 pub const SCANNER_SENSORS: [Modality; 2] = [Modality::Radiography, Modality::Radiation];
 
@@ -258,6 +289,12 @@ impl Scan {
         self.fingerprint
             .zip(other.fingerprint)
             .is_some_and(|(own, other)| own.matches(&other))
+    }
+
+    /// Whether it only stands for a portal alarm without a container number, which another inspection has with its files. Its
+    /// `revision` is then the id of that record.
+    pub fn is_nearby_alarm(&self) -> bool {
+        self.findings.iter().any(|one| one.code == FindingCode::AlarmNearby)
     }
 
     /// Why its record or a file could not be read.

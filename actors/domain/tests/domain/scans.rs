@@ -2,6 +2,7 @@
 
 mod image_review;
 mod lanes;
+mod nearby_alarms;
 mod suspicion;
 
 use std::sync::Arc;

@@ -22,6 +22,8 @@ pub(super) struct LaneHistory {
     pub(super) open_ms: BTreeMap<Vec<Modality>, u64>,
     /// For each day, the milliseconds that it was available, of those that it existed.
     days: BTreeMap<u64, Rate>,
+    /// It had a scanner without a declared kind, so it may have had more sensors.
+    has_undeclared_sensors: bool,
 }
 
 #[derive(Debug, Default)]
@@ -37,13 +39,13 @@ struct State {
 }
 
 impl LaneHistory {
-    /// Whether it had any of these sensors; none if that changed.
+    /// Whether it had any of these sensors; none if that changed, or is unknown.
     pub(super) fn has_any(&self, sensors: &[Modality]) -> Option<bool> {
         let mut each = self
             .open_ms
             .keys()
             .map(|own| own.iter().any(|one| sensors.contains(one)));
-        let first = each.next()?;
+        let first = each.next().filter(|has| *has || !self.has_undeclared_sensors)?;
         each.all(|has| has == first).then_some(first)
     }
 }
@@ -56,6 +58,7 @@ impl State {
         let Some(sensors) = self.sensors.as_ref().filter(|_| from < until) else {
             return;
         };
+        self.history.has_undeclared_sensors |= self.scanners.values().any(Vec::is_empty);
         let sensors = BTreeSet::from_iter(sensors.iter().chain(self.scanners.values().flatten()).copied());
         *self.history.open_ms.entry(Vec::from_iter(sensors)).or_default() += u64::from(self.open) * (until - from);
         while from < until {
@@ -98,7 +101,9 @@ pub(super) fn history(source: &dyn Source, period: Period, now: Timestamp) -> Re
                     lane.open |= lane.sensors.replace(spec.modalities()).is_none()
                 });
             }
-            Event::ScannerInstalled { spec, lane, sensors } => {
+            Event::ScannerInstalled {
+                spec, lane, sensors, ..
+            } => {
                 return change(lane, &|lane| {
                     drop(lane.scanners.insert(spec.id.clone(), sensors.clone()))
                 });

@@ -119,7 +119,7 @@ pub(super) fn resolve(
             }
             notes.extend((!refitted.is_empty()).then(|| {
                 format!(
-                    "Left out, because their sensors changed in the period: {}.",
+                    "Left out, because their sensors changed in the period or are not declared: {}.",
                     names(&refitted)
                 )
             }));

@@ -7,7 +7,7 @@ use portcullis_domain::inspection::Stage;
 use portcullis_domain::lane::{DeviceKind, DeviceSpec, LaneSpec};
 use portcullis_domain::placement::ActorKey;
 use portcullis_domain::routing::Direction;
-use portcullis_domain::scan::ScannerSpec;
+use portcullis_domain::scan::{PassTiming, ScannerSpec};
 use portcullis_domain::selection::Channel;
 
 use super::*;
@@ -35,6 +35,20 @@ fn define(lane: u32, sensor: Modality) -> Event {
         scheduled: true,
     };
     Event::LaneDefined { spec }
+}
+
+fn install_scanner(lane: u32, sensors: &[Modality]) -> Event {
+    Event::ScannerInstalled {
+        spec: ScannerSpec {
+            id: "portal".parse().unwrap(),
+            terminal: "T1".parse().unwrap(),
+            public_key: None,
+            quiet_ms: 0,
+        },
+        lane: LaneId(lane),
+        sensors: sensors.to_vec(),
+        timing: PassTiming::default(),
+    }
 }
 
 fn place(lane: u32, node: u64) -> Event {
@@ -276,19 +290,9 @@ fn a_lane_is_available_while_it_is_open_and_placed_and_costs_while_it_is_open() 
 
 #[test]
 fn a_lane_has_the_sensors_of_its_installed_scanners_while_they_belong_to_it() {
-    let install = |lane| Event::ScannerInstalled {
-        spec: ScannerSpec {
-            id: "portal".parse().unwrap(),
-            terminal: "T1".parse().unwrap(),
-            public_key: None,
-            quiet_ms: 0,
-        },
-        lane: LaneId(lane),
-        sensors: vec![Modality::Radiation],
-    };
     let (mut source, scanner) = (port(), "portal".parse().unwrap());
-    log(&mut source, 2, install(1));
-    log(&mut source, 5, install(2));
+    log(&mut source, 2, install_scanner(1, &[Modality::Radiation]));
+    log(&mut source, 5, install_scanner(2, &[Modality::Radiation]));
     log(&mut source, 15, Event::ScannerRemoved { scanner });
     let rates = CostRates {
         sensor_hours: vec![(Modality::Radiation, 1.0)],
@@ -307,6 +311,19 @@ fn a_lane_has_the_sensors_of_its_installed_scanners_while_they_belong_to_it() {
 }
 
 #[test]
+fn a_lane_whose_scanner_has_no_declared_kind_is_left_out_of_a_comparison_of_sensors_that_it_may_have() {
+    let mut source = port();
+    log(&mut source, 0, install_scanner(1, &[]));
+    let document = ask(&source, &[], Some(Comparison::Sensors(vec![Modality::Nqr])), None).unwrap();
+    assert!(
+        document
+            .notes
+            .iter()
+            .any(|note| note.ends_with("are not declared: lane 1."))
+    );
+}
+
+#[test]
 fn lanes_with_a_sensor_are_compared_with_those_without_and_a_refitted_one_is_left_out() {
     let mut source = port();
     log(&mut source, 10, define(1, Modality::Nqr));
@@ -320,7 +337,7 @@ fn lanes_with_a_sensor_are_compared_with_those_without_and_a_refitted_one_is_lef
         document
             .notes
             .iter()
-            .any(|note| note.ends_with("changed in the period: lane 1."))
+            .any(|note| note.ends_with("changed in the period or are not declared: lane 1."))
     );
     // 4 % against 8 %.
     let (low, high) = measure(&document, "rates", "false_alarm_rate", "difference")

@@ -63,7 +63,10 @@ impl Group {
             .filter(|(_, kind, _)| kind.is_interpreted())
             .peekable();
         let is_whole = interpreted.peek().is_some() && interpreted.all(|(_, _, entry)| entry.is_some());
-        let is_bare = self.record.problems.is_empty() && !expects_records && !self.record.containers.is_empty();
+        // Most portals never write a number, and their alarm has to reach the cluster before the truck leaves.
+        let is_portal = self.files.first().is_some_and(|(_, kind, _)| *kind == FileKind::Portal);
+        let needs_no_record = is_portal || !self.record.containers.is_empty();
+        let is_bare = self.record.problems.is_empty() && !expects_records && needs_no_record;
         !is_whole || !(self.has_record || is_bare)
     }
 }

@@ -65,6 +65,16 @@ fn a_path_in_a_record_cannot_leave_its_folder() {
 }
 
 #[test]
+fn a_portal_record_without_a_number_waits_only_in_a_folder_that_has_records() {
+    let (_root, scanner) = folder(&[("pass-17.n42", N42.as_bytes())]);
+    let found = groups(&scanner);
+    assert_eq!(
+        [false, true].map(|has_records| found[0].is_incomplete(has_records)),
+        [false, true]
+    );
+}
+
+#[test]
 fn a_data_file_is_unread_unless_a_record_names_it_or_it_is_ignored() {
     let named = record(&["a.jpg", "notes.txt"]);
     let (_root, mut scanner) = folder(&[

@@ -38,6 +38,7 @@ pub(in crate::cli) fn text(case: &v1::Inspection, records: &[v1::ScanRecord], la
             "future" => "its capture time is in the future".to_owned(),
             "other_terminal" => "its sender may submit scans only for another terminal".to_owned(),
             "before_referral" => "an officer has asked for a scan since".to_owned(),
+            "nearby" => "it was matched by time alone, so it may be of another container".to_owned(),
             other => other.to_owned(),
         };
         let findings = scan.findings.iter().map(|one| format!("{} ({})", one.code, one.detail));
@@ -68,7 +69,14 @@ pub(in crate::cli) fn text(case: &v1::Inspection, records: &[v1::ScanRecord], la
                 },
             ),
             ("result", result),
-            ("does not count", flaw),
+            (
+                if scan.flaw == "nearby" {
+                    "attribution"
+                } else {
+                    "does not count"
+                },
+                flaw,
+            ),
             ("findings", Vec::from_iter(findings).join("; ")),
             ("plates", record.plates.join(", ")),
             ("staff", record.staff.join(", ")),

@@ -17,10 +17,15 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
     let stage_of = |stage: Option<Stage>| stage.map_or("", |stage| stage.as_str()).to_owned();
     Some(match &leaf.event {
         Event::ScannerDefined { spec } => Details::ScannerDefined(of::ScannerDefined {
-            definition: Some(encode_definition(spec, None, &[])),
+            definition: Some(encode_definition(spec, None)),
         }),
-        Event::ScannerInstalled { spec, lane, sensors } => Details::ScannerInstalled(of::ScannerInstalled {
-            definition: Some(encode_definition(spec, Some(*lane), sensors)),
+        Event::ScannerInstalled {
+            spec,
+            lane,
+            sensors,
+            timing,
+        } => Details::ScannerInstalled(of::ScannerInstalled {
+            definition: Some(encode_definition(spec, Some((*lane, sensors, *timing)))),
         }),
         Event::ScannerRemoved { scanner } => Details::ScannerRemoved(of::ScannerRemoved {
             name: scanner.to_string(),

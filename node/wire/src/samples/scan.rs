@@ -9,7 +9,7 @@ use portcullis_domain::fusion::{Reason, Verdict};
 use portcullis_domain::id::{DeviceId, Digest, InspectionNo, LaneId, SampleNo, Timestamp};
 use portcullis_domain::inspection::Stage;
 use portcullis_domain::policy::Tier;
-use portcullis_domain::scan::{Analysis, Origin, Scan, ScannerSpec, Setup};
+use portcullis_domain::scan::{Analysis, Origin, PassTiming, Scan, ScannerSpec, Setup};
 use portcullis_domain::scans::ScanResult;
 
 use super::{SECRET, equipment};
@@ -55,6 +55,7 @@ pub(crate) fn scan_events() -> Vec<Event> {
             spec,
             lane: LaneId(3),
             sensors: vec![Modality::Radiography],
+            timing: PassTiming::default(),
         },
         Event::ScannerRemoved { scanner: id },
         Event::ScanRecorded {

@@ -55,6 +55,7 @@ impl Ledger {
             Event::LaneRemoved { lane } => {
                 self.switched.remove(&lane);
                 self.rollout.observing.remove(&lane);
+                self.forget_traffic(lane);
                 if let Some(known) = self.lanes.remove(&lane) {
                     for device in &known.spec.devices {
                         self.devices.remove(&device.id);

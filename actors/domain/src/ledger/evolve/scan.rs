@@ -25,6 +25,7 @@ impl Ledger {
                     lane.next = None;
                     lane.current = Some(inspection);
                 });
+                self.match_pass(spot, lane, inspection);
             }
             Event::EvidenceRecorded {
                 inspection,

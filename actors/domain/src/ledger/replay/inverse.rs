@@ -334,10 +334,17 @@ fn external_command(event: &Event) -> Option<ExternalBody> {
             reason: reason.clone(),
             accepted: accepted.clone(),
         }),
-        Event::ScannerInstalled { spec, lane, sensors } => ExternalBody::Scan(ScanCommand::Install {
+        Event::ScannerInstalled {
+            spec,
+            lane,
+            sensors,
+            timing,
+        } => ExternalBody::Scan(ScanCommand::Install {
             spec: spec.clone(),
             lane: Some(*lane),
             sensors: sensors.clone(),
+            offset_ms: Some(timing.offset_ms),
+            window_ms: Some(timing.window_ms),
         }),
         Event::LaneDefined { spec } => ExternalBody::DefineLane(spec.clone()),
         Event::PolicyAdded { policy } => ExternalBody::AddPolicy(Arc::clone(policy)),

@@ -1,8 +1,11 @@
 //! Applies events about scanners and scans, and raises their alarms.
 
+use std::sync::Arc;
+
 use super::Scanner;
 use super::visits::MISREAD_MAX;
 use crate::base::id::{DeviceId, Digest, InspectionNo};
+use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
@@ -21,7 +24,14 @@ impl Ledger {
                 self.scans.define(spec.clone(), spot.at);
                 self.note_scanner_change(None);
             }
-            Event::ScannerInstalled { spec, lane, sensors } => self.evolve_installed(spot, actor, spec, *lane, sensors),
+            Event::ScannerInstalled {
+                spec,
+                lane,
+                sensors,
+                timing,
+            } => {
+                self.evolve_installed(spot, actor, spec, *lane, sensors, *timing);
+            }
             Event::ScannerRemoved { scanner } => {
                 let lane = self.scanner(scanner).and_then(Scanner::lane);
                 self.scans.remove(scanner);
@@ -52,7 +62,9 @@ impl Ledger {
                     .filter(|_| known.is_none())
                     .map(|scanner| (scanner.clone(), scan.id));
                 let rises = result.suspicion > known.map_or(Tier::Release, |known| known.suspicion);
-                let radiates = rises && analysis.evidence.iter().any(|one| one.modality == Modality::Radiation);
+                let has_portal = analysis.evidence.iter().any(|one| one.modality == Modality::Radiation);
+                let radiates = rises && (has_portal || scan.is_nearby_alarm());
+                let to_match = (!scan.is_nearby_alarm()).then(|| (equipment.clone(), Arc::clone(scan)));
                 match (&scan.origin, actor) {
                     (Origin::Lane(_), _) => {
                         self.mark_devices(&analysis.evidence);
@@ -63,8 +75,14 @@ impl Ledger {
                     (_, Actor::External { .. }) => {
                         self.alert(spot, actor, (no, equipment), scan, result);
                         self.scans.count(scan, &analysis.evidence, spot.at);
+                        // A clean portal record that needs no officer may come again with its number, after its visit has lapsed.
+                        let is_unidentified = self.cases.get(no).is_some_and(|case| case.is_unidentified());
+                        let will_lapse = self.holds(Rule::AlarmsAreJoined)
+                            && is_unidentified
+                            && matches!(result.stage, Some(Stage::Announced | Stage::Profiled));
+                        let is_no_original = result.copy_of.is_some() || will_lapse;
                         self.scans
-                            .insert(scan, (no, equipment), result.verdict.tier, result.copy_of.is_some());
+                            .insert(scan, (no, equipment), result.verdict.tier, is_no_original);
                     }
                     _ => {}
                 }
@@ -74,6 +92,9 @@ impl Ledger {
                 }
                 if radiates {
                     self.raise_radiation_alarm(spot, no);
+                }
+                if let Some((equipment, scan)) = to_match {
+                    self.match_scan(spot, (no, &equipment), &scan);
                 }
             }
             &Event::ScanDetached {

@@ -23,7 +23,7 @@ use crate::log::outcome::Answer;
 use crate::log::transitions::Spot;
 use crate::sensing::evidence::Modality;
 use crate::sensing::lane::{DEVICES_MAX, Lane, LaneSpec};
-use crate::sensing::scan::{Origin, SCANNER_SENSORS, Scan, ScannerSpec, sensor_device};
+use crate::sensing::scan::{Origin, PassTiming, SCANNER_SENSORS, Scan, ScannerSpec, sensor_device};
 
 /// Scanners that are registered without a lane get lanes from this number up, clear of those in configuration files.
 const FIRST_AUTOMATIC_LANE: LaneId = LaneId(9001);
@@ -36,13 +36,14 @@ pub(super) struct Installation {
     lane: LaneId,
     /// In the order of [`SCANNER_SENSORS`]. If empty, the sensors are inferred from the scanner's scans.
     declared_sensors: Vec<Modality>,
+    timing: PassTiming,
     /// When the lane was last reopened.
     pub(super) reopened_at: Option<Timestamp>,
     /// None until a gateway has sent one.
     pub(super) heartbeat: Option<Heartbeat>,
 }
 
-canonical!(struct Installation { lane, declared_sensors, reopened_at, heartbeat });
+canonical!(struct Installation { lane, declared_sensors, timing, reopened_at, heartbeat });
 
 /// Marks that scanners have changed during the current command, so that their lanes may need further entries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -55,6 +56,11 @@ impl Scanner {
     /// Its lane; none before cluster version 6.
     pub fn lane(&self) -> Option<LaneId> {
         self.installation.as_ref().map(|one| one.lane)
+    }
+
+    /// How its records are matched with those of its lane's other devices.
+    pub fn timing(&self) -> PassTiming {
+        self.installation.as_ref().map(|one| one.timing).unwrap_or_default()
     }
 
     /// The sensors that it was registered with; empty if none were given.
@@ -101,6 +107,7 @@ impl Registry {
         let scanners = self.scanners.iter();
         let installations = scanners.filter_map(|(id, scanner)| Some((id.clone(), scanner.installation.clone()?)));
         installations.collect::<OrdMap<DeviceId, Installation>>().put(out);
+        self.traffic.put(out);
     }
 
     /// Reads what [`Self::put_installations`] wrote.
@@ -113,6 +120,7 @@ impl Registry {
             })?;
             scanner.installation = Some(installation);
         }
+        self.traffic = Canonical::take(from)?;
         Ok(())
     }
 }
@@ -154,7 +162,16 @@ impl Ledger {
         spec: ScannerSpec,
         lane: Option<LaneId>,
         mut sensors: Vec<Modality>,
+        timing: PassTiming,
     ) -> Result<Decision, Refusal> {
+        if timing.offset_ms.unsigned_abs() > PassTiming::MAX_MS {
+            let why = "it is more than 30 minutes; correct the scanner's clock or time zone instead";
+            return refuse(RefusalReason::InvalidArgument, "definition.offset_ms", why);
+        }
+        if !(1_000..=PassTiming::MAX_MS).contains(&timing.window_ms) {
+            let why = "use a time from 1 second to 30 minutes";
+            return refuse(RefusalReason::InvalidArgument, "definition.window_ms", why);
+        }
         if let Some(other) = sensors.iter().find(|one| !SCANNER_SENSORS.contains(one)) {
             let why = format!("records of the kind {other} cannot be read from files; use radiography or radiation");
             return refuse(RefusalReason::InvalidArgument, "definition.sensors", why);
@@ -166,12 +183,18 @@ impl Ledger {
         let sensors = Vec::from_iter(SCANNER_SENSORS.into_iter().filter(|one| sensors.contains(one)));
         let current_lane = known.and_then(Scanner::lane);
         let lane = lane.or(current_lane).unwrap_or_else(|| self.unused_lane());
-        if current_lane == Some(lane) && known.is_some_and(|one| one.spec == spec && one.declared_sensors() == sensors)
+        if current_lane == Some(lane)
+            && known.is_some_and(|one| one.spec == spec && one.declared_sensors() == sensors && one.timing() == timing)
         {
             return Decision::nothing_new(Answer::Done);
         }
         self.check_scanner(&spec, Some(lane))?;
-        Decision::event(Event::ScannerInstalled { spec, lane, sensors })
+        Decision::event(Event::ScannerInstalled {
+            spec,
+            lane,
+            sensors,
+            timing,
+        })
     }
 
     /// Checks that a scanner fits a lane. A lane's only device takes the lane along to another terminal.
@@ -222,6 +245,7 @@ impl Ledger {
         spec: &ScannerSpec,
         lane: LaneId,
         sensors: &[Modality],
+        timing: PassTiming,
     ) {
         self.scans.define(spec.clone(), spot.at);
         let Some(scanner) = self.scans.scanners.get_mut(&spec.id) else {
@@ -232,6 +256,7 @@ impl Ledger {
         scanner.installation = Some(Installation {
             lane,
             declared_sensors: sensors.to_vec(),
+            timing,
             reopened_at: previous.as_ref().and_then(|one| one.reopened_at),
             heartbeat: previous.and_then(|one| one.heartbeat),
         });
@@ -299,6 +324,7 @@ impl Ledger {
             spec: scanner.spec.clone(),
             lane: self.unused_lane(),
             sensors: scanner.sensors(),
+            timing: PassTiming::default(),
         })
     }
 }

@@ -3,6 +3,7 @@
 use imbl::{OrdMap, Vector};
 
 use super::lanes::{Installation, LaneCheck};
+use super::nearby_alarms::Traffic;
 use crate::base::codec::canonical;
 use crate::base::id::{DeviceId, Digest, InspectionNo, LaneId, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
@@ -113,11 +114,13 @@ pub(in crate::ledger) struct Registry {
     /// By the id of the scan and the number that it names.
     slots: OrdMap<(Digest, EquipmentId), Slot>,
     oldest_first: Vector<(Digest, EquipmentId)>,
+    /// Empty before cluster version 6.
+    pub(super) traffic: Traffic,
     /// None between commands.
     pub(super) lane_check: Option<LaneCheck>,
 }
 
-canonical!(struct Registry { scanners, slots, oldest_first } besides { lane_check });
+canonical!(struct Registry { scanners, slots, oldest_first } besides { traffic, lane_check });
 
 impl Registry {
     pub(super) fn slot(&self, id: Digest, named: &EquipmentId) -> Option<&Slot> {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::{DeviceId, Digest, InspectionNo, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
+use crate::base::version::Rule;
 use crate::freight::amendment::Amendment;
 use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::{Announcement, Manifest};
@@ -25,6 +26,9 @@ use crate::sensing::scan::{differences, placeholder};
 const AFTER_DEPARTURE_MS: u64 = 3600 * 1000;
 /// A visit that only a scan has opened waits this long for documents: 7 days.
 const DOCUMENTS_WITHIN_MS: u64 = 7 * 24 * 3600 * 1000;
+/// One without a valid number waits only if it has a clean portal record that the policy does not need. It is kept open for
+/// an hour, in which the record may still be rewritten or assigned.
+const UNIDENTIFIED_KEPT_MS: u64 = 3600 * 1000;
 /// A number is a likely misreading of another if at most this many characters differ.
 pub(super) const MISREAD_MAX: usize = 2;
 const CANDIDATES_MAX: usize = 10;
@@ -101,7 +105,7 @@ impl Ledger {
     }
 
     /// The announced containers that the scans of an unannounced one may show, each with the number of characters that differ:
-    /// similar numbers first, also of those that have left since, then those that wait for a scan at its terminal.
+    /// those that its alarm has stopped first, then similar numbers, also of those that have left since, then those that wait for a scan at its terminal.
     pub fn scan_candidates(&self, case: &Inspection) -> Vec<(InspectionNo, EquipmentId, Option<usize>)> {
         let captured_at = case.scans.iter().map(|one| one.scan.captured_at).min();
         let Some(captured_at) = captured_at.filter(|_| case.is_unannounced()) else {
@@ -134,7 +138,14 @@ impl Ledger {
                 ScanTarget::Visit(no, equipment) if listed.insert(no) => Some((no, equipment, distance)),
                 _ => None,
             });
-        visits.take(CANDIDATES_MAX).collect()
+        let stopped = self
+            .cases
+            .from(InspectionNo(0))
+            .filter(|other| other.has_nearby_alarm_of(case));
+        let stopped =
+            Vec::from_iter(stopped.map(|other| (other.no, other.equipment.clone(), distance(&other.equipment))));
+        let others = visits.filter(|(no, ..)| stopped.iter().all(|(known, ..)| known != no));
+        stopped.iter().cloned().chain(others).take(CANDIDATES_MAX).collect()
     }
 
     pub(super) fn open_visit(&self, scanner: &DeviceId, equipment: EquipmentId) -> Result<Decision, Refusal> {
@@ -200,7 +211,9 @@ impl Ledger {
 
     /// Whether it has waited for documents long enough.
     pub fn has_lapsed(&self, case: &Inspection, now: Timestamp) -> bool {
-        now.millis_since(case.announced_at) > DOCUMENTS_WITHIN_MS && self.may_lapse(case)
+        let is_over = |limit_ms| now.millis_since(case.announced_at) > limit_ms;
+        let is_clean_record = || self.holds(Rule::AlarmsAreJoined) && !case.scans.is_empty() && case.is_unidentified();
+        (is_over(DOCUMENTS_WITHIN_MS) || (is_over(UNIDENTIFIED_KEPT_MS) && is_clean_record())) && self.may_lapse(case)
     }
 
     pub(in crate::ledger) fn lapse(&self, no: InspectionNo) -> Result<Decision, Refusal> {

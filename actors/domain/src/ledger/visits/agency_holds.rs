@@ -333,6 +333,7 @@ impl Ledger {
             .or_else(|| self.permit_entry_due())
             .or_else(|| self.freeze_entry_due())
             .or_else(|| self.lane_entry_due())
+            .or_else(|| self.nearby_alarm_entry_due())
     }
 
     fn stop_entry_for(&self, case: &Inspection) -> Option<Event> {

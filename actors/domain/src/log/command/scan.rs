@@ -42,7 +42,7 @@ pub enum ScanCommand {
         /// The id of the scan.
         scan: Digest,
     },
-    /// Like [`Self::Define`], and also sets the scanner's lane or sensors. Needs cluster version 6.
+    /// Like [`Self::Define`], and also sets the scanner's lane, sensors or timing. Needs cluster version 6.
     Install {
         /// The scanner.
         spec: ScannerSpec,
@@ -50,11 +50,15 @@ pub enum ScanCommand {
         lane: Option<LaneId>,
         /// Its sensors. Empty keeps the current ones.
         sensors: Vec<Modality>,
+        /// The new [`offset_ms`](crate::scan::PassTiming::offset_ms). None keeps the current one.
+        offset_ms: Option<i64>,
+        /// The new [`window_ms`](crate::scan::PassTiming::window_ms). None keeps the current one.
+        window_ms: Option<u64>,
     },
 }
 
 canonical!(enum ScanCommand {
     1 => Define(spec), 2 => Remove(scanner), 3 => OpenVisit { scanner, equipment },
     4 => Record { inspection, equipment, scan, analysis }, 5 => Detach { inspection, equipment, scan },
-    6 => Install { spec, lane, sensors }
+    6 => Install { spec, lane, sensors, offset_ms, window_ms }
 });

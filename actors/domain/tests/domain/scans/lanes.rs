@@ -30,7 +30,16 @@ fn spec(name: &str, terminal: &str) -> ScannerSpec {
 
 fn install(port: &mut Port, spec: ScannerSpec, lane: Option<LaneId>, sensors: &[Modality]) -> Done {
     let sensors = sensors.to_vec();
-    port.external("ana", ExternalBody::Scan(ScanCommand::Install { spec, lane, sensors }))
+    port.external(
+        "ana",
+        ExternalBody::Scan(ScanCommand::Install {
+            spec,
+            lane,
+            sensors,
+            offset_ms: None,
+            window_ms: None,
+        }),
+    )
 }
 
 fn scanner<'a>(port: &'a Port, name: &str) -> &'a Scanner {
@@ -329,7 +338,7 @@ fn a_scan_that_does_not_count_makes_no_container_observed(version: Version) {
     }
     let no = port.case(BOX).no;
     port.conclude(no).unwrap();
-    assert_eq!(port.stage(BOX), Stage::UnderReview);
+    assert_eq!(port.stage(BOX), Stage::Held);
     port.check();
 }
 

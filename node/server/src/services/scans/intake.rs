@@ -213,6 +213,8 @@ impl Scans {
         );
         check_terminal(ledger, asked, JUDGES, &from.terminal)?;
         let installed = from.scans.iter().filter(|one| one.scan.origin.scanner().is_some());
+        // A nearby alarm is assigned from the case that has its files.
+        let installed = installed.filter(|one| !one.scan.is_nearby_alarm());
         let chosen = installed.filter(|one| request.scan.is_empty() || one.scan.id.0 == *request.scan);
         let [recorded] = Vec::from_iter(chosen)[..] else {
             return Err(wrong(

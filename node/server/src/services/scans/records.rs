@@ -43,13 +43,17 @@ impl Scans {
             let candidates = view.ledger.scan_candidates(&case).into_iter();
             response
                 .candidates
-                .extend(candidates.map(
-                    |(no, equipment, differences)| pb::get_scan_records_response::Candidate {
+                .extend(candidates.map(|(no, equipment, differences)| {
+                    pb::get_scan_records_response::Candidate {
                         equipment_id: equipment.to_string(),
                         inspection: no.0,
                         differences: differences.map(|count| count as u32),
-                    },
-                ));
+                        nearby: view
+                            .ledger
+                            .inspection(no)
+                            .is_some_and(|other| other.has_nearby_alarm_of(&case)),
+                    }
+                }));
         }
         Ok(response)
     }

@@ -1,0 +1,468 @@
+//! Portal records without a container number: an alarm stops the containers that passed at that time, and a clean record stops none.
+
+use portcullis_domain::command::VisitCommand;
+use portcullis_domain::evidence::{Noted, ThreatFamily, Weights};
+use portcullis_domain::id::{LaneId, SampleNo};
+use portcullis_domain::outcome::RefusalReason;
+use portcullis_domain::scan::placeholder;
+use portcullis_driver::from_v6;
+
+use super::*;
+use crate::selection::port::Done;
+
+/// The lane of the X-ray scanner `north-1`.
+const LANE: LaneId = LaneId(9001);
+const SECOND_MS: i64 = 1000;
+
+fn install_portal(port: &mut Port, lane: LaneId, offset_ms: Option<i64>, window_ms: Option<u64>) -> Done {
+    let spec = ScannerSpec {
+        id: "portal".parse().unwrap(),
+        terminal: "north".parse().unwrap(),
+        public_key: None,
+        quiet_ms: 0,
+    };
+    let (lane, sensors) = (Some(lane), vec![Modality::Radiation]);
+    let install = ScanCommand::Install {
+        spec,
+        lane,
+        sensors,
+        offset_ms,
+        window_ms,
+    };
+    port.external("ana", ExternalBody::Scan(install))
+}
+
+/// A port that requires only an X-ray image, and has a portal on the X-ray scanner's lane.
+fn port_with_portal(version: Version) -> Port {
+    let mut port = port(version, None);
+    install_portal(&mut port, LANE, None, None).unwrap();
+    port
+}
+
+fn after(at: Timestamp, ms: i64) -> Timestamp {
+    Timestamp(at.0.saturating_add_signed(ms))
+}
+
+/// Submits a portal's record without a number, and returns the placeholder under which it is kept.
+fn portal_record(port: &mut Port, number: u64, captured_at: Timestamp, is_alarm: bool) -> String {
+    changed_portal_record(port, number, captured_at, is_alarm, |_, _| {})
+}
+
+/// The same, with a change to the record or its evidence.
+fn changed_portal_record(
+    port: &mut Port,
+    number: u64,
+    captured_at: Timestamp,
+    is_alarm: bool,
+    change: impl FnOnce(&mut Scan, &mut Vec<Evidence>),
+) -> String {
+    let id = Digest::of(&to_bytes(&number));
+    let (scanner, equipment) = ("portal".parse().unwrap(), placeholder(id, 0));
+    let mut scan = Scan {
+        id,
+        revision: id,
+        origin: Origin::Scanner {
+            id: "portal".parse().unwrap(),
+            signed: true,
+        },
+        captured_at,
+        named: equipment.clone(),
+        fingerprint: None,
+        ..record(port, 0, BOX)
+    };
+    let weight = if is_alarm { CONTRABAND } else { CLEAN };
+    let mut evidence = Evidence {
+        modality: Modality::Radiation,
+        captured_at,
+        ..image(port, "portal/portal", CLEAN)
+    };
+    evidence.steps[0].weights = Weights::ZERO.with(ThreatFamily::Nuclear, weight);
+    let found = [
+        (FindingCode::GammaAlarm, ""),
+        (FindingCode::NuclideFound, "Cs137 5120 counts"),
+    ];
+    evidence
+        .findings
+        .extend(found.into_iter().filter(|_| is_alarm).map(|(code, detail)| Noted {
+            sample: SampleNo(1),
+            finding: Finding::new(code, "spectrum", detail),
+        }));
+    command(
+        port,
+        ScanCommand::OpenVisit {
+            scanner,
+            equipment: equipment.clone(),
+        },
+    );
+    let (case, mut evidence) = (port.case(equipment.as_str()), vec![evidence]);
+    change(&mut scan, &mut evidence);
+    let analysis = Analysis {
+        evidence,
+        manifest: case.manifest_digest(),
+    };
+    command(
+        port,
+        ScanCommand::Record {
+            inspection: case.no,
+            equipment: equipment.clone(),
+            scan: Arc::new(scan),
+            analysis,
+        },
+    );
+    equipment.to_string()
+}
+
+/// Submits a clean X-ray image of a container.
+fn x_ray(port: &mut Port, container: &str, captured_at: Timestamp) {
+    let id = Digest::of(container.as_bytes());
+    let scan = Scan {
+        id,
+        revision: id,
+        captured_at,
+        fingerprint: None,
+        ..record(port, 0, container)
+    };
+    submit(port, &scan, CLEAN);
+}
+
+fn is_stopped_for_radiation(port: &Port, container: &str) -> bool {
+    gate(port, container).contains(&Blocker::Radiation)
+}
+
+#[apply(from_v6!)]
+fn an_alarm_before_the_image_stops_its_truck_until_two_officers_release_it(version: Version) {
+    let mut port = port_with_portal(version);
+    declare(&mut port, BOX, "M");
+    let now = port.ledger.now();
+    let unidentified = portal_record(&mut port, 1, after(now, -4 * SECOND_MS), true);
+    x_ray(&mut port, BOX, now);
+    assert_eq!(settle(&mut port, BOX), Stage::UnderReview);
+    assert_eq!(port.case(BOX).radiation_alarm().unwrap().nuclides, ["Cs-137"]);
+    assert!(alarms(&mut port).contains(&format!("radiation:{BOX}")));
+    let candidates = port.ledger.scan_candidates(&port.case(&unidentified));
+    assert_eq!(candidates[0].1, id(BOX));
+
+    port.release("ana", BOX, false).unwrap();
+    assert!(port.depart(BOX).is_err());
+    port.release("ben", BOX, false).unwrap();
+    assert_eq!(port.stage(BOX), Stage::Released);
+    port.check();
+}
+
+#[apply(from_v6!)]
+fn a_late_alarm_revokes_a_release_or_reports_that_the_container_has_left(version: Version) {
+    let mut port = port_with_portal(version);
+    let now = port.ledger.now();
+    for container in [BOX, SECOND] {
+        declare(&mut port, container, container);
+        x_ray(&mut port, container, now);
+        assert_eq!(settle(&mut port, container), Stage::Released);
+    }
+    port.depart(SECOND).unwrap();
+    port.wait(HOUR_MS);
+    portal_record(&mut port, 1, now, true);
+    assert!(is_stopped_for_radiation(&port, BOX));
+    assert_eq!(port.leaves.last().unwrap().event.clearance(), Some(false));
+    assert!(alarms(&mut port).contains(&format!("late:{SECOND}")));
+    port.check();
+}
+
+#[apply(from_v6!)]
+fn an_alarm_counts_on_its_own_lane_and_within_its_window_around_its_offset(version: Version) {
+    let seconds = |count: i64| Some(count * SECOND_MS);
+    let cases = [
+        (LANE, None, None, -30, true),
+        (LANE, None, None, 30, true),
+        (LANE, None, None, 31, false),
+        (SCANNING, None, None, 0, false),
+        (LANE, seconds(-90), None, -100, true),
+        (LANE, seconds(-90), None, 0, false),
+        (LANE, None, Some(120_000), -100, true),
+    ];
+    for (lane, offset_ms, window_ms, portal_s, is_stopped) in cases {
+        for alarm_comes_first in [true, false] {
+            let mut port = port(version, None);
+            install_portal(&mut port, lane, offset_ms, window_ms).unwrap();
+            declare(&mut port, BOX, "M");
+            let now = port.ledger.now();
+            for is_alarm in [alarm_comes_first, !alarm_comes_first] {
+                match is_alarm {
+                    true => drop(portal_record(&mut port, 1, after(now, portal_s * SECOND_MS), true)),
+                    false => x_ray(&mut port, BOX, now),
+                }
+            }
+            assert_eq!(
+                settle(&mut port, BOX) != Stage::Released,
+                is_stopped,
+                "{offset_ms:?} {portal_s}"
+            );
+            port.check();
+        }
+    }
+}
+
+#[apply(from_v6!)]
+fn an_offset_or_window_beyond_its_limit_is_refused(version: Version) {
+    let mut port = port(version, None);
+    for (offset_ms, window_ms) in [(Some(i64::MIN), None), (None, Some(0)), (None, Some(HOUR_MS))] {
+        assert_eq!(
+            install_portal(&mut port, LANE, offset_ms, window_ms),
+            Err(RefusalReason::InvalidArgument)
+        );
+    }
+}
+
+#[apply(from_v6!)]
+fn an_alarm_stops_a_container_whose_pass_on_the_same_lane_is_live(version: Version) {
+    let mut port = port(version, None);
+    install_portal(&mut port, SCANNING, None, None).unwrap();
+    declare(&mut port, BOX, "M");
+    settle(&mut port, BOX);
+    let now = port.ledger.now();
+    portal_record(&mut port, 1, now, true);
+    assert_eq!(port.pass(BOX, SCANNING), Ok(Stage::UnderReview));
+    assert!(is_stopped_for_radiation(&port, BOX));
+    port.check();
+}
+
+#[apply(from_v6!)]
+fn an_alarm_stops_a_container_that_is_announced_only_later(version: Version) {
+    let mut port = port_with_portal(version);
+    let now = port.ledger.now();
+    x_ray(&mut port, BOX, now);
+    portal_record(&mut port, 1, now, true);
+    declare(&mut port, BOX, "M");
+    assert_ne!(settle(&mut port, BOX), Stage::Released);
+    assert!(is_stopped_for_radiation(&port, BOX));
+    port.check();
+}
+
+#[apply(from_v6!)]
+fn closing_the_alarms_case_does_not_keep_it_from_an_image_that_arrives_later(version: Version) {
+    let mut port = port_with_portal(version);
+    declare(&mut port, BOX, "M");
+    let now = port.ledger.now();
+    let unidentified = portal_record(&mut port, 1, now, true);
+    let (inspection, reason) = (port.case(&unidentified).no, "no container".to_owned());
+    port.external("ana", ExternalBody::Visit(VisitCommand::Close { inspection, reason }))
+        .unwrap();
+    assert_eq!(port.ledger.open_inspection(&id(&unidentified)), None);
+    x_ray(&mut port, BOX, now);
+    assert_eq!(settle(&mut port, BOX), Stage::UnderReview);
+    assert!(is_stopped_for_radiation(&port, BOX));
+    port.check();
+}
+
+#[apply(from_v6!)]
+fn a_vendors_alarm_without_readings_stops_its_truck_and_so_does_a_worse_revision_after_the_release(version: Version) {
+    let mut port = port_with_portal(version);
+    declare(&mut port, BOX, "M");
+    let now = port.ledger.now();
+    x_ray(&mut port, BOX, now);
+    assert_eq!(settle(&mut port, BOX), Stage::Released);
+    changed_portal_record(&mut port, 1, now, false, |scan, evidence| {
+        scan.findings
+            .push(Finding::new(FindingCode::RecognitionAlarm, "record", "gamma"));
+        evidence.clear();
+    });
+    assert_eq!(gate(&port, BOX), [Blocker::SuspiciousScan]);
+    port.rule(BOX, Ruling::Release).unwrap();
+    assert_eq!(port.stage(BOX), Stage::Released);
+
+    changed_portal_record(&mut port, 1, now, true, |scan, _| scan.revision = Digest([9; 32]));
+    assert!(is_stopped_for_radiation(&port, BOX));
+    port.check();
+}
+
+#[apply(from_v6!)]
+fn a_record_that_could_not_see_goes_to_an_officer_and_stops_no_container(version: Version) {
+    fn note(evidence: &mut Evidence, code: FindingCode) {
+        let (sample, finding) = (SampleNo(1), Finding::new(code, "spectrum", ""));
+        evidence.findings.push(Noted { sample, finding });
+    }
+    let doubts: [fn(&mut Evidence); 4] = [
+        |evidence| evidence.steps[0].ability = Ability::Shielded,
+        |evidence| note(evidence, FindingCode::BackgroundMissing),
+        |evidence| note(evidence, FindingCode::DetectorSilent),
+        |evidence| note(evidence, FindingCode::GammaAlarm),
+    ];
+    for doubt in doubts {
+        let mut port = port_with_portal(version);
+        declare(&mut port, BOX, "M");
+        let now = port.ledger.now();
+        x_ray(&mut port, BOX, now);
+        let unidentified = changed_portal_record(&mut port, 1, now, false, |_, evidence| doubt(&mut evidence[0]));
+        assert_eq!(
+            (port.stage(&unidentified), settle(&mut port, BOX)),
+            (Stage::UnderReview, Stage::Released)
+        );
+    }
+}
+
+#[apply(from_v6!)]
+fn a_clean_record_that_comes_again_with_its_number_after_it_has_lapsed_is_no_copy(version: Version) {
+    let mut port = port_with_portal(version);
+    let (now, fingerprint) = (port.ledger.now(), Some(Fingerprint([7; 64])));
+    changed_portal_record(&mut port, 1, now, false, |scan, _| scan.fingerprint = fingerprint);
+    port.wait(HOUR_MS + 1000);
+    alarms(&mut port);
+    declare(&mut port, BOX, "M");
+    let again = Scan {
+        fingerprint,
+        ..record(&port, 2, BOX)
+    };
+    submit(&mut port, &again, CLEAN);
+    assert_eq!(settle(&mut port, BOX), Stage::Released);
+}
+
+#[apply(from_v6!)]
+fn an_alarm_stops_a_container_whose_real_number_has_a_wrong_check_digit(version: Version) {
+    let mut port = port_with_portal(version);
+    let now = port.ledger.now();
+    x_ray(&mut port, MISREAD, now);
+    portal_record(&mut port, 1, now, true);
+    declare(&mut port, MISREAD, "M");
+    assert!(is_stopped_for_radiation(&port, MISREAD));
+    port.check();
+}
+
+#[apply(from_v6!)]
+fn a_nearby_alarm_cannot_be_detached_from_a_container(version: Version) {
+    let mut port = port_with_portal(version);
+    let now = port.ledger.now();
+    x_ray(&mut port, BOX, now);
+    portal_record(&mut port, 1, now, true);
+    let case = port.case(BOX);
+    assert_eq!(case.flaw_of(&case.scans[1]), Some(Flaw::Nearby));
+    command(
+        &mut port,
+        ScanCommand::Detach {
+            inspection: case.no,
+            equipment: id(BOX),
+            scan: case.scans[1].scan.id,
+        },
+    );
+    assert_eq!(port.case(BOX), case);
+}
+
+#[apply(from_v6!)]
+fn a_clean_record_needs_an_officer_only_if_the_policy_requires_the_portal(version: Version) {
+    let mut port = port_with_portal(version);
+    let now = port.ledger.now();
+    let optional = portal_record(&mut port, 1, now, false);
+    assert_eq!(settle(&mut port, &optional), Stage::Profiled);
+    port.wait(HOUR_MS + 1000);
+    assert_eq!(alarms(&mut port), [""; 0]);
+    assert_eq!(port.ledger.open_inspection(&id(&optional)), None);
+
+    port.adopt(policy(None));
+    declare(&mut port, BOX, "M");
+    let now = port.ledger.now();
+    x_ray(&mut port, BOX, now);
+    let required = portal_record(&mut port, 2, now, false);
+    assert_eq!(
+        (port.stage(&required), settle(&mut port, BOX)),
+        (Stage::UnderReview, Stage::Queued)
+    );
+    port.check();
+}
+
+/// A splitmix64 generator.
+struct Random(u64);
+
+impl Random {
+    fn within(&mut self, range: std::ops::Range<i64>) -> i64 {
+        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
+        let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+        let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+        range.start + ((mixed ^ (mixed >> 31)) % range.end.abs_diff(range.start)) as i64
+    }
+
+    /// The time between two trucks, as at a real portal: under 30 s for 2 %, under a minute for 15 %, and about 100 s at the median.
+    fn gap_ms(&mut self) -> i64 {
+        match self.within(0..100) {
+            0..2 => self.within(10_000..30_000),
+            2..15 => self.within(30_000..60_000),
+            15..50 => self.within(60_000..100_000),
+            _ => self.within(100_000..300_000),
+        }
+    }
+}
+
+/// A container number with a valid check digit.
+fn container(serial: usize) -> String {
+    let mut numbers = (0..10).map(|digit| format!("TSTU{serial:06}{digit}"));
+    numbers.find(|number| id(number).findings().is_empty()).unwrap()
+}
+
+/// One record of a truck, with its capture time.
+enum Delivery {
+    Image(usize, Timestamp),
+    Portal(usize, Timestamp),
+}
+
+#[test]
+fn in_dense_traffic_with_lost_double_and_late_records_no_alarm_misses_its_container() {
+    const TRUCKS: usize = 200;
+    let (mut alarms_delivered, mut others_stopped) = (0, 0);
+    for seed in 0..8 {
+        let (mut port, mut random) = (port_with_portal(Version::NEWEST), Random(seed));
+        let (clock_error_ms, mut at) = (random.within(-15_000..15_001), port.ledger.now());
+        let has_source = Vec::from_iter((0..TRUCKS).map(|_| random.within(0..10) == 0));
+        let mut deliveries = Vec::new();
+        for truck in 0..TRUCKS {
+            at = after(at, random.gap_ms());
+            let mut deliver = |random: &mut Random, delivery| {
+                let delay_max_ms = if random.within(0..10) == 0 { 3_600_000 } else { 20_000 };
+                deliveries.push((after(at, random.within(0..delay_max_ms)), delivery));
+            };
+            deliver(&mut random, Delivery::Image(truck, at));
+            // 3 % of the portal's records are lost, and 7 % of the trucks interrupt its beam twice.
+            let records = [1, 0, 2][match random.within(0..100) {
+                0..90 => 0,
+                90..93 => 1,
+                _ => 2,
+            }];
+            for _ in 0..records {
+                let captured_at = after(at, clock_error_ms + random.within(0..15_000));
+                deliver(&mut random, Delivery::Portal(truck, captured_at));
+            }
+            declare(&mut port, &container(truck), &format!("M{truck}"));
+        }
+        deliveries.sort_by_key(|(arrives_at, _)| *arrives_at);
+        let mut alarmed = vec![false; TRUCKS];
+        for (number, (arrives_at, delivery)) in (0..).zip(deliveries) {
+            port.now = port.now.max(arrives_at);
+            match delivery {
+                Delivery::Image(truck, at) => {
+                    x_ray(&mut port, &container(truck), at);
+                    settle(&mut port, &container(truck));
+                }
+                Delivery::Portal(truck, at) => {
+                    let unidentified = portal_record(&mut port, number, at, has_source[truck]);
+                    assert_eq!(
+                        port.case(&unidentified).is_waiting(),
+                        !has_source[truck],
+                        "only an alarm opens a case"
+                    );
+                    alarmed[truck] = has_source[truck];
+                }
+            }
+        }
+        for (truck, is_alarmed) in alarmed.into_iter().enumerate() {
+            let is_stopped = is_stopped_for_radiation(&port, &container(truck));
+            assert_eq!(port.ledger.may_leave(&port.case(&container(truck))), !is_stopped);
+            assert!(
+                is_stopped || !is_alarmed,
+                "seed {seed}: the alarm of truck {truck} missed it"
+            );
+            alarms_delivered += usize::from(is_alarmed);
+            others_stopped += usize::from(is_stopped && !is_alarmed);
+        }
+        if seed == 0 {
+            port.check();
+        }
+    }
+    println!("{alarms_delivered} trucks with an alarm stopped {others_stopped} others");
+    assert!(alarms_delivered > 100 && others_stopped * 10 <= alarms_delivered * 3);
+}
