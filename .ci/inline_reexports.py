@@ -1,9 +1,12 @@
 """Inlines re-exports between workspace crates in their rustdoc JSON. Part of .ci/semver.
 
-Usage: inline_reexports.py FROM_DIR TO_DIR, with one CRATE.json for each crate.
+Usage: inline_reexports.py [--unhide] FROM_DIR TO_DIR, with one CRATE.json for each crate.
 
 cargo-semver-checks reads one crate at a time, so it reports an item that moved to another crate as removed, and never
 checks it afterwards. This copies each re-exported item, and all that it refers to, into the re-exporting crate.
+
+It also reports an item as removed once it is #[doc(hidden)], which is how a renamed item keeps its released name. With
+--unhide, that attribute is dropped, so that such an alias is checked like any other item.
 """
 
 import functools
@@ -42,7 +45,7 @@ def resolve(file: Path, id_: int) -> tuple[Path, int]:
     return origin, definitions(origin)[key]
 
 
-def inline(root: Path) -> Any:
+def inline(root: Path, unhide: bool) -> Any:
     """One crate's JSON with new ids, and with the re-exported items as its own."""
     ids: dict[tuple[Path, int], int] = {}
     pending: list[tuple[Path, int]] = []
@@ -67,6 +70,8 @@ def inline(root: Path) -> Any:
     def copy(file: Path, value: Any, key: str | None = None) -> Any:
         if key == "links":
             return {}
+        if key == "attrs" and unhide:
+            return [attribute for attribute in value if attribute != {"other": "#[doc(hidden)]"}]
         if key == "use" and isinstance(value, dict) and value.get("id") is not None:
             return value | {"id": new_id(*resolve(file, value["id"]))}
         if isinstance(value, dict):
@@ -87,7 +92,7 @@ def inline(root: Path) -> Any:
 
 
 if __name__ == "__main__":
-    source, target = map(Path, sys.argv[1:])
+    source, target = map(Path, sys.argv[-2:])
     target.mkdir()
     for crate in source.glob("*.json"):
-        (target / crate.name).write_text(json.dumps(inline(crate)), encoding="utf-8")
+        (target / crate.name).write_text(json.dumps(inline(crate, "--unhide" in sys.argv)), encoding="utf-8")
