@@ -307,8 +307,8 @@ pub const METHODS: &[(&str, Who)] = &[
         ]),
     ),
     ("ScanService/RemoveScanner", Who::Roles(RUNS)),
-    ("ScanService/SendHeartbeat", Who::Roles(SUBMITTERS)),
     ("ScanService/SubmitScan", Who::Roles(SUBMITTERS)),
+    ("ScannerGatewayService/SendHeartbeat", Who::Roles(SUBMITTERS)),
     ("SearchService/SearchInspections", Who::Roles(READERS)),
     ("SharingService/AddPartner", Who::Roles(TARGETERS)),
     // The share names its one caller, who needs no role.

@@ -36,6 +36,7 @@ use portcullis_proto::v1::recovery_service_server::RecoveryServiceServer;
 use portcullis_proto::v1::report_service_server::ReportServiceServer;
 use portcullis_proto::v1::rollout_service_server::RolloutServiceServer;
 use portcullis_proto::v1::scan_service_server::ScanServiceServer;
+use portcullis_proto::v1::scanner_gateway_service_server::ScannerGatewayServiceServer;
 use portcullis_proto::v1::search_service_server::SearchServiceServer;
 use portcullis_proto::v1::sharing_service_server::SharingServiceServer;
 use portcullis_proto::v1::targeting_service_server::TargetingServiceServer;
@@ -124,6 +125,7 @@ pub(super) fn serve(
         .add_service(public!(ReportServiceServer))
         .add_service(public!(RolloutServiceServer))
         .add_service(public!(ScanServiceServer))
+        .add_service(public!(ScannerGatewayServiceServer))
         .add_service(public!(ReadingRoomServiceServer))
         .add_service(public!(SearchServiceServer))
         .add_service(public!(SharingServiceServer))
@@ -210,7 +212,7 @@ const ALONE: [&str; 7] = [
     VisitServiceServer::<Gateway>::NAME,
 ];
 /// The node as a whole, and services that are of little use without a majority.
-const TOGETHER: [&str; 21] = [
+const TOGETHER: [&str; 22] = [
     "",
     AccessServiceServer::<Gateway>::NAME,
     AlarmServiceServer::<Gateway>::NAME,
@@ -228,6 +230,7 @@ const TOGETHER: [&str; 21] = [
     RecoveryServiceServer::<Gateway>::NAME,
     RolloutServiceServer::<Gateway>::NAME,
     ScanServiceServer::<Gateway>::NAME,
+    ScannerGatewayServiceServer::<Gateway>::NAME,
     ReadingRoomServiceServer::<Gateway>::NAME,
     SharingServiceServer::<Gateway>::NAME,
     WatchlistServiceServer::<Gateway>::NAME,

@@ -1,23 +1,21 @@
 //! The scan service: installed scanners, the intake of their records, and officers' access to them.
 
 mod analysis;
+mod heartbeats;
 mod intake;
 mod reanalysis;
 mod records;
 mod stored;
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use portcullis_actors::Models;
 use portcullis_domain::access::Role;
-use portcullis_domain::alarm::AlarmKey;
-use portcullis_domain::command::{ClusterCommand, CommandBody};
 use portcullis_domain::id::TerminalId;
 use portcullis_domain::ledger::{Ledger, Scope};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::scan_service_server::ScanService;
-use portcullis_wire::scan::{decode_define, decode_remove, decode_scanner_name, encode_scanner, encode_state};
+use portcullis_wire::scan::{decode_define, decode_remove, encode_scanner, encode_state};
 use portcullis_wire::status;
 use portcullis_wire::write::encode_applied;
 use tokio::sync::Semaphore;
@@ -26,15 +24,12 @@ use tonic::{Code, Request, Response, Status};
 use super::reading_room::permissions;
 use super::readings::Readings;
 use super::{Asked, Core, Gateway, Viewed};
-use crate::access::methods::SUBMITTERS;
 use crate::access::missing;
 use crate::inference::Inference;
 use crate::tasks::supervise;
 
 /// Scans that a node decodes and interprets at the same time. Others wait, which bounds memory and leaves CPU time to Raft.
 const CONCURRENT: usize = 2;
-/// A gateway counts as silent after this long without a replicated heartbeat. Long enough for a failover or a restart of the gateway.
-const HEARTBEAT_VALIDITY: Duration = Duration::from_secs(60);
 
 /// What the intake and the reanalysis of scans share.
 pub(super) struct Scans {
@@ -173,37 +168,5 @@ impl ScanService for Gateway {
             read_point: Some(read_point),
             cluster_id: self.core.cluster.to_string(),
         }))
-    }
-
-    async fn send_heartbeat(
-        &self,
-        request: Request<pb::SendHeartbeatRequest>,
-    ) -> Result<Response<pb::SendHeartbeatResponse>, Status> {
-        let asked = Asked::of(&self.core, &request);
-        let request = request.into_inner();
-        let id = decode_scanner_name("scanner", &request.scanner).map_err(|error| status::invalid(&error))?;
-        let Viewed { view, .. } = self.core.view(pb::Consistency::Quorum.into(), &asked).await?;
-        let (ledger, folder_readable) = (&view.ledger, !request.folder_unreadable);
-        let scanner = ledger.known_scanner(&id).map_err(|refusal| status::refused(&refusal))?;
-        check_terminal(ledger, &asked, SUBMITTERS, &scanner.spec.terminal)?;
-        if request.unread_files > 0 {
-            // File names can hold plates, so they stay out of the log.
-            let detail =
-                format!("the folder of {id} has data files that are not screened; the gateway's log names them");
-            let alarm = AlarmKey::Record(id.clone());
-            if ledger.is_new_cause(&alarm, &detail) {
-                let command = ClusterCommand::RaiseAlarm { alarm, detail };
-                self.core.propose(CommandBody::Cluster(command), &asked).await?;
-            }
-        }
-        if scanner.needs_heartbeat(self.core.now(ledger), folder_readable) {
-            let command = ClusterCommand::ScannerHeartbeat {
-                scanner: id,
-                valid_ms: self.core.port_time.rate.port_ms(HEARTBEAT_VALIDITY),
-                folder_readable,
-            };
-            self.core.propose(CommandBody::Cluster(command), &asked).await?;
-        }
-        Ok(Response::new(pb::SendHeartbeatResponse {}))
     }
 }

@@ -1,0 +1,53 @@
+//! Takes the heartbeats of scanners' gateways, and replicates those that the ledger needs.
+
+use std::time::Duration;
+
+use portcullis_domain::alarm::AlarmKey;
+use portcullis_domain::command::{ClusterCommand, CommandBody};
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::scanner_gateway_service_server::ScannerGatewayService;
+use portcullis_wire::scan::decode_scanner_name;
+use portcullis_wire::status;
+use tonic::{Request, Response, Status};
+
+use super::check_terminal;
+use crate::access::methods::SUBMITTERS;
+use crate::services::{Asked, Gateway, Viewed};
+
+/// A gateway counts as silent after this long without a replicated heartbeat. Long enough for a failover or a restart of the gateway.
+const HEARTBEAT_VALIDITY: Duration = Duration::from_secs(60);
+
+#[tonic::async_trait]
+impl ScannerGatewayService for Gateway {
+    async fn send_heartbeat(
+        &self,
+        request: Request<pb::SendHeartbeatRequest>,
+    ) -> Result<Response<pb::SendHeartbeatResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let request = request.into_inner();
+        let id = decode_scanner_name("scanner", &request.scanner).map_err(|error| status::invalid(&error))?;
+        let Viewed { view, .. } = self.core.view(pb::Consistency::Quorum.into(), &asked).await?;
+        let (ledger, folder_readable) = (&view.ledger, !request.folder_unreadable);
+        let scanner = ledger.known_scanner(&id).map_err(|refusal| status::refused(&refusal))?;
+        check_terminal(ledger, &asked, SUBMITTERS, &scanner.spec.terminal)?;
+        if request.unread_files > 0 {
+            // File names can hold plates, so they stay out of the log.
+            let detail =
+                format!("the folder of {id} has data files that are not screened; the gateway's log names them");
+            let alarm = AlarmKey::Record(id.clone());
+            if ledger.is_new_cause(&alarm, &detail) {
+                let command = ClusterCommand::RaiseAlarm { alarm, detail };
+                self.core.propose(CommandBody::Cluster(command), &asked).await?;
+            }
+        }
+        if scanner.needs_heartbeat(self.core.now(ledger), folder_readable) {
+            let command = ClusterCommand::ScannerHeartbeat {
+                scanner: id,
+                valid_ms: self.core.port_time.rate.port_ms(HEARTBEAT_VALIDITY),
+                folder_readable,
+            };
+            self.core.propose(CommandBody::Cluster(command), &asked).await?;
+        }
+        Ok(Response::new(pb::SendHeartbeatResponse {}))
+    }
+}
