@@ -72,6 +72,7 @@ pub fn is_incomplete(kind: FileKind, bytes: &[u8]) -> bool {
         FileKind::Image | FileKind::LowEnergyImage => ends_early(bytes),
         FileKind::Portal | FileKind::Background => n42::read(bytes).is_err(),
         FileKind::Raw | FileKind::Photo | FileKind::Record => bytes.is_empty(),
+        FileKind::Weighing | FileKind::Recognition => bytes.is_empty(),
     }
 }
 

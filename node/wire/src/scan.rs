@@ -24,7 +24,7 @@ use crate::vocabulary::{decode_modality, encode_finding, encode_modality};
 const SCANNER_NAME_MAX: usize = 56;
 const DAY_MS: u64 = 24 * 3600 * 1000;
 
-const KINDS: [(FileKind, Kind); 7] = [
+const KINDS: [(FileKind, Kind); 9] = [
     (FileKind::Image, Kind::Image),
     (FileKind::LowEnergyImage, Kind::LowEnergyImage),
     (FileKind::Portal, Kind::Portal),
@@ -32,6 +32,8 @@ const KINDS: [(FileKind, Kind); 7] = [
     (FileKind::Raw, Kind::Raw),
     (FileKind::Photo, Kind::Photo),
     (FileKind::Record, Kind::Record),
+    (FileKind::Weighing, Kind::Weighing),
+    (FileKind::Recognition, Kind::Recognition),
 ];
 
 /// Writes what a file holds.

@@ -64,13 +64,23 @@ impl Default for PassTiming {
 }
 
 /// The sensors whose records an installed scanner can deliver.
-pub const SCANNER_SENSORS: [Modality; 2] = [Modality::Radiography, Modality::Radiation];
+pub const SCANNER_SENSORS: [Modality; 4] = [
+    Modality::Radiography,
+    Modality::Radiation,
+    Modality::Weighbridge,
+    Modality::Ocr,
+];
 
 /// The device name under which the readings and the drift chart of a scanner's sensor are kept. Readings are looked up by device, so a
-/// scanner's portal needs a name of its own.
+/// scanner's other sensors need names of their own.
 pub fn sensor_device(scanner: &DeviceId, sensor: Modality) -> DeviceId {
-    let portal = (sensor == Modality::Radiation).then(|| DeviceId::new(format!("{scanner}/portal")));
-    portal.and_then(Result::ok).unwrap_or_else(|| scanner.clone())
+    let suffix = match sensor {
+        Modality::Radiation => "portal",
+        Modality::Weighbridge => "scale",
+        Modality::Ocr => "camera",
+        _ => return scanner.clone(),
+    };
+    DeviceId::new(format!("{scanner}/{suffix}")).unwrap_or_else(|_| scanner.clone())
 }
 
 /// Who made a scan, and who vouches for it.
@@ -141,10 +151,15 @@ pub enum FileKind {
     Photo,
     /// The scanner's record itself, or another text that may name people.
     Record,
+    /// A weighbridge's masses, as JSON. Needs cluster version 6.
+    Weighing,
+    /// The markings that a camera has read, as JSON. Needs cluster version 6.
+    Recognition,
 }
 
 canonical!(enum FileKind {
-    1 => Image, 2 => LowEnergyImage, 3 => Portal, 4 => Background, 5 => Raw, 6 => Photo, 7 => Record
+    1 => Image, 2 => LowEnergyImage, 3 => Portal, 4 => Background, 5 => Raw, 6 => Photo, 7 => Record,
+    8 => Weighing, 9 => Recognition
 });
 
 impl FileKind {
@@ -282,6 +297,12 @@ impl Scan {
         let files = self.files.iter().filter(|file| file.kind.is_personal());
         let files = files.filter_map(|file| file.stored);
         self.record.into_iter().chain(self.names.iter().copied()).chain(files)
+    }
+
+    /// Whether programs before 0.6.0 could not decode it.
+    pub(crate) fn needs_version_6(&self) -> bool {
+        let is_new = |file: &ScanFile| matches!(file.kind, FileKind::Weighing | FileKind::Recognition);
+        matches!(self.origin, Origin::LaneScanner { .. }) || self.files.iter().any(is_new)
     }
 
     /// Whether both have one image, or copies of it.

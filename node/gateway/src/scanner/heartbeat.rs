@@ -66,6 +66,7 @@ pub(super) async fn send_forever<T>(sender: &Sender, scanner: &str, folder: &Fol
                 scanner: scanner.to_owned(),
                 folder_unreadable: folder.is_unreadable(Instant::now()),
                 unread_files: u32::try_from(unread_files).unwrap_or(u32::MAX),
+                backlog_ms: None,
             };
             if sender.send_heartbeat(&request).await.is_err() {
                 folder.note_unread_files(unread_files);

@@ -82,7 +82,7 @@ impl Scanner {
     }
 
     /// The device names that its readings and drift charts can have.
-    pub fn devices(&self) -> [DeviceId; 2] {
+    pub fn devices(&self) -> [DeviceId; SCANNER_SENSORS.len()] {
         SCANNER_SENSORS.map(|sensor| sensor_device(&self.spec.id, sensor))
     }
 }
@@ -173,7 +173,9 @@ impl Ledger {
             return refuse(RefusalReason::InvalidArgument, "definition.window_ms", why);
         }
         if let Some(other) = sensors.iter().find(|one| !SCANNER_SENSORS.contains(one)) {
-            let why = format!("records of the kind {other} cannot be read from files; use radiography or radiation");
+            let why = format!(
+                "records of the kind {other} cannot be read from files; use radiography, radiation, weighbridge or ocr"
+            );
             return refuse(RefusalReason::InvalidArgument, "definition.sensors", why);
         }
         let known = self.scanner(&spec.id);

@@ -61,7 +61,7 @@ impl CommandBody {
             Self::External(ExternalCommand {
                 body: E::Scan(super::ScanCommand::Record { scan, .. }),
                 ..
-            }) if matches!(scan.origin, crate::sensing::scan::Origin::LaneScanner { .. }) => Version::V6,
+            }) if scan.needs_version_6() => Version::V6,
             Self::External(ExternalCommand {
                 body:
                     E::Announce(_)
