@@ -1,19 +1,24 @@
 //! The original files of one record, and what they say about each of its containers.
 
+mod recipe;
+
 use portcullis_detectors::n42::SampleClass;
-use portcullis_detectors::radiography::{ImageWeighing, SizeType};
+use portcullis_detectors::radiography::SizeType;
 use portcullis_detectors::{Declared, n42};
 use portcullis_domain::evidence::{Ability, EVIDENCE_FINDINGS_MAX, Evidence, Modality, Noted};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::fusion::{Case, FusionRule};
-use portcullis_domain::id::{SampleNo, Timestamp};
+use portcullis_domain::id::SampleNo;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::policy::{Policy, Tier};
 use portcullis_domain::reading::{ImageStrip, ReadingContent};
 use portcullis_domain::scan::{FileKind, Fingerprint, Order, Setup};
 
+pub use self::recipe::{Derivation, ImageRecipe};
+use crate::device_file::{self, DeviceFile};
 use crate::recording::{Background, Recording};
 use crate::scan_file::{Geometry, OutlineCache, Pitch, Scan, ScanError, ends_early, two_pages};
+pub use crate::subject::{Measured, Subject};
 use crate::{fingerprint, numbered, sensor_evidence, trailer};
 
 /// A container of at least this length does not share a trailer, in millimetres.
@@ -25,45 +30,20 @@ pub struct Originals {
     setup: Setup,
     images: Vec<Image>,
     passes: Vec<Recording>,
+    device_files: Vec<DeviceFile>,
     /// About the files that could not be used.
     pub findings: Vec<Finding>,
 }
 
 #[derive(Debug)]
 struct Image {
+    /// The positions in the record of its file, and of a separate low-energy file.
+    files: Vec<usize>,
     scan: Scan,
     low: Option<Scan>,
     /// Its pixel size if no size type is declared. Finding it takes longer than judging the image.
     pitch: Pitch,
     outlines: OutlineCache,
-}
-
-/// One container of a record, and what its part is judged by.
-#[derive(Debug, Clone, Copy)]
-pub struct Subject<'a> {
-    /// Its number and manifest.
-    pub declared: Declared<'a>,
-    /// The same for the other container on the trailer, if its goods are declared.
-    pub neighbour: Option<Declared<'a>>,
-    /// Its position in the record, from 0.
-    pub position: u8,
-    /// How many containers share the record.
-    pub containers: u8,
-    /// Decides which of several parts or files is the most suspicious.
-    pub policy: &'a Policy,
-    /// The policy's image model.
-    pub images: &'a ImageWeighing,
-    /// The capture time.
-    pub at: Timestamp,
-}
-
-/// What one sensor says about a container.
-#[derive(Debug)]
-pub struct Measured {
-    /// Its digest and reading range are still to be set.
-    pub evidence: Evidence,
-    /// What officers and external algorithms get to see.
-    pub readings: Vec<ReadingContent>,
 }
 
 /// Whether a file of this kind lacks its end, as while it is being written.
@@ -90,16 +70,17 @@ impl Originals {
             setup,
             images: Vec::new(),
             passes: Vec::new(),
+            device_files: Vec::new(),
             findings: Vec::new(),
         };
         let of = |wanted| files.iter().filter(move |(_, kind, _)| *kind == wanted);
         for &(at, _, bytes) in of(FileKind::Image) {
-            let image = read.image(bytes);
+            let image = read.image(at, bytes);
             let image = read.noted(at, image);
             read.images.extend(image);
         }
         for &(at, _, bytes) in of(FileKind::LowEnergyImage) {
-            let paired = read.pair(bytes);
+            let paired = read.pair(at, bytes);
             read.noted(at, paired);
         }
         let mut background = None;
@@ -117,6 +98,10 @@ impl Originals {
             let against = against.and_then(|(at, result)| read.noted(at, result));
             read.passes.push(against.unwrap_or(pass));
         }
+        for &(at, kind, bytes) in of(FileKind::Weighing).chain(of(FileKind::Recognition)) {
+            let file = read.noted(at, device_file::read(kind, bytes));
+            read.device_files.extend(file);
+        }
         read
     }
 
@@ -129,34 +114,20 @@ impl Originals {
         result.map_err(|error| error.to_string()).map_err(note).ok()
     }
 
-    fn image(&self, bytes: &[u8]) -> Result<Image, ScanError> {
-        let scaled = |scan: Scan, low| {
-            let outlines = OutlineCache::default();
-            let pitch = scan.usable_pitch(&self.geometry(""), &outlines)?;
-            Ok(Image {
-                scan,
-                low,
-                pitch,
-                outlines,
-            })
-        };
-        let pages = self.setup.low_endpoint_kev.and_then(|_| two_pages(bytes));
-        let Some([first, second]) = pages else {
-            return scaled(Scan::read(bytes)?, None);
-        };
-        let (mut high, mut low) = (Scan::read(&first)?, Scan::read(&second)?);
-        // Steel and cargo let less of the low beam through.
-        let light = |scan: &Scan| scan.pixels.iter().map(|pixel| u64::from(*pixel)).sum::<u64>();
-        if light(&high) < light(&low) {
-            std::mem::swap(&mut high, &mut low);
-        }
-        if (high.width, high.height) != (low.width, low.height) {
-            return Err(ScanError::SeveralImages);
-        }
-        scaled(high, Some(low))
+    fn image(&self, position: usize, bytes: &[u8]) -> Result<Image, ScanError> {
+        let (scan, low) = read_energies(bytes, self.setup.low_endpoint_kev)?;
+        let outlines = OutlineCache::default();
+        let pitch = scan.usable_pitch(&self.geometry(""), &outlines)?;
+        Ok(Image {
+            files: vec![position],
+            scan,
+            low,
+            pitch,
+            outlines,
+        })
     }
 
-    fn pair(&mut self, bytes: &[u8]) -> Result<(), String> {
+    fn pair(&mut self, position: usize, bytes: &[u8]) -> Result<(), String> {
         if self.setup.low_endpoint_kev.is_none() {
             return Err("the energy of the low beam is not configured; set energies_mev for this scanner".to_owned());
         }
@@ -165,8 +136,12 @@ impl Originals {
             Some(Image {
                 scan,
                 low: place @ None,
+                files,
                 ..
-            }) if (scan.width, scan.height) == (low.width, low.height) => *place = Some(low),
+            }) if (scan.width, scan.height) == (low.width, low.height) => {
+                *place = Some(low);
+                files.push(position);
+            }
             _ => return Err("the low-energy image has no high-energy image of the same size".to_owned()),
         }
         Ok(())
@@ -218,72 +193,83 @@ impl Originals {
 
     /// One result for each sensor. Of several files the most suspicious counts, so that a clean one cannot outweigh it.
     pub fn measure(&self, subject: &Subject<'_>) -> Vec<Measured> {
-        let severity = |one: &Measured| subject.severity(&one.evidence);
-        let images = self
-            .images
-            .iter()
-            .filter_map(|image| self.measure_image(image, subject));
+        let results = self.measure_with_derivations(subject);
+        results.into_iter().map(|(measured, _)| measured).collect()
+    }
+
+    /// Like [`Self::measure`]. For an image, also returns how to compute its readings again, so that they need not be stored.
+    pub fn measure_with_derivations(&self, subject: &Subject<'_>) -> Vec<(Measured, Option<Derivation>)> {
+        let severity = |(one, _): &(Measured, _)| subject.severity(&one.evidence);
+        let images = self.images.iter().filter_map(|image| {
+            let (measured, recipe) = self.measure_image(image, subject)?;
+            let files = image.files.clone();
+            Some((measured, Some(Derivation { files, recipe })))
+        });
         // A portal cannot tell the containers of a trailer apart.
         let passes = self.passes.iter().filter_map(|pass| {
             let readings = pass.clone().into_readings();
             let evidence = subject.evidence(Modality::Radiation, &readings, subject.declared)?;
-            Some(Measured { evidence, readings })
+            Some((Measured { evidence, readings }, None))
         });
-        let worst = [images.max_by_key(severity), passes.max_by_key(severity)];
+        let others = self
+            .device_files
+            .iter()
+            .filter_map(|file| Some((file.measure(subject)?, None)));
+        let (weighings, numbers) =
+            others.partition::<Vec<_>, _>(|(one, _)| one.evidence.modality == Modality::Weighbridge);
+        let worst = [
+            images.max_by_key(severity),
+            passes.max_by_key(severity),
+            weighings.into_iter().max_by_key(severity),
+            numbers.into_iter().max_by_key(severity),
+        ];
         worst.into_iter().flatten().collect()
     }
 
-    fn measure_image(&self, image: &Image, subject: &Subject<'_>) -> Option<Measured> {
-        let Image {
-            scan,
-            low,
-            pitch,
-            outlines,
-        } = image;
-        let low = low.as_ref().zip(self.setup.low_endpoint_kev);
+    fn measure_image(&self, image: &Image, subject: &Subject<'_>) -> Option<(Measured, ImageRecipe)> {
         let size_type = subject.declared.manifest.size_type.as_str();
-        let strips = |size_type: &str| {
-            let known = size_type.is_empty().then_some(*pitch);
-            scan.strips_with(&self.geometry(size_type), known, low, outlines).ok()
-        };
-        let readings = |strips: &[ImageStrip]| {
-            let strips = strips.iter().cloned().map(ReadingContent::ImageStrip);
-            Vec::from_iter(scan.prelude().into_iter().chain(strips))
-        };
         let judged =
-            |strips: &[ImageStrip], declared| subject.evidence(Modality::Radiography, &readings(strips), declared);
-        let measured = |strips: &[ImageStrip], evidence| Measured {
-            evidence,
-            readings: readings(strips),
-        };
+            |readings: &[ReadingContent], declared| subject.evidence(Modality::Radiography, readings, declared);
+        let mut recipe = ImageRecipe::whole(image, self.setup);
 
         // The post in the middle of a long container can look like the joint of two.
         let is_long = SizeType(size_type).length_mm().is_some_and(|mm| mm >= LONG_MM);
-        if subject.containers == 1 || (subject.containers == 2 && is_long) {
-            let whole = strips(size_type).or_else(|| strips(""))?;
-            return Some(measured(&whole, judged(&whole, subject.declared)?));
+        let is_alone = subject.containers == 1 || (subject.containers == 2 && is_long);
+        if is_alone && !size_type.is_empty() {
+            let declared = image.scan.usable_pitch(&self.geometry(size_type), &image.outlines);
+            recipe.pitch = declared.unwrap_or(image.pitch);
         }
-        let whole = strips("")?;
+        let whole = recipe.strips(&image.scan, image.low.as_ref()).ok()?;
+        if is_alone {
+            let readings = recipe.readings(whole);
+            let evidence = judged(&readings, subject.declared)?;
+            return Some((Measured { evidence, readings }, recipe));
+        }
         let Some(parts) = trailer::parts(&whole).filter(|_| subject.containers == 2) else {
             let undeclared = Declared {
                 manifest: &Manifest::default(),
                 ..subject.declared
             };
-            let mut evidence = judged(&whole, undeclared)?;
+            let readings = recipe.readings(whole);
+            let mut evidence = judged(&readings, undeclared)?;
             evidence
                 .steps
                 .iter_mut()
                 .for_each(|step| step.ability = Ability::Shielded);
             let why = format!("its {} containers could not be told apart", subject.containers);
-            return Some(measured(&whole, shared(evidence, why)));
+            let evidence = shared(evidence, why);
+            return Some((Measured { evidence, readings }, recipe));
         };
         if self.setup.order != Order::Unknown {
             let is_right = (self.setup.order == Order::LeftToRight) == (subject.position == 1);
-            let (own, side) = (&parts[usize::from(is_right)], if is_right { "right" } else { "left" });
-            let why = format!("this container is the {side} one");
-            return Some(measured(own, shared(judged(own, subject.declared)?, why)));
+            recipe.columns = parts[usize::from(is_right)].clone();
+            let readings = recipe.readings(whole);
+            let why = format!("this container is the {} one", if is_right { "right" } else { "left" });
+            let evidence = shared(judged(&readings, subject.declared)?, why);
+            return Some((Measured { evidence, readings }, recipe));
         }
         // Each part has to fit one of the two manifests. In the order that fits better, the worse part counts for both containers.
+        let parts = parts.map(|columns| recipe.readings(trailer::only(whole.clone(), &columns)));
         let severity = |evidence: &Evidence| subject.severity(evidence);
         let worse = |own: usize| {
             let other = subject.neighbour.unwrap_or(subject.declared);
@@ -293,8 +279,26 @@ impl Originals {
         let orders = 0..if subject.neighbour.is_some() { 2 } else { 1 };
         let evidence = orders.filter_map(worse).min_by_key(severity)?;
         let why = "their order is unknown, so the more suspicious part counts for both".to_owned();
-        Some(measured(&whole, shared(evidence, why)))
+        let (evidence, readings) = (shared(evidence, why), recipe.readings(whole));
+        Some((Measured { evidence, readings }, recipe))
     }
+}
+
+/// Decodes an image file. If the scanner has a low beam and the file has two pages, also returns the low-energy page.
+fn read_energies(bytes: &[u8], low_endpoint_kev: Option<u32>) -> Result<(Scan, Option<Scan>), ScanError> {
+    let Some([first, second]) = low_endpoint_kev.and_then(|_| two_pages(bytes)) else {
+        return Ok((Scan::read(bytes)?, None));
+    };
+    let (mut high, mut low) = (Scan::read(&first)?, Scan::read(&second)?);
+    // Steel and cargo let less of the low beam through.
+    let light = |scan: &Scan| scan.pixels.iter().map(|pixel| u64::from(*pixel)).sum::<u64>();
+    if light(&high) < light(&low) {
+        std::mem::swap(&mut high, &mut low);
+    }
+    if (high.width, high.height) != (low.width, low.height) {
+        return Err(ScanError::SeveralImages);
+    }
+    Ok((high, Some(low)))
 }
 
 fn shared(mut evidence: Evidence, detail: String) -> Evidence {

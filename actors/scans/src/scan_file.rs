@@ -122,8 +122,8 @@ impl Geometry {
 /// Distances of two columns and of two rows, micrometres.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Pitch {
-    column_um: u32,
-    row_um: u32,
+    pub(crate) column_um: u32,
+    pub(crate) row_um: u32,
 }
 
 /// A transmission image that was read from a file.
@@ -142,7 +142,7 @@ pub struct Scan {
     /// The same for columns at the left.
     columns_cut: u32,
     /// The file, if something in it was not read as transmission.
-    document: Option<SourceDocument>,
+    pub(crate) document: Option<SourceDocument>,
 }
 
 impl Scan {
@@ -221,7 +221,7 @@ impl Scan {
     pub(crate) fn usable_pitch(&self, geometry: &Geometry, outlines: &OutlineCache) -> Result<Pitch, ScanError> {
         self.check_size()?;
         let pitch = self.pitch(geometry, outlines)?;
-        self.cut(geometry, pitch, None).map(|_| pitch)
+        self.beam_and_rows(geometry).map(|_| pitch)
     }
 
     /// Where a rectangle of the file (left, top, right, bottom) lies in strips of this column pitch; none if it is outside them.
@@ -255,8 +255,8 @@ impl Scan {
         sound.then_some(()).ok_or(ScanError::Size(self.width, self.height))
     }
 
-    fn cut(&self, geometry: &Geometry, pitch: Pitch, low: Option<(&Self, u32)>) -> Result<Vec<ImageStrip>, ScanError> {
-        let Pitch { column_um, row_um } = pitch;
+    /// Validates the geometry, and returns the beam's endpoint in keV and the container's rows in this image.
+    fn beam_and_rows(&self, geometry: &Geometry) -> Result<(u32, Option<RowRange>), ScanError> {
         let endpoint_kev = geometry.endpoint_kev.unwrap_or(ENDPOINT_KEV);
         if !ENDPOINTS_KEV.contains(&endpoint_kev) {
             return Err(ScanError::Geometry {
@@ -277,6 +277,12 @@ impl Scan {
                 ),
             });
         }
+        Ok((endpoint_kev, container_rows))
+    }
+
+    fn cut(&self, geometry: &Geometry, pitch: Pitch, low: Option<(&Self, u32)>) -> Result<Vec<ImageStrip>, ScanError> {
+        let Pitch { column_um, row_um } = pitch;
+        let (endpoint_kev, container_rows) = self.beam_and_rows(geometry)?;
         let kept = self.columns_kept(column_um);
         let length = kept.len() as u32;
         let columns = length.div_ceil(STRIPS).max(32);

@@ -2,7 +2,11 @@ use std::io::Cursor;
 use std::path::{Path, PathBuf};
 
 use image::{DynamicImage, GenericImage as _, GrayImage, ImageFormat, Luma, imageops};
+use portcullis_detectors::radiography::ImageWeighing;
+use portcullis_domain::codec::{from_bytes, to_bytes};
 use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::id::Digest;
+use portcullis_domain::id::Timestamp;
 use portcullis_domain::policy::FindingRule;
 use portcullis_test_support::Missing;
 
@@ -48,14 +52,19 @@ fn of_images(images: &[&[u8]], setup: Setup) -> Originals {
 
 /// What the files say about the container at a position, given whether each container is declared empty.
 fn measure(originals: &Originals, empty: &[bool], position: usize) -> Vec<Measured> {
+    with_subject(empty, position, "", |subject| originals.measure(subject))
+}
+
+fn with_subject<T>(empty: &[bool], position: usize, size_type: &str, run: impl FnOnce(&Subject<'_>) -> T) -> T {
     let manifests = Vec::from_iter(empty.iter().map(|empty| Manifest {
         empty: *empty,
+        size_type: size_type.into(),
         ..Manifest::default()
     }));
     let equipment = &EquipmentId::new("MSKU1234565").unwrap();
     let declared = |manifest| Declared { manifest, equipment };
     let (code, tier) = (FindingCode::LoadInEmpty, Tier::Review);
-    originals.measure(&Subject {
+    run(&Subject {
         declared: declared(&manifests[position]),
         neighbour: manifests.get(1 - position).map(declared),
         position: position as u8,
@@ -310,4 +319,102 @@ fn a_portal_record_and_a_featureless_image_match_only_themselves_and_so_do_the_s
             std::array::from_fn(|other| other == at)
         );
     }
+}
+
+/// Asserts that each container's stored recipe gives the readings that were judged. Returns the last one's files and readings.
+fn assert_derivable(
+    files: &[(FileKind, &[u8])],
+    setup: Setup,
+    containers: usize,
+    size_type: &str,
+) -> (Vec<usize>, Vec<ReadingContent>) {
+    let numbered = Vec::from_iter((0..).zip(files).map(|(at, (kind, bytes))| (at, *kind, *bytes)));
+    let originals = Originals::read(&numbered, setup);
+    let mut last = Default::default();
+    for position in 0..containers {
+        let (measured, derivation) = with_subject(&vec![false; containers], position, size_type, |subject| {
+            originals.measure_with_derivations(subject).remove(0)
+        });
+        let derivation = derivation.unwrap();
+        let recipe: ImageRecipe = from_bytes(&to_bytes(&derivation.recipe)).unwrap();
+        let inputs = Vec::from_iter(derivation.files.iter().map(|at| files[*at].1));
+        assert!(recipe.derive(&inputs).unwrap() == measured.readings);
+        last = (derivation.files, measured.readings);
+    }
+    last
+}
+
+#[test]
+fn a_recipe_gives_the_readings_that_were_judged() {
+    use FileKind::{Image, LowEnergyImage};
+    let (honest, hidden, plain) = (sample("honest.png"), sample("hidden.png"), Setup::default());
+    for (containers, size_type) in [(1, ""), (1, "22G1"), (1, "????"), (2, "")] {
+        assert_derivable(&[(Image, &honest)], plain, containers, size_type);
+    }
+    let several = [(Image, &b"damaged"[..]), (Image, &hidden), (Image, &honest)];
+    assert_eq!(assert_derivable(&several, plain, 1, "").0, [1]);
+
+    let mut marked = DynamicImage::from(grey(&honest)).into_rgb8();
+    (100..140).for_each(|x| marked.put_pixel(x, 60, image::Rgb([255, 0, 0])));
+    let mut file = Cursor::new(Vec::new());
+    marked.write_to(&mut file, ImageFormat::Png).unwrap();
+    let (_, readings) = assert_derivable(&[(Image, file.get_ref())], plain, 1, "");
+    assert!(matches!(readings[0], ReadingContent::SourceDocument(_)));
+
+    let dual = Setup {
+        endpoint_kev: Some(9_000),
+        low_endpoint_kev: Some(6_000),
+        ..plain
+    };
+    let mut darker = grey(&honest);
+    darker.iter_mut().for_each(|pixel| *pixel -= *pixel / 8);
+    let low = encoded(darker.clone(), ImageFormat::Png);
+    assert_eq!(
+        assert_derivable(&[(LowEnergyImage, &low), (Image, &honest)], dual, 1, "").0,
+        [1, 0]
+    );
+    assert_derivable(&[(Image, &tiff(&[&darker, &grey(&honest)]))], dual, 1, "");
+}
+
+#[test]
+fn a_recipe_gives_each_container_its_part_of_a_real_trailer() {
+    let Some(scans) = real("two") else { return };
+    for order in [Order::LeftToRight, Order::Unknown] {
+        let setup = Setup {
+            order,
+            ..Setup::default()
+        };
+        assert_derivable(&[(FileKind::Image, &scans[0])], setup, 2, "22G1");
+    }
+}
+
+fn pixel_digest(file: &[u8]) -> Digest {
+    let scan = Scan::read(file).unwrap();
+    Digest::of(&to_bytes(&(scan.width, scan.pixels)))
+}
+
+/// JPEG decoders may round differently. If an update of `image` or `zune-jpeg` changes the pixels, stored recipes no longer work:
+/// see the `recipe` module.
+#[test]
+fn the_jpeg_decoder_gives_the_pinned_pixels() {
+    let file = encoded(grey(&sample("honest.png")), ImageFormat::Jpeg);
+    assert_eq!(
+        [Digest::of(&file), pixel_digest(&file)].map(|one| one.to_string()),
+        [
+            "2f275c5ea9e90b44008ac52ceabe34fae40c90994580193b6561096aaac64fe9",
+            "1e2e95e4940c87ff872b398d0c3179e650858c05f50908b2b00dd05ba6027eb7"
+        ],
+        "the first digest is that of the encoder's output"
+    );
+}
+
+/// Unlike the sample, these have three components.
+#[test]
+fn real_scans_decode_to_the_pinned_pixels() {
+    let Some(scans) = real("") else { return };
+    let digests = Vec::from_iter(scans.iter().step_by(12).map(|file| pixel_digest(file)));
+    assert_eq!(
+        Digest::of(&to_bytes(&digests)).to_string(),
+        "26dfefb4f6bd750576461b98d5810ed3a807266e1a440848089409c246bfa3d6"
+    );
 }

@@ -1,5 +1,8 @@
 //! A scanner's record in XML or JSON. A mapping says where each value is; two layouts are built in.
+//! [`LogReader`] reads the files that hold many records.
 
+mod log;
+mod measurement;
 mod names;
 mod path;
 mod tree;
@@ -7,17 +10,22 @@ mod tree;
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
+use encoding_rs::Encoding;
 use jiff::tz::TimeZone;
 use portcullis_detectors::file_type;
 use portcullis_domain::scan::FileKind;
 use serde::Deserialize;
 
+pub use self::log::{LOG_HEAD_BYTES, LogReader, LogRecord};
+use self::measurement::{MassUnit, WrittenMark};
 pub use self::names::{end_of_date_in, kind_of, matches, numbers_in};
 use self::path::Path;
 use self::tree::Node;
 
 /// The largest record, in bytes.
 pub const RECORD_BYTES_MAX: usize = 1 << 20;
+/// Devices write 1970 or 0001 for a clock that was never set.
+const EARLIEST_TIME_MS: u64 = 100_000_000_000;
 
 static BUILT_IN: LazyLock<[Mapping; 2]> = LazyLock::new(|| {
     let texts = [
@@ -47,12 +55,13 @@ pub enum RecordError {
     UnknownLayout,
 }
 
-/// Where the values of a record are. `docs/reference/scanner-records.md` describes the keys.
+/// Where the values of a record are. `docs/reference/scanner-records.md` and `docs/reference/device-files.md` describe the keys.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Mapping {
     root: Option<String>,
     id: Option<Path>,
+    date: Option<Path>,
     time: Option<Path>,
     time_format: Option<String>,
     time_zone: Option<String>,
@@ -65,6 +74,23 @@ pub struct Mapping {
     files: Vec<Path>,
     alarms: Vec<Path>,
     failures: Vec<Path>,
+    gross_mass: Option<Path>,
+    vehicle_mass: Option<Path>,
+    mass_unit: Option<MassUnit>,
+    decimal_mark: Option<WrittenMark>,
+    camera: bool,
+    encoding: Option<String>,
+}
+
+/// A file that is derived from a record, and does not exist in the device's folder.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct GeneratedFile {
+    /// A fixed name, so that renaming the source does not change the record.
+    pub name: &'static str,
+    /// The kind of content.
+    pub kind: FileKind,
+    /// The bytes.
+    pub content: Vec<u8>,
 }
 
 /// What a record says. Each list is in document order, without repetitions.
@@ -88,6 +114,8 @@ pub struct Record {
     pub failures: Vec<String>,
     /// What could not be read.
     pub problems: Vec<String>,
+    /// A weighbridge's masses and a camera's numbers, as normalised JSON.
+    pub measurements: Vec<GeneratedFile>,
 }
 
 impl Mapping {
@@ -97,15 +125,38 @@ impl Mapping {
     /// When a key is unknown, or a path or the time zone is invalid.
     pub fn parse(text: &str) -> Result<Self, String> {
         let mapping: Self = toml::from_str(text).map_err(|error| error.to_string().trim_end().to_owned())?;
-        if mapping.time.is_none() && (mapping.time_format.is_some() || mapping.time_zone.is_some()) {
-            return Err("time_format and time_zone need the key time".to_owned());
+        if mapping.time.is_none() && (mapping.time_format.is_some() || mapping.date.is_some()) {
+            return Err("time_format and date need the key time".to_owned());
         }
         if let Some(zone) = mapping.time_zone.as_ref().filter(|zone| TimeZone::get(zone).is_err()) {
             return Err(format!(
                 "time_zone: {zone:?} is unknown; use a name such as Europe/Berlin"
             ));
         }
+        if mapping.encoding.is_some() && mapping.legacy_encoding().is_none() {
+            return Err(
+                "encoding: give a code page such as windows-1251 or gbk; UTF-8 and UTF-16 need no setting".to_owned(),
+            );
+        }
+        mapping.check_measurement_keys()?;
         Ok(mapping)
+    }
+
+    fn zone(&self) -> Option<TimeZone> {
+        TimeZone::get(self.time_zone.as_ref()?).ok()
+    }
+
+    fn legacy_encoding(&self) -> Option<&'static Encoding> {
+        Encoding::for_label(self.encoding.as_ref()?.as_bytes()).filter(|encoding| encoding.is_ascii_compatible())
+    }
+
+    /// The capture time as written, after its date if that is a value of its own.
+    fn time_text(&self, root: &Node) -> Option<String> {
+        let time = self.time.as_ref()?.first_text(root)?;
+        Some(match &self.date {
+            Some(date) => format!("{} {time}", date.first_text(root)?),
+            None => time.to_owned(),
+        })
     }
 
     /// None if the record has another layout.
@@ -152,8 +203,8 @@ impl Mapping {
                 record.files.push((name, kind));
             }
         }
-        let time = texts(self.time.as_slice()).into_iter().next();
-        if record == Record::default() && time.is_none() {
+        let time = self.time_text(root);
+        if record == Record::default() && time.is_none() && texts(self.gross_mass.as_slice()).is_empty() {
             return None;
         }
         if self.time.is_some() {
@@ -162,6 +213,9 @@ impl Mapping {
                 .and_then(|text| self.time_of(&text));
             record.problems.extend(time.err().map(str::to_owned));
             record.captured_at_ms = time.ok();
+        }
+        if self.has_measurements() {
+            self.add_measurements(root, &mut record);
         }
         Some(record)
     }
@@ -179,14 +233,14 @@ impl Mapping {
             (Some(exact), _) => exact,
             (None, None) => return Err(unreadable),
             (None, Some(local)) => {
-                let zone = self.time_zone.as_ref().and_then(|zone| TimeZone::get(zone).ok());
-                let zone = zone.ok_or("the capture time has no zone; set time_zone in the mapping")?;
+                let zone = self
+                    .zone()
+                    .ok_or("the capture time has no zone; set time_zone in the mapping")?;
                 zone.to_timestamp(local).map_err(|_| unreadable)?
             }
         };
         let ms = u64::try_from(moment.as_millisecond()).ok();
-        // Devices write 1970 or 0001 for a clock that was never set.
-        ms.filter(|ms| *ms >= 100_000_000_000)
+        ms.filter(|ms| *ms >= EARLIEST_TIME_MS)
             .ok_or("the capture time is implausible; check the scanner's clock")
     }
 }

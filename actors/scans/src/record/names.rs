@@ -58,19 +58,23 @@ pub fn matches(pattern: &str, text: &str) -> bool {
 
 /// The latest moment of the date in a file name, such as 20260301 or 2026-03-01, in milliseconds since 1970.
 pub fn end_of_date_in(name: &str) -> Option<u64> {
+    let start = TimeZone::UTC.to_timestamp(date_in(name)?.into()).ok()?;
+    Some(u64::try_from(start.as_millisecond()).ok()? + DAY_OVER_MS)
+}
+
+pub(super) fn date_in(name: &str) -> Option<Date> {
     let starts = name.match_indices("20").map(|(at, _)| at);
     let starts = starts.filter(|at| !name[..*at].ends_with(|before: char| before.is_ascii_alphanumeric()));
     let date_at = |at: usize| {
         let formats = [("%Y%m%d", 8), ("%Y-%m-%d", 10), ("%Y_%m_%d", 10), ("%Y.%m.%d", 10)];
-        let date = formats.into_iter().find_map(|(format, length)| {
+        formats.into_iter().find_map(|(format, length)| {
             let text = name.get(at..at + length)?;
             // The parser also takes blanks and single digits.
             Date::strptime(format, text)
                 .ok()
                 .filter(|date| date.strftime(format).to_string() == text)
-        })?;
-        u64::try_from(TimeZone::UTC.to_timestamp(date.into()).ok()?.as_millisecond()).ok()
+        })
     };
     // A time of day such as 201105 can look like the start of an earlier date.
-    starts.filter_map(date_at).max().map(|start| start + DAY_OVER_MS)
+    starts.filter_map(date_at).max()
 }

@@ -51,7 +51,8 @@ impl TryFrom<String> for Path {
                     value: value.trim().trim_matches(['\'', '"']).to_owned(),
                 });
             }
-            if name.is_empty() || name.contains([']', '(']) || name.starts_with('.') {
+            // A column may be named "Gross (kg)", but XPath's functions are not supported.
+            if name.is_empty() || name.contains(']') || name.contains("()") || name.starts_with('.') {
                 return Err(wrong());
             }
             steps.push(Step {
@@ -88,6 +89,10 @@ impl Path {
         let mut found = Vec::new();
         self.walk(root, &[0], &mut found);
         found
+    }
+
+    pub(super) fn first_text<'a>(&self, root: &'a Node) -> Option<&'a str> {
+        self.select(root).first().map(|node| node.text.as_str())
     }
 
     /// Visits each node once. `open` has the steps that a child of `node` may take.

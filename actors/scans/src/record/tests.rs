@@ -34,6 +34,7 @@ fn a_failed_algorithm_is_neither_clear_nor_an_alarm_and_a_preview_is_no_scan() {
         alarms: strings(&["ATRType B"]),
         failures: strings(&["ATRType A"]),
         problems: Vec::new(),
+        measurements: Vec::new(),
     };
     let utf16 = [0xfeff].into_iter().chain(DATA_FORM.encode_utf16());
     for bytes in [DATA_FORM.into(), Vec::from_iter(utf16.flat_map(u16::to_be_bytes))] {
@@ -102,7 +103,12 @@ fn a_wrong_mapping_names_its_fault() {
         ("id = 'a[b]'", "is not a path"),
         ("id = '../a'", "is not a path"),
         ("time = 'a'\ntime_zone = 'Mars'", "\"Mars\" is unknown"),
-        ("time_zone = 'UTC'", "need the key time"),
+        ("time_format = '%s'", "need the key time"),
+        ("id = 'a/text()'", "is not a path"),
+        ("gross_mass = 'a'", "needs the key mass_unit"),
+        ("vehicle_mass = 'a'", "need the key gross_mass"),
+        ("camera = true", "needs the key containers"),
+        ("encoding = 'morse'", "give a code page"),
     ] {
         let why = Mapping::parse(text).unwrap_err();
         assert!(why.contains(named), "{text}: {why}");

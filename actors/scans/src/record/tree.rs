@@ -1,4 +1,4 @@
-//! An XML or JSON document as one kind of tree.
+//! An XML or JSON document, or a row of a table, as one kind of tree.
 
 use portcullis_documents::xml::{Element, Limits, Source};
 use portcullis_domain::text_file;
@@ -45,6 +45,14 @@ impl Node {
             text: text.trim().to_owned(),
             children,
         }
+    }
+
+    pub(super) fn of_row(columns: &[String], cells: &[String]) -> Self {
+        let children = columns
+            .iter()
+            .zip(cells)
+            .map(|(name, text)| Self::new(name, text, Vec::new()));
+        Self::new("", "", children.collect())
     }
 
     fn of_xml(element: &Element<'_>) -> Self {

@@ -1,0 +1,107 @@
+use portcullis_detectors::radiography::ImageWeighing;
+use portcullis_domain::evidence::ThreatFamily;
+use portcullis_domain::id::{Digest, Timestamp};
+use portcullis_domain::policy::Policy;
+use portcullis_domain::scan::placeholder;
+
+use super::*;
+
+const OWN: &str = "MSKU1234565";
+
+/// The findings and the weight for undeclared goods. `tonnes` has the declared goods of each 20-foot container, the subject first.
+fn judge(kind: FileKind, json: &str, number: &str, tonnes: &[Option<u64>]) -> (Vec<FindingCode>, i32) {
+    let manifests = Vec::from_iter(tonnes.iter().map(|tonnes| {
+        tonnes.map(|tonnes| Manifest {
+            gross_mass_g: Some(tonnes * 1_000_000),
+            empty: tonnes == 0,
+            size_type: "22G1".into(),
+            ..Manifest::default()
+        })
+    }));
+    let [own, other] = [number, "CSQU3054383"].map(|text| EquipmentId::new(text).unwrap());
+    let neighbour = manifests.get(1).and_then(Option::as_ref);
+    let subject = Subject {
+        declared: Declared {
+            manifest: &manifests[0].clone().unwrap_or_default(),
+            equipment: &own,
+        },
+        neighbour: neighbour.map(|manifest| Declared {
+            manifest,
+            equipment: &other,
+        }),
+        position: 0,
+        containers: tonnes.len() as u8,
+        policy: &Policy::first(),
+        images: &ImageWeighing::default(),
+        at: Timestamp(1),
+    };
+    let evidence = read(kind, json.as_bytes()).unwrap().measure(&subject).unwrap().evidence;
+    let codes = evidence.findings.iter().map(|noted| noted.finding.code).collect();
+    (codes, evidence.total().unwrap().weights.of(ThreatFamily::Undeclared))
+}
+
+fn weigh(gross_kg: u32, number: &str, tonnes: &[Option<u64>]) -> (Vec<FindingCode>, i32) {
+    let json = format!(r#"{{"gross_kg": {gross_kg}, "vehicle_kg": 14000}}"#);
+    judge(FileKind::Weighing, &json, number, tonnes)
+}
+
+#[test]
+fn nine_tonnes_too_much_are_found_with_or_without_the_vehicle_mass() {
+    assert_eq!(weigh(28_300, OWN, &[Some(12)]).0, []);
+    assert_eq!(weigh(37_300, OWN, &[Some(12)]).0, [FindingCode::MassOverDeclared]);
+    for (json, is_over) in [(r#"{"gross_kg": 28300}"#, false), (r#"{"gross_kg": 37300}"#, true)] {
+        let (codes, _) = judge(FileKind::Weighing, json, OWN, &[Some(12)]);
+        assert_eq!(codes.contains(&FindingCode::MassOverDeclared), is_over);
+    }
+}
+
+#[test]
+fn two_containers_are_compared_with_their_sum_or_not_at_all() {
+    assert_eq!(weigh(50_600, OWN, &[Some(12), Some(20)]).0, []);
+    assert_eq!(weigh(38_600, OWN, &[Some(0), Some(20)]).0, []);
+    assert_eq!(
+        weigh(59_600, OWN, &[Some(12), Some(20)]).0,
+        [FindingCode::MassOverDeclared]
+    );
+    for tonnes in [&[Some(12), None][..], &[None, Some(12)], &[Some(5); 3]] {
+        assert_eq!(weigh(50_600, OWN, tonnes), (vec![FindingCode::MassUnknown], 0));
+    }
+}
+
+#[test]
+fn an_unidentified_truck_raises_no_suspicion() {
+    let number = placeholder(Digest::of(b"scan"), 0);
+    assert_eq!(
+        weigh(55_000, number.as_str(), &[None]),
+        (vec![FindingCode::MassUnknown], 0)
+    );
+    for json in [r#"{"numbers": []}"#, r#"{"numbers": ["MSKU1234565"]}"#] {
+        let result = judge(FileKind::Recognition, json, number.as_str(), &[None]);
+        assert_eq!(result, (vec![FindingCode::OcrUnreadable], 0));
+    }
+}
+
+#[test]
+fn another_number_is_a_mismatch_unless_it_may_be_the_neighbours() {
+    let codes = |numbers: &[&str], containers: usize| {
+        let json = format!(r#"{{"numbers": {numbers:?}}}"#);
+        judge(FileKind::Recognition, &json, OWN, &vec![None; containers]).0
+    };
+    assert_eq!(codes(&["CSQU3054383", "msku 123456-5"], 2), []);
+    assert_eq!(codes(&["CSQU3054383", "NOREAD"], 2), [FindingCode::OcrUnreadable]);
+    assert_eq!(codes(&["CSQU3054383"], 1), [FindingCode::OcrMismatch]);
+}
+
+#[test]
+fn an_invalid_file_is_refused_without_quoting_it() {
+    for json in [
+        "",
+        "{}",
+        r#"{"gross_kg": 24.500}"#,
+        r#"{"gross_kg": "Ana"}"#,
+        r#"{"gross_kg": 1, "Ana": 1}"#,
+    ] {
+        let why = read(FileKind::Weighing, json.as_bytes()).unwrap_err();
+        assert!(why.contains("send JSON such as") && !why.contains("Ana"), "{why}");
+    }
+}

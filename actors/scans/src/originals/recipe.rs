@@ -1,0 +1,125 @@
+//! Computes the readings of an image again from its original files.
+//!
+//! A recipe holds everything that the detectors contributed, and the text of the findings, so both may change between releases.
+//! Decoding and cutting may not: stored recipes must keep giving the same bytes. To change either, add a decoder version and keep the
+//! old code for old recipes. Golden tests pin the output.
+
+use std::ops::Range;
+
+use portcullis_domain::codec::{Canonical, CodecError, Reader};
+use portcullis_domain::reading::{ImageStrip, ReadingContent, SourceDocument};
+use portcullis_domain::scan::Setup;
+
+use super::{Image, read_energies};
+use crate::scan_file::{Geometry, OutlineCache, Pitch, Scan, ScanError};
+use crate::trailer;
+
+const DECODER_VERSION: u8 = 1;
+
+/// Where the readings of an image came from.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Derivation {
+    /// The positions in the record of the files to pass to [`ImageRecipe::derive`].
+    pub files: Vec<usize>,
+    /// How they were read.
+    pub recipe: ImageRecipe,
+}
+
+/// Everything besides the files that the readings of an image depend on.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ImageRecipe {
+    endpoint_kev: Option<u32>,
+    low_endpoint_kev: Option<u32>,
+    pub(super) pitch: Pitch,
+    /// The container's part of the image. Other columns become air.
+    pub(super) columns: Range<u32>,
+    document: Option<SourceDocument>,
+}
+
+impl ImageRecipe {
+    pub(super) fn whole(image: &Image, setup: Setup) -> Self {
+        Self {
+            endpoint_kev: setup.endpoint_kev,
+            low_endpoint_kev: setup.low_endpoint_kev,
+            pitch: image.pitch,
+            columns: 0..u32::MAX,
+            document: image.scan.document.clone(),
+        }
+    }
+
+    /// Decodes the files and returns the readings, without locating the container.
+    ///
+    /// # Errors
+    /// If the files are not one image, optionally followed by a low-energy image of the same size.
+    pub fn derive(&self, files: &[&[u8]]) -> Result<Vec<ReadingContent>, ScanError> {
+        let (high, low) = match files {
+            [file] => read_energies(file, self.low_endpoint_kev)?,
+            [high, low] => (Scan::read(high)?, Some(Scan::read(low)?)),
+            _ => return Err(ScanError::SeveralImages),
+        };
+        match &low {
+            Some(low) if (low.width, low.height) != (high.width, high.height) => Err(ScanError::SeveralImages),
+            low => Ok(self.readings(self.strips(&high, low.as_ref())?)),
+        }
+    }
+
+    /// Cuts the whole image into strips.
+    pub(super) fn strips(&self, high: &Scan, low: Option<&Scan>) -> Result<Vec<ImageStrip>, ScanError> {
+        let geometry = Geometry {
+            endpoint_kev: self.endpoint_kev,
+            ..Geometry::default()
+        };
+        high.strips_with(
+            &geometry,
+            Some(self.pitch),
+            low.zip(self.low_endpoint_kev),
+            &OutlineCache::default(),
+        )
+    }
+
+    /// Returns the readings of the container's part of `strips`.
+    pub(super) fn readings(&self, strips: Vec<ImageStrip>) -> Vec<ReadingContent> {
+        let prelude = self.document.clone().map(ReadingContent::SourceDocument);
+        let strips = trailer::only(strips, &self.columns).into_iter();
+        prelude
+            .into_iter()
+            .chain(strips.map(ReadingContent::ImageStrip))
+            .collect()
+    }
+}
+
+impl Canonical for ImageRecipe {
+    fn put(&self, out: &mut Vec<u8>) {
+        DECODER_VERSION.put(out);
+        (self.endpoint_kev, self.low_endpoint_kev).put(out);
+        (self.pitch.column_um, self.pitch.row_um).put(out);
+        (self.columns.start, self.columns.end).put(out);
+        let document = self.document.clone();
+        document.map(|one| (one.digest, (one.format, one.findings))).put(out);
+    }
+
+    fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
+        let tag = u8::take(from)?;
+        if tag != DECODER_VERSION {
+            return Err(CodecError::UnknownTag {
+                what: "image decoder version",
+                tag,
+            });
+        }
+        let (endpoint_kev, low_endpoint_kev) = Canonical::take(from)?;
+        let (column_um, row_um) = Canonical::take(from)?;
+        let (start, end) = Canonical::take(from)?;
+        let document: Option<_> = Canonical::take(from)?;
+        Ok(Self {
+            endpoint_kev,
+            low_endpoint_kev,
+            pitch: Pitch { column_um, row_um },
+            columns: start..end,
+            document: document.map(|(digest, (format, findings))| SourceDocument {
+                digest,
+                format,
+                findings,
+            }),
+        })
+    }
+}

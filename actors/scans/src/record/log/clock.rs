@@ -1,0 +1,163 @@
+//! The times of a portal's lines, which often lack a date and a time zone.
+
+use jiff::civil::{Date, Time};
+use jiff::tz::{Offset, TimeZone};
+use jiff::{Span, Timestamp};
+
+use crate::record::EARLIEST_TIME_MS;
+use crate::record::names::date_in;
+
+const MINUTE_MS: i64 = 60_000;
+const HOUR_MS: i64 = 60 * MINUTE_MS;
+const DAY_MS: i64 = 24 * HOUR_MS;
+/// A larger step back starts a new day. A smaller one is a corrected clock, or the end of daylight saving time.
+const STEP_BACK_MAX_MS: i64 = 2 * HOUR_MS;
+/// A portal's clock may be this far ahead of the file server's.
+const CLOCK_LEAD_MAX_MS: i64 = 2 * HOUR_MS;
+/// Lines this close to midnight may be out of order, or in the next day's file.
+const MIDNIGHT_MARGIN_MS: i64 = 5 * MINUTE_MS;
+
+/// A time as it is written: `15-05-05.173`, `15:05:05` or `2016-06-01 15:05:05.173 -07`.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct WrittenTime {
+    date: Option<Date>,
+    time: Time,
+    offset: Option<Offset>,
+}
+
+/// A written time with its place in the file.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct LineTime {
+    written: WrittenTime,
+    /// The number of midnights since the first line.
+    day: i64,
+    /// The clock was set back earlier on this day, so an hour that occurs twice is the second one.
+    was_set_back: bool,
+}
+
+/// Follows the times of one file.
+#[derive(Debug, Clone)]
+pub(super) struct Clock {
+    zone: Option<TimeZone>,
+    date_in_name: Option<Date>,
+    first: Option<LineTime>,
+    pub(super) latest: Option<LineTime>,
+}
+
+impl WrittenTime {
+    pub(super) fn parse(text: &str) -> Option<Self> {
+        let (date, rest) = match text.split_once([' ', 'T']) {
+            Some((date, rest)) if date.len() == 10 && !date.contains([':', '.']) => (Some(date.parse().ok()?), rest),
+            _ => (None, text),
+        };
+        let (hour, rest) = rest.split_once([':', '-'])?;
+        let (minute, rest) = rest.split_once([':', '-'])?;
+        let (second, offset) = rest.split_at(rest.find([' ', '+', '-', 'Z']).unwrap_or(rest.len()));
+        let offset = match offset.trim() {
+            "" => None,
+            "Z" => Some(Offset::UTC),
+            text => {
+                let padded = format!("{:0<5}", text.replace(':', ""));
+                Some(
+                    jiff::fmt::strtime::parse("%z", padded)
+                        .ok()?
+                        .offset()
+                        .filter(|_| text.len() >= 3)?,
+                )
+            }
+        };
+        let time = format!("{hour:0>2}:{minute}:{second}")
+            .parse()
+            .ok()
+            .filter(|_| !hour.is_empty())?;
+        Some(Self { date, time, offset })
+    }
+
+    fn ms_of_day(self) -> i64 {
+        self.time.duration_since(Time::midnight()).as_millis() as i64
+    }
+}
+
+impl LineTime {
+    /// By the portal's clock.
+    pub(super) fn ms_since(self, earlier: Self) -> i64 {
+        (self.day - earlier.day) * DAY_MS + self.written.ms_of_day() - earlier.written.ms_of_day()
+    }
+}
+
+fn add_days(date: Date, days: i64) -> Option<Date> {
+    date.checked_add(Span::new().try_days(days).ok()?).ok()
+}
+
+impl Clock {
+    pub(super) fn new(file_name: &str, zone: Option<TimeZone>) -> Self {
+        Self {
+            zone,
+            date_in_name: date_in(file_name),
+            first: None,
+            latest: None,
+        }
+    }
+
+    pub(super) fn advance(&mut self, mut written: WrittenTime) {
+        let (mut day, mut was_set_back) = (0, false);
+        if let Some(latest) = self.latest {
+            // A torn line may lack only its offset.
+            written.offset = written.offset.or(latest.written.offset);
+            let step_ms = written.ms_of_day() - latest.written.ms_of_day();
+            day =
+                latest.day + i64::from(step_ms < -STEP_BACK_MAX_MS) - i64::from(step_ms > DAY_MS - MIDNIGHT_MARGIN_MS);
+            was_set_back = day == latest.day && (latest.was_set_back || step_ms < -HOUR_MS / 2);
+        }
+        self.latest = Some(LineTime {
+            written,
+            day,
+            was_set_back,
+        });
+        self.first = self.first.or(self.latest);
+    }
+
+    pub(super) fn assumes_utc(&self) -> bool {
+        self.zone.is_none() && self.latest.is_some_and(|latest| latest.written.offset.is_none())
+    }
+
+    /// Milliseconds since 1970; none if the result is implausible.
+    pub(super) fn resolve(&self, at: LineTime, modified_ms: u64) -> Option<u64> {
+        let zone = at
+            .written
+            .offset
+            .map(TimeZone::fixed)
+            .or_else(|| self.zone.clone())
+            .unwrap_or(TimeZone::UTC);
+        let date = match at.written.date {
+            Some(date) => date,
+            None => add_days(self.first_date(&zone, i64::try_from(modified_ms).ok()?)?, at.day)?,
+        };
+        let local = zone.to_ambiguous_timestamp(date.to_datetime(at.written.time));
+        let moment = if at.was_set_back {
+            local.later()
+        } else {
+            local.compatible()
+        };
+        u64::try_from(moment.ok()?.as_millisecond())
+            .ok()
+            .filter(|ms| *ms >= EARLIEST_TIME_MS)
+    }
+
+    /// The date of the file's first line.
+    fn first_date(&self, zone: &TimeZone, modified_ms: i64) -> Option<Date> {
+        let (first, latest) = (self.first?, self.latest?);
+        let limit = zone.to_datetime(Timestamp::from_millisecond(modified_ms.saturating_add(CLOCK_LEAD_MAX_MS)).ok()?);
+        let Some(named) = self.date_in_name else {
+            return add_days(
+                limit.date(),
+                -latest.day - i64::from(latest.written.time > limit.time()),
+            );
+        };
+        // A file may start with the last lines of the day before. Otherwise they would be in the future, or most of the file
+        // would be of another day than its name.
+        let starts_early = first.written.ms_of_day() > DAY_MS - MIDNIGHT_MARGIN_MS
+            && (named.to_datetime(first.written.time) > limit || latest.ms_since(first) > DAY_MS / 2);
+        add_days(named, -i64::from(starts_early))
+    }
+}

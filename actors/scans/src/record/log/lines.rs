@@ -1,0 +1,67 @@
+//! Splits a growing file into decoded lines.
+
+use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
+use portcullis_domain::text_file::{Marked, UnicodeForm};
+
+/// A longer line is split, which bounds the memory for a damaged file.
+const LINE_BYTES_MAX: usize = 64 << 10;
+
+/// Lines end with LF, CR or both. Blank lines are counted and skipped.
+#[derive(Debug, Clone)]
+pub(super) struct Lines {
+    form: UnicodeForm,
+    /// For lines that are not Unicode.
+    legacy: &'static Encoding,
+    partial: Vec<u8>,
+    finished: u64,
+    follows_cr: bool,
+}
+
+impl Lines {
+    pub(super) fn new(head: &[u8], legacy: Option<&'static Encoding>) -> Self {
+        Self {
+            form: Marked::of(head).form,
+            legacy: legacy.unwrap_or(WINDOWS_1252),
+            partial: Vec::new(),
+            finished: 0,
+            follows_cr: false,
+        }
+    }
+
+    /// Calls `emit` with the number and text of each line that these bytes complete.
+    pub(super) fn push(&mut self, bytes: &[u8], mut emit: impl FnMut(u64, &str)) {
+        for &byte in bytes {
+            self.partial.push(byte);
+            let unit = match (self.form, self.partial.as_chunks::<2>()) {
+                (UnicodeForm::Utf8, _) => u16::from(byte),
+                (UnicodeForm::Utf16Little, ([.., pair], [])) => u16::from_le_bytes(*pair),
+                (UnicodeForm::Utf16Big, ([.., pair], [])) => u16::from_be_bytes(*pair),
+                _ => continue,
+            };
+            let (is_cr, is_lf) = (unit == u16::from(b'\r'), unit == u16::from(b'\n'));
+            if std::mem::replace(&mut self.follows_cr, is_cr) && is_lf {
+                self.partial.clear();
+            } else if is_cr || is_lf || self.partial.len() >= LINE_BYTES_MAX {
+                self.flush(&mut emit);
+                self.finished += u64::from(is_cr || is_lf);
+            }
+        }
+    }
+
+    /// Emits the current line as it is.
+    pub(super) fn flush(&mut self, mut emit: impl FnMut(u64, &str)) {
+        let encoding = match self.form {
+            UnicodeForm::Utf16Little => UTF_16LE,
+            UnicodeForm::Utf16Big => UTF_16BE,
+            UnicodeForm::Utf8 if std::str::from_utf8(&self.partial).is_ok() => UTF_8,
+            UnicodeForm::Utf8 => self.legacy,
+        };
+        let (text, _) = encoding.decode_without_bom_handling(&self.partial);
+        // A power cut leaves zeros, and DOS programs end a file with Ctrl-Z.
+        let text = text.trim_matches(['\r', '\n', '\u{feff}', '\0', '\u{1a}']);
+        if !text.trim().is_empty() {
+            emit(self.finished + 1, text);
+        }
+        self.partial.clear();
+    }
+}

@@ -1,0 +1,145 @@
+//! Logs: files to which a device appends one record after another. They are a portal's daily file, and the CSV table of a
+//! weighbridge or camera.
+//!
+//! The records do not depend on how the bytes are divided into reads, and their ids do not depend on the file's name.
+
+mod clock;
+mod lines;
+mod n42;
+mod portal;
+mod rows;
+#[cfg(test)]
+mod tests;
+
+use portcullis_domain::codec::Canonical as _;
+use portcullis_domain::id::Digest;
+use portcullis_domain::scan::FileKind;
+
+use self::clock::Clock;
+use self::lines::Lines;
+use self::n42::PassCounts;
+use self::portal::PortalLog;
+use self::rows::Rows;
+use super::{GeneratedFile, Mapping, Record};
+
+/// A log is recognised by this many bytes at its start.
+pub const LOG_HEAD_BYTES: usize = 16 << 10;
+
+/// Reads one log incrementally. Apart from records that have not been taken, its memory is bounded.
+#[derive(Debug, Clone)]
+pub struct LogReader {
+    lines: Lines,
+    format: Format,
+}
+
+#[derive(Debug, Clone)]
+enum Format {
+    Portal(Box<PortalLog>),
+    Rows(Box<Rows>),
+}
+
+/// One pass or row of a log.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LogRecord {
+    /// Its first line, from 1.
+    pub line: u64,
+    /// Its values. It always has an id, which identifies it among all records of its device.
+    pub record: Record,
+    /// Its lines, after the background or header that they need.
+    original: String,
+    /// None for a row.
+    counts: Option<PassCounts>,
+}
+
+impl LogReader {
+    /// Returns a reader if `head`, the start of a file, is that of a log. The reader has not consumed `head`.
+    pub fn recognise(head: &[u8], file_name: &str, mapping: Option<&Mapping>) -> Option<Self> {
+        let lines = Lines::new(head, mapping.and_then(Mapping::legacy_encoding));
+        let (mut probe, mut texts) = (lines.clone(), Vec::new());
+        probe.push(&head[..head.len().min(LOG_HEAD_BYTES)], |_, text| {
+            texts.push(text.to_owned())
+        });
+        probe.flush(|_, text| texts.push(text.to_owned()));
+        let format = if texts.iter().any(|text| portal::is_measurement(text)) {
+            let clock = Clock::new(file_name, mapping.and_then(Mapping::zone));
+            Format::Portal(Box::new(PortalLog::new(clock)))
+        } else {
+            Format::Rows(Box::new(Rows::recognise(&texts, mapping?)?))
+        };
+        Some(Self { lines, format })
+    }
+
+    /// Consumes the next bytes of the file. They may end anywhere.
+    pub fn push(&mut self, bytes: &[u8]) {
+        self.lines.push(bytes, |number, text| self.format.push(number, text));
+    }
+
+    /// Removes and returns the finished records. Call it at the file's end, because the modification time may date the last line.
+    pub fn take(&mut self, modified_ms: u64) -> Vec<LogRecord> {
+        match &mut self.format {
+            Format::Portal(log) => log.take(modified_ms),
+            Format::Rows(rows) => rows.take(),
+        }
+    }
+
+    /// The records that remain after [`Self::take`] if the file grows no more: a pass without its end, or a row without a line break.
+    pub fn unfinished(&self, modified_ms: u64) -> Vec<LogRecord> {
+        let mut ended = self.clone();
+        ended.lines.flush(|number, text| ended.format.push(number, text));
+        match &mut ended.format {
+            Format::Portal(log) => log.break_off(),
+            Format::Rows(rows) => rows.break_off(),
+        }
+        ended.take(modified_ms)
+    }
+
+    /// Whether times are read as UTC because neither the file nor the mapping has a time zone.
+    pub fn assumes_utc(&self) -> bool {
+        matches!(&self.format, Format::Portal(log) if log.clock.assumes_utc())
+    }
+}
+
+impl Format {
+    fn push(&mut self, number: u64, text: &str) {
+        match self {
+            Self::Portal(log) => log.push(number, text),
+            Self::Rows(rows) => rows.push(number, text),
+        }
+    }
+}
+
+impl LogRecord {
+    /// Its files besides [`Record::measurements`]: the original lines, and for a pass their N42 form.
+    pub fn files(&self) -> Vec<GeneratedFile> {
+        let file = |name, kind, text: String| GeneratedFile {
+            name,
+            kind,
+            content: text.into_bytes(),
+        };
+        let Some(counts) = &self.counts else {
+            return vec![file("row.csv", FileKind::Record, self.original.clone())];
+        };
+        vec![
+            file(
+                "pass.n42",
+                FileKind::Portal,
+                counts.to_n42(self.record.captured_at_ms.unwrap_or(0)),
+            ),
+            file("pass.txt", FileKind::Raw, self.original.clone()),
+        ]
+    }
+
+    /// Changes with its lines, and when a corrected mapping makes them readable. The file's name and date do not count.
+    pub fn digest(&self) -> Digest {
+        let mut bytes = Vec::new();
+        self.record.id.put(&mut bytes);
+        self.original.put(&mut bytes);
+        self.record.problems.put(&mut bytes);
+        bytes.extend(self.record.measurements.iter().flat_map(|file| &file.content));
+        Digest::of(&bytes)
+    }
+}
+
+fn record_id(prefix: &str, identity: &str) -> String {
+    format!("{prefix}-{:.32}", Digest::of(identity.as_bytes()).to_string())
+}

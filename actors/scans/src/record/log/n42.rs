@@ -1,0 +1,149 @@
+//! Writes the counts of a pass as an N42-2012 record. A change to the output gives resubmitted passes a new revision.
+
+use std::fmt::Write as _;
+
+use jiff::Timestamp;
+use portcullis_domain::id::Digest;
+
+const SAMPLE_MS: u64 = 200;
+/// A neutron line covers a second. Its counts are spread over the gamma samples, because the interpreter expects both in each sample.
+const SAMPLES_PER_NEUTRON_LINE: u32 = 5;
+/// The averaging time of a background. In recorded files, unrounded gamma rates are multiples of 0.05 counts/s.
+const BACKGROUND_S: u64 = 20;
+const DETECTORS: usize = 4;
+
+const INSTRUMENT: &str = "<RadInstrumentInformation id=\"portal\"><RadInstrumentManufacturerName>Unknown</RadInstrumentManufacturerName>\
+    <RadInstrumentModelName>Unknown</RadInstrumentModelName><RadInstrumentClassCode>Portal Monitor</RadInstrumentClassCode>\
+    <RadInstrumentVersion><RadInstrumentComponentName>Portcullis daily file reader</RadInstrumentComponentName>\
+    <RadInstrumentComponentVersion>1</RadInstrumentComponentVersion></RadInstrumentVersion></RadInstrumentInformation>\n";
+
+/// One value for each detector.
+pub(super) type Counts = [u32; DETECTORS];
+
+/// Backgrounds are in counts per second, and samples in counts.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(super) struct PassCounts {
+    pub(super) gamma_background: Option<Counts>,
+    pub(super) neutron_background: Option<Counts>,
+    pub(super) gamma: Vec<Counts>,
+    pub(super) neutron: Vec<Counts>,
+}
+
+/// The detectors of one kind.
+struct Bank<'a> {
+    category: &'static str,
+    material: &'static str,
+    background: Option<Counts>,
+    samples: &'a [Counts],
+}
+
+struct Measurement {
+    class: &'static str,
+    start_ms: u64,
+    duration_ms: u64,
+    category: &'static str,
+    counts: [u64; DETECTORS],
+}
+
+impl Bank<'_> {
+    /// The portal rounds rates down, which would make a few neutrons a second look like a source. So each detector that counts
+    /// at all gets half a count per second more.
+    fn background_counts(&self) -> Option<[u64; DETECTORS]> {
+        let rates = self.background?;
+        Some(std::array::from_fn(|at| {
+            let is_counting = rates[at] > 0 || self.samples.iter().any(|counts| counts[at] > 0);
+            u64::from(rates[at]) * BACKGROUND_S + u64::from(is_counting) * BACKGROUND_S / 2
+        }))
+    }
+
+    /// Start times are nominal: a line's own time is that of its arrival, and the first second arrives at once.
+    fn measurements(&self, start_ms: u64) -> impl Iterator<Item = Measurement> {
+        let background = self.background_counts().map(|counts| Measurement {
+            class: "Background",
+            start_ms: start_ms.saturating_sub(BACKGROUND_S * 1000),
+            duration_ms: BACKGROUND_S * 1000,
+            category: self.category,
+            counts,
+        });
+        let samples = (0_u64..).zip(self.samples).map(move |(index, counts)| Measurement {
+            class: "Foreground",
+            start_ms: start_ms + index * SAMPLE_MS,
+            duration_ms: SAMPLE_MS,
+            category: self.category,
+            counts: counts.map(u64::from),
+        });
+        background.into_iter().chain(samples)
+    }
+}
+
+impl Measurement {
+    fn write(&self, index: usize, xml: &mut String) {
+        let Self { class, category, .. } = self;
+        let start = Timestamp::from_millisecond(self.start_ms.cast_signed()).unwrap_or_default();
+        let duration = format!("PT{}S", self.duration_ms as f64 / 1000.0);
+        let _ = write!(
+            xml,
+            "<RadMeasurement id=\"m{index}\"><MeasurementClassCode>{class}</MeasurementClassCode>\
+             <StartDateTime>{start}</StartDateTime><RealTimeDuration>{duration}</RealTimeDuration>"
+        );
+        for (detector, counts) in (1..).zip(self.counts) {
+            let _ = write!(
+                xml,
+                "<GrossCounts id=\"m{index}d{detector}\" radDetectorInformationReference=\"{category}{detector}\">\
+                 <LiveTimeDuration>{duration}</LiveTimeDuration><CountData>{counts}</CountData></GrossCounts>"
+            );
+        }
+        xml.push_str("</RadMeasurement>\n");
+    }
+}
+
+impl PassCounts {
+    pub(super) fn samples(&self) -> usize {
+        self.gamma.len() + self.neutron.len()
+    }
+
+    pub(super) fn to_n42(&self, start_ms: u64) -> String {
+        let share =
+            |count: u32, part| count / SAMPLES_PER_NEUTRON_LINE + u32::from(part < count % SAMPLES_PER_NEUTRON_LINE);
+        let spread = |line: Counts| (0..SAMPLES_PER_NEUTRON_LINE).map(move |part| line.map(|count| share(count, part)));
+        let neutron = Vec::from_iter(self.neutron.iter().copied().flat_map(spread));
+        let banks = [
+            Bank {
+                category: "Gamma",
+                material: "PVT",
+                background: self.gamma_background,
+                samples: &self.gamma,
+            },
+            Bank {
+                category: "Neutron",
+                material: "He3",
+                background: self.neutron_background,
+                samples: &neutron,
+            },
+        ];
+        let (mut xml, mut measurements) = (INSTRUMENT.to_owned(), Vec::new());
+        for bank in banks.iter().filter(|bank| !bank.samples.is_empty()) {
+            let Bank { category, material, .. } = bank;
+            for detector in 1..=DETECTORS {
+                let _ = writeln!(
+                    xml,
+                    "<RadDetectorInformation id=\"{category}{detector}\"><RadDetectorCategoryCode>{category}\
+                     </RadDetectorCategoryCode><RadDetectorKindCode>{material}</RadDetectorKindCode></RadDetectorInformation>"
+                );
+            }
+            measurements.extend(bank.measurements(start_ms));
+        }
+        measurements.sort_by_key(|measurement| measurement.start_ms);
+        for (index, measurement) in measurements.iter().enumerate() {
+            measurement.write(index + 1, &mut xml);
+        }
+        let hash = Digest::of(xml.as_bytes()).to_string();
+        let uuid = [0..8, 8..12, 12..16, 16..20, 20..32]
+            .map(|digits| &hash[digits])
+            .join("-");
+        format!(
+            "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n\
+             <RadInstrumentData xmlns=\"http://physics.nist.gov/N42/2011/N42\" n42DocUUID=\"{uuid}\">\n{xml}</RadInstrumentData>\n"
+        )
+    }
+}

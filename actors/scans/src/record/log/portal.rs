@@ -1,0 +1,254 @@
+//! Divides the daily file of a Rapiscan or TSA portal into passes.
+//!
+//! Each line has a tag, values and a time. `docs/reference/device-files.md` lists the tags.
+
+use std::collections::BTreeSet;
+
+use super::clock::{Clock, LineTime, WrittenTime};
+use super::n42::{Counts, PassCounts};
+use super::{LogRecord, record_id};
+use crate::record::Record;
+
+const SEPARATORS: [char; 3] = [',', ';', '\t'];
+const GAMMA_BACKGROUND_TAGS: [&str; 3] = ["GB", "GH", "GL"];
+const NEUTRON_BACKGROUND_TAGS: [&str; 2] = ["NB", "NH"];
+const SAMPLE_TAGS: [&str; 4] = ["GS", "GA", "NS", "NA"];
+const END_TAG: &str = "GX";
+const ALARMS: [(&str, &str); 3] = [
+    ("GA", "the portal's gamma alarm"),
+    ("NA", "the portal's neutron alarm"),
+    ("AA", "the portal's energy window alarm"),
+];
+const FAULTS: [(&str, &str); 3] = [
+    ("GH", "the portal reports a high gamma background"),
+    ("GL", "the portal reports a low gamma background"),
+    ("NH", "the portal reports a high neutron background"),
+];
+/// A pass that has had no sample for this long has lost its end.
+const SAMPLE_GAP_MAX_MS: i64 = 5_000;
+/// A pass is split after a minute of samples, so that a truck that stops in the portal cannot delay its alarm any longer.
+const PASS_SAMPLES_MAX: usize = 360;
+const PASS_BYTES_MAX: usize = 512 << 10;
+
+#[derive(Debug, Clone)]
+pub(super) struct PortalLog {
+    pub(super) clock: Clock,
+    gamma_background: Option<Background>,
+    neutron_background: Option<Background>,
+    open: Option<Pass>,
+    finished: Vec<Pass>,
+}
+
+#[derive(Debug, Clone)]
+struct Background {
+    text: String,
+    rates: Counts,
+    fault: Option<&'static str>,
+}
+
+#[derive(Debug, Clone)]
+struct Pass {
+    id: String,
+    line: u64,
+    start: Option<LineTime>,
+    latest_sample: Option<LineTime>,
+    original: String,
+    counts: PassCounts,
+    alarms: BTreeSet<&'static str>,
+    faults: Vec<&'static str>,
+    problems: BTreeSet<&'static str>,
+}
+
+struct Line<'a> {
+    tag: &'a str,
+    counts: Option<Counts>,
+    time: Option<WrittenTime>,
+    alarm: Option<&'static str>,
+}
+
+impl<'a> Line<'a> {
+    fn parse(text: &'a str) -> Self {
+        let cells = Vec::from_iter(text.split(SEPARATORS).map(|cell| cell.trim_matches([' ', '"'])));
+        let time = cells
+            .iter()
+            .enumerate()
+            .rev()
+            .find_map(|(at, cell)| Some((at, WrittenTime::parse(cell)?)));
+        let counts = time.and_then(|(at, _)| {
+            let values = cells.get(1..at)?.iter().map(|cell| cell.parse().ok());
+            values.collect::<Option<Vec<u32>>>()?.try_into().ok()
+        });
+        // After a crash, the next line continues a torn one.
+        let is_count = |cell: &&str| cell.parse::<u32>().is_ok();
+        let is_embedded = |tag| {
+            cells
+                .windows(6)
+                .any(|rest| rest[0].ends_with(tag) && rest[1..5].iter().all(is_count))
+        };
+        let alarm = ALARMS
+            .into_iter()
+            .find(|(tag, _)| cells[0].starts_with(tag) || is_embedded(*tag));
+        Self {
+            tag: cells[0],
+            counts,
+            time: time.map(|(_, time)| time),
+            alarm: alarm.map(|(_, alarm)| alarm),
+        }
+    }
+
+    fn is_measurement(&self) -> bool {
+        let tags = [&SAMPLE_TAGS[..], &GAMMA_BACKGROUND_TAGS, &NEUTRON_BACKGROUND_TAGS];
+        self.counts.is_some() && tags.iter().any(|tags| tags.contains(&self.tag))
+    }
+}
+
+/// Whether a line has a portal's counts and their time.
+pub(super) fn is_measurement(text: &str) -> bool {
+    Line::parse(text).is_measurement()
+}
+
+impl PortalLog {
+    pub(super) fn new(clock: Clock) -> Self {
+        Self {
+            clock,
+            gamma_background: None,
+            neutron_background: None,
+            open: None,
+            finished: Vec::new(),
+        }
+    }
+
+    pub(super) fn push(&mut self, number: u64, text: &str) {
+        let line = Line::parse(text);
+        // A torn alarm line belongs to the open pass, but ends with the time of the line that was written after the crash.
+        let may_be_torn = self.open.is_some() && ALARMS.iter().any(|(tag, _)| line.tag.starts_with(tag));
+        if let Some(time) = line
+            .time
+            .filter(|_| line.is_measurement() || (line.alarm.is_some() && !may_be_torn))
+        {
+            self.clock.advance(time);
+        }
+        let (now, is_sample) = (self.clock.latest, SAMPLE_TAGS.contains(&line.tag));
+        if let Some(pass) = &self.open {
+            let gap_ms = now
+                .zip(pass.latest_sample)
+                .map_or(0, |(now, latest)| now.ms_since(latest));
+            if gap_ms.abs() > SAMPLE_GAP_MAX_MS || pass.original.len() > PASS_BYTES_MAX {
+                self.break_off();
+            } else if is_sample && pass.counts.samples() >= PASS_SAMPLES_MAX {
+                self.close();
+            }
+        }
+        if self.open.is_none() && (is_sample || line.alarm.is_some()) {
+            self.open = Some(self.start_pass(number, text));
+        }
+        if let Some(pass) = &mut self.open {
+            pass.original.extend([text, "\n"]);
+            pass.alarms.extend(line.alarm);
+            pass.start = pass.start.or(now);
+            if is_sample {
+                pass.add_sample(&line);
+            }
+            if is_sample || pass.latest_sample.is_none() {
+                pass.latest_sample = now;
+            }
+        }
+        self.note_background(&line, text);
+        if line.tag == END_TAG {
+            self.close();
+        }
+    }
+
+    fn note_background(&mut self, line: &Line<'_>, text: &str) {
+        let Some(rates) = line.counts else { return };
+        let latest = match line.tag {
+            tag if GAMMA_BACKGROUND_TAGS.contains(&tag) => &mut self.gamma_background,
+            tag if NEUTRON_BACKGROUND_TAGS.contains(&tag) => &mut self.neutron_background,
+            _ => return,
+        };
+        let fault = FAULTS
+            .into_iter()
+            .find(|(tag, _)| *tag == line.tag)
+            .map(|(_, fault)| fault);
+        *latest = Some(Background {
+            text: text.to_owned(),
+            rates,
+            fault,
+        });
+    }
+
+    fn start_pass(&self, number: u64, text: &str) -> Pass {
+        let backgrounds = || self.neutron_background.iter().chain(&self.gamma_background);
+        let original = String::from_iter(backgrounds().flat_map(|background| [background.text.as_str(), "\n"]));
+        Pass {
+            // Times and counts of three lines do not recur on another day, so the uncertain date is not needed.
+            id: record_id("pass", &format!("{original}{text}")),
+            line: number,
+            start: None,
+            latest_sample: None,
+            original,
+            counts: PassCounts {
+                gamma_background: self.gamma_background.as_ref().map(|background| background.rates),
+                neutron_background: self.neutron_background.as_ref().map(|background| background.rates),
+                ..PassCounts::default()
+            },
+            alarms: BTreeSet::new(),
+            faults: backgrounds().filter_map(|background| background.fault).collect(),
+            problems: BTreeSet::new(),
+        }
+    }
+
+    fn close(&mut self) {
+        // The neutron counts of a pass's last second may follow its end.
+        let is_stray =
+            |pass: &Pass| pass.counts.gamma.is_empty() && pass.counts.neutron.len() == 1 && pass.alarms.is_empty();
+        self.finished.extend(self.open.take().filter(|pass| !is_stray(pass)));
+    }
+
+    /// Ends the open pass, although its last line is missing.
+    pub(super) fn break_off(&mut self) {
+        if let Some(pass) = &mut self.open {
+            pass.problems
+                .insert("the pass has no end (GX), so it may cover only part of the truck; check the portal's link");
+        }
+        self.close();
+    }
+
+    pub(super) fn take(&mut self, modified_ms: u64) -> Vec<LogRecord> {
+        let to_record = |mut pass: Pass| {
+            let captured_at_ms = pass.start.and_then(|start| self.clock.resolve(start, modified_ms));
+            if captured_at_ms.is_none() {
+                pass.problems
+                    .insert("the pass has no plausible time; check the portal's clock");
+            }
+            let record = Record {
+                id: Some(pass.id),
+                captured_at_ms,
+                alarms: pass.alarms.into_iter().map(str::to_owned).collect(),
+                failures: pass.faults.into_iter().map(str::to_owned).collect(),
+                problems: pass.problems.into_iter().map(str::to_owned).collect(),
+                ..Record::default()
+            };
+            LogRecord {
+                line: pass.line,
+                record,
+                original: pass.original,
+                counts: Some(pass.counts),
+            }
+        };
+        std::mem::take(&mut self.finished).into_iter().map(to_record).collect()
+    }
+}
+
+impl Pass {
+    fn add_sample(&mut self, line: &Line<'_>) {
+        match line.counts {
+            Some(counts) if line.tag.starts_with('G') => self.counts.gamma.push(counts),
+            Some(counts) => self.counts.neutron.push(counts),
+            None => {
+                self.problems
+                    .insert("a line of the pass lacks its four counts or its time; check the portal's link");
+            }
+        }
+    }
+}

@@ -1,0 +1,192 @@
+//! Reads each row of a CSV table as a record, with the columns as its elements.
+//!
+//! `portcullis_documents::table` needs the whole file, and refuses it for one bad row. Here a row never affects another.
+
+use super::{LogRecord, record_id};
+use crate::record::path::Path;
+use crate::record::tree::Node;
+use crate::record::{Mapping, Record};
+
+const SEPARATORS: [char; 4] = [',', ';', '\t', '|'];
+/// A row whose quotes are still open at this length is given up.
+const OPEN_ROW_BYTES_MAX: usize = 4096;
+
+#[derive(Debug, Clone)]
+pub(super) struct Rows {
+    mapping: Mapping,
+    /// None while the lines are a title.
+    header: Option<Header>,
+    /// The first line number and the text of a row whose quoted cell continues on the next line.
+    open: Option<(u64, String)>,
+    /// The identity of the latest row, and how many rows directly before it had the same.
+    previous: (String, u64),
+    finished: Vec<LogRecord>,
+}
+
+#[derive(Debug, Clone)]
+struct Header {
+    text: String,
+    separator: char,
+    names: Vec<String>,
+}
+
+/// The trimmed cells of a row; none if it ends within quotes.
+fn split(text: &str, separator: char) -> Option<Vec<String>> {
+    let (mut cells, mut cell, mut is_quoted) = (Vec::new(), String::new(), false);
+    let mut characters = text.chars().chain([separator]).peekable();
+    while let Some(character) = characters.next() {
+        match character {
+            '"' if is_quoted && characters.next_if_eq(&'"').is_some() => cell.push('"'),
+            '"' if is_quoted || cell.is_empty() => is_quoted = !is_quoted,
+            _ if character == separator && !is_quoted => cells.push(std::mem::take(&mut cell).trim_end().to_owned()),
+            _ if character.is_whitespace() && cell.is_empty() => {}
+            _ => cell.push(character),
+        }
+    }
+    (!is_quoted).then_some(cells)
+}
+
+impl Header {
+    /// None unless the line has the mapping's columns. A misspelt key must not silently leave a value out.
+    fn parse(text: &str, separator: char, mapping: &Mapping) -> Option<Self> {
+        let mut names = split(text, separator)?;
+        while names.pop_if(|name| name.is_empty()).is_some() {}
+        let row = Node::of_row(&names, &names);
+        let single = [
+            &mapping.time,
+            &mapping.date,
+            &mapping.id,
+            &mapping.gross_mass,
+            &mapping.vehicle_mass,
+        ];
+        let mut required = single
+            .into_iter()
+            .flatten()
+            .chain(&mapping.containers)
+            .chain(&mapping.alarms);
+        let is_header = names.len() > 1 && required.all(|path: &Path| path.first_text(&row).is_some());
+        is_header.then(|| Self {
+            text: text.to_owned(),
+            separator,
+            names,
+        })
+    }
+
+    fn find(text: &str, mapping: &Mapping) -> Option<Self> {
+        let candidates = SEPARATORS.into_iter().filter(|separator| text.contains(*separator));
+        candidates
+            .filter_map(|separator| Self::parse(text, separator, mapping))
+            .max_by_key(|header| header.names.len())
+    }
+
+    fn fits(&self, cells: &[String]) -> bool {
+        cells
+            .get(self.names.len()..)
+            .is_some_and(|surplus| surplus.iter().all(String::is_empty))
+    }
+
+    fn row(&self, cells: Option<&[String]>) -> Result<Node, String> {
+        match cells {
+            Some(cells) if self.fits(cells) => Ok(Node::of_row(&self.names, cells)),
+            Some(cells) => Err(format!(
+                "the row has {} values and the header has {}; check its quotes and separators",
+                cells.len(),
+                self.names.len()
+            )),
+            None => Err("the row ends within quotes; add the closing quote".to_owned()),
+        }
+    }
+}
+
+impl Rows {
+    /// Rows need a time: the file's modification time is only that of the last one.
+    pub(super) fn recognise(lines: &[String], mapping: &Mapping) -> Option<Self> {
+        let is_table = mapping.has_measurements()
+            && mapping.time.is_some()
+            && lines.iter().any(|text| Header::find(text, mapping).is_some());
+        is_table.then(|| Self {
+            mapping: Mapping {
+                root: None,
+                ..mapping.clone()
+            },
+            header: None,
+            open: None,
+            previous: (String::new(), 0),
+            finished: Vec::new(),
+        })
+    }
+
+    pub(super) fn push(&mut self, number: u64, text: &str) {
+        // A device that restarts may write its header again, even with other columns.
+        if let Some(header) = Header::find(text, &self.mapping) {
+            self.break_off();
+            self.header = Some(header);
+            return;
+        }
+        let Some(header) = &self.header else { return };
+        let separator = header.separator;
+        // A stray quote must not swallow the rows after it.
+        if self.open.is_some() && split(text, separator).is_some_and(|cells| header.fits(&cells)) {
+            self.break_off();
+        }
+        let (number, text) = match self.open.take() {
+            Some((first, start)) => (first, format!("{start}\n{text}")),
+            None => (number, text.to_owned()),
+        };
+        match split(&text, separator) {
+            None if text.len() < OPEN_ROW_BYTES_MAX => self.open = Some((number, text)),
+            Some(cells) if cells.iter().all(String::is_empty) => {}
+            cells => self.add(number, &text, cells.as_deref()),
+        }
+    }
+
+    /// Reports the row whose quotes are open, if any.
+    pub(super) fn break_off(&mut self) {
+        if let Some((number, text)) = self.open.take() {
+            self.add(number, &text, None);
+        }
+    }
+
+    fn add(&mut self, line: u64, text: &str, cells: Option<&[String]>) {
+        let (Some(header), mapping) = (&self.header, &self.mapping) else {
+            return;
+        };
+        let row = header.row(cells);
+        // With a ticket number, a corrected row is an update. Devices reuse their numbers, so the time counts too.
+        let ticket = row.as_ref().ok().and_then(|row| {
+            Some(format!(
+                "{}@{}",
+                mapping.id.as_ref()?.first_text(row)?,
+                mapping.time_text(row)?
+            ))
+        });
+        let identity = ticket
+            .or_else(|| Some(cells?.join("\t")))
+            .unwrap_or_else(|| text.to_owned());
+        let repeats = if identity == self.previous.0 {
+            self.previous.1 + 1
+        } else {
+            0
+        };
+        let no_values = || "the mapped columns of the row are empty; check the device's export".to_owned();
+        let record = row.and_then(|row| mapping.apply(&row).ok_or_else(no_values));
+        let record = Record {
+            id: Some(record_id("row", &format!("{identity}#{repeats}"))),
+            ..record.unwrap_or_else(|why| Record {
+                problems: vec![why],
+                ..Record::default()
+            })
+        };
+        self.previous = (identity, repeats);
+        self.finished.push(LogRecord {
+            line,
+            record,
+            original: format!("{}\n{text}\n", header.text),
+            counts: None,
+        });
+    }
+
+    pub(super) fn take(&mut self) -> Vec<LogRecord> {
+        std::mem::take(&mut self.finished)
+    }
+}

@@ -1,0 +1,287 @@
+use portcullis_detectors::Declared;
+use portcullis_detectors::radiography::ImageWeighing;
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::evidence::{Ability, Evidence, Modality};
+use portcullis_domain::finding::FindingCode;
+use portcullis_domain::id::Timestamp;
+use portcullis_domain::manifest::Manifest;
+use portcullis_test_support::outside_xz;
+use proptest::prelude::*;
+
+use super::*;
+use crate::recording::Recording;
+use crate::{device_file, numbered, sensor_evidence};
+
+const SCALE: &str =
+    "time = 'time'\ntime_zone = 'UTC'\ncontainers = ['box*']\ngross_mass = 'Größe (kg)'\nmass_unit = 'kg'\n";
+const TICKETS: &str = "Tickets\n\nTIME;Box;größe (KG);Note\n2026-03-01 12:00;MSKU1234565;31000,4;\"a;\n\"\"b\"\"\"\n;;;\n\
+                       2026-03-01 12:02;NOREAD;24 500;\n";
+const NOON: &str = "2026-03-01T12:00:00Z";
+
+fn ms(time: &str) -> u64 {
+    time.parse::<jiff::Timestamp>().unwrap().as_millisecond() as u64
+}
+
+fn read_in_chunks(bytes: &[u8], name: &str, mapping: &str, modified: &str, chunk: usize) -> Option<Vec<LogRecord>> {
+    let mut reader = LogReader::recognise(bytes, name, Some(&Mapping::parse(mapping).unwrap()))?;
+    bytes.chunks(chunk).for_each(|chunk| reader.push(chunk));
+    Some([reader.take(ms(modified)), reader.unfinished(ms(modified))].concat())
+}
+
+fn read(bytes: impl AsRef<[u8]>, mapping: &str) -> Vec<LogRecord> {
+    read_in_chunks(bytes.as_ref(), "log", mapping, NOON, 7).unwrap()
+}
+
+fn pass(time: &str, tag: &str) -> String {
+    format!(
+        "GB,400,400,400,400,{time}.000\r\nGS,80,81,79,78,{time}.200\r\n{tag},82,80,77,80,{time}.400\r\nGX,1,0,0,0,{time}.600\r\n"
+    )
+}
+
+fn evidence(pass: &LogRecord) -> Evidence {
+    let readings = Recording::read(&pass.files()[0].content).unwrap().into_readings();
+    let declared = Declared {
+        manifest: &Manifest::default(),
+        equipment: &EquipmentId::new("MSKU1234565").unwrap(),
+    };
+    sensor_evidence(
+        Modality::Radiation,
+        numbered(&readings),
+        declared,
+        &ImageWeighing::default(),
+        Timestamp(1),
+    )
+    .unwrap()
+}
+
+fn codes(pass: &LogRecord) -> Vec<FindingCode> {
+    evidence(pass).findings.iter().map(|noted| noted.finding.code).collect()
+}
+
+/// The normalised file, or else the problems.
+fn outcome(record: &Record) -> String {
+    match record.measurements.first() {
+        Some(file) => String::from_utf8(file.content.clone()).unwrap(),
+        None => record.problems.join("; "),
+    }
+}
+
+#[test]
+fn all_recorded_alarms_are_held_and_no_quiet_pass_with_or_without_dates() {
+    for (name, date, alarms) in [("S2-C0-NONE", "2016-05-31", false), ("S2-C3-NORM2", "2016-06-01", true)] {
+        let Some(text) = outside_xz(&format!("portal-rapiscan/{name}.csv.xz")) else {
+            return;
+        };
+        let passes = read(&text, "");
+        let undated = text
+            .replace(&format!("{date} "), "")
+            .replace(" -07", "")
+            .replace(':', "-");
+        let undated = format!("SG1,002000,000050,05,10,04.0,P,00-00-00.000\r\n{undated}");
+        let undated = read_in_chunks(undated.as_bytes(), date, "time_zone = 'America/Los_Angeles'", NOON, 999).unwrap();
+        assert_eq!((passes.len(), undated.len()), (25, 25));
+        for (pass, undated) in passes.iter().zip(undated) {
+            assert!(pass.files()[0] == undated.files()[0], "line {}", pass.line);
+            assert_eq!(
+                (!pass.record.alarms.is_empty(), pass.record.problems.len()),
+                (alarms, 0)
+            );
+            let (mut found, evidence) = (codes(pass), evidence(pass));
+            found.retain(|code| *code != FindingCode::BackgroundSuppressed);
+            let expected = [FindingCode::GammaAlarm, FindingCode::GammaUnexplained];
+            assert_eq!(
+                found,
+                if alarms { &expected[..] } else { &[] },
+                "{:?}",
+                evidence.findings
+            );
+            assert_eq!(evidence.total().unwrap().ability, Ability::Clear);
+        }
+    }
+}
+
+#[test]
+fn no_count_is_lost_and_a_neutron_source_is_told_from_a_background_that_is_rounded_to_zero() {
+    for (neutrons, per_second, alarms) in [("NS,1,1,0,1", 3, false), ("NA,12,14,16,18", 60, true)] {
+        let second = format!("{neutrons},10:00:01\n{}", "GS,70,70,70,70,10:00:01\n".repeat(5));
+        let text = format!(
+            "NB,0,0,0,0,10:00:00\nGB,350,350,350,350,10:00:00\n{}GX\n",
+            second.repeat(8)
+        );
+        let pass = &read(text, "")[0];
+        let samples = Recording::read(&pass.files()[0].content).unwrap().samples;
+        let total: u64 = samples
+            .iter()
+            .flat_map(|sample| &sample.detectors)
+            .map(|one| one.counts)
+            .sum();
+        assert_eq!(total, 8 * (1400 + per_second));
+        assert_eq!(codes(pass), Vec::from_iter(alarms.then_some(FindingCode::NeutronAlarm)));
+        assert_eq!(pass.record.alarms == ["the portal's neutron alarm"], alarms);
+    }
+}
+
+#[test]
+fn times_of_day_are_dated_across_midnight_and_the_end_of_daylight_saving() {
+    let midnight = (
+        ["23-59-50", "00-00-10"],
+        ["2026-03-01T22:59:50.2Z", "2026-03-01T23:00:10.2Z"],
+    );
+    let autumn = (
+        ["02-59-00", "02-01-00"],
+        ["2026-10-25T00:59:00.2Z", "2026-10-25T01:01:00.2Z"],
+    );
+    for (name, modified, (times, expected)) in [
+        ("L1_2026-03-01.txt", "2026-09-09T00:00Z", midnight),
+        ("L1_2026-03-02.txt", "2026-03-01T23:01Z", midnight),
+        ("today.txt", "2026-03-01T22:58Z", midnight),
+        ("today.txt", "2026-03-02T15:00Z", midnight),
+        ("20261025.txt", "2026-12-01T00:00Z", autumn),
+    ] {
+        let text = times.map(|time| pass(time, "GS")).concat();
+        let passes = read_in_chunks(text.as_bytes(), name, "time_zone = 'Europe/Berlin'", modified, 9).unwrap();
+        let found = Vec::from_iter(passes.iter().map(|pass| pass.record.captured_at_ms.unwrap()));
+        assert_eq!(found, expected.map(ms), "{name} {modified}");
+    }
+}
+
+#[test]
+fn an_alarm_survives_a_cut_anywhere_and_keeps_its_id() {
+    let text = pass("10-00-00", "GA");
+    let whole = read(&text, "").remove(0).record;
+    for end in text.find("GA").unwrap() + 2..text.len() {
+        for (rest, count) in [(String::new(), 1), (pass("10-05-00", "GS"), 2)] {
+            let passes = read(format!("{}{rest}", &text[..end]), "");
+            assert_eq!(passes.len(), count, "{end}");
+            assert_eq!(
+                (&passes[0].record.id, &passes[0].record.alarms),
+                (&whole.id, &whole.alarms),
+                "{end}"
+            );
+        }
+    }
+    assert_eq!(read(text.replace("\r\nGA", "GA"), "")[0].record.alarms, whole.alarms);
+}
+
+#[test]
+fn a_pass_that_never_ends_is_delivered_in_parts() {
+    let text = String::from_iter((0..800).map(|at| format!("GA,9,9,9,9,10:{:02}:{:02}\n", at / 300, at / 5 % 60)));
+    let mut reader = LogReader::recognise(text.as_bytes(), "log", None).unwrap();
+    reader.push(text.as_bytes());
+    let parts = reader.take(ms(NOON));
+    assert!(parts.len() == 2 && parts.iter().all(|part| part.record.alarms.len() == 1));
+    assert!(reader.assumes_utc());
+}
+
+#[test]
+fn a_table_is_read_in_any_encoding_and_with_any_separator() {
+    let utf16 = || [0xfeff].into_iter().chain(TICKETS.encode_utf16());
+    let variants: [Vec<u8>; 9] = [
+        TICKETS.into(),
+        TICKETS.trim_end().into(),
+        format!("\u{feff}{}", TICKETS.replace('\n', "\r\n")).into(),
+        TICKETS.replace('\n', "\r").replace(';', "\t").into(),
+        TICKETS.replace(',', ".").replace(';', ", ").into(),
+        TICKETS.replace(';', "|").into(),
+        TICKETS.chars().map(|latin| latin as u8).collect(),
+        utf16().flat_map(u16::to_le_bytes).collect(),
+        utf16().flat_map(u16::to_be_bytes).collect(),
+    ];
+    for bytes in variants {
+        let rows = read(bytes, SCALE);
+        let found = rows
+            .iter()
+            .map(|row| format!("{} {:?} {}", row.line, row.record.containers, outcome(&row.record)));
+        assert_eq!(
+            Vec::from_iter(found),
+            [r#"4 ["MSKU1234565"] {"gross_kg":31000}"#, r#"7 [] {"gross_kg":24500}"#]
+        );
+        assert_eq!(rows[0].record.captured_at_ms, Some(ms(NOON)));
+    }
+}
+
+#[test]
+fn a_mass_is_read_correctly_or_reported_and_the_next_row_is_unaffected() {
+    for (cell, setting, expected) in [
+        ("24.500", "", "is ambiguous"),
+        ("24,500", "", "is ambiguous"),
+        ("24.500", "decimal_mark = ','", ":24500}"),
+        ("24.500", "decimal_mark = '.'", "not between 1 and 200 t"),
+        ("24,5 t", "", ":24500}"),
+        ("54013 LBS", "", ":24500}"),
+        ("-24500", "", "not between"),
+        ("NaN", "", "not a number"),
+        ("", "", "no gross mass"),
+        ("24;500", "", "has 4 values"),
+        ("\"24500", "", "within quotes"),
+    ] {
+        let rows = read(
+            format!("time;box;Größe (kg)\n{NOON};;{cell}\n{NOON};;30000\n"),
+            &format!("{SCALE}{setting}"),
+        );
+        assert!(outcome(&rows[0].record).contains(expected), "{cell}: {rows:?}");
+        assert_eq!(outcome(&rows[1].record), r#"{"gross_kg":30000}"#);
+    }
+}
+
+#[test]
+fn a_corrected_ticket_keeps_its_id_and_two_rows_never_share_one() {
+    let rows = |kg: u32| {
+        read(
+            format!("no,time,box,Größe (kg)\n7,{NOON},,{kg}\n7,{NOON},,9000\n"),
+            &format!("{SCALE}id = 'no'"),
+        )
+    };
+    let (before, after) = (rows(30_000), rows(31_000));
+    assert!(before[0].record.id == after[0].record.id && before[0].digest() != after[0].digest());
+    assert_ne!(before[0].record.id, before[1].record.id);
+}
+
+#[test]
+fn a_camera_gives_the_same_file_from_csv_xml_and_json() {
+    let text = "camera = true\ntime = '//at'\ncontainers = ['//no']";
+    let document = |document: String| Record::read(document.as_bytes(), Some(&Mapping::parse(text).unwrap())).unwrap();
+    for (number, expected) in [
+        ("msku 123456-5", r#"{"numbers":["MSKU1234565"]}"#),
+        ("NO READ", r#"{"numbers":[]}"#),
+    ] {
+        let records = [
+            read(format!("at,no\n{NOON},{number}\n"), text).remove(0).record,
+            document(format!("<r><at>{NOON}</at><no>{number}</no></r>")),
+            document(format!(r#"{{"at": "{NOON}", "no": "{number}"}}"#)),
+        ];
+        assert_eq!(records.each_ref().map(outcome), [expected; 3]);
+    }
+    let list = document(format!(
+        r#"{{"reads": [{{"at": "{NOON}"}}, {{"at": "2026-03-01T13:00Z"}}]}}"#
+    ));
+    assert!(outcome(&list).contains("several times"));
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(2_000))]
+
+    #[test]
+    fn a_fuzzed_log_gives_the_same_valid_records_however_it_is_divided(
+        is_table in any::<bool>(),
+        chunk in 1..40_usize,
+        edits in prop::collection::vec((any::<prop::sample::Index>(), 0..6_usize, "[-+,;:.\"\r\n GANXZTe0-9é\\x00]{0,5}"), 1..6),
+    ) {
+        let portal = pass("23-59-59", "GA") + &pass("9999-12-30 00:00:09", "NA");
+        let mut bytes: Vec<u8> = if is_table { TICKETS.into() } else { portal.into() };
+        for (at, removed, inserted) in edits {
+            let at = at.index(bytes.len());
+            bytes.splice(at..(at + removed).min(bytes.len()), inserted.bytes());
+        }
+        let records = read_in_chunks(&bytes, "log", SCALE, NOON, chunk);
+        prop_assert_eq!(&records, &read_in_chunks(&bytes, "log", SCALE, NOON, bytes.len()));
+        for one in records.unwrap_or_default() {
+            let is_reported = !one.record.problems.is_empty() || !one.record.alarms.is_empty();
+            let is_readable = match one.record.measurements.first() {
+                Some(file) => device_file::read(file.kind, &file.content).is_ok(),
+                None => Recording::read(&one.files()[0].content).is_ok(),
+            };
+            prop_assert!(is_readable || is_reported, "{:?}", one);
+        }
+    }
+}

@@ -1,0 +1,140 @@
+//! The masses of a weighbridge's record and the numbers of a camera's, read through a mapping.
+
+use std::ops::RangeInclusive;
+
+use portcullis_documents::decimal::{self, DecimalMark, NotPlain};
+use portcullis_domain::scan::FileKind;
+use serde::Deserialize;
+
+use super::path::Path;
+use super::tree::Node;
+use super::{GeneratedFile, Mapping, Record};
+use crate::device_file::{DeviceFile, Markings, Masses};
+
+/// The range is narrower than a factor of 1,000, so a wrong decimal mark, or tonnes read as kilograms, always falls outside it.
+const PLAUSIBLE_KG: RangeInclusive<f64> = 1_000.0..=200_000.0;
+const POUND_KG: f64 = 0.453_592_37;
+
+#[derive(Debug, Clone, Copy, Deserialize)]
+pub(super) enum MassUnit {
+    #[serde(rename = "kg")]
+    Kilogram,
+    #[serde(rename = "t")]
+    Tonne,
+    #[serde(rename = "lb")]
+    Pound,
+}
+
+#[derive(Debug, Clone, Copy, Deserialize)]
+pub(super) enum WrittenMark {
+    #[serde(rename = ".")]
+    Point,
+    #[serde(rename = ",")]
+    Comma,
+}
+
+impl Mapping {
+    /// Whether it describes a weighbridge's or a camera's records.
+    pub(super) fn has_measurements(&self) -> bool {
+        self.gross_mass.is_some() || self.camera
+    }
+
+    pub(super) fn check_measurement_keys(&self) -> Result<(), &'static str> {
+        let has_details = self.vehicle_mass.is_some() || self.mass_unit.is_some() || self.decimal_mark.is_some();
+        match self.gross_mass {
+            None if has_details => Err("vehicle_mass, mass_unit and decimal_mark need the key gross_mass"),
+            Some(_) if self.mass_unit.is_none() => Err("gross_mass needs the key mass_unit: \"kg\", \"t\" or \"lb\""),
+            _ if self.camera && self.containers.is_empty() => Err("camera needs the key containers"),
+            _ => Ok(()),
+        }
+    }
+
+    /// Adds the normalised files to a record, or the reason why there are none.
+    pub(super) fn add_measurements(&self, root: &Node, record: &mut Record) {
+        // Beside a number, NOREAD stands for a second container. A dash stands for none.
+        let is_blank = |text: &str| text.trim_matches(['-', '0']).is_empty() || text.eq_ignore_ascii_case("n/a");
+        record.containers.retain(|text| !is_blank(text));
+        if !record
+            .containers
+            .iter()
+            .any(|text| text.contains(|c: char| c.is_ascii_digit()))
+        {
+            record.containers.clear();
+        }
+        let is_repeated = |path: &Path| path.select(root).windows(2).any(|pair| pair[0].text != pair[1].text);
+        if [&self.time, &self.gross_mass, &self.vehicle_mass]
+            .into_iter()
+            .flatten()
+            .any(is_repeated)
+        {
+            let why = "the record has several times or masses; export one truck in each record, or narrow the mapping's paths";
+            return record.problems.push(why.to_owned());
+        }
+        let mut add = |name, kind, file: DeviceFile| {
+            record.measurements.push(GeneratedFile {
+                name,
+                kind,
+                content: file.to_bytes(),
+            });
+        };
+        if self.camera {
+            let markings = Markings::new(&record.containers);
+            add(
+                "recognition.json",
+                FileKind::Recognition,
+                DeviceFile::Recognition(markings),
+            );
+        }
+        if self.gross_mass.is_some() {
+            match self.masses(root) {
+                Ok(masses) => add("weighing.json", FileKind::Weighing, DeviceFile::Weighing(masses)),
+                Err(why) => record.problems.push(why),
+            }
+        }
+    }
+
+    fn masses(&self, root: &Node) -> Result<Masses, String> {
+        let read = |name: &str, path: &Option<Path>| match path.as_ref().and_then(|path| path.first_text(root)) {
+            Some(text) => self.kilograms(text).map_err(|why| format!("the {name} mass {why}")),
+            None => Ok(None),
+        };
+        let gross_kg = read("gross", &self.gross_mass)?;
+        let gross_kg =
+            gross_kg.ok_or("the record has no gross mass; check the scale, and gross_mass in the mapping")?;
+        let vehicle_kg = read("vehicle", &self.vehicle_mass)?;
+        if vehicle_kg > Some(gross_kg) {
+            return Err("the vehicle mass exceeds the gross mass; check both keys in the mapping".to_owned());
+        }
+        Ok(Masses { gross_kg, vehicle_kg })
+    }
+
+    /// None for a zero or a dash, which scales write for a mass that they lack. A unit after the number overrides the mapping's.
+    fn kilograms(&self, text: &str) -> Result<Option<u32>, &'static str> {
+        const NO_NUMBER: &str = "is not a number in kg, t or lb; check its path and decimal_mark in the mapping";
+        if text == "-" {
+            return Ok(None);
+        }
+        let number = text.trim_end_matches(char::is_alphabetic);
+        let unit_kg = match (text[number.len()..].to_ascii_lowercase().as_str(), self.mass_unit) {
+            ("kg" | "kgs", _) | ("", Some(MassUnit::Kilogram)) => 1.0,
+            ("t", _) | ("", Some(MassUnit::Tonne)) => 1000.0,
+            ("lb" | "lbs", _) | ("", Some(MassUnit::Pound)) => POUND_KG,
+            _ => return Err(NO_NUMBER),
+        };
+        let mark = self.decimal_mark.map(|mark| match mark {
+            WrittenMark::Point => DecimalMark::Point,
+            WrittenMark::Comma => DecimalMark::Comma,
+        });
+        let plain = decimal::plain(number, mark).map_err(|error| match error {
+            NotPlain::Ambiguous => {
+                "is ambiguous: its separator may mark decimals or thousands; set decimal_mark in the mapping"
+            }
+            NotPlain::Number => NO_NUMBER,
+        })?;
+        match plain.parse::<f64>().map_err(|_| NO_NUMBER)? * unit_kg {
+            0.0 => Ok(None),
+            kg if PLAUSIBLE_KG.contains(&kg) => Ok(Some(kg.round() as u32)),
+            _ => Err("is not between 1 and 200 t; check mass_unit and decimal_mark in the mapping"),
+        }
+    }
+}
