@@ -1,9 +1,11 @@
 //! Sorts the files of a folder into scans: each record with the files that it names, and each other file by itself.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
 
 use portcullis_domain::scan::FileKind;
-use portcullis_scans::record::{RECORD_BYTES_MAX, Record, RecordError, kind_of, matches, numbers_in};
+use portcullis_scans::record::{LogRecord, RECORD_BYTES_MAX, Record, RecordError, kind_of, matches, numbers_in};
 
 use super::listing::{Entry, Listing, Stamp};
 use super::settings::Scanner;
@@ -16,11 +18,13 @@ const UNRELATED: [&str; 9] = [
 /// A shorter id of a record could be part of an unrelated file's name.
 const ID_LENGTH_MIN: usize = 8;
 const ID_DIGITS_MIN: usize = 4;
+/// An alarm in a log waits at most this long for the rest of its record.
+const UNFINISHED_ALARM_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The files of one scan.
 #[derive(Debug, Clone)]
 pub(super) struct Group {
-    /// The record, or the file that stands alone.
+    /// The record, its log, or the file that stands alone.
     pub(super) lead: Entry,
     /// What is known about the scan. Its files are in `files` instead.
     pub(super) record: Record,
@@ -30,6 +34,17 @@ pub(super) struct Group {
     pub(super) files: Vec<(String, FileKind, Option<Entry>)>,
     /// For a portal record that has no background of its own. It is not among `files`, because it serves many scans.
     pub(super) background: Option<Entry>,
+    /// Set if the scan is only a part of `lead`. It then has no `files`.
+    pub(super) part: Option<Arc<LogPart>>,
+}
+
+/// A pass or row of a log.
+#[derive(Debug)]
+pub(super) struct LogPart {
+    pub(super) source: LogRecord,
+    /// Derived from its content, because the stamp of its file changes with every append.
+    pub(super) stamp: Stamp,
+    pub(super) is_finished: bool,
 }
 
 /// The scans of a listing, while its files are added: first the records, then the others.
@@ -55,14 +70,47 @@ impl Group {
         self.files.iter().filter_map(|(_, _, entry)| entry.as_ref())
     }
 
+    /// Its keys in the journal.
+    pub(super) fn stamps(&self) -> Vec<Stamp> {
+        let of_files = self.entries().map(|entry| entry.stamp);
+        of_files.chain(self.part.as_ref().map(|part| part.stamp)).collect()
+    }
+
+    /// Its file for messages, with the line if that is a log.
+    pub(super) fn name(&self) -> String {
+        match &self.part {
+            Some(part) => format!("{}:{}", self.lead.name, part.source.line),
+            None => self.lead.name.clone(),
+        }
+    }
+
+    /// Sorts the oldest scan first, and a corrected row after its earlier version.
+    pub(super) fn sort_key(&self) -> (u64, Option<(u64, u64)>) {
+        let written_ms = self.lead.modified_ms;
+        let in_log = self.part.as_ref().map(|part| (written_ms, part.source.line));
+        (self.record.captured_at_ms.unwrap_or(written_ms), in_log)
+    }
+
+    /// How long it may stay incomplete and unchanged before it is submitted as it is.
+    pub(super) fn incomplete_timeout(&self, configured: Duration) -> Duration {
+        match self.part.is_some() && !self.record.alarms.is_empty() {
+            true => configured.min(UNFINISHED_ALARM_TIMEOUT),
+            false => configured,
+        }
+    }
+
     /// Whether more is to be expected: the rest of a record, its image, or the record of an image.
     pub(super) fn is_incomplete(&self, expects_records: bool) -> bool {
+        if let Some(part) = &self.part {
+            return !part.is_finished;
+        }
         let mut interpreted = self
             .files
             .iter()
             .filter(|(_, kind, _)| kind.is_interpreted())
             .peekable();
-        let is_whole = interpreted.peek().is_some() && interpreted.all(|(_, _, entry)| entry.is_some());
+        let has_content = interpreted.peek().is_some() || !self.record.measurements.is_empty();
+        let is_whole = has_content && interpreted.all(|(_, _, entry)| entry.is_some());
         // Most portals never write a number, and their alarm has to reach the cluster before the truck leaves.
         let is_portal = self.files.first().is_some_and(|(_, kind, _)| *kind == FileKind::Portal);
         let needs_no_record = is_portal || !self.record.containers.is_empty();
@@ -188,7 +236,9 @@ impl<'a> Sorter<'a> {
             _ if kind.is_interpreted() && numbers.iter().any(|one| !group.record.containers.contains(one)) => {
                 return false;
             }
-            FileKind::Image if group.has_record && !numbers.is_empty() => return false,
+            FileKind::Image if group.has_record && group.record.measurements.is_empty() && !numbers.is_empty() => {
+                return false;
+            }
             FileKind::Image => FileKind::Photo,
             kind => kind,
         };
@@ -257,7 +307,7 @@ impl<'a> Sorter<'a> {
                 }
             }
         }
-        groups.sort_by_key(|group| group.record.captured_at_ms.unwrap_or(group.lead.modified_ms));
+        groups.sort_by_key(Group::sort_key);
         groups
     }
 }
@@ -281,7 +331,8 @@ fn with_record(lead: &Entry, mut record: Record, listing: &Listing, by_name: &BT
             files.push((last.to_owned(), kind, entry.cloned()));
         }
     }
-    // Files that differ from the record only in their extension. They are its images only if it names none.
+    // Files that differ from the record only in their extension. They are its images only if it names none, and is no
+    // weighbridge's or camera's record.
     let start = format!("{}.", stem(&lead.name).to_lowercase());
     let names_images = files.iter().any(|(_, kind, _)| *kind == FileKind::Image);
     for (name, entry) in by_name
@@ -289,7 +340,7 @@ fn with_record(lead: &Entry, mut record: Record, listing: &Listing, by_name: &BT
         .take_while(|(name, _)| name.starts_with(&start))
     {
         let kind = match kind_of(name) {
-            FileKind::Image if names_images => FileKind::Photo,
+            FileKind::Image if names_images || !record.measurements.is_empty() => FileKind::Photo,
             kind => kind,
         };
         if !name[start.len()..].trim_end_matches(".gz").contains('.') && taken.insert(entry.stamp) {
@@ -301,6 +352,7 @@ fn with_record(lead: &Entry, mut record: Record, listing: &Listing, by_name: &BT
         record,
         has_record: true,
         background: None,
+        part: None,
         files,
     }
 }
@@ -331,6 +383,7 @@ fn alone(
         record,
         has_record: false,
         background: None,
+        part: None,
         files,
     }
 }

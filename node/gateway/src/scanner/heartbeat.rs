@@ -26,6 +26,8 @@ pub(super) struct FolderHealth {
     listing_time: Cell<Duration>,
     /// The number of unread data files, until the cluster has been told.
     unread_files: Cell<usize>,
+    /// The watcher's latest backlog, and when it was computed.
+    backlog: Cell<Option<(Duration, Instant)>>,
 }
 
 impl FolderHealth {
@@ -48,6 +50,17 @@ impl FolderHealth {
         self.unread_files.update(|untold| untold.max(count));
     }
 
+    pub(super) fn note_backlog(&self, backlog: Option<Duration>, now: Instant) {
+        self.backlog.set(backlog.map(|backlog| (backlog, now)));
+    }
+
+    /// It keeps growing while the watcher hangs.
+    fn backlog_ms(&self, now: Instant) -> Option<u64> {
+        let (backlog, noted_at) = self.backlog.get()?;
+        // Rounded up, so that the oldest pending record is never covered.
+        u64::try_from((backlog + (now - noted_at)).as_millis() + 1).ok()
+    }
+
     fn is_unreadable(&self, now: Instant) -> bool {
         let limit = HUNG_AFTER_MIN.max(self.listing_time.get() * HUNG_AFTER_LISTINGS);
         self.listing_failed.get() || self.busy_since.get().is_some_and(|since| now - since > limit)
@@ -66,7 +79,7 @@ pub(super) async fn send_forever<T>(sender: &Sender, scanner: &str, folder: &Fol
                 scanner: scanner.to_owned(),
                 folder_unreadable: folder.is_unreadable(Instant::now()),
                 unread_files: u32::try_from(unread_files).unwrap_or(u32::MAX),
-                backlog_ms: None,
+                backlog_ms: folder.backlog_ms(Instant::now()),
             };
             if sender.send_heartbeat(&request).await.is_err() {
                 folder.note_unread_files(unread_files);
@@ -88,6 +101,14 @@ mod tests {
         assert!(folder.is_unreadable(now));
         folder.note_listing(true, Duration::ZERO);
         assert!(!folder.is_unreadable(now));
+    }
+
+    #[test]
+    fn the_backlog_is_unknown_at_first_and_grows_until_the_next_update() {
+        let (folder, now) = (FolderHealth::default(), Instant::now());
+        assert_eq!(folder.backlog_ms(now), None);
+        folder.note_backlog(Some(Duration::from_secs(2)), now);
+        assert_eq!(folder.backlog_ms(now + Duration::from_secs(60)), Some(62_001));
     }
 
     #[tokio::test]

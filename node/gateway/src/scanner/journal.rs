@@ -29,6 +29,8 @@ pub(super) struct Journal {
     done: BTreeMap<Stamp, u64>,
     /// It was created now, and has not seen the folder yet.
     is_blank: bool,
+    /// How often a restore has removed entries since it was opened.
+    pub(super) rollbacks: u64,
 }
 
 /// It grows with each scan that the cluster records, and a restore sets it back. It is never 0.
@@ -67,6 +69,7 @@ impl Journal {
             cluster,
             done: rows.collect(),
             is_blank,
+            rollbacks: 0,
         };
         journal.rewrite().map(|()| journal)
     }
@@ -84,6 +87,7 @@ impl Journal {
         if !digest.starts_with(&self.cluster) {
             self.cluster = from_fn(|at| digest[at]);
             self.done.retain(|_, at| *at < progress(registration.restored_until_ms));
+            self.rollbacks += u64::from(self.done.len() < before);
             self.rewrite()?;
         }
         Ok(before - self.done.len())
@@ -102,7 +106,11 @@ impl Journal {
     }
 
     pub(super) fn is_new(&self, entry: &Entry) -> bool {
-        entry.changed_ms >= self.since_ms && !self.done.contains_key(&entry.stamp)
+        entry.changed_ms >= self.since_ms && !self.contains(&entry.stamp)
+    }
+
+    pub(super) fn contains(&self, stamp: &Stamp) -> bool {
+        self.done.contains_key(stamp)
     }
 
     /// `before` is from before their submission.
@@ -112,18 +120,32 @@ impl Journal {
                 .into_iter()
                 .map(|stamp| (stamp, progress(before.last_scan_at_ms))),
         );
+        self.append(rows)
+    }
+
+    /// Enters a log if all its records are entered. A restore that loses one of them then removes the log too.
+    pub(super) fn add_log(&mut self, log: Stamp, mut records: impl Iterator<Item = Stamp>) -> Result<(), Failure> {
+        if self.contains(&log) {
+            return Ok(());
+        }
+        let latest = records.try_fold(0_u64, |latest, stamp| Some(latest.max(*self.done.get(&stamp)?)));
+        latest.map_or(Ok(()), |at| self.append(BTreeMap::from([(log, at)])))
+    }
+
+    fn append(&mut self, rows: BTreeMap<Stamp, u64>) -> Result<(), Failure> {
         let file = File::options().append(true).open(&self.path);
         let appended = file.and_then(|mut file| file.write_all(&encode(&rows)));
         self.done.extend(rows);
         at(&self.path, "write the file", appended)
     }
 
-    /// An empty listing may be a share that is not mounted.
-    pub(super) fn forget_deleted(&mut self, listing: &Listing) -> Result<(), Failure> {
-        if listing.is_empty() || self.done.len() < 2 * listing.len() + SLACK {
+    /// Keeps the listed files and the records of `logs`. An empty listing may be a share that is not mounted.
+    pub(super) fn forget_deleted(&mut self, listing: &Listing, logs: &[&[Stamp]]) -> Result<(), Failure> {
+        let live = listing.len() + logs.iter().map(|records| records.len()).sum::<usize>();
+        if listing.is_empty() || self.done.len() < 2 * live + SLACK {
             return Ok(());
         }
-        let stamps = listing.values().map(|entry| entry.stamp);
+        let stamps = listing.values().map(|entry| entry.stamp).chain(logs.concat());
         self.done = stamps
             .filter_map(|stamp| Some((stamp, *self.done.get(&stamp)?)))
             .collect();

@@ -30,7 +30,7 @@ const SKIPPED: [&str; 9] = [
     "*.filepart",
 ];
 
-/// Identifies one state of one file.
+/// Identifies one state of one file, or of one record in a log.
 pub(super) type Stamp = [u8; 16];
 
 /// A file, as it was when it was listed.
@@ -71,6 +71,15 @@ impl Entry {
         self.name.split_at(self.name.rfind('/').map_or(0, |at| at + 1))
     }
 
+    /// None if it is gone.
+    pub(super) fn open(&self) -> io::Result<Option<File>> {
+        let flags = (OFlags::NOFOLLOW | OFlags::NONBLOCK).bits().cast_signed();
+        match File::options().read(true).custom_flags(flags).open(&self.path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+            opened => opened.map(Some),
+        }
+    }
+
     /// Its bytes; none if it has changed since it was listed.
     pub(super) fn read(&self) -> io::Result<Option<Vec<u8>>> {
         self.read_up_to(self.size)
@@ -78,11 +87,7 @@ impl Entry {
 
     /// The same for its first bytes.
     pub(super) fn read_up_to(&self, limit: u64) -> io::Result<Option<Vec<u8>>> {
-        let flags = (OFlags::NOFOLLOW | OFlags::NONBLOCK).bits().cast_signed();
-        let file = match File::options().read(true).custom_flags(flags).open(&self.path) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-            opened => opened?,
-        };
+        let Some(file) = self.open()? else { return Ok(None) };
         let mut bytes = Vec::new();
         (&file).take(limit).read_to_end(&mut bytes)?;
         let now = Self::new(PathBuf::new(), self.name.clone(), &file.metadata()?);

@@ -4,6 +4,7 @@ mod groups;
 mod heartbeat;
 mod journal;
 mod listing;
+mod logs;
 mod metrics;
 mod request;
 mod sender;
@@ -35,7 +36,7 @@ use tokio::net::TcpListener;
 use self::journal::Journal;
 use self::metrics::Counts;
 use self::sender::Sender;
-use self::settings::{Scanner, Settings};
+use self::settings::{Scanner, Settings, read_mapping};
 use self::watcher::Watcher;
 use crate::fence::{Fence, follow};
 use crate::state::{create_private, lock};
@@ -135,6 +136,8 @@ async fn serve(cluster: Cluster, output: &mut Output, settings: Settings) -> Res
 }
 
 /// Watches one folder for a scanner without a key, as the demo does. `told` gets the name of each scan and the cluster's response.
+///
+/// If `state_dir` has a file `mapping.toml` at the start, records are read through it.
 pub async fn watch(
     cluster: Cluster,
     (name, folder): (&str, &Path),
@@ -143,7 +146,9 @@ pub async fn watch(
 ) -> Result<(), Failure> {
     create_private(folder)?;
     create_private(state_dir)?;
+    let mapping = state_dir.join("mapping.toml");
     let scanner = Scanner {
+        mapping: mapping.exists().then(|| read_mapping(&mapping)).transpose()?,
         // A visitor copies whole files, and is waiting.
         incomplete: Duration::from_secs(2),
         ..Scanner::new(name, folder.to_owned())

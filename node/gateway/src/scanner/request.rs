@@ -32,6 +32,16 @@ pub(super) struct Prepared {
     pub(super) has_io_error: bool,
 }
 
+impl Extent {
+    fn includes(self, kind: FileKind) -> bool {
+        match self {
+            Self::Everything => true,
+            Self::Essentials => !matches!(kind, FileKind::Photo | FileKind::Raw),
+            Self::Notice => false,
+        }
+    }
+}
+
 fn cut(text: &str) -> String {
     let mut ends = (0..=NAME_BYTES_MAX.min(text.len())).rev();
     ends.find_map(|end| text.get(..end)).unwrap_or_default().to_owned()
@@ -39,6 +49,9 @@ fn cut(text: &str) -> String {
 
 /// A scanner may use a name or an id again, so the time or else the image is part of a scan's identity.
 fn identity(group: &Group) -> Option<String> {
+    if group.part.is_some() {
+        return group.record.id.clone();
+    }
     let name = cut(group.record.id.as_deref().unwrap_or(group.lead.split().1));
     if let Some(at) = group.record.captured_at_ms {
         return Some(format!("{name}@{at}"));
@@ -64,7 +77,7 @@ fn portal_record(group: &Group) -> Option<Vec<u8>> {
 }
 
 /// Copying a file gives it a new modification time, so that is the last resort.
-fn captured_at_ms(group: &Group) -> u64 {
+pub(super) fn captured_at_ms(group: &Group) -> u64 {
     let stated = group
         .record
         .captured_at_ms
@@ -82,6 +95,23 @@ fn lacks_background(group: &Group) -> bool {
         && pass().is_some_and(|pass| pass.background.is_none())
 }
 
+/// The files that are derived from a record. They are small enough for the reserve of a request.
+fn generated_files(group: &Group, extent: Extent) -> Vec<v1::ScanFile> {
+    let of_log = group.part.iter().flat_map(|part| part.source.files());
+    let files = group.record.measurements.iter().cloned().chain(of_log);
+    Vec::from_iter(files.map(|file| v1::ScanFile {
+        name: file.name.to_owned(),
+        kind: encode_file_kind(file.kind).into(),
+        size: file.content.len() as u64,
+        content: if extent.includes(file.kind) {
+            file.content.into()
+        } else {
+            Default::default()
+        },
+        stored: false,
+    }))
+}
+
 /// None if a file has changed since it was listed.
 pub(super) fn prepare(group: &Group, scanner: &Scanner, extent: Extent) -> Option<Prepared> {
     let record = &group.record;
@@ -97,8 +127,9 @@ pub(super) fn prepare(group: &Group, scanner: &Scanner, extent: Extent) -> Optio
         )
     });
     let (mut room, mut has_io_error) = ((REQUEST_BYTES_MAX - (1 << 20)) as u64, false);
-    let mut sent: Vec<v1::ScanFile> = Vec::new();
-    for (name, kind, entry) in files.into_iter().take(FILES_MAX) {
+    let mut sent = generated_files(group, extent);
+    let files_max = FILES_MAX - sent.len();
+    for (name, kind, entry) in files.into_iter().take(files_max) {
         let mut kind = *kind;
         if kind.is_interpreted()
             && sent.iter().filter(|one| one.kind() == encode_file_kind(kind)).count() == INTERPRETED_MAX
@@ -108,11 +139,7 @@ pub(super) fn prepare(group: &Group, scanner: &Scanner, extent: Extent) -> Optio
             ));
             kind = FileKind::Raw;
         }
-        let is_wanted = match extent {
-            Extent::Everything => true,
-            Extent::Essentials => !matches!(kind, FileKind::Photo | FileKind::Raw),
-            Extent::Notice => false,
-        };
+        let is_wanted = extent.includes(kind);
         let mut content = Vec::new();
         match entry {
             Some(entry) if is_wanted && entry.size <= room.min(FILE_BYTES_MAX as u64) => {
@@ -144,7 +171,7 @@ pub(super) fn prepare(group: &Group, scanner: &Scanner, extent: Extent) -> Optio
     }
     let names = record.plates.len() + record.staff.len();
     for (count, limit, what) in [
-        (group.files.len(), FILES_MAX, "files"),
+        (group.files.len(), files_max, "files"),
         (record.containers.len(), CONTAINERS_MAX, "containers"),
         (names, NAMES_MAX, "plates and names"),
     ] {

@@ -14,10 +14,11 @@ use portcullis_domain::finding::FindingCode;
 use portcullis_proto::v1;
 use portcullis_scans::originals::Originals;
 use portcullis_wire::scan::decode_record;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::groups::{Group, Parsed};
 use super::listing::{Entry, list};
+use super::logs::Logs;
 use super::request::{Extent, prepare};
 use super::sender::{Sender, key};
 use super::settings::{Scanner, Settings, read_mapping};
@@ -34,7 +35,7 @@ Examples:
   portcullis scanner submit /srv/scans/2026-03-01 --scanner north --config gateway.toml
   portcullis scanner submit record.json --mapping mapping.toml --dry-run")]
 pub struct SubmitArgs {
-    /// A record, an image, an N42 file, or a folder of them.
+    /// A record, an image, an N42 file, a daily file or table, or a folder of them.
     path: PathBuf,
     /// The scanner that made them; by default the only one.
     #[arg(long, value_name = "NAME")]
@@ -79,13 +80,19 @@ fn find(path: &Path, scanner: &Scanner) -> Result<Vec<Group>, Failure> {
         return Err(failure);
     }
     let is_wanted = |entry: &Entry| entry.path.starts_with(&real);
-    let groups = Parsed::default().groups(&listing, scanner, &is_wanted);
+    let mut logs = Logs::default();
+    let (mut groups, failure) = logs.update(&listing, scanner, &is_wanted, None);
+    failure.map_or(Ok(()), Err)?;
+    let is_wanted = |entry: &Entry| is_wanted(entry) && !logs.contains(entry);
+    groups.extend(Parsed::default().groups(&listing, scanner, &is_wanted));
+    groups.sort_by_key(Group::sort_key);
     let unread = unread::find(&listing, &groups, &is_wanted);
     if !unread.is_empty() {
         remark(plain(&unread::message(&unread)));
     }
     match groups.is_empty() {
-        true => Err(files::failure(path, "it has no scan").next("give an XML or JSON record, an image or an N42 file")),
+        true => Err(files::failure(path, "it has no scan")
+            .next("give an XML or JSON record, an image, an N42 or daily portal file, or a table with --mapping")),
         false => Ok(groups),
     }
 }
@@ -123,17 +130,12 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Subm
         let record = match &sender {
             Some((sign, sender)) => {
                 let response = sender.submit(record.clone(), *sign).await?;
-                report(
-                    output,
-                    &group.lead.name,
-                    &v1::ScanRecord { problems, ..record },
-                    &response,
-                )?;
+                report(output, &group.name(), &v1::ScanRecord { problems, ..record }, &response)?;
                 continue;
             }
             None => v1::ScanRecord { problems, ..record },
         };
-        describe(output, &group.lead.name, record, shown)?;
+        describe(output, &group.name(), record, shown)?;
     }
     if unreadable > 0 {
         let effect = if args.dry_run {
@@ -164,6 +166,16 @@ fn check(record: &v1::ScanRecord) -> Result<(Vec<String>, usize), Failure> {
 }
 
 fn describe(output: &mut Output, name: &str, mut record: v1::ScanRecord, shown: usize) -> Result<(), Failure> {
+    let of_kind = |kind| record.files.iter().find(|file| file.kind() == kind);
+    let has_image = of_kind(v1::scan_file::Kind::Image).is_some();
+    let weighing =
+        of_kind(v1::scan_file::Kind::Weighing).and_then(|file| serde_json::from_slice::<Value>(&file.content).ok());
+    let mass = |key: &str| {
+        weighing
+            .as_ref()
+            .and_then(|masses| masses.get(key))
+            .map(|kg| format!("{kg} kg"))
+    };
     for file in &mut record.files {
         file.stored = !std::mem::take(&mut file.content).is_empty();
     }
@@ -172,7 +184,9 @@ fn describe(output: &mut Output, name: &str, mut record: v1::ScanRecord, shown: 
             ("captured", time::with_day(record.captured_at_ms)),
             (
                 "containers",
-                if record.containers.is_empty() {
+                if record.containers.is_empty() && !has_image {
+                    "none".to_owned()
+                } else if record.containers.is_empty() {
                     "none; an officer will be asked".to_owned()
                 } else {
                     record.containers.join(", ")
@@ -182,6 +196,8 @@ fn describe(output: &mut Output, name: &str, mut record: v1::ScanRecord, shown: 
                 "in the image",
                 if shown > 0 { shown.to_string() } else { String::new() },
             ),
+            ("gross mass", mass("gross_kg").unwrap_or_default()),
+            ("vehicle mass", mass("vehicle_kg").unwrap_or_default()),
             ("plates", record.plates.join(", ")),
             ("staff", record.staff.join(", ")),
             ("vendor's alarms", record.alarms.join(", ")),
@@ -214,6 +230,9 @@ fn describe(output: &mut Output, name: &str, mut record: v1::ScanRecord, shown: 
             layout.table(&columns, record.files.iter().map(row).collect())
         )
     };
-    let json = || json!({ "file": name, "containers_in_image": shown, "record": to_json("ScanRecord", &record) });
+    let json = || {
+        let record = to_json("ScanRecord", &record);
+        json!({ "file": name, "containers_in_image": shown, "weighing": weighing, "record": record })
+    };
     output.element(json, text)
 }

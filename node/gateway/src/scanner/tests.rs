@@ -81,7 +81,7 @@ fn a_data_file_is_unread_unless_a_record_names_it_or_it_is_ignored() {
         ("1.xml", named.as_bytes()),
         ("a.jpg", JPEG),
         ("notes.txt", b"x"),
-        ("portal/2026-03-01.TXT", b"GA,000112,000074,000137,000078,15-05-05.173"),
+        ("portal/2026-03-01.TXT", b"15:05:05 gamma alarm"),
         ("weights.csv", b"MSKU1234565,21000"),
         ("index.csv", b"x"),
         ("Thumbs.db", b""),

@@ -1,4 +1,4 @@
-//! Finds data files that belong to no scan. One of them may be a portal's daily file with alarms, or a weighbridge's list, and its
+//! Finds data files that belong to no scan. One of them may be a portal's log in an unknown format, or a table without a mapping, and its
 //! owner would otherwise assume that it is screened.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,13 +16,16 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(24 * 3600);
 /// A message names at most this many files.
 const NAMES_SHOWN: usize = 3;
 
+pub(super) fn is_data_file(entry: &Entry) -> bool {
+    DATA_FILES.iter().any(|pattern| matches(pattern, entry.split().1))
+}
+
 /// Returns the names of the data files for which `is_new` holds, and that none of `groups` has.
 pub(super) fn find<'a>(listing: &'a Listing, groups: &[Group], is_new: &dyn Fn(&Entry) -> bool) -> Vec<&'a str> {
     let taken = BTreeSet::from_iter(groups.iter().flat_map(Group::entries).map(|entry| entry.stamp));
-    let is_data = |entry: &Entry| DATA_FILES.iter().any(|pattern| matches(pattern, entry.split().1));
     let unread = listing
         .values()
-        .filter(|entry| is_new(entry) && is_data(entry) && !taken.contains(&entry.stamp));
+        .filter(|entry| is_new(entry) && is_data_file(entry) && !taken.contains(&entry.stamp));
     unread.map(|entry| entry.name.as_str()).collect()
 }
 
@@ -33,7 +36,9 @@ pub(super) fn message(names: &[&str]) -> String {
         shown += &format!(" and {} more", names.len() - NAMES_SHOWN);
     }
     format!(
-        "Not screened, because no reader takes them: {shown}. Export a portal's passes as N42 files. Add files without measurements to `ignore`."
+        "Not screened, because no reader takes them: {shown}. A weighbridge's or camera's table needs a mapping with \
+         `time` and either `gross_mass` or `camera`, and a header with the mapped columns. A portal must write N42 or Rapiscan \
+         daily files. See docs/reference/device-files.md. Add files without measurements to `ignore`."
     )
 }
 

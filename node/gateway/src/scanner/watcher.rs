@@ -15,9 +15,10 @@ use tokio::time::sleep;
 use super::groups::{Group, Parsed};
 use super::heartbeat::{self, FolderHealth};
 use super::journal::Journal;
-use super::listing::{Stamp, list};
+use super::listing::{Entry, Stamp, list};
+use super::logs::Logs;
 use super::metrics::Counts;
-use super::request::{Extent, prepare};
+use super::request::{Extent, captured_at_ms, prepare};
 use super::sender::{Registration, Sender};
 use super::settings::Scanner;
 use super::unread::{self, UnreadFiles};
@@ -36,6 +37,8 @@ const FAILURES_PER_EXTENT: u32 = 2;
 const RETRY_IN_FULL: Backoff = Backoff::new(Duration::from_secs(600), Duration::from_secs(12 * 3600));
 /// A truncated file that does not change is checked again after this long.
 const RECHECK: Duration = Duration::from_secs(2);
+/// While many scans are submitted, the backlog is recomputed this often.
+const BACKLOG_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Is told the name of each scan that the cluster has taken, its record, and the response.
 pub(super) type Report<'a> = &'a dyn Fn(&str, &v1::ScanRecord, &v1::SubmitScanResponse) -> Result<(), Failure>;
@@ -45,6 +48,9 @@ pub(super) type Report<'a> = &'a dyn Fn(&str, &v1::ScanRecord, &v1::SubmitScanRe
 struct Folder {
     journal: Journal,
     parsed: Parsed,
+    logs: Logs,
+    /// The start of the latest listing in which every directory and log could be read.
+    listed_at: Option<Instant>,
     /// The scans that are not in the journal, by the stamps of their files.
     pending: BTreeMap<Vec<Stamp>, Pending>,
     unread: UnreadFiles,
@@ -56,6 +62,7 @@ struct Folder {
 struct Pending {
     /// By this process's clock, which a file server's need not match.
     since: Instant,
+    captured_at_ms: u64,
     not_before: Instant,
     failures: u32,
     /// How often the cluster has taken only a part of it.
@@ -73,10 +80,6 @@ pub(super) struct Watcher<'a> {
     health: Rc<FolderHealth>,
 }
 
-fn stamps(group: &Group) -> Vec<Stamp> {
-    group.entries().map(|entry| entry.stamp).collect()
-}
-
 /// A share that hangs must not stop the other scanners.
 async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, Failure> {
     let done = tokio::task::spawn_blocking(work).await;
@@ -84,8 +87,39 @@ async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) 
 }
 
 impl Folder {
+    fn new(journal: Journal) -> Self {
+        Self {
+            journal,
+            parsed: Parsed::default(),
+            logs: Logs::default(),
+            listed_at: None,
+            pending: BTreeMap::new(),
+            unread: UnreadFiles::default(),
+            unread_to_report: 0,
+        }
+    }
+
+    /// The cluster has at least a part of every record that the folder had this long ago.
+    fn backlog(&self, now: Instant, now_ms: u64) -> Option<Duration> {
+        // The records that a restore has lost are pending only after the next listing.
+        if self.logs.rollbacks != self.journal.rollbacks {
+            return None;
+        }
+        let missing = self.pending.values().filter(|pending| pending.partial == 0);
+        // A device's clock may be ahead, so the time in the folder counts too.
+        let ages =
+            missing.map(|one| Duration::from_millis(now_ms.saturating_sub(one.captured_at_ms)).max(now - one.since));
+        Some(ages.fold(now - self.listed_at?, Duration::max))
+    }
+
+    fn note_delivered(&mut self, stamps: Vec<Stamp>, before: &Registration) -> Result<(), Failure> {
+        self.pending.remove(&stamps);
+        self.journal.add(stamps, before)
+    }
+
     /// The scans that are not in the journal, and what could not be listed.
     fn look(&mut self, scanner: &Scanner) -> Result<(Vec<Group>, Option<Failure>), Failure> {
+        let began = Instant::now();
         let (listing, unlisted) = list(&scanner.folder, DEPTH_MAX, &scanner.ignore)?;
         let old = self.journal.leave_out_old(&listing)?;
         if old > 0 {
@@ -98,27 +132,39 @@ impl Folder {
                 "{name}: {old} files in {folder} are from before {since} and are left out; `scanner submit` sends them."
             ));
         }
-        let groups = self
-            .parsed
-            .groups(&listing, scanner, &|entry| self.journal.is_new(entry));
+        let is_new = |entry: &Entry| self.journal.is_new(entry);
+        let (mut groups, unreadable) = self.logs.update(&listing, scanner, &is_new, Some(&self.journal));
+        let unlisted = unlisted.or(unreadable);
+        let is_new = |entry: &Entry| is_new(entry) && !self.logs.contains(entry);
+        groups.extend(self.parsed.groups(&listing, scanner, &is_new));
+        groups.sort_by_key(Group::sort_key);
         let (mut known, now) = (std::mem::take(&mut self.pending), Instant::now());
-        for key in groups.iter().map(stamps) {
-            let pending = known.remove(&key).unwrap_or(Pending {
+        for group in &groups {
+            let key = group.stamps();
+            let pending = known.remove(&key).unwrap_or_else(|| Pending {
                 since: now,
-                not_before: now + scanner.settle,
+                captured_at_ms: captured_at_ms(group),
+                // A log never settles, and its records have their own ends.
+                not_before: if group.part.is_some() {
+                    now
+                } else {
+                    now + scanner.settle
+                },
                 failures: 0,
                 partial: 0,
             });
             self.pending.insert(key, pending);
         }
-        let unread = unread::find(&listing, &groups, &|entry| self.journal.is_new(entry));
+        let unread = unread::find(&listing, &groups, &is_new);
         let unread = self.unread.due(&unread, scanner.incomplete, now);
         if !unread.is_empty() {
             remark(plain(&format!("{}: {}", scanner.name, unread::message(&unread))));
             self.unread_to_report = unread.len();
         }
         if unlisted.is_none() {
-            self.journal.forget_deleted(&listing)?;
+            self.listed_at = Some(began);
+            self.logs.retire(&mut self.journal, now)?;
+            self.journal.forget_deleted(&listing, &self.logs.record_stamps())?;
         }
         Ok((groups, unlisted))
     }
@@ -132,19 +178,12 @@ impl<'a> Watcher<'a> {
         counts: &'a Counts,
         report: Report<'a>,
     ) -> Self {
-        let folder = Folder {
-            journal,
-            parsed: Parsed::default(),
-            pending: BTreeMap::new(),
-            unread: UnreadFiles::default(),
-            unread_to_report: 0,
-        };
         Self {
             scanner: Arc::new(scanner),
             sender,
             counts,
             report,
-            folder: Some(folder),
+            folder: Some(Folder::new(journal)),
             next_check: Instant::now(),
             health: Rc::default(),
         }
@@ -173,6 +212,7 @@ impl<'a> Watcher<'a> {
         self.health.note_listing(looked.is_ok(), began.elapsed());
         self.health
             .note_unread_files(std::mem::take(&mut folder.unread_to_report));
+        self.publish_backlog(&folder);
         let pause = began.elapsed() * IDLE_FACTOR;
         let result = async {
             let (groups, unlisted) = looked?;
@@ -182,18 +222,29 @@ impl<'a> Watcher<'a> {
                 self.next_check = began + CHECK_INTERVAL;
             }
             // Scans that the cluster has in part may fail again, so they come last, one in a round.
-            let pending = |group: &Group| &folder.pending[&stamps(group)];
+            let pending = |group: &Group| &folder.pending[&group.stamps()];
             let (mut due, partial): (Vec<_>, Vec<_>) = groups.into_iter().partition(|one| pending(one).partial == 0);
             due.extend(partial.into_iter().find(|one| pending(one).not_before <= began));
+            let mut published_at = Instant::now();
             for group in due {
                 self.offer(&mut folder, group).await?;
+                if published_at.elapsed() >= BACKLOG_INTERVAL {
+                    self.publish_backlog(&folder);
+                    published_at = Instant::now();
+                }
             }
             unlisted.map_or(Ok(()), Err)
         };
         let result = Box::pin(result).await;
+        self.publish_backlog(&folder);
         self.folder = Some(folder);
         sleep(pause.saturating_sub(began.elapsed())).await;
         result
+    }
+
+    fn publish_backlog(&self, folder: &Folder) {
+        let now = Instant::now();
+        self.health.note_backlog(folder.backlog(now, time::now()), now);
     }
 
     async fn check(&self, journal: &mut Journal) -> Result<Registration, Failure> {
@@ -209,7 +260,7 @@ impl<'a> Watcher<'a> {
 
     /// Submits a scan if it is due.
     async fn offer(&self, folder: &mut Folder, group: Group) -> Result<(), Failure> {
-        let key = stamps(&group);
+        let key = group.stamps();
         let Some(pending) = folder
             .pending
             .get_mut(&key)
@@ -217,7 +268,7 @@ impl<'a> Watcher<'a> {
         else {
             return Ok(());
         };
-        let may_grow = pending.since.elapsed() < self.scanner.incomplete;
+        let may_grow = pending.since.elapsed() < group.incomplete_timeout(self.scanner.incomplete);
         if may_grow && group.is_incomplete(self.scanner.mapping.is_some() || folder.parsed.has_any()) {
             return Ok(());
         }
@@ -228,7 +279,7 @@ impl<'a> Watcher<'a> {
         };
         // While the link is down, this fails before anything is read or counted.
         let registration = self.check(&mut folder.journal).await?;
-        let (name, scanner) = (group.lead.name.clone(), Arc::clone(&self.scanner));
+        let (name, scanner) = (group.name(), Arc::clone(&self.scanner));
         let reading = blocking(move || prepare(&group, &scanner, extent));
         let Some(prepared) = self.health.track(reading).await? else {
             return Ok(());
@@ -255,7 +306,7 @@ impl<'a> Watcher<'a> {
         self.counts.last_submitted_s.set(time::now() / 1000);
         if extent == Extent::Everything && !prepared.has_io_error {
             self.counts.pending.update(|count| count.saturating_sub(1));
-            folder.journal.add(key, &registration)?;
+            folder.note_delivered(key, &registration)?;
         } else {
             pending.not_before = Instant::now() + RETRY_IN_FULL.delay(pending.partial);
             (pending.failures, pending.partial) = (0, pending.partial + 1);
@@ -263,3 +314,6 @@ impl<'a> Watcher<'a> {
         (self.report)(&name, &prepared.record, &response)
     }
 }
+
+#[cfg(test)]
+mod tests;

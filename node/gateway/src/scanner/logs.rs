@@ -1,0 +1,288 @@
+//! Follows the logs in a folder: files to which a device appends passes or rows.
+//!
+//! Each poll reads only the appended bytes. Positions are not stored: after a restart, a restore or a rename, a log is read from its
+//! start, and the journal tells which of its records the cluster has.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io;
+use std::os::unix::fs::FileExt as _;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use portcullis_command::failure::{Failure, plain};
+use portcullis_command::output::remark;
+use portcullis_command::time;
+use portcullis_domain::scan::FileKind;
+use portcullis_scans::record::{LOG_HEAD_BYTES, LogReader, LogRecord, kind_of, matches};
+
+use super::groups::{Group, LogPart};
+use super::journal::Journal;
+use super::listing::{Entry, Listing, Stamp};
+use super::settings::Scanner;
+use super::unread::is_data_file;
+use crate::state::at;
+
+const CHUNK_BYTES: u64 = 1 << 20;
+/// The most that is read from a log at once, because its records are then in memory. A portal writes about 20 MiB a day.
+const UNREAD_BYTES_MAX: u64 = 256 << 20;
+/// A log counts as appended to if this many bytes are unchanged at both ends of the part that was read.
+const EDGE_BYTES: u64 = 1024;
+/// A delivered log that has not changed for this long is entered in the journal, so that a restart does not read it again.
+const RETIRE_AFTER: Duration = Duration::from_secs(3600);
+/// If a pass is appended this far from its time in UTC, the portal is in another time zone.
+const UTC_DIFFERENCE_MAX_MS: u64 = 30 * 60_000;
+/// Documentation and scripts may quote a log.
+const NEVER_LOGS: [&str; 3] = ["*.md", "*.py", "*.toml"];
+
+/// The logs of one folder. Files are keyed by their names in the listing.
+#[derive(Debug, Default)]
+pub(super) struct Logs {
+    tails: BTreeMap<String, Tail>,
+    /// Files that were no logs in this state.
+    rejected: BTreeMap<String, Stamp>,
+    /// Finished records that the cluster lacks. They outlast their file, which a device may truncate at midnight.
+    undelivered: BTreeMap<Stamp, Group>,
+    /// [`Journal::rollbacks`] at the latest update.
+    pub(super) rollbacks: u64,
+}
+
+/// The read position in one log.
+#[derive(Debug)]
+struct Tail {
+    reader: LogReader,
+    /// The state of the file that was read to its end.
+    stamp: Stamp,
+    offset: u64,
+    edges: [Vec<u8>; 2],
+    changed_at: Instant,
+    finished: Vec<Stamp>,
+    unfinished: Vec<Group>,
+}
+
+fn may_be_log(entry: &Entry) -> bool {
+    let name = entry.split().1;
+    is_data_file(entry) || (kind_of(name) == FileKind::Raw && !NEVER_LOGS.iter().any(|pattern| matches(pattern, name)))
+}
+
+fn read_at(file: &File, offset: u64, length: u64) -> io::Result<Vec<u8>> {
+    let mut bytes = vec![0; length as usize];
+    file.read_exact_at(&mut bytes, offset).map(|()| bytes)
+}
+
+fn edges(file: &File, end: u64) -> io::Result<[Vec<u8>; 2]> {
+    let length = end.min(EDGE_BYTES);
+    Ok([read_at(file, 0, length)?, read_at(file, end - length, length)?])
+}
+
+fn to_group(log: &Entry, source: LogRecord, is_finished: bool) -> (Stamp, Group) {
+    let (digest, mut record) = (source.digest(), source.record.clone());
+    let stamp = std::array::from_fn(|at| digest.0[at]);
+    record.captured_at_ms.get_or_insert(log.modified_ms);
+    for problem in &mut record.problems {
+        *problem = format!("line {}: {problem}", source.line);
+    }
+    let group = Group {
+        lead: log.clone(),
+        record,
+        has_record: true,
+        files: Vec::new(),
+        background: None,
+        part: Some(Arc::new(LogPart {
+            source,
+            stamp,
+            is_finished,
+        })),
+    };
+    (stamp, group)
+}
+
+impl Tail {
+    /// None if the file is no log.
+    fn start(file: &File, entry: &Entry, scanner: &Scanner) -> io::Result<Option<Self>> {
+        let head = read_at(file, 0, entry.size.min(LOG_HEAD_BYTES as u64))?;
+        let reader = LogReader::recognise(&head, entry.split().1, scanner.mapping.as_ref());
+        Ok(reader.map(|reader| Self {
+            reader,
+            stamp: Stamp::default(),
+            offset: 0,
+            edges: Default::default(),
+            changed_at: Instant::now(),
+            finished: Vec::new(),
+            unfinished: Vec::new(),
+        }))
+    }
+
+    fn was_appended_to(&self, file: &File, entry: &Entry) -> bool {
+        entry.size > self.offset && edges(file, self.offset).is_ok_and(|edges| edges == self.edges)
+    }
+
+    /// Reads up to the listed size, whatever has been appended since, and returns the records that this finishes. After a failure
+    /// the edges do not match, so the next attempt starts anew.
+    fn advance(&mut self, file: &File, entry: &Entry) -> io::Result<Vec<LogRecord>> {
+        if entry.size - self.offset > UNREAD_BYTES_MAX {
+            let why = format!(
+                "it has more than {} MiB; split it into daily files",
+                UNREAD_BYTES_MAX >> 20
+            );
+            return Err(io::Error::other(why));
+        }
+        let new_edges = edges(file, entry.size)?;
+        while self.offset < entry.size {
+            let chunk = read_at(file, self.offset, CHUNK_BYTES.min(entry.size - self.offset))?;
+            self.reader.push(&chunk);
+            self.offset += chunk.len() as u64;
+        }
+        (self.stamp, self.edges, self.changed_at) = (entry.stamp, new_edges, Instant::now());
+        let records = self.reader.take(entry.modified_ms);
+        let unfinished = self.reader.unfinished(entry.modified_ms).into_iter();
+        self.unfinished = unfinished.map(|record| to_group(entry, record, false).1).collect();
+        Ok(records)
+    }
+
+    fn stamps(&self) -> impl Iterator<Item = Stamp> {
+        self.unfinished
+            .iter()
+            .flat_map(Group::stamps)
+            .chain(self.finished.iter().rev().copied())
+    }
+}
+
+/// Drops the history at the start of a log that was already in use at `since_ms`. A log with only older records was copied in
+/// on purpose, and is kept.
+fn leave_out_old(records: &mut Vec<LogRecord>, since_ms: u64, name: &str) {
+    let is_old = |one: &LogRecord| one.record.captured_at_ms.is_some_and(|at| at < since_ms);
+    let first_recent = records
+        .iter()
+        .position(|one| one.record.captured_at_ms >= Some(since_ms));
+    if let Some(last_old) = records[..first_recent.unwrap_or(0)].iter().rposition(is_old) {
+        let (count, since) = (records.drain(..=last_old).count(), time::with_day(since_ms));
+        remark(plain(&format!(
+            "{name}: {count} records are from before {since} and are left out; `scanner submit` sends them."
+        )));
+    }
+}
+
+impl Logs {
+    /// Reads the changes of the logs for which `is_new` holds. Returns the records that `journal` lacks, and the first failure.
+    pub(super) fn update(
+        &mut self,
+        listing: &Listing,
+        scanner: &Scanner,
+        is_new: &dyn Fn(&Entry) -> bool,
+        journal: Option<&Journal>,
+    ) -> (Vec<Group>, Option<Failure>) {
+        let rollbacks = journal.map_or(0, |journal| journal.rollbacks);
+        let is_restored = std::mem::replace(&mut self.rollbacks, rollbacks) != rollbacks;
+        let stale = self
+            .tails
+            .keys()
+            .filter(|name| is_restored || !listing.contains_key(*name));
+        for name in Vec::from_iter(stale.cloned()) {
+            self.forget(&name);
+        }
+        self.rejected
+            .retain(|name, stamp| listing.get(name).is_some_and(|entry| entry.stamp == *stamp));
+        let mut failure = None;
+        for entry in listing.values().filter(|entry| is_new(entry) && may_be_log(entry)) {
+            let is_current = self
+                .tails
+                .get(&entry.name)
+                .is_some_and(|tail| tail.stamp == entry.stamp);
+            if is_current || self.rejected.contains_key(&entry.name) {
+                continue;
+            }
+            let result = self.read(entry, scanner, journal);
+            // A file that is not known to be a log is reported as unread, or as part of its scan.
+            if self.contains(entry) {
+                failure = failure.or(at(&entry.path, "read the file", result).err());
+            }
+        }
+        let is_missing = |stamp: &Stamp| journal.is_none_or(|journal| !journal.contains(stamp));
+        self.undelivered.retain(|stamp, _| is_missing(stamp));
+        let mut groups = self.undelivered.clone();
+        for group in self.tails.values().flat_map(|tail| &tail.unfinished) {
+            for stamp in group.stamps().into_iter().filter(is_missing) {
+                groups.entry(stamp).or_insert_with(|| group.clone());
+            }
+        }
+        (groups.into_values().collect(), failure)
+    }
+
+    /// Drops a read position. An alarm in its unfinished pass stays due.
+    fn forget(&mut self, name: &str) {
+        let unfinished = self.tails.remove(name).into_iter().flat_map(|tail| tail.unfinished);
+        for group in unfinished.filter(|group| !group.record.alarms.is_empty()) {
+            self.undelivered
+                .extend(group.stamps().pop().map(|stamp| (stamp, group)));
+        }
+    }
+
+    fn read(&mut self, entry: &Entry, scanner: &Scanner, journal: Option<&Journal>) -> io::Result<()> {
+        let Some(file) = entry.open()? else { return Ok(()) };
+        let name = &entry.name;
+        let has_grown = self
+            .tails
+            .get(name)
+            .is_some_and(|tail| tail.was_appended_to(&file, entry));
+        let is_first_read = !self.contains(entry);
+        if !has_grown {
+            let tail = Tail::start(&file, entry, scanner)?;
+            self.forget(name);
+            self.tails.extend(tail.map(|tail| (name.clone(), tail)));
+        }
+        let Some(tail) = self.tails.get_mut(name) else {
+            self.rejected.insert(name.clone(), entry.stamp);
+            return Ok(());
+        };
+        let mut records = tail.advance(&file, entry)?;
+        if let Some(journal) = journal.filter(|_| !has_grown) {
+            leave_out_old(&mut records, journal.since_ms, name);
+        }
+        let assumes_utc = tail.reader.assumes_utc();
+        if assumes_utc && is_first_read {
+            remark(plain(&format!(
+                "{name}: its times have no zone and are read as UTC; set time_zone in the mapping."
+            )));
+        }
+        let latest_ms = records.last().and_then(|last| last.record.captured_at_ms);
+        let is_off = latest_ms.is_some_and(|at| at.abs_diff(entry.modified_ms) > UTC_DIFFERENCE_MAX_MS);
+        // An unfinished pass that `forget` kept must not overwrite its longer version.
+        let newer = || {
+            records
+                .iter()
+                .map(|one| &one.record)
+                .chain(tail.unfinished.iter().map(|one| &one.record))
+        };
+        self.undelivered
+            .retain(|_, kept| !kept.is_incomplete(false) || newer().all(|one| one.id != kept.record.id));
+        for record in records {
+            let (stamp, mut group) = to_group(entry, record, true);
+            if assumes_utc && has_grown && is_off {
+                let why =
+                    "the portal's clock is not on UTC, so the capture time is wrong; set time_zone in the mapping";
+                group.record.problems.push(why.to_owned());
+            }
+            tail.finished.push(stamp);
+            if journal.is_none_or(|journal| !journal.contains(&stamp)) {
+                self.undelivered.entry(stamp).or_insert(group);
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn contains(&self, entry: &Entry) -> bool {
+        self.tails.contains_key(&entry.name)
+    }
+
+    /// Enters the idle logs whose records are all delivered in the journal.
+    pub(super) fn retire(&self, journal: &mut Journal, now: Instant) -> Result<(), Failure> {
+        let mut idle = self.tails.values().filter(|tail| now - tail.changed_at >= RETIRE_AFTER);
+        idle.try_for_each(|tail| journal.add_log(tail.stamp, tail.stamps()))
+    }
+
+    /// The stamps of the finished records of each log.
+    pub(super) fn record_stamps(&self) -> Vec<&[Stamp]> {
+        self.tails.values().map(|tail| &tail.finished[..]).collect()
+    }
+}
