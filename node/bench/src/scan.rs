@@ -1,6 +1,7 @@
 //! `bench scan`: the time from a scanner's complete record to its case, and for a backlog of records, through the gateway.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
@@ -26,12 +27,16 @@ use tokio::time::{Instant, sleep};
 use super::document::activate_selection;
 use super::harness::Harness;
 use super::inspect::actors_have_homes;
+use super::restart::size_of;
 use super::system::{Kind, System};
 use crate::args::ScanBenchArgs;
 
 const SCANNER: &str = "bench";
+const OWNER_CODE: &str = "BNCU";
 /// Records that are written one at a time, before the backlog.
 const SINGLE: u32 = 5;
+/// The default number of replicas of a raw reading.
+const REPLICAS: u64 = 2;
 /// The longest wait for the next scan.
 const WITHIN: Duration = Duration::from_secs(120);
 
@@ -45,6 +50,12 @@ struct Measured {
     backlog_s: f64,
     /// The highest of any node, in the first and in the second half of the backlog.
     node_memory_bytes: [u64; 2],
+    /// CPU time of all nodes for each scan of the backlog.
+    node_cpu_ms: Option<f64>,
+    /// The image files of all scans, counted once for each container that they show.
+    file_bytes: u64,
+    /// One replica of their raw readings.
+    stored_bytes: u64,
 }
 
 fn failed(failure: Failure) -> anyhow::Error {
@@ -99,6 +110,16 @@ pub(super) async fn run(global: &GlobalOptions, args: &ScanBenchArgs) -> anyhow:
             format!("{first} MiB in the first half, {second} MiB in the second"),
         ),
     ];
+    facts.extend(
+        measured
+            .node_cpu_ms
+            .map(|ms| ("node CPU", format!("{ms:.0} ms for each scan"))),
+    );
+    let ratio = measured.stored_bytes as f64 / measured.file_bytes as f64;
+    facts.push((
+        "stored",
+        format!("{ratio:.2} times the image files, for each replica and container"),
+    ));
     facts.extend(machine.facts());
     print_document(
         global,
@@ -121,7 +142,7 @@ fn deliver(folder: &Path, images: &[PathBuf], nth: u32) -> anyhow::Result<()> {
     );
     std::fs::copy(image, folder.join(&name)).with_context(|| format!("copying {}", image.display()))?;
     let record = format!(
-        "<manifest><accession>{nth}</accession><createdate>{}</createdate><attribute name='Container1'>BNCU{nth:07}</attribute>\
+        "<manifest><accession>{nth}</accession><createdate>{}</createdate><attribute name='Container1'>{OWNER_CODE}{nth:07}</attribute>\
          <attribute name='ANPR'>HH {nth}</attribute><file type='XRAYJPEG'>{name}</file></manifest>",
         time::exact(time::now())
     );
@@ -166,7 +187,17 @@ async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]
     std::fs::create_dir_all(&folder)?;
 
     let recorded = Cell::new(0);
-    let told = |_: &str, _: &pb::SubmitScanResponse| recorded.update(|count| count + 1);
+    let containers = RefCell::new(BTreeMap::new());
+    let told = |_: &str, response: &pb::SubmitScanResponse| {
+        recorded.update(|count| count + 1);
+        let number = response
+            .parts
+            .first()
+            .and_then(|part| part.equipment_id.strip_prefix(OWNER_CODE));
+        if let Some(nth) = number.and_then(|digits| digits.parse::<usize>().ok()) {
+            containers.borrow_mut().insert(nth, response.parts.len() as u64);
+        }
+    };
     // Returns the highest memory of a node meanwhile.
     let until = async |count: u32| {
         let (mut memory, mut progress) = (0, (recorded.get(), Instant::now()));
@@ -195,15 +226,31 @@ async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]
         }
         single.sort_by(f64::total_cmp);
         (SINGLE..SINGLE + args.scans).try_for_each(|nth| deliver(&folder, images, nth))?;
-        let began = Instant::now();
+        let system = &harness.systems[0];
+        let (began, cpu_before) = (Instant::now(), system.cpu());
         let node_memory_bytes = [until(SINGLE + args.scans / 2).await?, until(SINGLE + args.scans).await?];
+        let backlog_s = began.elapsed().as_secs_f64();
+        let cpu = system
+            .cpu()
+            .zip(cpu_before)
+            .map(|(after, before)| after.saturating_sub(before));
+        let (mut file_bytes, mut stored_bytes) = (0, 0);
+        for (nth, count) in containers.take() {
+            file_bytes += count * std::fs::metadata(&images[nth % images.len()])?.len();
+        }
+        for node in system.addresses.keys() {
+            stored_bytes += size_of(&harness.dir().join(format!("node-{node}/data/blobs")))?;
+        }
         Ok(Measured {
             decode_ms,
             single_median_s: single[single.len() / 2],
             single_max_s: single[single.len() - 1],
             backlog_scans: args.scans,
-            backlog_s: began.elapsed().as_secs_f64(),
+            backlog_s,
             node_memory_bytes,
+            node_cpu_ms: cpu.map(|cpu| cpu.as_secs_f64() * 1000.0 / f64::from(args.scans)),
+            file_bytes,
+            stored_bytes: stored_bytes / REPLICAS.min(addresses.len() as u64),
         })
     };
     tokio::select! {

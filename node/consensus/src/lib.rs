@@ -48,6 +48,7 @@ mod snapshots;
 mod state;
 mod storage;
 
+pub use blobs::derived::{DerivedReadings, blob_key};
 pub use blobs::pack::BLOB_BYTES;
 pub use consensus::Consensus;
 pub use consensus::holding::Holding;

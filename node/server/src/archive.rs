@@ -3,7 +3,8 @@
 //!
 //! Each is an object of its own, `released/`, `held/` or `seized/` and its digest, with the bytes that the digest in the decision
 //! log is of. So whoever has the archive can check it without Portcullis, and the store's own rules can say how long each kind
-//! is kept.
+//! is kept. The exception is the decoded image of an installed scanner: its object is a recipe with a checksum of its own, which names
+//! the archived original ([`portcullis_consensus::DerivedReadings`]).
 
 pub(crate) mod transfer;
 
@@ -17,6 +18,7 @@ use object_store::path::Path;
 use object_store::prefix::PrefixStore;
 use object_store::{Error, ObjectStore, ObjectStoreExt as _};
 use portcullis_config::ArchiveSection;
+use portcullis_consensus::blob_key;
 use portcullis_domain::id::Digest;
 use portcullis_domain::retention::Fate;
 use tokio::sync::OnceCell;
@@ -104,7 +106,7 @@ impl Archive {
         for fate in Fate::ALL {
             let place = place(fate, digest);
             match download(&**store, &place).await {
-                Ok(content) if Digest::of(&content) == digest => return Ok(Some(content)),
+                Ok(content) if blob_key(&content) == digest => return Ok(Some(content)),
                 Ok(_) => return Err(self.failed(&format!("the object at {place} has unexpected content"))),
                 Err(Error::NotFound { .. }) => {}
                 Err(error) if error.to_string().contains("InvalidObjectState") => {

@@ -6,15 +6,18 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use portcullis_client::identity;
+use portcullis_consensus::blob_key;
 use portcullis_domain::id::Digest;
 use portcullis_proto::v1;
 use portcullis_proto::v1::get_inspection_request::Target;
 use portcullis_proto::v1::get_reading_request::Target as ReadingTarget;
 use portcullis_proto::v1::reading_service_client::ReadingServiceClient;
+use portcullis_server::services::AS_STORED_HEADER;
 use portcullis_wire::kept::decode_kept;
 use prost::Message as _;
 use serde_json::json;
 use tokio::time::{Instant, sleep, timeout};
+use tonic::metadata::MetadataValue;
 use tonic::{Code, Status};
 use tonic_types::StatusExt as _;
 
@@ -30,6 +33,14 @@ const LAG: u64 = 2_048;
 /// How long a command waits for copies to be made, and how often it looks.
 const SETTLES_WITHIN: Duration = Duration::from_secs(5);
 const LOOK_EVERY: Duration = Duration::from_millis(250);
+
+/// How a node returns readings that it derives from an original file.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Form {
+    Readings,
+    /// As their recipe, for a backup that also holds the original.
+    Stored,
+}
 
 /// What one device measured in one pass.
 struct Saved {
@@ -174,6 +185,10 @@ fn by_digest(digest: Digest) -> ReadingTarget {
 
 /// Readings, from the first node that returns them.
 pub(super) async fn get(cluster: &Cluster, target: &ReadingTarget) -> Result<Vec<v1::SignedReading>, Status> {
+    get_in_form(cluster, target, Form::Readings).await
+}
+
+async fn get_in_form(cluster: &Cluster, target: &ReadingTarget, form: Form) -> Result<Vec<v1::SignedReading>, Status> {
     let mut last = Status::unavailable("no node was queried");
     for number in 0..cluster.size() {
         let asked = async {
@@ -182,8 +197,14 @@ pub(super) async fn get(cluster: &Cluster, target: &ReadingTarget) -> Result<Vec
                 target: Some(target.clone()),
                 here: false,
             };
+            let mut request = identity::request(request);
+            if form == Form::Stored {
+                request
+                    .metadata_mut()
+                    .insert(AS_STORED_HEADER, MetadataValue::from_static("1"));
+            }
             let mut answers = ReadingServiceClient::new(channel)
-                .get_reading(identity::request(request))
+                .get_reading(request)
                 .await?
                 .into_inner();
             let (mut readings, mut count) = (Vec::new(), 0);
@@ -207,12 +228,12 @@ pub(super) async fn get(cluster: &Cluster, target: &ReadingTarget) -> Result<Vec
     Err(last)
 }
 
-/// The readings with a digest as they are kept, for a backup; `None` if no node has them.
-pub(super) async fn from_elsewhere(cluster: &Cluster, digest: Digest) -> anyhow::Result<Option<Bytes>> {
-    match get(cluster, &by_digest(digest)).await {
+/// The readings with a digest in one piece; `None` if no node has them.
+pub(super) async fn from_elsewhere(cluster: &Cluster, digest: Digest, form: Form) -> anyhow::Result<Option<Bytes>> {
+    match get_in_form(cluster, &by_digest(digest), form).await {
         Ok(readings) => {
             let kept = Bytes::from(decode_kept(&readings));
-            anyhow::ensure!(Digest::of(&kept) == digest, "a node returned different data");
+            anyhow::ensure!(blob_key(&kept) == digest, "a node returned different data");
             Ok(Some(kept))
         }
         Err(status) if status.code() == Code::NotFound || is_away(&status) => Ok(None),

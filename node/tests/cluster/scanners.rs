@@ -4,7 +4,12 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
+use std::time::Duration;
 
+use portcullis_consensus::DerivedReadings;
+use portcullis_domain::id::Digest;
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::reading_service_client::ReadingServiceClient;
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, copy_bidirectional};
 use tokio::net::{TcpListener, TcpStream};
@@ -12,7 +17,7 @@ use tokio::process::Child;
 use tokio::task::{JoinHandle, JoinSet};
 
 use crate::certified::{Port, refused, run};
-use crate::support::{Finished, eventually, free_port, program, test_data};
+use crate::support::{Cluster, Finished, eventually, free_port, portcullis, program, test_data};
 
 const ANA: &str = "person-ana";
 const OFFICER: &str = "person-ben";
@@ -421,4 +426,115 @@ async fn a_day_of_two_sites_records_every_scan_once_and_its_decisions_re_derive(
         !events.contains("ZZZ0Z06") && !events.contains("OP.10"),
         "plates and logins are not in the log"
     );
+}
+
+fn files_below(directory: &Path) -> Vec<PathBuf> {
+    let paths = fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
+    paths
+        .flat_map(|path| if path.is_dir() { files_below(&path) } else { vec![path] })
+        .collect()
+}
+
+async fn at(cluster: &Cluster, node: u64, line: &str) -> Finished {
+    let line = format!("{line} --endpoint {} -o json", cluster.endpoint(node));
+    portcullis(&Vec::from_iter(line.split(' ')), Duration::from_secs(120)).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: scanners"]
+async fn an_image_is_stored_once_and_its_readings_survive_backup_and_import() {
+    const CONTAINER: &str = "MSKU1234565";
+    let Some(data) = test_data("scanners") else { return };
+    let mut cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
+    let scratch = tempfile::tempdir().unwrap();
+    let (directory, image) = (scratch.path().display(), images(&data, "laden").next().unwrap());
+    let file = format!("{directory}/{CONTAINER}.jpg");
+    fs::write(&file, &image).unwrap();
+    at(&cluster, 1, "scanner add north --terminal T1").await.good();
+    at(&cluster, 1, &format!("scanner submit {file} --scanner north"))
+        .await
+        .good();
+    let assert_copies = |files: &[PathBuf], copies: usize| {
+        let bytes: u64 = files.iter().map(|file| file.metadata().unwrap().len()).sum();
+        let ratio = bytes as f64 / (copies * image.len()) as f64;
+        assert!((1.0..1.1).contains(&ratio), "{ratio}");
+    };
+    let stores = [1, 2, 3].map(|node| cluster.nodes[&node].data().join("blobs"));
+    assert_copies(&Vec::from_iter(stores.iter().flat_map(|store| files_below(store))), 2);
+
+    // The command compares the readings with the digest that was logged for the analysed strips. One node has no replica.
+    let save = format!("inspection readings {CONTAINER} --to {directory}/saved");
+    let saved = at(&cluster, 1, &save).await.good();
+    assert!(saved["saved"][0]["bytes"].as_u64().unwrap() > 5 * image.len() as u64);
+    for node in [2, 3] {
+        assert_eq!(at(&cluster, node, &save).await.good(), saved);
+    }
+
+    let backup = scratch.path().join("backup");
+    fs::create_dir(&backup).unwrap();
+    let (url, data_dir) = (format!("file://{}", backup.display()), cluster.nodes[&1].data());
+    at(
+        &cluster,
+        1,
+        &format!("cluster backup --data-dir {} --to {url}", data_dir.display()),
+    )
+    .await
+    .good();
+    let mut objects = files_below(&backup);
+    objects.retain(|path| path.iter().any(|part| part == "readings"));
+    assert_copies(&objects, 1);
+
+    // A recipe that gives other readings is refused. Its last byte is part of the capture time.
+    let digest: Digest = saved["saved"][0]["sha256"].as_str().unwrap().parse().unwrap();
+    let blob = fs::read(objects.iter().find(|path| path.ends_with(digest.to_string())).unwrap()).unwrap();
+    let recipe = &mut DerivedReadings::decode(&blob).unwrap().recipe.to_vec();
+    *recipe.last_mut().unwrap() ^= 1;
+    let request = pb::ImportReadingRequest {
+        inspection: saved["inspection"].as_u64().unwrap(),
+        data: DerivedReadings { digest, recipe }.encode(),
+    };
+    let mut client = ReadingServiceClient::new(cluster.nodes[&1].channel.clone());
+    let refusal = client
+        .import_reading(futures::stream::iter([request]))
+        .await
+        .unwrap_err();
+    assert!(refusal.message().contains("differs from the image"), "{refusal}");
+
+    // One replica after the other is lost and repaired. Then all are lost, and imported from the backup.
+    for lost in [&[1][..], &[2], &[3], &[1, 2, 3]] {
+        let has_pack = |store: &&PathBuf| {
+            let is_full = |file: &PathBuf| file.metadata().is_ok_and(|file| file.len() > image.len() as u64);
+            files_below(store).iter().any(is_full)
+        };
+        eventually("there are two replicas", async || {
+            let copies = at(&cluster, 1, "cluster status").await.json()["readings"].take();
+            let repaired = stores.iter().filter(has_pack).count() >= 2 && copies["missing"] == 0;
+            repaired.then_some(()).ok_or(copies.to_string())
+        })
+        .await;
+        assert_eq!(at(&cluster, 1, &save).await.good(), saved);
+        for node in lost {
+            cluster.node(*node).stop().await;
+            fs::remove_dir_all(cluster.node(*node).data().join("blobs")).unwrap();
+            // Without this checkpoint, the node checks the whole log for missing readings at once.
+            let _ = fs::remove_file(cluster.node(*node).data().join("meta/copies"));
+        }
+        lost.iter().for_each(|node| cluster.node(*node).start());
+        eventually("every node serves again", async || {
+            for node in [1, 2, 3] {
+                let shown = at(&cluster, node, &format!("inspection show {CONTAINER}")).await;
+                (shown.code == Some(0)).then_some(()).ok_or(shown.stderr)?;
+            }
+            Ok(())
+        })
+        .await;
+    }
+    eventually("the original and the recipe are reported as lost", async || {
+        let copies = at(&cluster, 1, "cluster status").await.json()["readings"].take();
+        (copies["lost"] == 2).then_some(()).ok_or(copies.to_string())
+    })
+    .await;
+    let imported = at(&cluster, 1, &format!("cluster import --from {url}")).await;
+    assert_eq!(imported.json()["imported"], 2, "{imported:?}");
+    assert_eq!(at(&cluster, 2, &save).await.good(), saved);
 }

@@ -21,6 +21,7 @@ use portcullis_proto::v1::ReadingBody;
 use portcullis_proto::v1::reading_body::Content;
 use prost::Message as _;
 
+use super::derived::blob_key;
 use super::pack::BLOB_BYTES;
 
 const MAGIC: &[u8; 4] = b"PBLS";
@@ -81,7 +82,7 @@ pub(super) fn open(stored: Vec<u8>, digest: Digest) -> Option<Bytes> {
     {
         return Some(content.into());
     }
-    (Digest::of(&stored) == digest).then(|| stored.into())
+    (blob_key(&stored) == digest).then(|| stored.into())
 }
 
 fn decompress(stored: &[u8]) -> Option<Vec<u8>> {

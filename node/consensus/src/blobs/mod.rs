@@ -11,11 +11,13 @@
 //! | `mod` | the folder: putting together, getting, full packs |
 //! | `pack` | a file of blobs |
 //! | `compression` | lossless compression of images |
+//! | `derived` | recipes that stand in for readings |
 //! | `table` | where the blobs of a full pack are |
 //! | `removing` | deleting some |
 //! | `scrub` | finding damaged blobs |
 
 mod compression;
+pub(crate) mod derived;
 pub(crate) mod pack;
 mod removing;
 mod scrub;

@@ -17,6 +17,7 @@ use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 use tonic::{Code, Status, Streaming};
 
+use crate::blobs::derived::blob_key;
 use crate::decision_log::bundle::{Bundle, FILE_BYTES};
 use crate::network::leadership::members;
 use crate::network::peers::{Peers, TrafficClass};
@@ -191,7 +192,7 @@ impl Fetcher {
                 Ok::<_, Status>(data.freeze())
             };
             match timeout(PATIENCE, call).await {
-                Ok(Ok(data)) if Digest::of(&data) == digest => return Ok(data),
+                Ok(Ok(data)) if blob_key(&data) == digest => return Ok(data),
                 Ok(Ok(_)) => said.push(format!("node {node}: sent unexpected data")),
                 Ok(Err(status)) if status.code() == Code::NotFound => lack += 1,
                 Ok(Err(status)) => said.push(format!("node {node}: {}", status.message())),

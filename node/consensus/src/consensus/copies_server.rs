@@ -8,6 +8,7 @@ use tonic::{Request, Response, Status, Streaming};
 
 use super::readings::put_copies;
 use super::server::Service;
+use crate::blobs::derived::blob_key;
 use crate::blobs::pack::BLOB_BYTES;
 
 /// Calls that are taken in at the same time; others wait in their connections.
@@ -70,7 +71,7 @@ async fn receive(mut pieces: Streaming<pb::ReadingPiece>) -> Result<Vec<(Digest,
             );
         }
         let content = content.freeze();
-        if content.len() != length || Digest::of(&content).0 != digest {
+        if content.len() != length || blob_key(&content).0 != digest {
             return Err(wrong("the reading does not match its digest".to_owned()));
         }
         readings.push((Digest(digest), content));

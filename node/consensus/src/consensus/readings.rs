@@ -19,7 +19,7 @@ use crate::network::peers::TrafficClass;
 use crate::readings::{Copies, LOST_PAGE};
 
 impl Consensus {
-    /// Keeps readings of an inspection durably, each under its SHA-256, which comes with it: on as many nodes as the port wants,
+    /// Keeps readings of an inspection durably, each under its [`blob_key`](crate::blob_key), which comes with it: on as many nodes as the port wants,
     /// or on all that are in service. Keeping one again changes nothing.
     ///
     /// # Errors
@@ -42,6 +42,7 @@ impl Consensus {
     }
 
     /// The readings with a digest, from this node or else from another. `None` when no node has them.
+    /// An installed scanner's image may be returned as [`DerivedReadings`](crate::DerivedReadings).
     ///
     /// # Errors
     /// When the disk fails, or a node that may have them does not answer.

@@ -93,9 +93,9 @@ impl Process {
         let access = node.start_access_control(&peers.heartbeats);
         let metrics = node.start_metrics(tasks);
         let inference = node.start_inference(tasks)?;
-        crate::rollout::start(tasks, consensus, &inference, &node.stop);
         let (tell, told) = watch::channel(None);
         let gateway = node.start_gateway(&peers, &access, &metrics, &inference, tell)?;
+        crate::rollout::start(tasks, consensus, &inference, &gateway.reading_expander(), &node.stop);
         let exporter = node.start_exporter(&gateway, metrics.traces, tasks)?;
         let personal = gateway.personal();
         let (health, server) = node.serve(incoming, gateway, access, metrics.calls, &peers.heartbeats)?;

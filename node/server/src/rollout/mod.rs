@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use portcullis_actors::Reinterpreter;
-use portcullis_consensus::{Consensus, ReadError};
+use portcullis_consensus::Consensus;
 use portcullis_domain::command::{ClusterCommand, CommandBody};
 use portcullis_domain::evidence::Evidence;
 use portcullis_domain::id::EntryNo;
@@ -16,9 +16,11 @@ use portcullis_domain::inspection::Inspection;
 use portcullis_domain::outcome::Outcome;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
+use tonic::Code;
 
 use crate::actor_ports::{ByContract, unstamped};
 use crate::inference::Inference;
+use crate::services::ReadingExpander;
 use crate::tasks::{self, Tasks, supervise, while_leader};
 
 /// How often the leader checks whether a run has started or ended.
@@ -28,18 +30,25 @@ const POLL: Duration = Duration::from_millis(250);
 struct Runner<'a> {
     consensus: &'a Consensus,
     inference: Inference,
+    expander: &'a ReadingExpander,
     /// The entry that started it.
     run: EntryNo,
     candidate: Reinterpreter,
 }
 
 /// Starts the task that runs candidates.
-pub(crate) fn start(tasks: &Tasks, consensus: &Consensus, inference: &Inference, stop: &CancellationToken) {
-    supervise!(tasks, "rollout", stop, [consensus, inference], async move {
-        let (consensus, inference) = (&consensus, &inference);
+pub(crate) fn start(
+    tasks: &Tasks,
+    consensus: &Consensus,
+    inference: &Inference,
+    expander: &ReadingExpander,
+    stop: &CancellationToken,
+) {
+    supervise!(tasks, "rollout", stop, [consensus, inference, expander], async move {
+        let (consensus, inference, expander) = (&consensus, &inference, &expander);
         while_leader(consensus.node(), consensus.leadership(), &stop, |ended| async move {
             ended
-                .run_until_cancelled(Box::pin(lead(consensus, inference, &ended)))
+                .run_until_cancelled(Box::pin(lead(consensus, inference, expander, &ended)))
                 .await;
             tasks::set_idle();
         })
@@ -47,9 +56,9 @@ pub(crate) fn start(tasks: &Tasks, consensus: &Consensus, inference: &Inference,
     });
 }
 
-async fn lead(consensus: &Consensus, inference: &Inference, ended: &CancellationToken) {
+async fn lead(consensus: &Consensus, inference: &Inference, expander: &ReadingExpander, ended: &CancellationToken) {
     loop {
-        if let Some((runner, is_canary)) = Runner::of(consensus, inference) {
+        if let Some((runner, is_canary)) = Runner::of(consensus, inference, expander) {
             let over = async {
                 while runner.cursor().is_some() {
                     sleep(POLL).await;
@@ -69,7 +78,7 @@ async fn lead(consensus: &Consensus, inference: &Inference, ended: &Cancellation
 
 impl<'a> Runner<'a> {
     /// The run that is under way, and whether it is a canary.
-    fn of(consensus: &'a Consensus, inference: &Inference) -> Option<(Self, bool)> {
+    fn of(consensus: &'a Consensus, inference: &Inference, expander: &'a ReadingExpander) -> Option<(Self, bool)> {
         let ledger = consensus.peek(|ledger| ledger.rollout().running().map(|_| ledger.clone()))?;
         let run = ledger.rollout().running()?;
         let runner = Self {
@@ -79,6 +88,7 @@ impl<'a> Runner<'a> {
                 Some(_) => inference.clone(),
                 None => inference.background(),
             },
+            expander,
             run: run.started.entry,
             candidate: Reinterpreter::new(&ledger, Arc::clone(ledger.policy_of(&run.policy)?)),
         };
@@ -94,16 +104,20 @@ impl<'a> Runner<'a> {
     }
 
     /// The evidence that differs under the candidate; none if the readings are gone or unusable.
-    async fn evidence(&self, case: &Inspection) -> Result<Option<Vec<Evidence>>, ReadError> {
+    async fn evidence(&self, case: &Inspection) -> anyhow::Result<Option<Vec<Evidence>>> {
         let skip = |why: &str| {
             tracing::warn!(inspection = %case.no, why, "the candidate policy cannot judge a container");
             Ok(None)
         };
         let mut stored = Vec::new();
         for recorded in self.candidate.inputs(case) {
-            match self.consensus.reading(recorded.digest).await? {
-                Some(bytes) => stored.push((recorded, bytes)),
-                None => return skip("its raw readings are on no node"),
+            let Some(blob) = self.consensus.reading(recorded.digest).await? else {
+                return skip("its raw readings are on no node");
+            };
+            match self.expander.expand(blob).await {
+                Ok(readings) => stored.push((recorded, readings)),
+                Err(status) if status.code() == Code::Unavailable => return Err(status.into()),
+                Err(status) => return skip(status.message()),
             }
         }
         match self

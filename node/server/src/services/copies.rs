@@ -5,18 +5,20 @@ use std::time::Duration;
 use bytes::BytesMut;
 use futures::TryStreamExt as _;
 use futures::future::join_all;
-use portcullis_consensus::BLOB_BYTES;
+use portcullis_consensus::{BLOB_BYTES, blob_key};
 use portcullis_domain::id::{Digest, InspectionNo, NodeId};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::outcome::{Refusal, RefusalReason};
+use portcullis_domain::replica_placement::readings_of;
 use portcullis_proto::internal::v1::PersonalPiece;
 use portcullis_proto::v1 as pb;
 use portcullis_wire::{InvalidField, status};
 use tokio::time::{Instant, sleep};
 use tonic::{Status, Streaming};
 
-use super::{AGAIN_AFTER, Core, absent, failed_read};
-use crate::closed::deletion;
+use super::closed::unreadable;
+use super::{AGAIN_AFTER, Core, ReadingExpander, absent, failed_read};
+use crate::closed::{course, deletion};
 
 /// How long another node may take to say how far it is.
 const ANSWER: Duration = Duration::from_secs(1);
@@ -164,9 +166,17 @@ impl Core {
         })
     }
 
+    /// Whether any event of an inspection names this blob. That includes the original files of its scans, in every revision.
+    async fn is_logged(&self, no: InspectionNo, digest: Digest) -> Result<bool, Status> {
+        let events = course(&self.consensus, no).await.map_err(|error| unreadable(&error))?;
+        let mut named = events.iter().filter_map(|(_, leaf)| readings_of(leaf).ok().flatten());
+        Ok(named.any(|(_, digests)| digests.contains(&digest)))
+    }
+
     pub(super) async fn import(
         &self,
         mut parts: Streaming<pb::ImportReadingRequest>,
+        expander: &ReadingExpander,
     ) -> Result<pb::ImportReadingResponse, Status> {
         let invalid = |field: &str, why: String| status::invalid(&InvalidField::new(field, why));
         let (mut inspection, mut content) = (None, BytesMut::new());
@@ -178,7 +188,8 @@ impl Core {
             content.extend_from_slice(&part.data);
         }
         let no = inspection.ok_or_else(|| status::invalid(&InvalidField::missing("inspection")))?;
-        let digest = Digest::of(&content);
+        let content = content.freeze();
+        let digest = blob_key(&content);
         let names = |case: &Inspection| {
             case.evidence
                 .iter()
@@ -204,10 +215,12 @@ impl Core {
                 }
             },
         };
-        if !named {
+        if !named && !self.is_logged(no, digest).await? {
             return Err(invalid("data", format!("no evidence of {no} has the digest {digest}")));
         }
-        let kept = self.consensus.keep_readings(no, vec![(digest, content.freeze())]).await;
+        // A recipe only claims its digest, so follow it before accepting it.
+        expander.expand(content.clone()).await?;
+        let kept = self.consensus.keep_readings(no, vec![(digest, content)]).await;
         kept.map_err(|error| failed_read(&error))?;
         Ok(pb::ImportReadingResponse {
             digest: digest.0.to_vec().into(),

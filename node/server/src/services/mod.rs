@@ -60,6 +60,8 @@ use portcullis_identity::Identity;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 
+pub use self::readings::AS_STORED_HEADER;
+pub(crate) use self::readings::ReadingExpander;
 use self::request::{AGAIN_AFTER, Asked, Core, Viewed, absent, failed_read, failed_write, full};
 use crate::access::Access;
 use crate::access_log::Looks;

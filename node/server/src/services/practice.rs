@@ -171,6 +171,7 @@ impl Gateway {
         };
         let (digest, manifest, goods) = found.ok_or_else(gone)?;
         let kept = self.readings.reading(digest).await?.ok_or_else(gone)?;
+        let kept = self.reading_expander().expand(kept).await?;
         let damaged = || status::internal(&format!("readings {digest} cannot be decoded"));
         let mut strips = Vec::new();
         for signed in encode_kept(&kept).map_err(|_| damaged())? {

@@ -24,6 +24,7 @@ use tonic::{Request, Response, Status, Streaming};
 
 use super::backpressure::with_backpressure;
 use super::reading_room::permissions;
+use super::scans::Scans;
 use super::{AGAIN_AFTER, Asked, Core, Gateway, failed_read, full};
 use crate::access::Caller;
 use crate::archive::Archive;
@@ -35,6 +36,33 @@ const MESSAGE_BYTES: usize = 1 << 20;
 pub(super) const READERS: usize = 16;
 /// How long another node may take to say how far it is.
 const ANSWER: Duration = Duration::from_secs(1);
+
+/// Metadata key of `GetReading`. With it, a backup gets derived readings as their recipe, which is much smaller.
+pub const AS_STORED_HEADER: &str = "portcullis-as-stored";
+
+/// Where to look for a blob.
+#[derive(Clone, Copy)]
+pub(super) enum Reach {
+    ThisNode,
+    /// On any node, then in the archive.
+    Anywhere,
+}
+
+/// Turns stored blobs into readings, for tasks outside the services.
+#[derive(Clone)]
+pub(crate) struct ReadingExpander(Arc<Scans>);
+
+impl ReadingExpander {
+    pub(crate) async fn expand(&self, blob: Bytes) -> Result<Bytes, Status> {
+        self.0.expand(blob, Reach::Anywhere).await
+    }
+}
+
+impl Gateway {
+    pub(crate) fn reading_expander(&self) -> ReadingExpander {
+        ReadingExpander(Arc::clone(&self.scans))
+    }
+}
 
 impl Readings {
     /// A permit to have readings or imported personal records in memory.
@@ -56,6 +84,7 @@ impl ReadingService for Gateway {
         let core = &self.core;
         let place = self.readings.admit()?;
         let caller = Caller::of(&request);
+        let as_stored = request.metadata().contains_key(AS_STORED_HEADER);
         let request = request.into_inner();
         let (of, detail) = match &request.target {
             Some(Target::Source(source)) => (source.inspection, source.device.clone()),
@@ -74,15 +103,8 @@ impl ReadingService for Gateway {
             }
             None => return Err(status::invalid(&InvalidField::missing("digest"))),
         };
-        let found = match request.here {
-            true => core
-                .consensus
-                .reading_here(digest)
-                .await
-                .map_err(|error| failed_read(&error)),
-            false => self.readings.reading(digest).await,
-        };
-        let Some(kept) = found? else {
+        let reach = if request.here { Reach::ThisNode } else { Reach::Anywhere };
+        let Some(mut kept) = self.readings.stored(digest, reach).await? else {
             let why = match request.here {
                 true => format!("readings {digest} are not on this node"),
                 false => {
@@ -91,6 +113,9 @@ impl ReadingService for Gateway {
             };
             return Err(status::reading_missing(field, &why));
         };
+        if !as_stored {
+            kept = self.scans.expand(kept, reach).await?;
+        }
         let allocated = core
             .consensus
             .peek(|ledger| permissions::allocated(ledger, &caller, digest));
@@ -166,7 +191,10 @@ impl ReadingService for Gateway {
         request: Request<Streaming<pb::ImportReadingRequest>>,
     ) -> Result<Response<pb::ImportReadingResponse>, Status> {
         let _place = self.readings.admit()?;
-        self.core.import(request.into_inner()).await.map(Response::new)
+        self.core
+            .import(request.into_inner(), &self.reading_expander())
+            .await
+            .map(Response::new)
     }
 
     async fn get_retention(
@@ -208,7 +236,18 @@ pub(super) struct Readings {
 }
 
 impl Readings {
-    /// From this node, another one, or the archive.
+    /// Returns a blob as it is stored. Pass it to [`Scans::expand`] if it may be an image.
+    pub(super) async fn stored(&self, digest: Digest, reach: Reach) -> Result<Option<Bytes>, Status> {
+        match reach {
+            Reach::ThisNode => {
+                let found = self.core.consensus.reading_here(digest).await;
+                found.map_err(|error| failed_read(&error))
+            }
+            Reach::Anywhere => self.reading(digest).await,
+        }
+    }
+
+    /// Returns a blob as it is stored, from this node, another one, or the archive.
     pub(super) async fn reading(&self, digest: Digest) -> Result<Option<Bytes>, Status> {
         let on_disks = self.core.consensus.reading(digest).await;
         if let (Ok(None) | Err(_), Some(archive)) = (&on_disks, &self.archive) {

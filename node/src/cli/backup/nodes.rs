@@ -23,7 +23,7 @@ pub(super) struct RemoteNodes<'a>(pub(super) &'a Cluster);
 
 impl RunningNodes for RemoteNodes<'_> {
     fn readings(&self, digest: Digest) -> BoxFuture<'_, anyhow::Result<Option<bytes::Bytes>>> {
-        readings::from_elsewhere(self.0, digest).boxed()
+        readings::from_elsewhere(self.0, digest, readings::Form::Stored).boxed()
     }
 
     fn write_state(&self, node: NodeId) -> BoxFuture<'_, anyhow::Result<()>> {

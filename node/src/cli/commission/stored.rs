@@ -145,7 +145,7 @@ impl Stored {
         let is_read_again = |one: &mut Evidence| matches!(one.modality, Modality::Radiography | Modality::Radiation);
         let measured: Vec<Evidence> = container.recorded.extract_if(.., is_read_again).collect();
         for evidence in &measured {
-            let kept = readings::from_elsewhere(cluster, evidence.digest)
+            let kept = readings::from_elsewhere(cluster, evidence.digest, readings::Form::Readings)
                 .await
                 .map_err(|error| Failure::new(Exit::Error, format!("cannot get the readings of {name}: {error}")))?;
             let file = format!("{name} {}", evidence.modality);

@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use portcullis_client::channel::within;
-use portcullis_consensus::{StdDisk, StoredReadings};
+use portcullis_consensus::{DerivedReadings, StdDisk, StoredReadings};
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_proto::v1;
 use portcullis_proto::v1::reading_service_client::ReadingServiceClient;
 use portcullis_server::backup::store::{Store, Stored};
 use tokio::time::{Instant, sleep};
-use tonic::Status;
+use tonic::{Code, Status};
 
 use super::{Imported, PART_BYTES};
 use crate::cli::backup::{failed, store_url};
@@ -65,6 +65,12 @@ pub(super) async fn import(cluster: &Cluster, from: &Path) -> Result<Imported, F
     // After a removal or a restore, the nodes need a moment to find out what is lost.
     let copies = readings::copies_after_a_change(cluster).await;
     let (mut imported, mut absent, mut after) = (0_u64, 0_u64, Bytes::new());
+    let interrupted = |status: &Status, imported: u64| {
+        Failure::of_status(status, CallKind::Read)
+            .next(format!("{imported} were imported; run the command again for the rest"))
+    };
+    // A node checks a recipe against its original file, so recipes go last.
+    let mut recipes = Vec::new();
     loop {
         let page = cluster.ask(&v1::ListLostReadingsRequest { after }).await?.readings;
         let Some(last) = page.last() else { break };
@@ -76,16 +82,23 @@ pub(super) async fn import(cluster: &Cluster, from: &Path) -> Result<Imported, F
                 .await
                 .map_err(|error| failed(&error))?
             {
+                Some(content) if DerivedReadings::decode(&content).is_some() => {
+                    recipes.push((lost.inspection, content))
+                }
                 Some(content) => {
                     let sent = send(cluster, lost.inspection, &content).await;
-                    sent.map_err(|status| {
-                        Failure::of_status(&status, CallKind::Read)
-                            .next(format!("{imported} were imported; run the command again for the rest"))
-                    })?;
+                    sent.map_err(|status| interrupted(&status, imported))?;
                     imported += 1;
                 }
                 None => absent += 1,
             }
+        }
+    }
+    for (inspection, recipe) in recipes {
+        match send(cluster, inspection, &recipe).await {
+            Ok(()) => imported += 1,
+            Err(status) if status.code() == Code::NotFound => absent += 1,
+            Err(status) => return Err(interrupted(&status, imported)),
         }
     }
     let end = Instant::now() + cluster.timeout();

@@ -5,7 +5,7 @@ use std::path::Path;
 use anyhow::{Context as _, ensure};
 use bytes::Bytes;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use portcullis_consensus::{Disk as _, HistoryReader, NamedReadings, StdDisk};
+use portcullis_consensus::{Disk as _, HistoryReader, NamedReadings, StdDisk, blob_key};
 use portcullis_domain::id::{ClusterId, Digest, InspectionNo, NodeId};
 
 use super::stored::bundle_path;
@@ -25,7 +25,7 @@ impl Store {
         digest: Digest,
     ) -> anyhow::Result<Option<Bytes>> {
         let content = self.get(&stored.reading_key(inspection, digest)).await?;
-        Ok(content.filter(|content| Digest::of(content) == digest))
+        Ok(content.filter(|content| blob_key(content) == digest))
     }
 
     /// Like [`download`](Self::download), but tolerates no damage.

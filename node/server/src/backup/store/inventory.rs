@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use anyhow::ensure;
 use bytes::Bytes;
 use object_store::ObjectMeta;
-use portcullis_consensus::{Disk as _, StdDisk};
+use portcullis_consensus::{Disk as _, StdDisk, blob_key};
 use portcullis_domain::id::Digest;
 
 use super::Store;
@@ -146,11 +146,12 @@ impl<'a> Inventory<'a> {
             self.progress().unverified += u64::from(!verified);
             return Ok(true);
         }
+        let digest_of = if is_reading(key) { blob_key } else { Digest::of };
         let intact = self
             .store
             .get(key)
             .await?
-            .is_some_and(|content| Digest::of(&content) == sha256);
+            .is_some_and(|content| digest_of(&content) == sha256);
         let mut progress = self.progress();
         if intact {
             progress.verified.extend(fingerprint);

@@ -8,6 +8,7 @@ use portcullis_domain::id::Digest;
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::scan::{Analysis, Scan, Setup, sensor_device};
+use portcullis_domain::version::Rule;
 use portcullis_scans::originals::{Measured, Originals, Subject};
 use portcullis_wire::status;
 use tonic::Status;
@@ -34,7 +35,7 @@ fn declared(case: &Inspection) -> Declared<'_> {
 
 impl Scans {
     /// Also returns the readings that the evidence names, which have to be stored before it is recorded. `neighbour` is the other
-    /// container on the trailer.
+    /// container on the trailer. `scan.files` must name this inspection's copies of the originals, because recipes refer to them.
     pub(super) async fn analyse(
         &self,
         ledger: &Ledger,
@@ -56,7 +57,8 @@ impl Scans {
             at: scan.captured_at,
         };
         let (mut all, mut inputs, mut blobs) = (Vec::new(), Vec::new(), Vec::new());
-        for Measured { mut evidence, readings } in block_in_place(|| originals.measure(&subject)) {
+        for (measured, derivation) in block_in_place(|| originals.measure_with_derivations(&subject)) {
+            let Measured { mut evidence, readings } = measured;
             let device = sensor_device(scanner, evidence.modality);
             let owner = Owner {
                 device: &device,
@@ -64,7 +66,10 @@ impl Scans {
                 captured_at: scan.captured_at,
             };
             let (digest, bytes) = block_in_place(|| owner.pack(&readings));
-            blobs.push((digest, bytes));
+            let recipe = derivation
+                .filter(|_| ledger.holds(Rule::ScannersBelongToLanes))
+                .and_then(|derivation| owner.pack_recipe(digest, derivation, scan));
+            blobs.push((digest, recipe.unwrap_or(bytes)));
             evidence.digest = digest;
             evidence.readings = Some(ReadingRange {
                 device,

@@ -407,7 +407,7 @@ impl Intake<'_> {
         mut scan: Scan,
     ) -> Result<Applied, Status> {
         let (case, _) = cases;
-        let (analysis, mut blobs) = self.scans.analyse(ledger, cases, &scan, &self.originals).await?;
+        let mut blobs = Vec::new();
         if let Some(device) = scan.origin.scanner() {
             let owner = Owner {
                 device,
@@ -420,6 +420,8 @@ impl Intake<'_> {
                 blobs.push((digest, bytes));
             }
         }
+        let (analysis, readings) = self.scans.analyse(ledger, cases, &scan, &self.originals).await?;
+        blobs.extend(readings);
         blobs.sort_by_key(|(digest, _)| *digest);
         blobs.dedup_by_key(|(digest, _)| *digest);
         let kept = self.scans.core.consensus.keep_readings(case.no, blobs).await;

@@ -2,13 +2,15 @@
 //!
 //! Each piece names its inspection. Containers that share a scan so have copies of their own, and each copy follows its own retention.
 
+mod derived;
+
 use bytes::Bytes;
-use portcullis_domain::codec::to_bytes;
 use portcullis_domain::id::{DeviceId, Digest, InspectionNo, SampleNo, Timestamp};
-use portcullis_domain::reading::{Reading, ReadingContent, ReadingHeader, SignedReading};
+use portcullis_domain::reading::{Reading, ReadingContent, ReadingHeader};
 use portcullis_domain::scan::{FileKind, Scan};
+use portcullis_proto::v1 as pb;
 use portcullis_scans::numbered;
-use portcullis_wire::kept::encode_kept;
+use portcullis_wire::kept::{decode_kept, encode_kept};
 use portcullis_wire::reading::{READING_BODY_MAX, decode_reading, encode_reading};
 use portcullis_wire::status;
 use tonic::Status;
@@ -43,12 +45,12 @@ impl Owner<'_> {
                 sample,
             };
             let content = content.clone();
-            SignedReading {
-                body: encode_reading(&Reading { header, content }),
-                signature: Vec::new(),
+            pb::SignedReading {
+                body: encode_reading(&Reading { header, content }).into(),
+                signature: Bytes::new(),
             }
         };
-        let bytes = to_bytes(&Vec::from_iter((1..).zip(numbered(contents)).map(reading)));
+        let bytes = decode_kept(&Vec::from_iter((1..).zip(numbered(contents)).map(reading)));
         (Digest::of(&bytes), bytes.into())
     }
 
@@ -61,21 +63,24 @@ impl Owner<'_> {
     }
 }
 
+/// The inverse of [`Owner::pack_file`].
+fn unpack_file(digest: Digest, kept: &Bytes) -> Result<Bytes, Status> {
+    let damaged = || status::internal(&format!("readings {digest} are not a file"));
+    let mut content = Vec::new();
+    for signed in encode_kept(kept).map_err(|_| damaged())? {
+        match decode_reading(&signed.body).map(|reading| reading.content) {
+            Ok(ReadingContent::Opaque(chunk)) => content.extend(chunk),
+            _ => return Err(damaged()),
+        }
+    }
+    Ok(content.into())
+}
+
 impl Scans {
     /// An original file among the raw readings; none if no node has it.
     pub(super) async fn original(&self, digest: Digest) -> Result<Option<Bytes>, Status> {
-        let Some(kept) = self.readings.reading(digest).await? else {
-            return Ok(None);
-        };
-        let damaged = || status::internal(&format!("readings {digest} are not a file"));
-        let mut content = Vec::new();
-        for signed in encode_kept(&kept).map_err(|_| damaged())? {
-            match decode_reading(&signed.body).map(|reading| reading.content) {
-                Ok(ReadingContent::Opaque(chunk)) => content.extend(chunk),
-                _ => return Err(damaged()),
-            }
-        }
-        Ok(Some(content.into()))
+        let kept = self.readings.reading(digest).await?;
+        kept.map(|kept| unpack_file(digest, &kept)).transpose()
     }
 
     /// The wanted files of a scan that are among the raw readings; none if one of them is lost.

@@ -1,0 +1,54 @@
+//! Readings that are stored as a recipe, because they can be computed from other blobs.
+//!
+//! The recipe is stored, copied and deleted under the digest of the readings, and is opaque here. Its checksum detects damage. Only
+//! following the recipe shows that it yields those readings, so the code that does so must compare the digest.
+//!
+//! ```text
+//! u32 1   u32 length of the body   body: "\0PBLD"  32 bytes digest  recipe   u32 32   SHA-256 of the body
+//! ```
+//! This is the layout of a list of one reading, so that the API can carry it to a backup. No device can produce it: a protobuf message
+//! never starts with a zero byte.
+
+use bytes::Bytes;
+use portcullis_domain::codec::{Canonical as _, Reader, to_bytes};
+use portcullis_domain::id::Digest;
+use portcullis_domain::reading::SignedReading;
+
+const MAGIC: &[u8] = b"\0PBLD";
+
+/// A blob that stands in for readings. Written from cluster version 6.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct DerivedReadings<'a> {
+    /// SHA-256 of the readings.
+    pub digest: Digest,
+    /// How to compute them.
+    pub recipe: &'a [u8],
+}
+
+impl<'a> DerivedReadings<'a> {
+    /// Returns the blob to store under [`Self::digest`].
+    pub fn encode(&self) -> Bytes {
+        let body = [MAGIC, &self.digest.0, self.recipe].concat();
+        let signature = Digest::of(&body).0.to_vec();
+        to_bytes(&vec![SignedReading { body, signature }]).into()
+    }
+
+    /// Returns `None` for any other kind of blob, and for a damaged one.
+    pub fn decode(blob: &'a [u8]) -> Option<Self> {
+        let mut from = Reader::new(blob);
+        let count = u32::take(&mut from).ok()?;
+        let mut part = || {
+            let length = u32::take(&mut from).ok()?;
+            from.take(length as usize, "derived readings").ok()
+        };
+        let (body, checksum) = (part()?, part()?);
+        let (digest, recipe) = body.strip_prefix(MAGIC)?.split_first_chunk()?;
+        let digest = Digest(*digest);
+        (count == 1 && from.remaining() == 0 && Digest::of(body).0 == checksum).then_some(Self { digest, recipe })
+    }
+}
+
+/// Returns the digest that a blob is stored under: its SHA-256, or that of the readings it stands in for.
+pub fn blob_key(blob: &[u8]) -> Digest {
+    DerivedReadings::decode(blob).map_or_else(|| Digest::of(blob), |derived| derived.digest)
+}
