@@ -170,30 +170,33 @@ fn inspections_to_check(ledger: &Ledger, shard: u8, now: Timestamp) -> impl Iter
 /// Returns whether the shard must score the inspection's manifest or conclude it.
 ///
 /// A container is concluded after a complete pass. It is concluded without one if it has used up its passes, if its
-/// rescan (`second_look`) can no longer happen, or if its submitted scans replace the pass.
+/// rescan (`second_look`) can no longer happen, if its submitted scans replace the pass, or if the rest of its evidence is
+/// overdue. Further records of its lane are awaited first.
 fn needs_command(ledger: &Ledger, case: &Inspection, now: Timestamp) -> bool {
-    match case.stage {
-        Stage::Announced => true,
+    let is_ready = match case.stage {
+        Stage::Announced => return true,
         Stage::InPass { .. } => case.pass_complete,
         Stage::UnderReview => portcullis_domain::mutant!(ConcludedTwice, true, false),
-        Stage::Queued => {
+        Stage::Profiled | Stage::Queued | Stage::Assigned { .. } => {
             let exhausted = |(_, policy): (_, &Arc<Policy>)| case.passes.0 >= policy.passes_max;
-            ledger.policy().is_some_and(exhausted)
+            (case.stage == Stage::Queued && ledger.policy().is_some_and(exhausted))
                 || ledger.gave_up_second_look(case, now)
                 || ledger.is_satisfied_by_scans(case)
-        }
-        Stage::Profiled | Stage::Assigned { .. } => {
-            ledger.gave_up_second_look(case, now) || ledger.is_satisfied_by_scans(case)
+                || ledger.is_evidence_overdue(case, now)
         }
         _ => false,
-    }
+    };
+    is_ready && !ledger.awaits_records(case, now)
 }
 
-/// Returns whether the container is waiting for a rescan, or for sensors that its submitted scans lack. Either wait can
-/// end without a change to the inspection, so no notification would arrive.
+/// Returns whether the container is waiting for a rescan, for further sensors, or for a scan that an examination may
+/// replace. These waits can end without a change to the inspection, so no notification would arrive.
 fn needs_periodic_check(case: &Inspection) -> bool {
     let is_scanned = !case.scans.is_empty() && !case.is_unannounced();
-    (case.second_look.is_some() || is_scanned) && case.is_before_pass()
+    match case.stage {
+        Stage::InPass { .. } => case.pass_complete,
+        _ => case.is_before_pass() && (case.second_look.is_some() || is_scanned || case.is_referred_for_examination()),
+    }
 }
 
 impl FusionActor {

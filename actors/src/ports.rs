@@ -8,10 +8,11 @@ use std::time::Duration;
 use portcullis_detectors::algorithm::{Failure, Input, Model, Output};
 use portcullis_domain::command::CommandBody;
 use portcullis_domain::id::{Digest, InspectionNo, NodeId, Timestamp};
-use portcullis_domain::ledger::Ledger;
+use portcullis_domain::ledger::{Join, Ledger};
 use portcullis_domain::message::Envelope;
 use portcullis_domain::outcome::Outcome;
 use portcullis_domain::reading::Reading;
+use portcullis_domain::scan::{Analysis, Scan};
 use thiserror::Error;
 use tokio::sync::watch;
 
@@ -91,6 +92,12 @@ pub trait Blobs: Send + Sync + 'static {
     /// Stores an inspection's readings so that they survive the loss of a node. Each blob comes with its key, the
     /// SHA-256 of its bytes. Idempotent; the bytes are in an `Arc` so that callers can retry after a failure.
     fn put(&self, inspection: InspectionNo, blobs: Vec<(Digest, Arc<[u8]>)>) -> BoxFuture<'_, Result<(), BlobError>>;
+
+    /// Stores a copy of a joined record's files for its container, and interprets them against that container's declarations. Returns
+    /// the record with the new copies. Idempotent. The default fails, which leaves records without a number unjoined.
+    fn copy_joined(&self, _join: Join) -> BoxFuture<'_, Result<(Scan, Analysis), BlobError>> {
+        Box::pin(async { Err(BlobError("this store cannot read the files of records".to_owned())) })
+    }
 }
 
 /// The source of port time: the sea port's clock as agreed by a majority of nodes. It may run faster than real time.

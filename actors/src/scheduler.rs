@@ -11,7 +11,7 @@ use portcullis_domain::ledger::Ledger;
 use portcullis_domain::message::LaneLoad;
 use portcullis_domain::outcome::Refusal;
 use portcullis_domain::placement::ActorKey;
-use portcullis_domain::schedule::{Assignment, Candidate, PlanRules, Waiting, plan};
+use portcullis_domain::schedule::Candidate;
 use tokio::time::Instant;
 use tracing::info;
 
@@ -39,6 +39,7 @@ pub(crate) enum SchedulerMessage {
 pub(crate) enum SchedulerCommandTag {
     Enqueue(InspectionNo),
     Assign(InspectionNo, LaneId),
+    Advise,
 }
 
 /// Enqueues one terminal's containers when they are ready, and assigns them to lanes.
@@ -48,7 +49,7 @@ pub(crate) enum SchedulerCommandTag {
 pub(crate) struct SchedulerActor {
     context: ActorContext<Self>,
     terminal: TerminalId,
-    /// Containers waiting for a lane.
+    /// Containers waiting for a lane, including ordered rescans.
     queued: BTreeSet<InspectionNo>,
     /// Containers that are not queued yet, ordered by the time at which they are ready.
     upcoming: BTreeSet<(Timestamp, InspectionNo)>,
@@ -64,6 +65,8 @@ pub(crate) struct SchedulerActor {
     loads: BTreeMap<LaneId, (LaneLoad, Instant)>,
     /// The earliest time for the next assignment to each lane that had one refused.
     retry_at: BTreeMap<LaneId, Instant>,
+    /// The same after refused advice.
+    advise_retry_at: Instant,
 }
 
 impl ActorBehaviour for SchedulerActor {
@@ -84,6 +87,7 @@ impl ActorBehaviour for SchedulerActor {
             polled_at: Instant::now(),
             loads: BTreeMap::new(),
             retry_at: BTreeMap::new(),
+            advise_retry_at: Instant::now(),
         };
         for case in ledger.inspections_from(InspectionNo(0)) {
             scheduler.track(&ledger, case);
@@ -103,7 +107,8 @@ impl ActorBehaviour for SchedulerActor {
                 None => self.untrack(inspection_no),
             }
         }
-        if self.polled_at.elapsed() >= LEDGER_POLL_INTERVAL {
+        let is_poll = self.polled_at.elapsed() >= LEDGER_POLL_INTERVAL;
+        if is_poll {
             // Catch up on missed changes, such as one made while this actor was starting.
             for case in ledger.changed_since(self.polled_through) {
                 self.track(&ledger, case);
@@ -127,7 +132,7 @@ impl ActorBehaviour for SchedulerActor {
             self.polled_at = Instant::now();
         }
         self.enqueue(&ledger);
-        self.assign(&ledger);
+        self.assign(&ledger, is_poll);
         Ok(())
     }
 
@@ -135,13 +140,15 @@ impl ActorBehaviour for SchedulerActor {
         let SchedulerMessage::Load(load) = message;
         self.loads.insert(load.lane, (load, Instant::now()));
         let ledger = self.context.ledger();
-        self.assign(&ledger);
+        self.assign(&ledger, false);
         Ok(())
     }
 
     fn on_refusal(&mut self, tag: SchedulerCommandTag, _: Refusal) -> Result<(), ExitReason> {
         if let SchedulerCommandTag::Assign(_, lane) = tag {
             self.retry_at.insert(lane, Instant::now() + ASSIGN_RETRY_DELAY);
+        } else if tag == SchedulerCommandTag::Advise {
+            self.advise_retry_at = Instant::now() + ASSIGN_RETRY_DELAY;
         }
         Ok(())
     }
@@ -163,7 +170,7 @@ impl SchedulerActor {
                 self.upcoming.insert((case.ready_at, case.no));
                 self.ready_times.insert(case.no, case.ready_at);
             }
-            Stage::Queued => {
+            stage if stage == Stage::Queued || case.awaits_rescan() => {
                 self.queued.insert(case.no);
             }
             _ => {}
@@ -204,50 +211,44 @@ impl SchedulerActor {
         }
     }
 
-    /// Plans assignments of queued containers to lanes with a free slot, and proposes them.
-    fn assign(&mut self, ledger: &Ledger) {
-        let Some((_, policy)) = ledger.policy() else { return };
+    /// Plans assignments of queued containers to lanes with a free slot, and proposes them. A poll plans in any case, so that
+    /// advice for a removed lane is withdrawn.
+    fn assign(&mut self, ledger: &Ledger, is_poll: bool) {
         let pending: Vec<SchedulerCommandTag> = self.context.commands.pending().copied().collect();
-        let lanes = self.candidates(ledger, &pending);
-        if self.queued.is_empty() || !lanes.iter().any(|lane| lane.slot_free) {
+        let live = self.candidates(ledger, &pending);
+        let has_advisory_lane = ledger
+            .lanes()
+            .any(|(_, lane)| lane.spec.terminal == self.terminal && ledger.takes_advice(lane));
+        // Advice changes the queues that the next plan counts, so that has to wait until the local replica shows it.
+        let awaits_advice = pending.contains(&SchedulerCommandTag::Advise) || Instant::now() < self.advise_retry_at;
+        let has_work = is_poll || has_advisory_lane || live.iter().any(|lane| lane.slot_free);
+        if self.queued.is_empty() || awaits_advice || !has_work {
             return;
         }
         let now = self.context.now();
-        let queued = &self.queued;
-        let waiting = queued
+        let cases = self
+            .queued
             .iter()
             .filter_map(|inspection_no| ledger.inspection(*inspection_no))
             // When a container changes terminal only the new scheduler is woken, so `queued` may be stale.
             .filter(|case| case.terminal == self.terminal)
-            .filter(|case| case.stage == Stage::Queued && case.passes.0 < policy.passes_max)
             .filter(|case| {
                 !pending.iter().any(
                     |tag| matches!(tag, SchedulerCommandTag::Assign(inspection_no, _) if *inspection_no == case.no),
                 )
-            })
-            .map(|case| Waiting {
-                inspection: case.no,
-                version: case.version,
-                priority: case.priority,
-                ready_at: case.ready_at,
-                due_at: case.due_at,
-                needs: case.needs(policy),
             });
-        let assignments = block_in_place_if(queued.len() > BLOCKING_PLAN_THRESHOLD, || {
-            plan_assignments(ledger, now, waiting.collect(), &lanes)
+        let commands = block_in_place_if(self.queued.len() > BLOCKING_PLAN_THRESHOLD, || {
+            ledger.plan_lanes(&self.terminal, &Vec::from_iter(cases.map(AsRef::as_ref)), live, now)
         });
-        for assignment in assignments {
-            info!(inspection = %assignment.inspection, lane = %assignment.lane, "assigning");
-            let body = ActorBody::Assign {
-                inspection: assignment.inspection,
-                expect: assignment.expect,
-                lane: assignment.lane,
-                lane_epoch: assignment.lane_epoch,
+        for command in commands {
+            let tag = match command {
+                ActorBody::Assign { inspection, lane, .. } => {
+                    info!(%inspection, %lane, "assigning");
+                    SchedulerCommandTag::Assign(inspection, lane)
+                }
+                _ => SchedulerCommandTag::Advise,
             };
-            if !self.context.submit(
-                body,
-                SchedulerCommandTag::Assign(assignment.inspection, assignment.lane),
-            ) {
+            if !self.context.submit(command, tag) {
                 break;
             }
         }
@@ -287,28 +288,4 @@ impl SchedulerActor {
             })
             .collect()
     }
-}
-
-/// Runs the planner. Observe-only lanes take no rescans (`second_look`), so if there is such a lane, rescans are
-/// planned first, on the other lanes.
-fn plan_assignments(ledger: &Ledger, now: Timestamp, waiting: Vec<Waiting>, lanes: &[Candidate]) -> Vec<Assignment> {
-    let rules = PlanRules::default();
-    let enforces = |lane: &Candidate| !ledger.is_observe_only(lane.lane);
-    if lanes.iter().all(enforces) {
-        return plan(now, &waiting, lanes, &rules);
-    }
-    let is_rescan = |container: &Waiting| {
-        ledger
-            .inspection(container.inspection)
-            .is_some_and(|case| case.second_look.is_some())
-    };
-    let (rescans, others): (Vec<_>, Vec<_>) = waiting.into_iter().partition(is_rescan);
-    let mut lanes = lanes.to_vec();
-    let enforcing = Vec::from_iter(lanes.iter().filter(|lane| enforces(lane)).cloned());
-    let mut assignments = plan(now, &rescans, &enforcing, &rules);
-    for lane in &mut lanes {
-        lane.slot_free &= assignments.iter().all(|assignment| assignment.lane != lane.lane);
-    }
-    assignments.extend(plan(now, &others, &lanes, &rules));
-    assignments
 }

@@ -103,6 +103,7 @@ mutants! {
     ImageNotReviewed "image-not-reviewed" "P19" "An image that the policy has read gets no review.";
     GateOverlooksImageReview "gate-overlooks-image-review" "P19" "The release gate does not wait for an analyst's verdict.";
     LaterScanDropped "later-scan-dropped" "P22" "The scan of a container that is already decided is acknowledged and not recorded.";
+    JoinTakesFirstCandidate "join-takes-first-candidate" "P7" "A record without a number is joined to the first of several trucks that it may belong to.";
     PersonalDataOnOneNode "personal-data-on-one-node" "P21" "Personal data is acknowledged without being sent to other nodes.";
     PersonalDataNotCounted "personal-data-not-counted" "P21" "A node reports that it lacks no personal records.";
     PersonalDataNotFetched "personal-data-not-fetched" "P21" "A node does not store the personal records that it has fetched.";

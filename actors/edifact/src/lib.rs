@@ -20,5 +20,5 @@ pub use read::{Receipt, envelope, is_interchange, is_test, read, receipt};
 pub use rejected::mark_rejected;
 pub use write::{
     Acknowledgement, CodeTable, ContainerError, CusresProfile, Outgoing, Status, StatusCode, StatusReport, Syntax,
-    SyntaxFault, Verdict, aperak, contrl, cusres,
+    SyntaxFault, Verdict, aperak, contrl, cusres, cusres_with_instructions,
 };

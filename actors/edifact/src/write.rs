@@ -8,7 +8,7 @@ use std::str::FromStr;
 use edifact_rs::{Charset, ServiceStringAdvice, Writer};
 
 pub use self::acknowledgement::{Acknowledgement, ContainerError, SyntaxFault, Verdict, aperak, contrl};
-pub use self::cusres::{CodeTable, CusresProfile, Status, StatusCode, StatusReport, cusres};
+pub use self::cusres::{CodeTable, CusresProfile, Status, StatusCode, StatusReport, cusres, cusres_with_instructions};
 use crate::interchange::Address;
 
 const IN_MEMORY: &str = "tags are constants, values are within the character set, and memory takes every write";

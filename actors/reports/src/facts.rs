@@ -199,8 +199,9 @@ impl Facts {
             terminal: case.terminal.clone(),
             source: case.source.clone(),
             stage: match case.visit.closure.as_deref() {
-                // A misread number was never a container.
+                // A misread number was never a container, and neither was a quiet record without one.
                 Some(Closure::Identified) => Stage::Withdrawn,
+                Some(Closure::Unannounced) if case.is_unidentified() => Stage::Withdrawn,
                 _ => case.stage,
             },
             timeline,

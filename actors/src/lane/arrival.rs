@@ -48,6 +48,7 @@ impl LaneActor {
             // A different container is at the barrier now, so the previous order must not be resent.
             self.barrier_order = None;
         }
+        self.last_arrived = Some(equipment.clone());
         self.arrival = Some(Arrival {
             equipment,
             reported_by: reported_by.clone(),
@@ -91,7 +92,7 @@ impl LaneActor {
         } else if lane.open
             && !ledger.is_observe_only(self.id)
             && ledger.takes_repeat_pass(case)
-            && !self.has_not_moved(ledger, lane, case)
+            && (case.awaits_rescan() || !self.has_not_moved(ledger, lane, case))
             && self.sensors_attached_or_expected()
         {
             // The container is already decided and has come back, so run a repeat pass.

@@ -1,7 +1,8 @@
 //! Barrier control.
 //!
 //! The lane issues one barrier order for each committed conclusion or repeat pass, and one when a container is sent to
-//! another lane for a rescan.
+//! another lane for a rescan. Until the next container arrives, a change of the clearance, such as an analyst's clear
+//! verdict, gets a further order.
 
 use portcullis_domain::id::{EntryNo, InspectionNo, Timestamp};
 use portcullis_domain::inspection::{Inspection, Stage};
@@ -9,6 +10,7 @@ use portcullis_domain::lane::Lane;
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::message::ToDevice;
 use portcullis_domain::policy::Tier;
+use portcullis_domain::version::Rule;
 use tokio::time::Instant;
 use tracing::info;
 
@@ -26,6 +28,8 @@ pub(super) struct BarrierOrder {
     pub(super) since_instant: Instant,
     /// For an order after a repeat pass: that pass's log entry, and the inspection's stage before it.
     pub(super) repeat: Option<(EntryNo, Stage)>,
+    /// The later change of the clearance that was last sent.
+    pub(super) sent_change: Option<EntryNo>,
 }
 
 impl LaneActor {
@@ -37,6 +41,7 @@ impl LaneActor {
             since: self.context.now(),
             since_instant: Instant::now(),
             repeat: None,
+            sent_change: None,
         }
     }
 
@@ -58,7 +63,17 @@ impl LaneActor {
     /// Sends the barrier order if it is due. The barrier moves only for committed decisions, and never while this node
     /// lacks a quorum.
     pub(super) fn send_barrier_order(&mut self, ledger: &Ledger, lane: &Lane) {
-        let is_due = |order: &&BarrierOrder| !order.sent || (order.frozen && !ledger.is_frozen());
+        let change = self
+            .barrier_order
+            .as_ref()
+            .and_then(|order| ledger.inspection(order.inspection))
+            .filter(|case| self.last_arrived.as_ref().is_none_or(|last| *last == case.equipment))
+            .and_then(|case| ledger.clearance_change_at_barrier(self.id, case.no));
+        // A container that has come back for a repeat pass gets its order after that pass.
+        let is_idle = self.pass.is_none() && self.arrival.is_none();
+        let is_due = |order: &&BarrierOrder| {
+            !order.sent || (order.frozen && !ledger.is_frozen()) || (is_idle && change > order.sent_change)
+        };
         let Some(order) = self.barrier_order.as_ref().filter(is_due) else {
             return;
         };
@@ -73,22 +88,26 @@ impl LaneActor {
             self.barrier_order = None;
             return;
         }
-        let (entry, tier) = match (order.repeat, deciding_entry(case)) {
-            // After a repeat pass, open only if the container was already released and the new scan's verdict is also a
-            // release.
-            (Some((entry, stage_before)), _) => {
+        let (entry, tier) = match (change, order.repeat, deciding_entry(case)) {
+            (Some(entry), ..) => (entry, (case.stage == Stage::Released).then_some(Tier::Release)),
+            // After a repeat pass, open only if the container was already released and the new scan raises no suspicion.
+            (None, Some((entry, stage_before)), _) => {
                 let scan = case.scans.iter().find(|scan| scan.entry == entry);
                 (
                     entry,
-                    scan.filter(|_| stage_before == Stage::Released)
-                        .map(|scan| scan.verdict.tier),
+                    scan.filter(|_| stage_before == Stage::Released).map(|scan| {
+                        match ledger.holds(Rule::ExaminationsStand) {
+                            true => scan.suspicion,
+                            false => scan.verdict.tier,
+                        }
+                    }),
                 )
             }
-            (None, Some(entry)) => (
+            (None, None, Some(entry)) => (
                 entry,
                 case.conclusion.as_ref().map(|conclusion| conclusion.verdict.tier),
             ),
-            (None, None) => return,
+            (None, None, None) => return,
         };
         let recipients = self.barrier_recipients(lane);
         if recipients.is_empty() || !self.has_quorum() {
@@ -108,6 +127,7 @@ impl LaneActor {
         info!(inspection = %case.no, ?tier, entry = entry.0, "sending the barrier order");
         if let Some(order) = &mut self.barrier_order {
             (order.sent, order.frozen) = (true, ledger.freezes(case.stage));
+            order.sent_change = change;
         }
         self.send_all(&recipients, &message);
     }

@@ -6,12 +6,13 @@
 //! continue from the ledger alone.
 //!
 //! A container goes through the submodules in this order: `call_up`, `arrival`, `pass_lifecycle` with `readings`, then
-//! `barrier`.
+//! `barrier`. Beside that, `joining` assigns the records of installed devices that have no container number.
 
 mod arrival;
 mod barrier;
 mod call_up;
 mod devices;
+mod joining;
 mod load;
 mod pass_lifecycle;
 mod readings;
@@ -22,11 +23,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use portcullis_domain::command::AbortCause;
+use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::Evidence;
 use portcullis_domain::id::{DeviceId, InspectionNo, LaneId, PassNo, Timestamp};
 use portcullis_domain::ledger::DeviceMark;
 use portcullis_domain::message::{DeviceReason, LaneLoad, Steer, ToDevice};
 use portcullis_domain::outcome::Refusal;
+use portcullis_domain::scan::{Analysis, Scan};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 use tracing::error;
@@ -36,8 +39,10 @@ use self::barrier::BarrierOrder;
 use self::call_up::CallUpState;
 use self::devices::AttachedDevice;
 pub(crate) use self::devices::DeviceInput;
+use self::joining::JoinState;
 use crate::models::Models;
 use crate::pass::ActivePass;
+use crate::ports::BlobError;
 use crate::runner::{ActorBehaviour, ActorContext, ExitReason};
 use crate::sensor_session::PrePassBuffer;
 
@@ -75,6 +80,8 @@ pub(crate) enum LaneMessage {
     },
     /// The readings of a pass could not be stored in time.
     StoreTimedOut { inspection: InspectionNo, pass: PassNo },
+    /// A record without a container number was compared with the declarations of its container.
+    JoinAnalysed(Result<(Arc<Scan>, Analysis), BlobError>),
 }
 
 /// The purpose of a pending lane command.
@@ -85,6 +92,7 @@ pub(crate) enum LaneCommandTag {
     StartPass,
     Record,
     Abort,
+    Join,
 }
 
 pub(crate) struct LaneArgs {
@@ -108,6 +116,8 @@ pub(crate) struct LaneActor {
     pre_pass_buffers: BTreeMap<DeviceId, PrePassBuffer>,
     call_up: Option<CallUpState>,
     arrival: Option<Arrival>,
+    /// The container that was last reported at the lane, even if it was turned away.
+    last_arrived: Option<EquipmentId>,
     /// The sensors that were attached when the start of the pass was requested. The pass is aborted if one is missing
     /// when it begins.
     expected_sensors: BTreeSet<DeviceId>,
@@ -123,6 +133,7 @@ pub(crate) struct LaneActor {
     average_pass_s: Option<u32>,
     idle_since: Timestamp,
     last_report: Option<(LaneLoad, Instant)>,
+    joins: JoinState,
 }
 
 impl ActorBehaviour for LaneActor {
@@ -140,6 +151,7 @@ impl ActorBehaviour for LaneActor {
             pre_pass_buffers: BTreeMap::new(),
             call_up: None,
             arrival: None,
+            last_arrived: None,
             expected_sensors: BTreeSet::new(),
             pass: None,
             last_started_pass: None,
@@ -149,6 +161,7 @@ impl ActorBehaviour for LaneActor {
             average_pass_s: None,
             idle_since: Timestamp::ZERO,
             last_report: None,
+            joins: JoinState::default(),
         }
     }
 
@@ -184,6 +197,7 @@ impl ActorBehaviour for LaneActor {
                 scored,
             } => self.record_evidence(inspection, pass, scored),
             LaneMessage::StoreTimedOut { inspection, pass } => self.handle_store_timeout(inspection, pass),
+            LaneMessage::JoinAnalysed(result) => self.record_join(result),
         }
         self.reconcile();
         Ok(())
@@ -206,6 +220,8 @@ impl ActorBehaviour for LaneActor {
                 error!(%refusal, "evidence refused");
                 self.abort_pass(AbortCause::DeviceLost);
             }
+            // The traffic or the declarations have changed. The join is planned again.
+            LaneCommandTag::Join => {}
             LaneCommandTag::Abort => {
                 // The pass or call-up may already be over. Let the local replica catch up before retrying.
                 self.next_abort_at = Instant::now() + COMMAND_RETRY_DELAY;
@@ -236,6 +252,7 @@ impl LaneActor {
         self.send_barrier_order(&ledger, lane);
         self.reconcile_call_up(&ledger, lane);
         self.reconcile_arrival(&ledger, lane);
+        self.reconcile_joins(&ledger);
         self.report_load(lane);
     }
 

@@ -3,7 +3,7 @@
 use portcullis_domain::command::ExternalBody;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::InspectionNo;
-use portcullis_domain::inspection::Stage;
+use portcullis_domain::inspection::{Ruling, Stage};
 use portcullis_domain::message::{FromDevice, ToDevice};
 use portcullis_domain::placement::ActorKey;
 use portcullis_domain::reading::ReadingContent;
@@ -85,4 +85,36 @@ async fn released_container_is_scanned_again_only_if_it_has_moved() {
         );
         assert_eq!(case.stage == Stage::Released, stays_released);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_barrier_opens_when_an_officer_releases_the_container_that_waits_at_it() {
+    let cluster = TestCluster::new();
+    cluster.apply_external(ExternalBody::DefineLane(full_lane(LANE)));
+    let _node = cluster.start_leader().await;
+    cluster.wait_until_running(&ActorKey::Lane(LANE)).await;
+    cluster.activate_newest_version();
+    spawn_sensor(
+        TestDevice::attach(&cluster, LANE, "scale-1").await,
+        Modality::Weighbridge,
+    );
+    spawn_sensor(
+        TestDevice::attach(&cluster, LANE, "portal-1").await,
+        Modality::Radiation,
+    );
+    let mut camera = TestDevice::attach(&cluster, LANE, "camera-1").await;
+    let mut controller = TestDevice::attach(&cluster, LANE, "controller-1").await;
+    let no = cluster.announce(CONTAINER);
+    controller.arrive(&cluster.case(no).equipment).await;
+    let (inspection, pass) = camera.expect_start().await;
+    camera.measure(Some(inspection), 1, ocr_reading("TCLU7654320")).await;
+    camera.send(FromDevice::PassEnded { inspection, pass }).await;
+    assert_eq!(next_barrier_order(&mut controller).await, (no, false));
+
+    cluster.apply_external(ExternalBody::Adjudicate {
+        inspection,
+        ruling: Ruling::Release,
+        reason: "the camera misread".to_owned(),
+    });
+    assert_eq!(next_barrier_order(&mut controller).await, (no, true));
 }

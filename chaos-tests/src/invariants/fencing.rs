@@ -37,8 +37,12 @@ fn orders(evidence: &Evidence, record: &Record, epochs: &BTreeSet<(ActorKey, Epo
         if !epochs.contains(&(ActorKey::Lane(order.lane), order.epoch)) {
             found.add(format!("{what}, a placement that {} never had", order.lane));
         }
+        let changes_clearance = |leaf: &portcullis_domain::event::Leaf| {
+            leaf.event.clearance().is_some() && leaf.event.subjects().inspections == [order.inspection]
+        };
         match record.conclusion(order.entry.0) {
             Some((inspection, _)) if inspection == order.inspection => {}
+            None if record.leaf(order.entry.0).is_some_and(changes_clearance) => {}
             _ => found.add(format!("{what}, which is no conclusion on it")),
         }
         let this = (order.epoch, order.entry.0);

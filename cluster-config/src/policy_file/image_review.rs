@@ -21,6 +21,8 @@ pub(super) struct ImageReviewEntry {
     second_read: f64,
     timeout_s: Option<u32>,
     overdue_s: Option<u32>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    drive_on: bool,
 }
 
 impl ImageReviewEntry {
@@ -42,6 +44,7 @@ impl ImageReviewEntry {
             second_read_ppm: share_at("image_review.second_read", self.second_read)?,
             timeout_s: self.timeout_s.unwrap_or(defaults.timeout_s),
             overdue_s: self.overdue_s.unwrap_or(defaults.overdue_s),
+            drive_on: self.drive_on,
         })
     }
 }
@@ -55,6 +58,7 @@ impl From<&ImageReviewPolicy> for ImageReviewEntry {
             second_read: percent(section.second_read_ppm),
             timeout_s: Some(section.timeout_s),
             overdue_s: Some(section.overdue_s),
+            drive_on: section.drive_on,
         }
     }
 }
@@ -73,6 +77,13 @@ mod tests {
     }
 
     #[test]
+    fn drive_on_reads_back_and_needs_version_6() {
+        let policy = read("share = 100\ndrive_on = true").unwrap();
+        assert_eq!(policy.since(), Version::V6);
+        assert_eq!(policy_from_toml(&policy_to_toml(&policy).unwrap()), Ok(policy));
+    }
+
+    #[test]
     fn a_written_section_reads_back_and_needs_version_5() {
         let policy =
             read("share = 2.5\nscore_from = -15000\nrules = ['reefers', 'fruit']\nsecond_read = 10\ntimeout_s = 90")
@@ -84,6 +95,7 @@ mod tests {
             second_read_ppm: 100_000,
             timeout_s: 90,
             overdue_s: 3600,
+            drive_on: false,
         };
         assert_eq!(
             (policy.image_review.as_ref(), policy.since()),

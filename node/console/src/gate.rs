@@ -22,7 +22,7 @@ pub(crate) fn has_customs_hold(case: &pb::Inspection) -> bool {
     case.on_hold && (has(case, "hold") || !has(case, "agency_hold"))
 }
 
-/// Whether a find, an alarm, an analyst's verdict or an ordered NQR check makes a release take two officers, whatever the policy says.
+/// Whether a find, an alarm, an analyst's verdict, or an ordered NQR check or rescan makes a release take two officers, whatever the policy says.
 pub(crate) fn needs_two(case: &pb::Inspection) -> bool {
     [
         "find",
@@ -31,6 +31,7 @@ pub(crate) fn needs_two(case: &pb::Inspection) -> bool {
         "nqr_check",
         "suspicious_image",
         "unreadable_image",
+        "rescan",
     ]
     .iter()
     .any(|kind| has(case, kind))
@@ -72,6 +73,7 @@ pub(crate) fn list(frame: &Frame, case: &pb::Inspection, policy: &pb::Policy, fi
         @if !case.release_gate.is_empty() {
             section.notice.gate #gate aria-labelledby="gate-title" {
                 h2 #gate-title { (say!("release-gate")) }
+                @if let Some(instruction) = case.instruction { p #instruction { (instruction_sentence(instruction)) } }
                 ul {
                     @for entry in &case.release_gate {
                         @let unknown = of_code("gate", &entry.kind, "").is_none();
@@ -94,6 +96,19 @@ pub(crate) fn list(frame: &Frame, case: &pb::Inspection, policy: &pb::Policy, fi
                 }
             }
         }
+    }
+}
+
+fn instruction_sentence(instruction: pb::Instruction) -> String {
+    use pb::instruction::Action;
+    match (instruction.action(), instruction.lane.map(|lane| lane.to_string())) {
+        (Action::GoToLane, Some(lane)) => say!("instruction-lane", lane = lane),
+        (Action::GoToLane, None) => say!("instruction-any-lane"),
+        (Action::ScanAgain, Some(lane)) => say!("instruction-rescan-lane", lane = lane),
+        (Action::ScanAgain, None) => say!("instruction-rescan"),
+        (Action::GoToExamination, _) => say!("instruction-examination"),
+        (Action::Leave, _) => say!("instruction-leave"),
+        (Action::Wait | Action::Unspecified, _) => say!("instruction-wait"),
     }
 }
 
@@ -145,7 +160,7 @@ fn link(frame: &Frame, case: &pb::Inspection, kind: &str) -> Option<(String, Str
         }
         "seizure" if decides => ("#decide".to_owned(), say!("action-reverse")),
         "find" | "radiation" | "nqr_alarm" | "unreleased_exit" | "contradiction" | "unread_text" | "document_check"
-        | "unscreened" | "suspicious_image" | "unreadable_image" | "decision"
+        | "unscreened" | "suspicious_image" | "unreadable_image" | "missing_evidence" | "decision"
             if decides && matches!(case.stage(), pb::Stage::UnderReview | pb::Stage::Held) =>
         {
             ("#decide".to_owned(), say!("decide"))

@@ -19,6 +19,7 @@ pub(crate) fn act(event: &pb::Event) -> Option<&str> {
     match event.details.as_ref()? {
         Details::Selected(one) if !one.reason.is_empty() => Some(&one.reason),
         Details::HoldPlaced(_) => Some(""),
+        Details::RescanOrdered(one) => Some(&one.reason),
         Details::ApprovalRequested(one) => Some(&one.reason),
         Details::RequestRejected(one) => Some(&one.reason),
         Details::Approved(one) => Some(&one.reason),

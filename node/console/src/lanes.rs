@@ -193,7 +193,7 @@ fn row(frame: &Frame, lane: &pb::Lane, alike: &[String], near: &BTreeMap<u64, St
     let drifting_scanners = lane
         .scanners
         .iter()
-        .filter(|one| one.adrift)
+        .filter(|one| one.drifting)
         .map(|one| one.name.clone());
     let drifting_devices = (!lane.adrift.is_empty()).then(|| called(&definition, &lane.adrift));
     let drifting = Vec::from_iter(drifting_devices.into_iter().chain(drifting_scanners));

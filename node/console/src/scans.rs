@@ -223,7 +223,7 @@ fn facts(case: &pb::Inspection, scan: &pb::Scan, record: Option<&pb::ScanRecord>
                     @if let Some(original) = scan.copy_of { " " a href=(format!("/case/{original}")) { (say!("inspection")) " " (original) } }
                 }
             }
-            @if scan.named != case.equipment_id { dt { (say!("scan-read-as")) } dd { (scan.named) } }
+            @if scan.named != case.equipment_id { dt { (say!("scan-read-as")) } dd { @if scan.joined { (say!("scan-joined")) } @else { (scan.named) } } }
             @if scan.containers > 1 { dt { (say!("scan-containers")) } dd { (scan.containers) } }
             @if let Some(record) = record {
                 @if !record.plates.is_empty() { dt { (say!("scan-plates")) } dd.typed { (record.plates.join(", ")) } }

@@ -325,11 +325,16 @@ impl Decision {
                 decision.automatic = true
             }
             Event::VisitClosed { closure, .. } => decision.automatic = !matches!(closure, Closure::Officer(_)),
+            Event::EvidenceCompleted { policy, verdict, .. } => {
+                (decision.policy, decision.verdict) = (Some(*policy), Some(verdict.clone()));
+                decision.automatic = true;
+            }
             Event::ScanRecorded { result, .. } => {
                 (decision.policy, decision.verdict) = (Some(result.policy), Some(result.verdict.clone()));
                 decision.automatic = true;
             }
             Event::HoldPlaced { .. }
+            | Event::RescanOrdered { .. }
             | Event::RemovalAuthorized { .. }
             | Event::StopApplied { .. }
             | Event::StopRemoved { .. }

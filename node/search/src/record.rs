@@ -21,6 +21,10 @@ pub(crate) fn encode(case: &Inspection) -> Vec<u8> {
     case.scans.put(&mut bytes);
     case.reports.put(&mut bytes);
     case.image_reviews.put(&mut bytes);
+    // Rows from before cluster version 6 end here.
+    if case.visit.lane_work != Default::default() {
+        case.visit.lane_work.put(&mut bytes);
+    }
     let digest = Digest::of(&bytes);
     bytes.extend(&digest.0[..CHECKSUM]);
     bytes
@@ -45,5 +49,8 @@ fn take(from: &mut Reader<'_>) -> Result<Inspection, CodecError> {
     case.scans = Canonical::take(from)?;
     case.reports = Canonical::take(from)?;
     case.image_reviews = Canonical::take(from)?;
+    if from.remaining() > 0 {
+        case.visit.lane_work = Canonical::take(from)?;
+    }
     Ok(case)
 }

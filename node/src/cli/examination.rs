@@ -31,7 +31,7 @@ Example:
         /// The inspection.
         #[command(flatten)]
         target: TargetArg,
-        /// Refer it for a scan instead of an examination.
+        /// Refer it for a scan instead of an examination. If it has been scanned, this orders a rescan.
         #[arg(long)]
         scan: bool,
         /// Reason for the referral, kept in the log.

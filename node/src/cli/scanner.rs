@@ -41,16 +41,16 @@ Example:
         /// The terminal or site where it stands.
         #[arg(long)]
         terminal: String,
-        /// Its lane, such as 3, which is created if it does not exist. By default a new scanner gets a lane of its own.
+        /// Its lane, such as 3, which is created as a scheduled lane if it does not exist. By default a new scanner gets an unscheduled lane of its own.
         #[arg(long)]
         lane: Option<LaneId>,
-        /// What it measures. Repeat it for a scanner that delivers both. By default this is inferred from its scans.
+        /// What it measures. Repeat it for a scanner that delivers several. By default this is inferred from its scans.
         #[arg(long, value_delimiter = ',', ignore_case = true)]
         kind: Vec<ScannerKind>,
         /// How much later than the lane's other devices it records the same truck, such as 20s, or -45s if earlier; 0 for a new scanner.
         #[arg(long, value_name = "TIME", allow_hyphen_values = true, value_parser = parse_offset)]
         offset: Option<i64>,
-        /// Its alarm without a container number stops the containers that passed the lane this long before or after; 30s for a new scanner.
+        /// Its record without a container number may belong to any container that passed the lane this long before or after; 30s for a new scanner.
         #[arg(long, value_name = "TIME", value_parser = parse_duration)]
         window: Option<Duration>,
         /// Its gateway's public key, from `scanner key`. Only records that are signed with it are then accepted.
@@ -110,6 +110,12 @@ enum ScannerKind {
     /// A radiation portal.
     #[value(alias = "portal")]
     Radiation,
+    /// A weighbridge.
+    #[value(alias = "scale")]
+    Weighbridge,
+    /// A camera that reads container numbers.
+    #[value(alias = "camera")]
+    Ocr,
 }
 
 impl ScannerKind {
@@ -117,6 +123,8 @@ impl ScannerKind {
         match self {
             Self::Radiography => v1::Modality::Radiography,
             Self::Radiation => v1::Modality::Radiation,
+            Self::Weighbridge => v1::Modality::Weighbridge,
+            Self::Ocr => v1::Modality::Ocr,
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use portcullis_command::time;
 use serde_json::{Value, json};
 
 use crate::certified::{Port, run};
@@ -153,7 +154,7 @@ async fn a_scan_from_a_folder_follows_the_mode_and_the_canary_of_its_lane_and_co
     assert_eq!(case["conclusion"]["policy"], rollout["policy"]);
 
     let lane = only_lane(&port).await;
-    let scanners = json!([{ "name": "north", "sensors": ["radiography"], "state": "ok", "adrift": false }]);
+    let scanners = json!([{ "name": "north", "sensors": ["radiography"], "state": "ok", "drifting": false }]);
     assert_eq!((&lane["scanners"], &lane["scanned"]), (&scanners, &json!(1)));
     eventually("the lane's report has the container", async || {
         let report = by(&port, ANA, "report kpi --since 1h --lanes 3").await.good();
@@ -204,13 +205,9 @@ async fn a_vanished_folder_and_a_dead_gateway_raise_an_alarm_unless_the_lane_is_
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: scanners"]
-async fn a_portals_daily_file_is_reported_by_the_dry_run_and_by_the_gateway() {
+async fn an_unknown_data_file_is_reported_by_the_dry_run_and_by_the_gateway() {
     let (port, site) = port_with_scanner().await;
-    fs::write(
-        site.folder.join("2026-03-01.txt"),
-        "GA,000112,000074,000137,000078,15-05-05.173\n",
-    )
-    .unwrap();
+    fs::write(site.folder.join("2026-03-01.txt"), "occupancy 17: gamma high\n").unwrap();
     let dry_run = run(&["scanner", "submit", site.folder.to_str().unwrap(), "--dry-run"]).await;
     assert!(
         dry_run.stderr.contains("no reader takes them: 2026-03-01.txt"),
@@ -275,5 +272,138 @@ async fn a_portal_alarm_without_a_number_stops_its_truck_and_a_clean_record_open
         .good();
     let case = case_when(&port, CONTAINER, |case| case["scans"][2].is_object()).await;
     assert!(is_stopped(&case), "{}", case["release_gate"]);
+    verify_audit_packs(&port).await;
+}
+
+/// Waits until the terminal's system is given this instruction, by the API and in the latest CUSRES.
+async fn wait_for_instruction(port: &Port, action: &str, text: &str) {
+    eventually(&format!("the instruction is {text}"), async || {
+        let shown = by(port, "system-tos-1", &format!("inspection show {CONTAINER}"))
+            .await
+            .good();
+        by(
+            port,
+            "system-tos-1",
+            &format!("edi run --partners {} --once", port.path("partners.toml")),
+        )
+        .await;
+        let outbox = fs::read_dir(port.path("north-quay/outbox")).unwrap();
+        let latest = outbox
+            .map(|file| file.unwrap().path())
+            .filter(|path| path.is_file())
+            .max();
+        let cusres = latest.map(|path| fs::read_to_string(path).unwrap()).unwrap_or_default();
+        (shown["inspection"]["instruction"]["action"] == action && cusres.contains(&format!("FTX+HAN+++{text}'")))
+            .then_some(())
+            .ok_or(format!("{shown} {cusres}"))
+    })
+    .await;
+}
+
+async fn read_image(port: &Port, verdict: &str) {
+    let review = eventually("an image waits", async || {
+        let work = by(port, OFFICER, "images next").await.good();
+        work["work"]["tasks"][0]["review"].as_u64().ok_or(work.to_string())
+    });
+    by(port, OFFICER, &format!("images verdict {} {verdict}", review.await))
+        .await
+        .good();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: scanners"]
+async fn three_devices_that_write_files_form_one_decision_and_the_terminal_is_told_each_step() {
+    let (mut port, x_ray) = port_with_scanner().await;
+    port.grant("person/ben", "image-analyst", &[]).await;
+    let (portal, scale) = (
+        Site::register(&port, "portal", "T1").await,
+        Site::register(&port, "scale", "T1").await,
+    );
+    for device in ["portal --kind radiation", "scale --kind weighbridge"] {
+        by(
+            &port,
+            ANA,
+            &format!("scanner add {device} --terminal T1 --lane 3 --window 4s"),
+        )
+        .await
+        .good();
+    }
+    let read = |path: &str| fs::read_to_string(repository_file(path)).unwrap();
+    let mapping = "time = 'Time'\ngross_mass = 'Gross'\nvehicle_mass = 'Vehicle'\nmass_unit = 'kg'\n";
+    fs::write(port.path("tickets.toml"), mapping).unwrap();
+    fs::write(
+        &scale.config,
+        fs::read_to_string(&scale.config).unwrap() + "mapping = 'tickets.toml'\n",
+    )
+    .unwrap();
+    let partners = read("docs/samples/partners.toml").replace("statuses = ", "instructions = true\nstatuses = ");
+    fs::write(port.path("partners.toml"), partners).unwrap();
+    let policy = read("cluster-config/policies/x-ray-only.toml").replace("second_read = 5.0", "second_read = 0")
+        + "[[required]]\nmodality = 'radiation'\nscope = 'every'\ndegraded_is_enough = true\notherwise = 'review'\n";
+    fs::write(port.path("policy.toml"), policy).unwrap();
+    by(
+        &port,
+        ANA,
+        &format!("policy activate {} --reason test", port.path("policy.toml")),
+    )
+    .await
+    .good();
+    let _gateways = [&x_ray, &portal, &scale].map(|site| site.start(&port, &port.addresses));
+    let declaration = repository_file("docs/samples/declaration.xml");
+    by(
+        &port,
+        "system-tos-1",
+        &format!("announce --declaration {declaration} --terminal T1"),
+    )
+    .await
+    .good();
+    wait_for_instruction(&port, "go_to_lane", "GO TO LANE 3").await;
+
+    let mut image = fs::read(repository_file("docs/samples/honest.png")).unwrap();
+    fs::write(x_ray.folder.join(format!("{CONTAINER}_1.png")), &image).unwrap();
+    let first_pass = std::time::Instant::now();
+    fs::write(
+        portal.folder.join("pass-1.n42"),
+        without_dates(&read("docs/samples/quiet.n42")),
+    )
+    .unwrap();
+    let ticket = format!("Time;Gross;Vehicle\n{};29900;14000\n", time::exact(time::now()));
+    fs::write(scale.folder.join("tickets.csv"), ticket).unwrap();
+    port.nodes[1].kill().await.unwrap();
+    port.nodes[1] = port.node(1, true);
+    let case = case_when(&port, CONTAINER, |case| case["conclusion"].is_object()).await;
+    let joined = Vec::from_iter(
+        case["scans"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|scan| scan["joined"] == true),
+    );
+    assert_eq!(joined, [false, true, true], "{case}");
+    wait_for_instruction(&port, "wait", "WAIT").await;
+
+    by(&port, OFFICER, "images start").await.good();
+    read_image(&port, "unreadable --remark blurred").await;
+    by(
+        &port,
+        OFFICER,
+        &format!("inspection refer {CONTAINER} --scan --reason blurred"),
+    )
+    .await
+    .good();
+    wait_for_instruction(&port, "scan_again", "SCAN AGAIN AT LANE 3").await;
+    let is_back = async || (first_pass.elapsed().as_secs() > 20).then_some(()).ok_or(String::new());
+    eventually("the truck has driven round", is_back).await;
+    // A text chunk after the header makes it another file that shows the same load.
+    image.splice(33..33, *b"\0\0\0\x06tEXtPass\x002\x59\xff\xc9\x66");
+    fs::write(x_ray.folder.join(format!("{CONTAINER}_2.png")), &image).unwrap();
+    fs::write(
+        portal.folder.join("pass-2.n42"),
+        without_dates(&read("docs/samples/quiet.n42")) + "\n",
+    )
+    .unwrap();
+    read_image(&port, "clear").await;
+    wait_for_instruction(&port, "leave", "LEAVE").await;
+    assert_eq!(by(&port, OFFICER, "inspection queue").await.good()["cases"], json!([]));
     verify_audit_packs(&port).await;
 }

@@ -273,6 +273,12 @@ async fn the_receiver_has_what_watch_gives(port: &Port) {
         .iter()
         .map(|event| (entry(event), event["data"]["kind"].clone()));
     assert_eq!(Vec::from_iter(outlines.take(expected.len())), expected);
+    let to_leave = Vec::from_iter(
+        arrived
+            .iter()
+            .filter(|event| event["data"]["instruction"]["action"] == "ACTION_LEAVE"),
+    );
+    assert!(!to_leave.is_empty() && to_leave.iter().all(|event| event["data"]["mayLeave"] == true));
     for selected in arrived
         .iter()
         .filter(|event| event["type"] == "portcullis.event.selected")

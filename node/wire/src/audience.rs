@@ -84,6 +84,8 @@ impl Audience {
             | E::NqrReported { .. }
             | E::ScanRecorded { .. }
             | E::ScanDetached { .. }
+            | E::RescanOrdered { .. }
+            | E::EvidenceCompleted { .. }
             | E::Reported { .. }
             | E::CauseRemoved { .. }
             | events_in!(ImageReview)
@@ -116,6 +118,8 @@ impl Audience {
             | E::NqrReported { .. }
             | E::ScanRecorded { .. }
             | E::ScanDetached { .. }
+            | E::RescanOrdered { .. }
+            | E::EvidenceCompleted { .. }
             | E::AirMeasured { .. }
             | events_in!(ImageReview)
             | E::NoteAdded { .. }
@@ -164,6 +168,7 @@ impl Audience {
             | E::Profiled { .. }
             | E::Enqueued { .. }
             | E::Assigned { .. }
+            | E::LaneAdvised { .. }
             | E::PassStarted { .. }
             | E::EvidenceRecorded { .. }
             | E::Aborted { .. }
@@ -448,6 +453,8 @@ mod tests {
                     Event::Observed { .. }
                         | Event::ScanRecorded { .. }
                         | Event::ScanDetached { .. }
+                        | Event::RescanOrdered { .. }
+                        | Event::EvidenceCompleted { .. }
                         | events_in!(ImageReview)
                 )
             })
@@ -464,7 +471,11 @@ mod tests {
         for event in samples::events() {
             if matches!(
                 event,
-                Event::ScanRecorded { .. } | Event::ScanDetached { .. } | events_in!(ImageReview)
+                Event::ScanRecorded { .. }
+                    | Event::ScanDetached { .. }
+                    | Event::RescanOrdered { .. }
+                    | Event::EvidenceCompleted { .. }
+                    | events_in!(ImageReview)
             ) {
                 let (may_leave, shown) = (event.clearance(), entry(Audience::Logistics, event));
                 let event = shown.event.unwrap();

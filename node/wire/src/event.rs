@@ -8,6 +8,7 @@ mod drill;
 mod examination;
 mod image_review;
 mod lane;
+mod lane_work;
 mod log_key;
 mod movement;
 mod policy;
@@ -55,6 +56,7 @@ pub fn encode_event_for(audience: Audience, entry: EntryNo, leaf: &Leaf) -> pb::
         lane: subjects.lane.map(|lane| lane.0),
         detail_json: "{}".to_owned(),
         may_leave: leaf.event.clearance(),
+        instruction: None,
         redacted: Some(true),
         details: None,
     };
@@ -94,6 +96,7 @@ fn encode_details(entry: EntryNo, leaf: &Leaf, audience: Audience) -> Option<pb:
         events_in!(Stop) => stop::encode_details(event),
         events_in!(Scan) => scan::encode_details(entry, leaf),
         events_in!(Scanner) => scanner::encode_details(entry, leaf),
+        events_in!(LaneWork) => lane_work::encode_details(entry, leaf),
         events_in!(ImageReview) => image_review::encode_details(entry, event),
         events_in!(Ruling) => ruling::encode_details(event),
         events_in!(Alarm) => alarm::encode_details(event, audience),

@@ -83,6 +83,9 @@ pub fn encode_with_policy(
         air: limits.map(|(_, active)| encode_air(&case.air(active, now))),
         release_gate: gate::encode_gate(audience, &ledger.release_gate(case)),
         may_leave: Some(ledger.may_leave(case)),
+        instruction: ledger
+            .instruction(case, now)
+            .map(crate::instruction::encode_instruction),
         ..encode_inspection_for(audience, &ledger.shown(case), policy.map(AsRef::as_ref), view, now)
     };
     if let Some(headline) = shown.headline.as_mut().filter(|_| ledger.freezes(case.stage)) {
@@ -184,6 +187,7 @@ pub fn encode_inspection_for(
         examination: encode_examination_result(inspection, audience).into(),
         release_gate: Vec::new(),
         air: None,
+        instruction: None,
         // Only the ledger knows whether a release stands.
         may_leave: (inspection.stage != Stage::Released).then_some(false),
         reports: match full && audience == Audience::Customs {

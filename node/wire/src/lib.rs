@@ -25,6 +25,7 @@ pub mod event;
 pub mod examination;
 pub mod heartbeat;
 pub mod inspection;
+pub mod instruction;
 pub mod invalid;
 mod json;
 pub mod kept;

@@ -139,7 +139,7 @@ pub fn encode_lane_scanners(ledger: &Ledger, lane: LaneId, now: Timestamp) -> Ve
         name: scanner.spec.id.to_string(),
         sensors: encode_sensors(&scanner.sensors()),
         state: encode_state(ledger.scanner_state(scanner, now)).into(),
-        adrift: scanner.devices().into_iter().any(drifts),
+        drifting: scanner.devices().into_iter().any(drifts),
     };
     ledger.scanners_of(lane).map(encode).collect()
 }
@@ -195,6 +195,7 @@ pub(crate) fn encode_scan(scan: &Scan) -> pb::Scan {
         id: encode_digest(&scan.id),
         scanner: scan.origin.scanner().map(ToString::to_string).unwrap_or_default(),
         lane: lane.filter(|_| !is_installed),
+        joined: scan.is_joined(),
         scanner_lane: lane.filter(|_| is_installed),
         signed_by_gateway: scan.origin.is_signed_by_gateway(),
         captured_at_ms: scan.captured_at.0,

@@ -17,12 +17,13 @@ use crate::watch::decode_kinds;
 
 const SECRET_PREFIX: &str = "whsec_";
 /// The kinds of events that can release a container.
-const RELEASING_KINDS: [&str; 9] = [
+const RELEASING_KINDS: [&str; 10] = [
     "adjudicated",
     "agency_hold_removed",
     "approved",
     "cause_removed",
     "concluded",
+    "evidence_completed",
     "image_review_settled",
     "release_resumed",
     "ruled",

@@ -79,6 +79,11 @@ impl Exits {
                 self.free.insert(*inspection);
             }
             Event::Observed { inspection, .. }
+            | Event::EvidenceCompleted {
+                inspection,
+                released: true,
+                ..
+            }
             | Event::StopRemoved {
                 inspection,
                 released: true,
@@ -138,6 +143,7 @@ impl Exits {
             }
             Event::ScanRecorded { inspection, .. }
             | Event::ScanDetached { inspection, .. }
+            | Event::RescanOrdered { inspection, .. }
             | Event::ImageReviewOpened { inspection, .. }
                 if leaf.event.clearance() == Some(false) =>
             {

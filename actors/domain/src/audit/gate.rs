@@ -26,6 +26,8 @@ struct Visit {
     dismissed: BTreeSet<Digest>,
     contradicted: bool,
     found: bool,
+    examined: bool,
+    rescan_ordered: bool,
     seized: bool,
     unread: bool,
     related_find: bool,
@@ -108,6 +110,7 @@ impl Gate {
                 }
                 if let Event::Adjudicated { ruling, .. } | Event::Ruled { ruling, .. } = event {
                     visit.seized = *ruling == Ruling::Seize;
+                    visit.rescan_ordered &= *ruling == Ruling::Hold;
                 }
                 visit.cleared = event.clearance().unwrap_or(visit.cleared);
                 if let Some(what) = open.filter(|_| self.enforced) {
@@ -153,7 +156,14 @@ impl Visit {
                 }
                 return (*stage == Some(Stage::Released)).then_some(By::System);
             }
-            Event::ExaminationRecorded { examination, .. } => self.found = !examination.finds.is_empty(),
+            Event::ExaminationRecorded { examination, .. } => {
+                (self.examined, self.found) = (true, !examination.finds.is_empty())
+            }
+            Event::RescanOrdered { .. } => self.rescan_ordered = true,
+            Event::EvidenceCompleted { released, .. } => {
+                self.rescan_ordered = false;
+                return released.then_some(By::System);
+            }
             Event::EvidenceRecorded { evidence, .. } if !self.exercise => {
                 let portal = evidence.iter().filter(|one| one.modality == Modality::Radiation);
                 for noted in portal.flat_map(|one| &one.findings) {
@@ -163,7 +173,9 @@ impl Visit {
             }
             Event::ScanRecorded { scan, result, .. } => {
                 // The first documents may explain what a scan shows, and an officer may have cleared an earlier revision.
-                let flagged = result.verdict.tier > Tier::Release;
+                // After an examination, a scan may show again what was examined; `Replay` checks that.
+                let is_examined = self.examined && self.cleared && !self.found;
+                let flagged = result.verdict.tier > Tier::Release && !is_examined;
                 let suspicious = self.scans.entry(scan.id).or_insert(flagged);
                 *suspicious = (*suspicious && flagged) || result.suspicion > Tier::Release;
                 let stays_cleared = matches!(result.stage, Some(Stage::Released | Stage::Observed));
@@ -246,6 +258,10 @@ impl Visit {
             (
                 self.scans.values().any(|suspicious| *suspicious) && unreviewed,
                 "without a review of its suspicious scan",
+            ),
+            (
+                self.rescan_ordered && by != By::TwoOfficers,
+                "before its rescan, without two officers",
             ),
             (self.unannounced, "although no document has named it"),
             (self.unread && unreviewed, "without a review of its unread text"),

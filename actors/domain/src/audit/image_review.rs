@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::base::finding::is_exercise;
 use crate::base::id::{Digest, InspectionNo};
 use crate::log::event::{Actor, Event, Leaf};
-use crate::screening::image_review::{ImageReading, ImageSource, ImageVerdict};
+use crate::screening::image_review::{ImageReading, ImageSource, ImageVerdict, ReviewGround};
 use crate::screening::policy::CERTAIN_PPM;
 use crate::sensing::evidence::Modality;
 
@@ -20,12 +20,16 @@ struct Visit {
     read: Vec<ImageSource>,
     /// By the entry that opened each.
     open: BTreeMap<u64, (ImageSource, Vec<ImageReading>)>,
-    /// An analyst has stopped it, and no officer has released it since.
-    stopped: bool,
+    /// The worst verdict with which an analyst has stopped it since its last release.
+    stopped: Option<ImageVerdict>,
     /// The worst such verdict that no examination or rescan has answered.
     unanswered: Option<ImageVerdict>,
     /// Two officers have disagreed, so the next ruling is a third one's.
     disagreed: bool,
+    /// The images that are read while the truck drives on. A later conclusion has to wait for them.
+    unawaited: Vec<ImageSource>,
+    /// An officer has ordered a rescan since its last release.
+    rescan_ordered: bool,
     cleared: bool,
 }
 
@@ -90,10 +94,15 @@ impl Visit {
             }
             Event::ScanDetached { scan, .. } => self.images.retain(|one| *one != ImageSource::Scan(*scan)),
             Event::ExaminationRecorded { correction: None, .. } => self.unanswered = None,
+            Event::Concluded { .. } => self.unawaited.clear(),
+            Event::RescanOrdered { .. } => self.rescan_ordered = true,
             Event::RulingsDiffer { .. } => self.disagreed = true,
             Event::ImageReviewOpened { task, .. } => {
                 self.open.insert(entry, (task.source, task.inherited.clone()));
-                let stays = self.cleared && leaf.event.clearance().is_none();
+                let drives_on = task.ground == ReviewGround::DriveOn;
+                self.unawaited.retain(|one| *one != task.source);
+                self.unawaited.extend(drives_on.then_some(task.source));
+                let stays = self.cleared && leaf.event.clearance().is_none() && !drives_on;
                 return stays.then_some("stays released with an unread image");
             }
             Event::ImageRead { review, reading, .. } => {
@@ -119,7 +128,7 @@ impl Visit {
         };
         self.read.push(source);
         if verdict != ImageVerdict::Clear {
-            (self.stopped, self.unanswered) = (true, self.unanswered.max(outcome));
+            (self.stopped, self.unanswered) = (self.stopped.max(outcome), self.unanswered.max(outcome));
             return None;
         }
         let clear = readings
@@ -145,14 +154,21 @@ impl Visit {
         if !self.cleared {
             return None;
         }
-        let (stopped, unanswered) = (std::mem::take(&mut self.stopped), self.unanswered.take());
+        let (stopped, unanswered) = (self.stopped.take(), self.unanswered.take());
         let is_rescanned = unanswered == Some(ImageVerdict::Unreadable) && self.read.len() > 1;
-        let is_unread = !self.open.is_empty() || (reads_all && self.images.iter().any(|one| !self.read.contains(one)));
+        let is_replaced = std::mem::take(&mut self.rescan_ordered)
+            && stopped == Some(ImageVerdict::Unreadable)
+            && self.read.len() > 1;
+        let unread = self.images.iter().filter(|one| reads_all && !self.read.contains(one));
+        let mut unread = unread.chain(self.open.values().map(|(source, _)| source));
+        let is_unread = unread.any(|one| !self.unawaited.contains(one));
         match event {
             // An emergency release raises an alarm instead.
             Event::Ruled { first: None, .. } => None,
             _ if is_unread && !was_cleared => Some("is released with an unread image"),
-            _ if stopped && officers == 0 => Some("is released against an analyst's verdict, without an officer"),
+            _ if stopped.is_some() && !is_replaced && officers == 0 => {
+                Some("is released against an analyst's verdict, without an officer")
+            }
             _ if unanswered.is_some() && !is_rescanned && officers < 2 => {
                 Some("is released against an analyst's verdict, without an examination or two officers")
             }

@@ -182,12 +182,11 @@ impl Audit {
 /// Whether a barrier may open for a container by this leaf (P7).
 pub fn releases(leaf: &Leaf, no: InspectionNo, container: &EquipmentId) -> bool {
     let opens = match &leaf.event {
-        Event::Concluded { verdict, .. } => verdict.tier == Tier::Release,
         // A repeat pass of a container that stays released.
         Event::ScanRecorded { result, .. } => {
             result.stage == Some(Stage::Released) && result.suspicion == Tier::Release
         }
-        _ => false,
+        other => other.clearance() == Some(true),
     };
     let subjects = leaf.event.subjects();
     opens && subjects.inspections == [no] && subjects.equipment.as_ref() == Some(container)

@@ -189,6 +189,12 @@ impl Selections {
                 stage: Some(Stage::Released),
                 ..
             }
+            | Event::EvidenceCompleted {
+                inspection,
+                equipment,
+                released: true,
+                ..
+            }
             | Event::StopRemoved {
                 inspection,
                 equipment,

@@ -95,6 +95,16 @@ impl Ledger {
                 lane,
                 lane_epoch,
             } => self.assign(key, *inspection, *expect, *lane, *lane_epoch),
+            ActorBody::Advise { inspection, lane } => {
+                let case = self.known_inspection(*inspection)?;
+                allow(key, &ActorKey::Scheduler(case.terminal.clone()))?;
+                self.advise(case, *lane)
+            }
+            ActorBody::JoinRecord {
+                inspection,
+                scan,
+                analysis,
+            } => self.join_record(self.own_lane(key)?.0, *inspection, scan, analysis),
             ActorBody::Claim { inspection } => self.claim(key, *inspection),
             ActorBody::StartPass { inspection } => {
                 let (id, lane) = self.own_lane(key)?;
@@ -218,7 +228,7 @@ impl Ledger {
     /// Whether a lane has every sensor that a container needs.
     fn is_able(&self, lane: &Lane, case: &Inspection) -> Result<(), Refusal> {
         let (id, no) = (lane.spec.id, case.no);
-        let can = lane.spec.modalities();
+        let can = self.sensors_of(lane);
         let (_, policy) = self.policy_in_force()?;
         if let Some(missing) = case.needs(policy).into_iter().find(|one| !can.contains(one)) {
             return Err(Refusal::new(
@@ -434,7 +444,9 @@ impl Ledger {
         let case = &*case.as_judged_by(active);
         let exhausted = case.stage == Stage::Queued && case.passes.0 >= policy.passes_max;
         let scanned = matches!(case.stage, Stage::InPass { .. }) && case.pass_complete;
-        let scanned = scanned || self.is_satisfied_by_scans(case);
+        let scanned = (scanned && case.scan_to_reanalyse().is_none())
+            || self.is_satisfied_by_scans(case)
+            || self.is_evidence_overdue(case, self.now);
         let again = mutant!(ConcludedTwice, case.stage == Stage::UnderReview, false);
         let in_vain = self.gave_up_second_look(case, self.now);
         at_stage(case, scanned || exhausted || again || in_vain, "scanned completely")?;

@@ -219,6 +219,14 @@ impl Cases {
         self.take_besides(from, |case| &mut case.image_reviews)
     }
 
+    pub(super) fn put_lane_work(&self, out: &mut Vec<u8>) {
+        self.put_besides(out, |case| &case.visit.lane_work);
+    }
+
+    pub(super) fn take_lane_work(&mut self, from: &mut Reader<'_>) -> Result<(), CodecError> {
+        self.take_besides(from, |case| &mut case.visit.lane_work)
+    }
+
     fn put_besides<T: Canonical + Default + PartialEq>(&self, out: &mut Vec<u8>, part: fn(&Inspection) -> &T) {
         let some: Vec<_> = self
             .from(InspectionNo(0))

@@ -43,6 +43,9 @@ impl Ledger {
             events_in!(Stop) => self.evolve_agency_hold(spot, &actor, event),
             events_in!(Scan) => return self.evolve_scan(spot, actor, event),
             events_in!(Scanner) => self.evolve_scanner(spot, &actor, event),
+            Event::LaneAdvised { inspection, .. }
+            | Event::RescanOrdered { inspection, .. }
+            | Event::EvidenceCompleted { inspection, .. } => self.follow(spot, inspection, &actor, event),
             events_in!(ImageReview) => self.evolve_image_review(spot, &actor, event),
             events_in!(Recovery) => self.evolve_recovery(spot, &actor, event),
             events_in!(Ruling) => self.evolve_ruling(spot, actor, event),
@@ -72,6 +75,7 @@ impl Ledger {
         );
         let ruled = matches!(event, Event::Adjudicated { .. } | Event::Ruled { .. });
         let emergency = matches!(event, Event::Ruled { first: None, .. }) && self.holds(Rule::ReleasesAreGated);
+        self.note_clearance(spot, no, &event);
         self.note_late(spot, no, &event);
         self.recheck_reviews(no);
         let may_add_bills = matches!(event, Event::Amended { .. } | Event::Moved { .. });
@@ -83,7 +87,8 @@ impl Ledger {
             let known = (reconciles && case.visit.permit.is_some()).then(|| Vec::from_iter(case.causes()));
             case.follow(spot, by, event);
             find = ((!before || may_add_bills) && case.has_find()).then(|| (case.clone(), !before));
-            let is_routine = |blocker: Blocker| blocker.is_step() || blocker == Blocker::ImageReview;
+            let is_routine =
+                |blocker: Blocker| blocker.is_step() || matches!(blocker, Blocker::ImageReview | Blocker::Rescan);
             overtaken = known.is_some_and(|known| {
                 case.causes()
                     .any(|cause| !is_routine(cause.0) && !known.contains(&cause))

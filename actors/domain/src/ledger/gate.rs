@@ -6,10 +6,12 @@ use crate::base::refusal::{Refusal, RefusalReason};
 use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
 use crate::freight::equipment::EquipmentId;
+use crate::freight::routing::Direction;
 use crate::log::event::Event;
 use crate::log::transitions::Spot;
 use crate::screening::gate::{Blocker, OnRelease, Pending, is_contradiction};
 use crate::screening::inspection::{Inspection, Ruling, Stage};
+use crate::screening::policy::Tier;
 use crate::screening::ruling::Awaited;
 
 impl Ledger {
@@ -27,13 +29,17 @@ impl Ledger {
             return self.opened_since_release(case);
         }
         let pending = match self.awaits_selection(case) {
-            true if self.awaits_manifest(case) => Pending::Manifest,
+            _ if self.awaits_manifest(case) => Pending::Manifest,
             true if self.awaits_arrival(case) => Pending::Arrival,
             true => Pending::Selection,
             false => Pending::Nothing,
         };
         let mut open = case.blockers(pending);
         open.retain(|one| *one != Blocker::Unscreened || self.reconciles());
+        if self.holds(Rule::EvidenceIsAwaited) && case.stage == Stage::UnderReview && case.awaits_late_evidence() {
+            open.retain(|one| *one != Blocker::Decision);
+            open.push(Blocker::MissingEvidence);
+        }
         if !self.holds(Rule::ReleasesAreGated) && !open.is_empty() {
             open.retain(|one| !one.emergency_overrides());
             open.extend((open.is_empty() && case.stage != Stage::Observed).then_some(Blocker::Decision));
@@ -89,7 +95,21 @@ impl Ledger {
 
     /// Whether a container's selection waits for its goods to be declared, so that it is ranked by them. A hold does not wait.
     pub fn awaits_manifest(&self, case: &Inspection) -> bool {
-        (self.may_defer(case) && case.lacks_goods()) || (self.awaits_selection(case) && self.awaits_announcement(case))
+        (self.may_defer(case) && case.lacks_goods())
+            || (self.awaits_selection(case) && self.awaits_announcement(case))
+            || self.is_undeclared_export(case)
+    }
+
+    /// Whether an export's scans wait for its declaration. Concluding on them would make that declaration a late change of goods.
+    pub(super) fn is_undeclared_export(&self, case: &Inspection) -> bool {
+        self.holds(Rule::ExportsAwaitDeclaration)
+            && matches!(case.stage, Stage::Profiled | Stage::Queued)
+            && case.passes.0 == 0
+            && case.usable_scans().next().is_some()
+            && case.lacks_goods()
+            && case.routing().direction == Some(Direction::Export)
+            && case.suspicion() < Tier::Exam
+            && self.hold_on(&case.equipment).is_none()
     }
 
     /// Whether only a scan has opened its visit, and no hold asks for a selection without documents.

@@ -158,7 +158,7 @@ impl Ledger {
 
     pub(super) fn settlement(&self, open: &OpenReview, outcome: Option<ImageVerdict>) -> Event {
         let stage = self.cases.get(open.inspection).and_then(|case| {
-            let is_last = case.image_reviews.iter().filter(|one| one.settled.is_none()).count() == 1;
+            let is_last = case.awaited_reviews().map(|one| one.id).eq([open.review.id]);
             let stage = match outcome > Some(ImageVerdict::Clear) {
                 true => stage_under(case, Tier::Review),
                 false if is_last && case.awaits_only_analyst() => Stage::Released,

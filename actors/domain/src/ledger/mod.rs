@@ -28,6 +28,7 @@ mod freeze;
 mod gate;
 mod idempotency;
 mod image_review;
+mod instructions;
 mod leaves;
 mod log_keys;
 mod policies;
@@ -40,6 +41,7 @@ mod rollout;
 mod roster;
 mod rulings;
 mod scans;
+mod scheduling;
 mod second_looks;
 mod sessions;
 mod snapshot;
@@ -73,7 +75,7 @@ pub use policies::Activation;
 pub use replay::{Excerpt, Proved, Replay};
 pub use reports::StandingPermit;
 pub use rollout::{COMPARISONS_MAX, Candidate, Checkpoint, Ending, Rollout, Run};
-pub use scans::{Downtime, ScanTarget, Scanner, ScannerState};
+pub use scans::{Downtime, Join, ScanTarget, Scanner, ScannerState};
 pub use state::Ledger;
 pub use targeting::{CARRIED_MS, HOLDS_MAX};
 pub use upgrade::Behind;
@@ -240,9 +242,10 @@ impl Ledger {
                     scanner,
                     valid_ms,
                     folder_readable,
+                    delivered_until,
                 } = &body
                 {
-                    self.record_heartbeat(scanner, *valid_ms, *folder_readable);
+                    self.record_heartbeat(scanner, *valid_ms, *folder_readable, *delivered_until);
                 }
                 self.carry_out(Actor::Cluster, decision, leaves)
             }

@@ -218,7 +218,7 @@ impl Ledger {
             equipped
                 .entry(&lane.spec.terminal)
                 .or_default()
-                .insert(lane.spec.modalities().into_iter().collect());
+                .insert(self.sensors_of(lane).into_iter().collect());
         }
         match equipped
             .into_iter()
@@ -239,8 +239,12 @@ impl Ledger {
     /// What the scheduled lanes of each terminal can measure; lanes that can measure the same are one.
     fn equipped(&self) -> BTreeMap<&TerminalId, BTreeSet<BTreeSet<Modality>>> {
         let mut equipped: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
-        for lane in self.lanes.values().filter(|lane| lane.spec.scheduled) {
-            let has = lane.spec.modalities().into_iter().collect();
+        // Scanners' records are also fused across lanes, so a terminal that has nothing else limits no policy.
+        let scheduled = || self.lanes.values().filter(|lane| lane.spec.scheduled);
+        let live = scheduled().filter(|lane| !self.has_only_scanners(lane));
+        let terminals = BTreeSet::from_iter(live.map(|lane| &lane.spec.terminal));
+        for lane in scheduled().filter(|lane| terminals.contains(&lane.spec.terminal)) {
+            let has = self.sensors_of(lane).into_iter().collect();
             equipped.entry(&lane.spec.terminal).or_default().insert(has);
         }
         equipped

@@ -116,6 +116,7 @@ impl Ledger {
             | Event::ReleaseSuspended { .. }
             | Event::ReleaseResumed { .. }
             | Event::ImageReviewOpened { .. }
+            | Event::EvidenceCompleted { .. }
             | Event::CauseRemoved { .. } => Err(NO_CAUSE.to_owned()),
             Event::RolloutStopped { .. } if leaf.actor == Actor::Cluster => Err(NO_CAUSE.to_owned()),
             Event::Restored { former, size, root, .. } => {

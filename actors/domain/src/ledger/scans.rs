@@ -1,15 +1,20 @@
 //! Scans as records of their own (P22): the visit that each belongs to, its verdict, and its effect on the release.
 
+mod completion;
+mod deadlines;
 mod evolve;
 mod health;
+mod joining;
 mod lanes;
 mod nearby_alarms;
 mod registry;
+mod traffic;
 mod visits;
 
 use std::sync::Arc;
 
 pub use self::health::ScannerState;
+pub use self::joining::Join;
 pub(super) use self::registry::Registry;
 pub use self::registry::{Downtime, Scanner};
 pub use self::visits::ScanTarget;
@@ -281,7 +286,11 @@ impl Ledger {
         let verdict = judge(policy, &scan, &judged, copy_of.is_some());
         let suspicion = match case.and_then(|case| Some((case, case.scan(scan.id)?))) {
             Some((case, known)) => known.suspicion_after(&scan, &verdict, case.adjudications.is_empty()),
-            None => verdict.tier,
+            None => case
+                .filter(|case| self.holds(Rule::ExaminationsStand) && case.is_released_after_examination())
+                .map_or(verdict.tier, |case| {
+                    case.suspicion_beyond_examination(&analysis.evidence, &verdict)
+                }),
         };
         let needs_no_officer = suspicion == Tier::Release && self.is_dispensable(policy, &scan, &analysis);
         let stage = case.map(|case| {
@@ -380,13 +389,13 @@ impl Ledger {
             return false;
         }
         let Some((_, policy)) = self.policy() else { return false };
-        if self.awaits_selection(case) || case.scan_to_reanalyse().is_some() {
+        if self.awaits_documents(case) {
             return false;
         }
         let (mut needs, lacking) = (case.needs(policy), case.sensors_lacking(policy));
         needs.retain(|need| need.is_measured());
         let mut lanes = self.lanes.values().filter(|lane| lane.spec.terminal == case.terminal);
-        let mut by_lane = || lanes.any(|lane| needs.iter().all(|need| lane.spec.modalities().contains(need)));
+        let mut by_lane = || lanes.any(|lane| self.lane_has(lane, &needs));
         let is_near = |scanner: &&Scanner| {
             let mut used = case
                 .usable_scans()

@@ -150,6 +150,7 @@ impl Canonical for Ledger {
         }
         if self.holds(Rule::ScannersBelongToLanes) {
             self.scans.put_installations(out);
+            self.cases.put_lane_work(out);
         }
     }
 
@@ -319,6 +320,7 @@ impl Canonical for Ledger {
         }
         if ledger.holds(Rule::ScannersBelongToLanes) {
             ledger.scans.take_installations(from)?;
+            ledger.cases.take_lane_work(from)?;
         }
         ledger.stops.index_stems();
         ledger.restore_pinned_responses();

@@ -598,6 +598,42 @@ events! {
         },
     }
 
+    LaneWork {
+        /// The scheduler advised a lane that has no call-ups, or withdrew its advice.
+        202 => LaneAdvised as "lane_advised" about [inspection, equipment, lane] {
+            /// The inspection.
+            inspection: InspectionNo,
+            /// The container.
+            equipment: EquipmentId,
+            /// None withdraws the advice.
+            lane: Option<LaneId>,
+        },
+        /// An officer ordered another scan of a container that has its conclusion.
+        203 => RescanOrdered as "rescan_ordered" about [inspection, equipment] {
+            /// The inspection.
+            inspection: InspectionNo,
+            /// The container.
+            equipment: EquipmentId,
+            /// The officer's reason.
+            reason: String,
+        },
+        /// Late records or an ordered rescan completed the evidence of a container that has its conclusion.
+        204 => EvidenceCompleted as "evidence_completed" about [inspection, equipment] {
+            /// The inspection.
+            inspection: InspectionNo,
+            /// The container.
+            equipment: EquipmentId,
+            /// The policy that judged the evidence.
+            policy: Digest,
+            /// The completed evidence set: positions in the inspection.
+            evidence: Vec<u32>,
+            /// The verdict on that set.
+            verdict: Verdict,
+            /// Nothing else is open, so the container is released.
+            released: bool,
+        },
+    }
+
     Ruling {
         /// A person decided.
         30 => Adjudicated as "adjudicated" about [inspection, equipment] {

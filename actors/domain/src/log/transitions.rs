@@ -2,6 +2,7 @@
 //! them later; both call this code, so they cannot diverge.
 
 mod image_review;
+mod lane_work;
 mod reports;
 mod scans;
 mod targeting;
@@ -93,8 +94,12 @@ impl Inspection {
     /// Applies an event that concerns only this inspection; other events change only the version.
     pub(crate) fn follow(&mut self, spot: Spot, by: &Actor, event: Event) {
         // Unlike a complete pass, the set of usable scans can change between a canary's assessment and the conclusion.
-        let assessed = (self.rollout.assessment.is_some() && !self.pass_complete).then(|| self.evidence_set());
+        let may_change = !self.pass_complete || matches!(event, events_in!(Scanner));
+        let assessed = (self.rollout.assessment.is_some() && may_change).then(|| self.evidence_set());
         self.apply_event(spot, by, event);
+        if !self.is_waiting() && !self.awaits_rescan() {
+            self.visit.lane_work.advice = None;
+        }
         if assessed.is_some_and(|assessed| assessed != self.evidence_set()) {
             self.rollout.assessment = None;
         }
@@ -116,6 +121,10 @@ impl Inspection {
             self.attention.facts = Some(facts);
             return self.follow_image_review(spot, event);
         }
+        if let Event::LaneAdvised { .. } = event {
+            self.attention.facts = Some(facts);
+            return self.follow_lane_work(spot, event);
+        }
         if self.is_routine_revision(&event) {
             self.attention.facts = Some(facts);
             return self.follow_scans(spot, event);
@@ -130,6 +139,9 @@ impl Inspection {
         }
         self.attention.facts = None;
         let awaited = self.attention.awaited.take().filter(|one| spot.at < one.ends());
+        if awaited.is_some() {
+            self.note_discarded_ruling(&event);
+        }
         match event {
             Event::AnnouncedAgain { findings, .. } => self.announced_again(by, findings),
             Event::Disputed { findings, .. } => {
@@ -275,6 +287,7 @@ impl Inspection {
             events_in!(Movement) | events_in!(Stop) => self.follow_visit(spot, by, event),
             events_in!(ImageReview) => self.follow_image_review(spot, event),
             events_in!(Scanner) => self.follow_scans(spot, event),
+            events_in!(LaneWork) => self.follow_lane_work(spot, event),
             events_in!(Reconciliation) => self.follow_reports(spot, by, event),
             other => self.follow_targeting(spot, by, other),
         }
@@ -375,6 +388,8 @@ impl Inspection {
         };
         self.attention.reservation = None;
         self.targeting.review_due &= ruling != Ruling::Release;
+        self.visit.lane_work.rescan.take_if(|_| ruling != Ruling::Hold);
+        self.visit.lane_work.needs_ruling = false;
         for scan in self.scans.iter_mut().filter(|_| ruling == Ruling::Release) {
             scan.suspicion = Tier::Release;
         }

@@ -46,7 +46,7 @@ pub fn alarm_changes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> V
     commands.extend(new.map(|(alarm, detail)| ClusterCommand::RaiseAlarm { alarm, detail }));
     let lapsed = ledger
         .inspections_from(InspectionNo(0))
-        .filter(|case| ledger.has_lapsed(case, now));
+        .filter(|case| ledger.has_lapsed(case, now) && !ledger.may_still_be_joined(case, now));
     commands.extend(
         lapsed
             .map(|case| ClusterCommand::LapseVisit { inspection: case.no })

@@ -183,6 +183,12 @@ blockers! {
     Frozen "frozen" TwoOfficers Refused
         "The cluster was restored, and all releases are frozen."
         "Two officers have to confirm the recovery (`recovery show`, `recovery confirm`).";
+    Rescan "rescan" Lane TakesTwo
+        "An officer has ordered another scan."
+        "The terminal has to bring it to a lane again; otherwise have two officers release it.";
+    MissingEvidence "missing_evidence" Officer Closes
+        "A required sensor has not reported."
+        "Wait for its record, order a rescan (`inspection refer --scan`), or decide without it.";
 }
 
 impl Blocker {
@@ -278,7 +284,7 @@ impl Inspection {
                 Blocker::Contradiction => findings(is_contradiction),
                 Blocker::UnreadText => findings(|one| one.code == FindingCode::TextUnread),
                 Blocker::UnreleasedExit => findings(|one| one.code == FindingCode::LeftUnreleased),
-                Blocker::ImageReview => self.image_reviews.len(),
+                Blocker::ImageReview => self.image_reviews.iter().filter(|one| self.waits_for(one)).count(),
                 _ => 1,
             };
             (*blocker, count as u64)
@@ -371,6 +377,7 @@ impl Inspection {
             Blocker::Arrival => pending == Pending::Arrival,
             Blocker::Screening => unscreened && !matches!(pending, Pending::Manifest | Pending::Arrival),
             Blocker::Scan => !unscreened && (self.is_waiting() || self.stage.lane().is_some()),
+            Blocker::Rescan => self.awaits_rescan(),
             Blocker::Examination => targeting.examination_due,
             Blocker::DocumentCheck => targeting.review_due,
             Blocker::Unscreened => {
@@ -378,7 +385,7 @@ impl Inspection {
                 targeting.review_due && grounds.any(|ground| *ground == Ground::Unscreened)
             }
             // These follow from the stage or from the ledger.
-            Blocker::Seizure | Blocker::Decision | Blocker::Frozen => false,
+            Blocker::Seizure | Blocker::Decision | Blocker::MissingEvidence | Blocker::Frozen => false,
         }
     }
 
@@ -392,6 +399,7 @@ impl Inspection {
     pub(crate) fn is_approved(&self) -> bool {
         let approved = match (self.adjudications.last(), &self.conclusion) {
             (Some(last), _) => last.ruling == Ruling::Release,
+            (None, Some(_)) if self.completed_tier().is_some() && self.lacked_only_evidence() => true,
             (None, Some(conclusion)) => conclusion.verdict.without_outstanding().tier == Tier::Release,
             (None, None) => self.is_on_documents(),
         };
@@ -399,7 +407,11 @@ impl Inspection {
             .findings
             .iter()
             .any(|one| one.code == FindingCode::EvidenceAfterConclusion);
-        approved && !late_evidence && !self.rollout.observed
+        approved
+            && !late_evidence
+            && !self.rollout.observed
+            && self.completed_tier() <= Some(Tier::Release)
+            && !self.visit.lane_work.needs_ruling
     }
 
     /// Whether it was concluded after its last ruling, on evidence against a release.

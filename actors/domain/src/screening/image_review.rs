@@ -92,10 +92,15 @@ pub enum ReviewGround {
     Reassigned(InspectionNo),
     /// It is suspicious for this inspection, and the record does not say which container is which.
     Shared(InspectionNo),
+    /// The policy has it read, but its container was already released and does not wait. From cluster version 6.
+    DriveOn,
+    /// An officer ordered this scan after an earlier image was read. From cluster version 6.
+    Rescan,
 }
 
 canonical!(enum ReviewGround {
-    1 => All, 2 => Score, 3 => Rule(rule), 4 => Random, 5 => Declared, 6 => Reassigned(from), 7 => Shared(with)
+    1 => All, 2 => Score, 3 => Rule(rule), 4 => Random, 5 => Declared, 6 => Reassigned(from), 7 => Shared(with),
+    8 => DriveOn, 9 => Rescan
 });
 
 impl ReviewGround {
@@ -109,6 +114,8 @@ impl ReviewGround {
             Self::Declared => "declared",
             Self::Reassigned(_) => "reassigned",
             Self::Shared(_) => "shared",
+            Self::DriveOn => "drive_on",
+            Self::Rescan => "rescan",
         }
     }
 }

@@ -4,7 +4,7 @@ use crate::base::codec::to_bytes;
 use crate::base::id::{Digest, EntryNo, PassNo, Timestamp};
 use crate::screening::fusion::CLOCKS_APART_MS;
 use crate::screening::gate::Blocker;
-use crate::screening::image_review::{ImageReview, ImageSource, ImageVerdict};
+use crate::screening::image_review::{ImageReview, ImageSource, ImageVerdict, ReviewGround};
 use crate::screening::inspection::{Inspection, RecordedEvidence, Stage};
 use crate::screening::scans::RecordedScan;
 use crate::sensing::evidence::{Evidence, Modality, Weights};
@@ -62,9 +62,26 @@ impl Inspection {
         views.iter().filter_map(latest).collect()
     }
 
-    /// Whether one of its images waits for a verdict.
+    /// Whether its release waits for the verdict on one of its images.
     pub fn awaits_analyst(&self) -> bool {
-        self.image_reviews.iter().any(|one| one.settled.is_none())
+        self.awaited_reviews().next().is_some()
+    }
+
+    pub(crate) fn awaited_reviews(&self) -> impl Iterator<Item = &ImageReview> {
+        self.image_reviews
+            .iter()
+            .filter(|one| one.settled.is_none() && self.waits_for(one))
+    }
+
+    /// Whether a release depends on this review. One that let the truck drive on counts only if the container is selected afterwards,
+    /// because its image then satisfies the selection.
+    pub(crate) fn waits_for(&self, review: &ImageReview) -> bool {
+        let is_selected = || self.targeting.selection.as_ref().is_some_and(|one| one.needs_lane());
+        review.task.ground != ReviewGround::DriveOn
+            || match &self.conclusion {
+                Some(conclusion) => conclusion.entry > review.id,
+                None => self.stage != Stage::Released && is_selected(),
+            }
     }
 
     /// Whether it is under review only until its images are read: clear verdicts release it, and it is no officer's case.

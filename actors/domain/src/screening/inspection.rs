@@ -213,14 +213,15 @@ canonical!(struct Inspection {
 
 impl Inspection {
     /// Positions of the evidence that counts for a conclusion: the manifest's, as it was weighed last, that of the pass that
-    /// completed, and that of the one before a second look. Without such a pass, that of its usable scans.
+    /// completed, and that of the one before a second look. Its usable scans supply the other sensors, or all of them without such a pass.
     pub fn evidence_set(&self) -> Vec<u32> {
         let manifest = self.weighed_manifest();
         if let Some(set) = self.evidence_set_of_scans(manifest) {
             return set;
         }
         let first = self.second_look.as_ref().map(|look| look.after);
-        self.evidence
+        let mut set: Vec<u32> = self
+            .evidence
             .iter()
             .enumerate()
             .filter(|(index, recorded)| match recorded.pass {
@@ -228,7 +229,22 @@ impl Inspection {
                 pass => (self.pass_complete && pass == self.passes) || first == Some(pass),
             })
             .filter_map(|(index, _)| u32::try_from(index).ok())
-            .collect()
+            .collect();
+        if self.scans.is_empty() {
+            return set;
+        }
+        let Some(conclusion) = &self.conclusion else {
+            // Scans from before cluster version 6 have no lane, and never counted beside a pass.
+            return self.supplemented(set, self.usable_scans().filter(|one| one.scan.origin.lane().is_some()));
+        };
+        set.extend(
+            conclusion
+                .evidence
+                .iter()
+                .filter(|at| self.evidence[**at as usize].pass >= FIRST_SCAN_PASS),
+        );
+        set.sort_unstable();
+        set
     }
 
     fn evidence_set_of_scans(&self, manifest: Option<usize>) -> Option<Vec<u32>> {

@@ -20,6 +20,8 @@ pub const FIRST_SCAN_PASS: PassNo = PassNo(1001);
 const EARLY_MAX_MS: u64 = 36 * 3600 * 1000;
 /// The same before an export's gate-in: until then, its load can be changed.
 const EXPORT_EARLY_MAX_MS: u64 = 6 * 3600 * 1000;
+/// A score that has risen by at most this much, in milli-decibans, is taken to show the same load: twice the odds.
+const SCORE_NOISE: i32 = 3_000;
 /// These findings need an officer under every policy.
 const ALWAYS_SUSPICIOUS: [FindingCode; 4] = [
     FindingCode::AlarmNearby,
@@ -216,6 +218,53 @@ impl Inspection {
         nearby.any(|one| unidentified.scan(one.scan.revision).is_some())
     }
 
+    /// Whether officers have released it after an examination that found nothing.
+    pub(crate) fn is_released_after_examination(&self) -> bool {
+        let last = self.adjudications.last().zip(self.targeting.examinations.last());
+        self.stage == Stage::Released
+            && self.targeting.found() == Some(false)
+            && last.is_some_and(|(ruled, examined)| ruled.at >= examined.at)
+    }
+
+    /// The suspicion of a further scan, without the reasons that were known at its last examination. Radiation and the findings that
+    /// always need an officer are never taken as known.
+    pub(crate) fn suspicion_beyond_examination(&self, evidence: &[Evidence], verdict: &Verdict) -> Tier {
+        let mut codes = evidence
+            .iter()
+            .flat_map(|one| &one.findings)
+            .map(|noted| noted.finding.code);
+        let radiates = codes.any(|code| matches!(code, FindingCode::GammaAlarm | FindingCode::GammaUnexplained));
+        let examined = self.targeting.examinations.iter().rfind(|one| one.correction.is_none());
+        let Some(examined) = examined.filter(|_| !radiates) else {
+            return verdict.tier;
+        };
+        let of_scans = self
+            .scans
+            .iter()
+            .filter(|one| !one.detached)
+            .map(|one| (one.entry, &one.verdict));
+        let earlier = of_scans.chain(self.conclusion.iter().map(|one| (one.entry, &one.verdict)));
+        let known = earlier
+            .filter(|(entry, _)| *entry < examined.entry)
+            .flat_map(|(_, verdict)| &verdict.reasons);
+        let is_known = |new: &Reason| {
+            known.clone().any(|old| match (old, new) {
+                (
+                    Reason::Score { family, score, .. },
+                    Reason::Score {
+                        family: again,
+                        score: now,
+                        ..
+                    },
+                ) => family == again && *now <= score.saturating_add(SCORE_NOISE),
+                (Reason::Found { code, .. }, _) => old == new && !ALWAYS_SUSPICIOUS.contains(code),
+                _ => false,
+            })
+        };
+        let new = verdict.reasons.iter().filter(|reason| !is_known(reason));
+        new.map(Reason::tier).fold(Tier::Release, Tier::max)
+    }
+
     /// The pass number that the evidence of a further scan gets.
     pub fn next_scan_pass(&self) -> PassNo {
         self.scans
@@ -245,9 +294,21 @@ impl Inspection {
         scan.verdict.tier == Tier::Release && totals.any(|step| step.ability == Ability::Shielded)
     }
 
-    /// Sending an image again with a new date does not make it newer.
+    /// Sending an image again with a new date does not make it newer. An ordered rescan shows the same load, so it is bound to be similar;
+    /// only an exact copy is not taken for one.
     fn first_submission<'a>(&'a self, one: &'a RecordedScan) -> &'a RecordedScan {
-        let same = self.scans.iter().filter(|other| other.scan.has_image_of(&one.scan));
+        let may_be_rescan = self.awaits_rescan() || self.visit.lane_work.completion.is_some();
+        let sizes = |of: &'a RecordedScan| {
+            of.scan
+                .files
+                .iter()
+                .filter(|file| !file.kind.is_personal())
+                .map(|file| file.size)
+        };
+        let is_exact =
+            |other: &'a RecordedScan| other.scan.fingerprint == one.scan.fingerprint && sizes(other).eq(sizes(one));
+        let similar = self.scans.iter().filter(|other| other.scan.has_image_of(&one.scan));
+        let same = similar.filter(|other| !(may_be_rescan && other.before_referral) || is_exact(other));
         same.min_by_key(|other| other.scan.captured_at).unwrap_or(one)
     }
 
@@ -297,8 +358,26 @@ impl Inspection {
 
     /// The evidence that its usable scans offer for a conclusion: for each sensor the clearest, and of those the latest.
     pub(crate) fn usable_evidence(&self) -> Vec<u32> {
+        self.best_evidence(self.usable_scans())
+    }
+
+    /// Adds to an evidence set the best evidence of these scans, for each sensor that the set lacks.
+    pub(crate) fn supplemented<'a>(
+        &'a self,
+        mut set: Vec<u32>,
+        scans: impl Iterator<Item = &'a RecordedScan>,
+    ) -> Vec<u32> {
+        let modality = |at: &u32| self.evidence[*at as usize].evidence.modality;
+        let mut added = self.best_evidence(scans);
+        added.retain(|new| set.iter().all(|known| modality(known) != modality(new)));
+        set.extend(added);
+        set.sort_unstable();
+        set
+    }
+
+    fn best_evidence<'a>(&'a self, scans: impl Iterator<Item = &'a RecordedScan>) -> Vec<u32> {
         let mut offered: Vec<(&RecordedScan, u32, &Evidence)> = Vec::new();
-        for scan in self.usable_scans() {
+        for scan in scans {
             let each = scan.evidence.iter().copied().zip(self.evidence_at(&scan.evidence));
             let measured = each.filter(|(_, one)| one.modality.is_measured());
             offered.extend(measured.map(|(at, one)| (scan, at, one)));
@@ -325,9 +404,10 @@ impl Inspection {
         self.scans.iter().filter(is_weighed)
     }
 
-    /// Whether its conclusion rests on this scan.
+    /// Whether its conclusion, or the evidence that completed it, rests on this scan.
     pub fn rests_on(&self, scan: &RecordedScan) -> bool {
-        let mut weighed = self.conclusion.iter().flat_map(|one| &one.evidence);
+        let completed = self.visit.lane_work.completion.iter().flat_map(|one| &one.evidence);
+        let mut weighed = self.conclusion.iter().flat_map(|one| &one.evidence).chain(completed);
         weighed.any(|at| self.evidence.get(*at as usize).is_some_and(|one| one.pass == scan.pass))
     }
 
@@ -349,14 +429,16 @@ impl Inspection {
 
     /// The next scan that has to be analysed again, because documents have come since. Selection and conclusion wait for that.
     pub fn scan_to_reanalyse(&self) -> Option<&RecordedScan> {
-        let waits = self.is_before_pass() && self.conclusion.is_none();
+        let is_in_pass = matches!(self.stage, Stage::InPass { .. });
+        let waits = (self.is_before_pass() || is_in_pass) && self.conclusion.is_none();
         if self.scans.is_empty() || !waits {
             return None;
         }
         let current = self.current_manifest_evidence()?.digest;
         self.scans.iter().find(|one| {
             let is_readable = one.scan.origin.scanner().is_some() && !self.scan_evidence(one).is_empty();
-            is_readable && !one.detached && one.manifest != Some(current)
+            let can_count = !one.detached && (!is_in_pass || one.scan.origin.lane().is_some());
+            is_readable && can_count && one.manifest != Some(current)
         })
     }
 
@@ -394,14 +476,16 @@ impl Inspection {
         let only_waited = !self.image_reviews.is_empty()
             && self.adjudications.is_empty()
             && self.causes().all(|(one, _)| one == Blocker::ImageReview);
+        let completed = self.visit.lane_work.completion.as_ref().map(|one| one.tier);
         let concluded = self
             .conclusion
             .as_ref()
+            .filter(|_| completed.is_none() || !self.lacked_only_evidence())
             .map(|one| match only_waited && one.verdict.is_only_blocked() {
                 true => Tier::Release,
                 false => one.verdict.tier,
             });
-        scanned.max(concluded).max(read.then_some(Tier::Review))
+        scanned.max(concluded).max(completed).max(read.then_some(Tier::Review))
     }
 
     /// The sensors that its next scan needs, and that no usable scan has.

@@ -12,6 +12,7 @@ use crate::freight::manifest::Party;
 use crate::freight::routing::{ArrivalMode, BillNo, Direction, Routing, search_key};
 use crate::screening::air::AirChecks;
 use crate::screening::inspection::Inspection;
+use crate::screening::lane_work::LaneWork;
 
 /// A permit expires if the container has not left within this time, in milliseconds: 7 days.
 pub const PERMIT_VALID_MS: u64 = 7 * 24 * 3600 * 1000;
@@ -278,11 +279,14 @@ pub struct Visit {
     pub(crate) nqr: Option<NqrStatus>,
     /// Officers' measurements of its air.
     pub(crate) air: AirChecks,
+    /// Its advised lane, ordered rescan and late evidence. Opaque, and not part of the canonical encoding.
+    #[doc(hidden)]
+    pub lane_work: LaneWork,
 }
 
 canonical!(struct Visit {
     air, reported, planned_mass_g, arrival, transferred, permit, stops, related_find, collectors, closure, nqr
-});
+} besides { lane_work });
 
 impl Visit {
     /// The permit under which the container is on its way, or may leave at this time.

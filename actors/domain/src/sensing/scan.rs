@@ -37,7 +37,7 @@ canonical!(struct ScannerSpec { id, terminal, public_key, quiet_ms });
 pub struct PassTiming {
     /// How much later than the lane's other devices it usually records the same truck, in milliseconds; negative if earlier.
     pub offset_ms: i64,
-    /// Its alarm counts for every container that passed within this time before or after it, in milliseconds.
+    /// A record without a number may belong to any container that passed within this time before or after it, in milliseconds.
     pub window_ms: u64,
 }
 
@@ -301,8 +301,9 @@ impl Scan {
 
     /// Whether programs before 0.6.0 could not decode it.
     pub(crate) fn needs_version_6(&self) -> bool {
-        let is_new = |file: &ScanFile| matches!(file.kind, FileKind::Weighing | FileKind::Recognition);
-        matches!(self.origin, Origin::LaneScanner { .. }) || self.files.iter().any(is_new)
+        matches!(self.origin, Origin::LaneScanner { .. })
+            || self.has_file(FileKind::Weighing)
+            || self.has_file(FileKind::Recognition)
     }
 
     /// Whether both have one image, or copies of it.
@@ -316,6 +317,15 @@ impl Scan {
     /// `revision` is then the id of that record.
     pub fn is_nearby_alarm(&self) -> bool {
         self.findings.iter().any(|one| one.code == FindingCode::AlarmNearby)
+    }
+
+    /// Whether it had no container number, and its lane joined it to a container by time and order.
+    pub fn is_joined(&self) -> bool {
+        self.origin.lane().is_some() && self.named == joined_name(self.id, self.position)
+    }
+
+    pub(crate) fn has_file(&self, kind: FileKind) -> bool {
+        self.files.iter().any(|file| file.kind == kind)
     }
 
     /// Why its record or a file could not be read.
@@ -339,6 +349,18 @@ canonical!(struct Analysis { evidence, manifest });
 pub fn placeholder(scan: Digest, position: u8) -> EquipmentId {
     let text = format!("NOID{:.12}{:X}", scan.to_string(), position & 0xf);
     EquipmentId::new(&text).expect("17 letters and digits")
+}
+
+/// The [`Scan::named`] of a joined record: a placeholder beyond the positions that a submitted record can have.
+pub(crate) fn joined_name(scan: Digest, position: u8) -> EquipmentId {
+    placeholder(scan, position.wrapping_add(CONTAINERS_MAX as u8))
+}
+
+/// Whether a text has the shape of a container number. One with a wrong check digit may be real, and be announced later.
+pub(crate) fn is_number(text: &EquipmentId) -> bool {
+    text.findings()
+        .iter()
+        .all(|flaw| flaw.code != FindingCode::EquipmentIdShape)
 }
 
 /// The edit distance of two numbers.

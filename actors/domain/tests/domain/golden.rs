@@ -962,6 +962,7 @@ fn actor_body(index: usize) -> Option<(&'static str, ActorBody)> {
         ActorBody::Abort { .. } => "abort",
         ActorBody::Conclude { .. } => "conclude",
         ActorBody::LookAgain { .. } => "look_again",
+        ActorBody::Advise { .. } | ActorBody::JoinRecord { .. } => unreachable!("lane-work-commands.hex has these"),
     };
     Some((name, body))
 }

@@ -160,14 +160,26 @@ impl Default for CusresProfile {
 /// An interchange with one message for each report: GIS and EQD repeat independently, so several in one message would not say
 /// which status is whose.
 pub fn cusres(envelope: &Outgoing, profile: &CusresProfile, reports: &[StatusReport]) -> Vec<u8> {
+    cusres_with_instructions(envelope, profile, reports.iter().map(|report| (report, "")))
+}
+
+/// Like [`cusres`], with each container's instruction in an `FTX` segment for handling instructions. An empty one is left out.
+pub fn cusres_with_instructions<'a>(
+    envelope: &Outgoing,
+    profile: &CusresProfile,
+    reports: impl IntoIterator<Item = (&'a StatusReport, &'a str)>,
+) -> Vec<u8> {
     let mut segments = Segments::begin(envelope);
     let association = field(&profile.association_code, 6);
-    for report in reports {
+    for (report, instruction) in reports {
         segments.message(&["CUSRES", "D", "96B", "UN", &association], |segments, number| {
             let code: Vec<&str> = report.code.0.split(':').collect();
             let container = report.equipment.as_str();
             segments.add("BGM", &[&[&field(&profile.document_code, 3)], &[number], &["9"]]);
             segments.add("DTM", &[&["137", &minute(envelope.at_ms), "203"]]);
+            if !instruction.is_empty() {
+                segments.add("FTX", &[&["HAN"], &[""], &[""], &[&field(instruction, 70)]]);
+            }
             segments.add("GIS", &[&code]);
             segments.add("EQD", &[&["CN"], &[container]]);
             segments.add("RFF", &[&[&field(&profile.container_qualifier, 3), container]]);

@@ -234,6 +234,10 @@ pub(super) fn offered(frame: &Frame, case: &pb::Inspection, selection: &pb::GetS
     });
     let seized_by_reader = case.adjudications.last().is_some_and(|one| frame.is_me(&one.by));
     let open = |kind: &str| gate::has(case, kind);
+    let can_rescan = frame.status.cluster_version >= 6
+        && case.conclusion.is_some()
+        && !open("rescan")
+        && awaited(case, frame.now()).is_none();
     let releasable = awaits_ruling(case)
         && !(case.on_hold || due || ["hold", "agency_hold", "examination", "identity"].into_iter().any(open));
     let emergency_only = open("watchlist_hit") || open("manifest") || open("image_review");
@@ -249,7 +253,7 @@ pub(super) fn offered(frame: &Frame, case: &pb::Inspection, selection: &pb::GetS
         ),
         (
             Scan,
-            controls && unscanned && (before_lane || can_hold || stage == Held),
+            controls && (unscanned || can_rescan) && (before_lane || can_hold || stage == Held),
         ),
         (
             PlaceHold,

@@ -28,6 +28,9 @@ const RECORD: &str = "state.json";
 pub(super) struct Sent {
     pub(super) inspection: u64,
     pub(super) code: String,
+    /// Empty unless the partner gets instructions.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(super) instruction: String,
 }
 
 /// New values for containers; none forgets one.
@@ -277,6 +280,7 @@ pub(super) mod tests {
 
     fn status(outbox: &mut Outbox, container: &str, code: &str) -> Letter {
         let sent = Sent {
+            instruction: String::new(),
             inspection: 1,
             code: code.to_owned(),
         };

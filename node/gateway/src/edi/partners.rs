@@ -40,6 +40,8 @@ pub(super) struct Partner {
     pub(super) inbox: Option<PathBuf>,
     pub(super) outbox: PathBuf,
     pub(super) statuses: Scope,
+    /// Its statuses also say where each container has to go.
+    pub(super) instructions: bool,
     pub(super) contrl: bool,
     pub(super) aperak: bool,
     pub(super) syntax: Syntax,
@@ -88,6 +90,8 @@ struct WrittenPartner {
     inbox: Option<PathBuf>,
     outbox: PathBuf,
     statuses: Scope,
+    #[serde(default)]
+    instructions: bool,
     contrl: Option<bool>,
     aperak: Option<bool>,
     syntax: Option<String>,
@@ -215,6 +219,9 @@ impl WrittenPartner {
         if self.inbox.is_none() && self.statuses != Scope::Terminal {
             return Err("without an inbox, statuses must be \"terminal\"; otherwise nothing is exchanged".to_owned());
         }
+        if self.instructions && self.statuses == Scope::None {
+            return Err("instructions: they are part of the statuses; set statuses, or remove this key".to_owned());
+        }
         Ok(Partner {
             name: name.to_owned(),
             source,
@@ -230,6 +237,7 @@ impl WrittenPartner {
             inbox: self.inbox.map(|inbox| base.join(inbox)),
             outbox: base.join(self.outbox),
             statuses: self.statuses,
+            instructions: self.instructions,
             contrl: self.contrl.unwrap_or(false),
             aperak: self.aperak.unwrap_or(true),
             syntax,

@@ -16,11 +16,12 @@ use portcullis_command::time;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::outcome::RefusalReason;
-use portcullis_edifact::{Status, StatusReport, cusres};
+use portcullis_edifact::{Status, StatusReport, cusres_with_instructions};
 use portcullis_proto::v1::get_inspection_request::Target;
 use portcullis_proto::v1::inspection_service_client::InspectionServiceClient;
 use portcullis_proto::v1::watch_response::Item;
 use portcullis_proto::v1::{self, Stage};
+use portcullis_wire::instruction::instruction_text;
 use serde_json::json;
 use tokio::time::timeout;
 
@@ -38,8 +39,13 @@ const READS_MAX: usize = 500;
 const CONCURRENT_READS: usize = 8;
 /// Detained containers are read again this often while the log grows.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(10);
-/// Events that change the status or the terminal without setting `may_leave`.
-const ALSO_RELEVANT: [&str; 10] = [
+/// Events that change the status, the instruction or the terminal without setting `may_leave`.
+const ALSO_RELEVANT: [&str; 15] = [
+    "lane_advised",
+    "enqueued",
+    "assigned",
+    "aborted",
+    "second_look_granted",
     "observed",
     "selected",
     "amended",
@@ -428,11 +434,23 @@ fn differences(outbox: &Outbox, latest: &Latest, alarmed: &BTreeSet<String>, at:
             continue;
         }
         let code = partner.codes.code(status);
+        let instruction = inspection
+            .as_ref()
+            .filter(|_| partner.instructions && open)
+            .and_then(|one| one.instruction);
+        // The status can be stricter than the cluster's, and the two must not contradict each other.
+        let instruction =
+            instruction.filter(|one| one.action() != v1::instruction::Action::Leave || status == Status::Released);
         let now = Sent {
             inspection: number,
+            instruction: instruction.map(instruction_text).unwrap_or_default().to_uppercase(),
             code: code.to_string(),
         };
-        if before != Some(&now) {
+        let is_known = |sent: &Sent| {
+            (sent.inspection, &sent.code) == (number, &now.code)
+                && (now.instruction.is_empty() || sent.instruction == now.instruction)
+        };
+        if !before.is_some_and(is_known) {
             let report = StatusReport {
                 equipment,
                 inspection: number,
@@ -476,11 +494,13 @@ fn send(gateway: &Gateway<'_>, outbox: &mut Outbox, differences: Differences) ->
             .iter()
             .map(|(report, sent)| (report.equipment.to_string(), sent.clone()))
             .collect();
-        let reports: Vec<StatusReport> = chunk.iter().map(|(report, _)| report.clone()).collect();
         let letter = outbox.letter("CUSRES", changes, |envelope, partner| {
-            cusres(envelope, &partner.profile, &reports)
+            let reports = chunk
+                .iter()
+                .map(|(report, sent)| (report, sent.as_ref().map_or("", |sent| &sent.instruction)));
+            cusres_with_instructions(envelope, &partner.profile, reports)
         });
-        sent.push((letter.name.clone(), reports.len()));
+        sent.push((letter.name.clone(), chunk.len()));
         letters.push(letter);
     }
     outbox.send(letters, unsent, None)?;

@@ -95,9 +95,13 @@ impl Process {
         let inference = node.start_inference(tasks)?;
         let (tell, told) = watch::channel(None);
         let gateway = node.start_gateway(&peers, &access, &metrics, &inference, tell)?;
-        crate::rollout::start(tasks, consensus, &inference, &gateway.reading_expander(), &node.stop);
+        let (expander, clock) = (
+            gateway.reading_expander(),
+            crate::clock_guard::AgreedClock(node.stamps.clone()),
+        );
+        crate::rollout::start(tasks, consensus, &inference, &expander, &clock, &node.stop);
         let exporter = node.start_exporter(&gateway, metrics.traces, tasks)?;
-        let personal = gateway.personal();
+        let (personal, blobs) = (gateway.personal(), gateway.blobs());
         let (health, server) = node.serve(incoming, gateway, access, metrics.calls, &peers.heartbeats)?;
 
         if config.cluster.bootstrap {
@@ -109,7 +113,7 @@ impl Process {
             );
         }
 
-        node.start_actors(&peers, inference).await?;
+        node.start_actors(&peers, inference, blobs).await?;
         let readiness = background::start(&node, &peers, &personal, &configs, &health);
         Ok(Self {
             config: node.config,

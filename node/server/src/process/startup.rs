@@ -69,7 +69,7 @@ pub(super) struct Startup {
     pub(super) streams: CancellationToken,
     monitor: Monitor,
     pub(super) port_time: PortTime,
-    stamps: Stamps,
+    pub(super) stamps: Stamps,
 }
 
 /// The connections to other nodes outside Raft, and the local state that heartbeats report.
@@ -398,7 +398,12 @@ impl Startup {
     }
 
     /// Starts the actor host, and the task that tells it of leader changes.
-    pub(super) async fn start_actors(&self, peers: &Peers, inference: Inference) -> anyhow::Result<()> {
+    pub(super) async fn start_actors(
+        &self,
+        peers: &Peers,
+        inference: Inference,
+        blobs: Arc<dyn portcullis_actors::Blobs>,
+    ) -> anyhow::Result<()> {
         let Self {
             config,
             consensus,
@@ -408,9 +413,9 @@ impl Startup {
         let core = Core(consensus.clone());
         let ports = Ports {
             proposer: Arc::new(core.clone()),
-            ledger: Arc::new(core.clone()),
+            ledger: Arc::new(core),
             link: Arc::new(peers.links.clone()),
-            blobs: Arc::new(core),
+            blobs,
             clock: Arc::new(AgreedClock(self.stamps.clone())),
             quorum: Arc::new(Majority(peers.heartbeats.quorum())),
             decoder: Arc::new(ByContract),

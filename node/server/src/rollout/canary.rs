@@ -16,21 +16,26 @@ use super::{POLL, Runner};
 const EXTRA_ASSESSMENTS: usize = 16;
 
 /// Runs one assessment for each lane at a time, and [`EXTRA_ASSESSMENTS`] more.
-pub(super) async fn assess_all(runner: &Runner<'_>) {
+pub(super) async fn assess_all(runner: &Runner<'_>, clock: &impl portcullis_actors::Clock) {
     let mut changes = runner.consensus.changes();
     let (mut busy, mut running) = (BTreeSet::new(), FuturesUnordered::new());
     // A container can become ready without a change of its own, such as when the scanner that it waits for is removed.
     let (mut unconcluded, mut seen) = (BTreeSet::new(), CommandNo(0));
     loop {
         changes.mark_unchanged();
+        let (now, mut awaits_deadline) = (clock.now(), false);
         let waiting: Vec<Arc<Inspection>> = runner.consensus.peek(|ledger| {
             unconcluded.extend(ledger.changed_since(seen).map(|case| case.no));
             unconcluded.retain(|no| ledger.inspection(*no).is_some_and(|case| awaits_conclusion(case)));
             seen = ledger.number();
             let cases = unconcluded.difference(&busy).filter_map(|no| ledger.inspection(*no));
-            let waiting = cases.filter(|case| ledger.awaits_assessment(case));
+            // A further record would void the assessment, and count the container twice.
+            let (incomplete, waiting): (Vec<_>, Vec<_>) = cases
+                .filter(|case| ledger.awaits_assessment(case))
+                .partition(|case| ledger.awaits_records(case, now));
+            awaits_deadline = !incomplete.is_empty();
             let free_slots = (ledger.lanes().count() + EXTRA_ASSESSMENTS).saturating_sub(busy.len());
-            waiting.take(free_slots).cloned().collect()
+            waiting.into_iter().take(free_slots).cloned().collect()
         });
         for case in waiting {
             busy.insert(case.no);
@@ -39,6 +44,7 @@ pub(super) async fn assess_all(runner: &Runner<'_>) {
         tokio::select! {
             biased;
             Some(no) = running.next() => drop(busy.remove(&no)),
+            () = sleep(POLL), if awaits_deadline => {}
             changed = changes.changed() => if changed.is_err() {
                 return;
             },

@@ -19,6 +19,7 @@ use tokio_util::sync::CancellationToken;
 use tonic::Code;
 
 use crate::actor_ports::{ByContract, unstamped};
+use crate::clock_guard::AgreedClock;
 use crate::inference::Inference;
 use crate::services::ReadingExpander;
 use crate::tasks::{self, Tasks, supervise, while_leader};
@@ -42,21 +43,34 @@ pub(crate) fn start(
     consensus: &Consensus,
     inference: &Inference,
     expander: &ReadingExpander,
+    clock: &AgreedClock,
     stop: &CancellationToken,
 ) {
-    supervise!(tasks, "rollout", stop, [consensus, inference, expander], async move {
-        let (consensus, inference, expander) = (&consensus, &inference, &expander);
-        while_leader(consensus.node(), consensus.leadership(), &stop, |ended| async move {
-            ended
-                .run_until_cancelled(Box::pin(lead(consensus, inference, expander, &ended)))
-                .await;
-            tasks::set_idle();
-        })
-        .await;
-    });
+    supervise!(
+        tasks,
+        "rollout",
+        stop,
+        [consensus, inference, expander, clock],
+        async move {
+            let (consensus, inference, expander, clock) = (&consensus, &inference, &expander, &clock);
+            while_leader(consensus.node(), consensus.leadership(), &stop, |ended| async move {
+                ended
+                    .run_until_cancelled(Box::pin(lead(consensus, inference, expander, clock, &ended)))
+                    .await;
+                tasks::set_idle();
+            })
+            .await;
+        }
+    );
 }
 
-async fn lead(consensus: &Consensus, inference: &Inference, expander: &ReadingExpander, ended: &CancellationToken) {
+async fn lead(
+    consensus: &Consensus,
+    inference: &Inference,
+    expander: &ReadingExpander,
+    clock: &AgreedClock,
+    ended: &CancellationToken,
+) {
     loop {
         if let Some((runner, is_canary)) = Runner::of(consensus, inference, expander) {
             let over = async {
@@ -67,7 +81,7 @@ async fn lead(consensus: &Consensus, inference: &Inference, expander: &ReadingEx
             tokio::select! {
                 biased;
                 () = over => {}
-                () = canary::assess_all(&runner), if is_canary => {}
+                () = canary::assess_all(&runner, clock), if is_canary => {}
                 () = shadow::compare_all(&runner, ended), if !is_canary => {}
             }
             tasks::set_idle();

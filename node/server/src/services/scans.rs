@@ -3,6 +3,7 @@
 mod analysis;
 mod heartbeats;
 mod intake;
+mod joining;
 mod reanalysis;
 mod records;
 mod stored;

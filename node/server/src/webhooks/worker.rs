@@ -8,8 +8,10 @@ use portcullis_domain::backoff::Backoff;
 use portcullis_domain::codec;
 use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::{EntryNo, InspectionNo, WebhookName};
+use portcullis_domain::instruction::Instruction;
 use portcullis_domain::webhook::Webhook;
 use portcullis_wire::audience::{Audience, Disclosure, WITHHELD};
+use portcullis_wire::instruction::encode_instruction;
 use portcullis_wire::recovery::freeze_event;
 use portcullis_wire::watch::WatchFilter;
 use tokio::time::{Instant, sleep};
@@ -168,6 +170,11 @@ impl Worker {
             }
             _ => false,
         };
+        let instruction = match leaf.event.subjects().inspections[..] {
+            [no] => ledger.inspection(no).filter(|case| reader.covers(&case.terminal)),
+            _ => None,
+        };
+        let instruction = instruction.and_then(|case| ledger.instruction(case, ledger.now()));
         drop(view);
         let event = self.custody.encode(&reader, entry, leaf).await;
         let mut event = event.map_err(|error| format!("the terminal of entry {entry} cannot be read: {error}"))?;
@@ -183,6 +190,11 @@ impl Worker {
             .may_leave
             .filter(|released| !released || self.filter.follows_clearance());
         let superseded = (event.may_leave == Some(true) && !still_released) || (void_permit && event.details.is_some());
+        // Only the event of a release may tell the receiver to let the container go.
+        let releases = event.may_leave == Some(true) && !superseded;
+        event.instruction = instruction
+            .filter(|one| releases || *one != Instruction::Leave)
+            .map(encode_instruction);
         // Evidence after the conclusion withdraws a release, and names only the inspection.
         if let (Some(_), "", Some(no)) = (event.may_leave, event.equipment_id.as_str(), event.inspections.first()) {
             let found = Box::pin(closed::read(&shared.consensus, InspectionNo(*no))).await;

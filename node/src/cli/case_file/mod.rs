@@ -135,6 +135,13 @@ fn header(inspection: &v1::Inspection, trace: &str, layout: Layout) -> String {
             "stage",
             format!("{}{}", words::standing(inspection), lane.unwrap_or_default()),
         ),
+        (
+            "instruction",
+            inspection
+                .instruction
+                .map(portcullis_wire::instruction::instruction_text)
+                .unwrap_or_default(),
+        ),
         ("terminal", inspection.terminal.clone()),
         ("announced", format!("{announced} by {}{others}", inspection.source)),
         ("ready", time(ready)),

@@ -56,6 +56,8 @@ pub(in crate::cli) fn text(case: &v1::Inspection, records: &[v1::ScanRecord], la
                 "read as",
                 if scan.named == case.equipment_id {
                     String::new()
+                } else if scan.joined {
+                    "no number; joined by time and order".to_owned()
                 } else {
                     scan.named.clone()
                 },

@@ -17,6 +17,12 @@ pub(in crate::cli) fn of_case(case: &v1::Inspection, layout: Layout) -> String {
     let state = [
         ("stage", words::standing(case)),
         (
+            "next",
+            case.instruction
+                .map(portcullis_wire::instruction::instruction_text)
+                .unwrap_or_default(),
+        ),
+        (
             "announced",
             format!("{} at {}", layout.time(case.announced_at_ms), case.terminal),
         ),

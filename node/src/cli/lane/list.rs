@@ -58,7 +58,7 @@ fn text(lanes: &[v1::Lane], layout: Layout) -> String {
         let devices = devices.chain(lane.scanners.iter().map(scanner));
         vec![
             format!("lane-{}", definition.lane),
-            match lane.adrift.is_empty() && lane.scanners.iter().all(|one| !one.adrift) {
+            match lane.adrift.is_empty() && lane.scanners.iter().all(|one| !one.drifting) {
                 true => state.to_owned(),
                 false => format!("{state}, ADRIFT"),
             },
@@ -94,7 +94,7 @@ fn device(device: &v1::Device, lane: &v1::Lane) -> String {
 fn scanner(scanner: &v1::LaneScanner) -> String {
     let sensors = Vec::from_iter(scanner.sensors.iter().map(|sensor| words::modality(*sensor)));
     let sensors = (!sensors.is_empty()).then(|| format!("({})", sensors.join(" and ")));
-    let fault = fault_word(scanner.state()).or(scanner.adrift.then_some("adrift"));
+    let fault = fault_word(scanner.state()).or(scanner.drifting.then_some("adrift"));
     let parts = [Some(scanner.name.clone()), sensors, fault.map(str::to_uppercase)];
     Vec::from_iter(parts.into_iter().flatten()).join(" ")
 }
@@ -142,7 +142,7 @@ mod tests {
                     name: "north".to_owned(),
                     sensors: vec![v1::Modality::Radiation.into()],
                     state: v1::ScannerState::GatewaySilent.into(),
-                    adrift: false,
+                    drifting: false,
                 }],
                 ..Default::default()
             },

@@ -196,6 +196,10 @@ fn image_review(policy: &Policy, layout: Layout) -> String {
             Vec::from_iter(section.rules.iter().map(ToString::to_string)).join(", "),
         ),
         ("read twice", percent(section.second_read_ppm)),
+        (
+            "released containers",
+            if section.drive_on { "drive on" } else { "" }.to_owned(),
+        ),
         ("taken back after", format!("{} s", section.timeout_s)),
         ("overdue after", format!("{} s", section.overdue_s)),
     ])

@@ -215,6 +215,7 @@ fn lost_holds(restored: &Ledger, newer: &Ledger) -> Vec<Lost> {
 fn describe(event: &Event) -> Option<String> {
     Some(match event {
         Event::HoldPlaced { equipment, .. } => format!("hold on {equipment}"),
+        Event::RescanOrdered { equipment, reason, .. } => format!("rescan of {equipment}: {reason}"),
         Event::Selected { equipment, reason, .. } if !reason.is_empty() => format!("referral of {equipment}: {reason}"),
         Event::StopPlaced { key, .. } => key.to_string(),
         Event::Adjudicated { equipment, ruling, .. } | Event::Ruled { equipment, ruling, .. }

@@ -21,6 +21,7 @@ pub(super) fn decode(section: pb::PolicyImageReview) -> Result<ImageReviewPolicy
         second_read_ppm: section.second_read_ppm,
         timeout_s: section.timeout_s,
         overdue_s: section.overdue_s,
+        drive_on: section.drive_on,
     })
 }
 
@@ -38,6 +39,7 @@ pub(super) fn encode(section: &ImageReviewPolicy, audience: Audience) -> pb::Pol
             second_read_ppm: section.second_read_ppm,
             timeout_s: section.timeout_s,
             overdue_s: section.overdue_s,
+            drive_on: section.drive_on,
             redacted: false,
         },
     }
@@ -54,6 +56,7 @@ mod tests {
             score_from: Some(-20_000),
             rules: vec!["reefers".parse().unwrap()],
             second_read_ppm: 7,
+            drive_on: true,
             ..Default::default()
         };
         assert_eq!(decode(encode(&section, Audience::Customs)).unwrap(), section);

@@ -69,7 +69,11 @@ impl Reader {
             events_in!(Cluster) | events_in!(Lane) | events_in!(LogKey) | events_in!(Visit) | events_in!(Recovery) => {
                 shown
             }
-            E::Enqueued { .. } | E::Assigned { .. } | E::PassStarted { .. } | E::Aborted { .. } => shown,
+            E::Enqueued { .. }
+            | E::LaneAdvised { .. }
+            | E::Assigned { .. }
+            | E::PassStarted { .. }
+            | E::Aborted { .. } => shown,
             // The audience gets only their public fields.
             E::Selected { .. } | E::Observed { .. } | E::HoldPlaced { .. } | events_in!(Movement) => shown,
             E::StandingPermitSet { from, to, .. } if self.covers(from) || self.covers(to) => shown,

@@ -57,6 +57,24 @@ pub(crate) fn scan_events() -> Vec<Event> {
             sensors: vec![Modality::Radiography],
             timing: PassTiming::default(),
         },
+        Event::LaneAdvised {
+            inspection,
+            equipment: equipment(),
+            lane: Some(LaneId(3)),
+        },
+        Event::RescanOrdered {
+            inspection,
+            equipment: equipment(),
+            reason: SECRET.to_owned(),
+        },
+        Event::EvidenceCompleted {
+            inspection,
+            equipment: equipment(),
+            policy: digest,
+            evidence: vec![0, 1],
+            verdict: verdict.clone(),
+            released: true,
+        },
         Event::ScannerRemoved { scanner: id },
         Event::ScanRecorded {
             inspection,

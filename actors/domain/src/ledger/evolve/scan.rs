@@ -25,7 +25,7 @@ impl Ledger {
                     lane.next = None;
                     lane.current = Some(inspection);
                 });
-                self.match_pass(spot, lane, inspection);
+                self.note_live_pass(spot, lane, inspection);
             }
             Event::EvidenceRecorded {
                 inspection,
@@ -62,8 +62,11 @@ impl Ledger {
             } => {
                 self.note_unassessed(inspection);
                 raised = self.watch_for_drift(spot, inspection, evidence, verdict);
+                let case = self.cases.get(inspection).filter(|case| !case.is_before_pass());
+                let lane = case.and_then(|case| case.stage.lane());
                 self.leave_lane(spot, inspection);
                 self.follow(spot, inspection, &actor, event);
+                self.note_at_barrier(lane, inspection);
             }
             events_outside!(Scan) => {}
         }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use super::room::OpenReview;
 use crate::base::codec::to_bytes;
 use crate::base::id::{Digest, InspectionNo, TerminalId};
+use crate::base::version::Rule;
 use crate::cluster::alarm::{AlarmKey, ReviewAlarm};
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
@@ -73,11 +74,12 @@ impl Ledger {
         Event::ImageReviewOpened {
             inspection,
             equipment: equipment.clone(),
+            revokes: task.ground != ReviewGround::DriveOn
+                && self
+                    .cases
+                    .get(inspection)
+                    .is_some_and(|case| case.stage == Stage::Released),
             task,
-            revokes: self
-                .cases
-                .get(inspection)
-                .is_some_and(|case| case.stage == Stage::Released),
         }
     }
 
@@ -94,6 +96,10 @@ impl Ledger {
         images.find_map(|image| {
             let mut reviews = case.image_reviews.iter();
             let ground = match reviews.rfind(|one| one.task.image == image.key && !is_cancelled(one)) {
+                None if is_rescan_of_read_image(case, &image) => ReviewGround::Rescan,
+                None if self.drives_on(case, &image) => {
+                    self.ground_for(Some(case), &image).and(Some(ReviewGround::DriveOn))?
+                }
                 None => self.ground_for(Some(case), &image)?,
                 Some(last) => {
                     let unchecked =
@@ -103,6 +109,15 @@ impl Ledger {
             };
             Some(task(Some(&case.terminal), image, ground, Vec::new()))
         })
+    }
+
+    /// Whether a released container keeps its release while this image is read. Never if the release rests on the image's scan.
+    fn drives_on(&self, case: &Inspection, image: &Image) -> bool {
+        let is_extra =
+            matches!(image.source, ImageSource::Scan(id) if case.scan(id).is_some_and(|scan| !case.rests_on(scan)));
+        let by_policy = self.review_section().is_some_and(|section| section.drive_on);
+        let by_examination = self.holds(Rule::ExaminationsStand) && case.is_released_after_examination();
+        case.stage == Stage::Released && is_extra && (by_policy || by_examination)
     }
 
     /// Why the active policy has an image read. `case` is none if its visit has ended.
@@ -231,6 +246,11 @@ impl Ledger {
             }
         }
     }
+}
+
+fn is_rescan_of_read_image(case: &Inspection, image: &Image) -> bool {
+    let order = case.visit.lane_work.rescan;
+    order.is_some_and(|(ordered, _)| image.entry > ordered) && !case.image_reviews.is_empty()
 }
 
 fn is_cancelled(review: &ImageReview) -> bool {

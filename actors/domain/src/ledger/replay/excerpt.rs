@@ -4,10 +4,12 @@
 
 use super::{Proved, compare, refused};
 use crate::base::id::{Digest, EntryNo, InspectionNo};
-use crate::ledger::Ledger;
+use crate::ledger::{Decision, Ledger};
 use crate::log::event::{Actor, Event, Leaf};
+use crate::screening::drift::ChartKey;
 use crate::screening::fusion::{Reason, Verdict};
 use crate::screening::inspection::{Inspection, Stage};
+use crate::screening::policy::Tier;
 use crate::screening::selection::{Channel, Ground, Selection, manifest_risk};
 use crate::screening::targeting::Evaluation;
 use crate::sensing::evidence::Weights;
@@ -89,9 +91,27 @@ impl Ledger {
                 result,
             } => {
                 let (no, copy_of) = (*inspection, result.copy_of);
-                let derived = self.scan_event(no, equipment.clone(), scan.clone(), analysis.clone(), copy_of);
+                let mut derived = self.scan_event(no, equipment.clone(), scan.clone(), analysis.clone(), copy_of);
+                // Whether a quiet record without a number needs an officer depends on the other scanners of its lane.
+                if let Ok(Decision {
+                    event: Some(Event::ScanRecorded { result: due, .. }),
+                    ..
+                }) = &mut derived
+                    && let Some(case) = self.cases.get(no).filter(|case| case.is_unidentified())
+                    && due.suspicion == Tier::Release
+                    && result.stage == Some(case.stage)
+                    && self.is_quiet(scan, analysis)
+                {
+                    due.stage = result.stage;
+                }
                 compare(derived, &leaf.event)
             }
+            Event::EvidenceCompleted {
+                inspection,
+                verdict,
+                evidence,
+                ..
+            } => self.check_completion(*inspection, (verdict, evidence), &leaf.event),
             // Whether a review may be cancelled depends on other containers.
             Event::ImageReviewSettled { review, .. } => {
                 let derived = self
@@ -139,13 +159,13 @@ impl Ledger {
         if named.is_some_and(|(_, evidence)| evidence != recorded) {
             return Err("it weighs other evidence than the entries before it record".to_owned());
         }
-        let adrift = verdict.reasons.iter().filter_map(|reason| match reason {
-            Reason::Drifting { chart, .. } => Some(chart.clone()),
-            _ => None,
-        });
-        let mut adrift: Vec<_> = adrift.collect();
-        adrift.sort_unstable();
-        let derived = case.judged_by(self.fusion_rule(), policy, &recorded, self.now, &adrift);
+        let derived = case.judged_by(
+            self.fusion_rule(),
+            policy,
+            &recorded,
+            self.now,
+            &drifting_charts(verdict),
+        );
         match derived == *verdict {
             true => Ok(()),
             false => Err(format!(
@@ -216,4 +236,30 @@ impl Ledger {
             )),
         }
     }
+
+    /// An excerpt does not say which lanes were observe-only, so the scans that the entry has weighed are taken to count.
+    fn check_completion(
+        &self,
+        no: InspectionNo,
+        (verdict, weighed): (&Verdict, &[u32]),
+        event: &Event,
+    ) -> Result<(), String> {
+        let pass_of = |at: &u32| Some(self.cases.get(no)?.evidence.get(*at as usize)?.pass);
+        let derived = self.completion_of(no, &drifting_charts(verdict), |scan| {
+            weighed.iter().any(|at| pass_of(at) == Some(scan.pass))
+        });
+        match derived.as_ref() == Some(event) {
+            true => Ok(()),
+            false => Err("its verdict or release does not follow from the evidence".to_owned()),
+        }
+    }
+}
+
+fn drifting_charts(verdict: &Verdict) -> Vec<ChartKey> {
+    let mut charts = Vec::from_iter(verdict.reasons.iter().filter_map(|reason| match reason {
+        Reason::Drifting { chart, .. } => Some(chart.clone()),
+        _ => None,
+    }));
+    charts.sort_unstable();
+    charts
 }

@@ -27,7 +27,7 @@ impl Ledger {
     /// When such an event cannot come from the leaf's actor.
     pub(super) fn decide_again(&self, leaf: &Leaf) -> Result<Option<Decided>, String> {
         let event = &leaf.event;
-        let decided = if let Some(body) = self.actor_command(event) {
+        let decided = if let Some(body) = self.actor_command(event, &leaf.actor) {
             match &leaf.actor {
                 Actor::Placed { key, epoch } => Some(self.decide_actor(&ActorCommand {
                     key: key.clone(),
@@ -86,7 +86,7 @@ impl Ledger {
         self.cases.get(no).map_or(PassNo(0), |case| case.passes)
     }
 
-    fn actor_command(&self, event: &Event) -> Option<ActorBody> {
+    fn actor_command(&self, event: &Event, by: &Actor) -> Option<ActorBody> {
         Some(match *event {
             Event::Profiled {
                 inspection,
@@ -141,6 +141,17 @@ impl Ledger {
                 evidence: analysis.evidence.clone(),
                 completes_pass: true,
             },
+            Event::ScanRecorded {
+                inspection,
+                ref scan,
+                ref analysis,
+                ..
+            } if matches!(by, Actor::Placed { .. }) => ActorBody::JoinRecord {
+                inspection,
+                scan: Arc::clone(scan),
+                analysis: analysis.clone(),
+            },
+            Event::LaneAdvised { inspection, lane, .. } => ActorBody::Advise { inspection, lane },
             Event::Aborted { inspection, cause, .. } => ActorBody::Abort { inspection, cause },
             Event::SecondLookGranted {
                 inspection,
@@ -463,6 +474,11 @@ fn targeting_command(event: &Event) -> Option<TargetingCommand> {
             } else {
                 Channel::Examination
             },
+            reason: reason.clone(),
+        },
+        Event::RescanOrdered { inspection, reason, .. } => TargetingCommand::Refer {
+            inspection: *inspection,
+            channel: Channel::Scan,
             reason: reason.clone(),
         },
         Event::RuleAdded { spec, .. } => TargetingCommand::AddRule(Arc::clone(spec)),

@@ -11,6 +11,7 @@ use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
 use crate::log::event::{Actor, Event, events_outside};
 use crate::log::transitions::Spot;
+use crate::screening::images::views_of;
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::Tier;
 use crate::screening::scans::{Flaw, ScanResult};
@@ -49,6 +50,7 @@ impl Ledger {
                 result,
             } => {
                 let no = *inspection;
+                let live_lane = scan.origin.lane().filter(|_| scan.origin.scanner().is_none());
                 self.note_image(
                     spot,
                     (no, equipment),
@@ -64,13 +66,23 @@ impl Ledger {
                 let rises = result.suspicion > known.map_or(Tier::Release, |known| known.suspicion);
                 let has_portal = analysis.evidence.iter().any(|one| one.modality == Modality::Radiation);
                 let radiates = rises && (has_portal || scan.is_nearby_alarm());
-                let to_match = (!scan.is_nearby_alarm()).then(|| (equipment.clone(), Arc::clone(scan)));
+                // A joined record was placed by the sightings, so it must not count as one.
+                let is_traffic = !scan.is_nearby_alarm() && !scan.is_joined();
+                let to_match = is_traffic.then(|| (equipment.clone(), Arc::clone(scan)));
                 match (&scan.origin, actor) {
                     (Origin::Lane(_), _) => {
                         self.mark_devices(&analysis.evidence);
                         if result.stage.is_none() && result.verdict.tier > Tier::Release {
                             self.raise_late(spot, no, equipment, "a suspicious scan");
                         }
+                    }
+                    (Origin::LaneScanner { lane, .. }, Actor::Placed { .. }) => {
+                        if self.has_left(no, equipment) && result.verdict.tier > Tier::Release {
+                            self.raise_late(spot, no, equipment, "a suspicious scan");
+                        }
+                        self.scans
+                            .insert(scan, (no, equipment), result.verdict.tier, result.copy_of.is_some());
+                        self.note_join(*lane, no, scan);
                     }
                     (_, Actor::External { .. }) => {
                         self.alert(spot, actor, (no, equipment), scan, result);
@@ -86,7 +98,9 @@ impl Ledger {
                     }
                     _ => {}
                 }
+                self.recheck_completion(no);
                 self.follow(spot, no, actor, event);
+                self.note_at_barrier(live_lane, no);
                 if let Some((scanner, id)) = new {
                     self.alert_if_misconfigured(spot, scanner, no, id);
                 }
@@ -94,7 +108,7 @@ impl Ledger {
                     self.raise_radiation_alarm(spot, no);
                 }
                 if let Some((equipment, scan)) = to_match {
-                    self.match_scan(spot, (no, &equipment), &scan);
+                    self.note_scan(spot, (no, &equipment), &scan);
                 }
             }
             &Event::ScanDetached {
@@ -108,9 +122,37 @@ impl Ledger {
                     self.raise_late(spot, inspection, equipment, "a correction that takes a scan from it");
                 }
                 self.scans.detach(scan, inspection);
+                self.alert_if_ownerless(spot, inspection, scan);
+                let known = self
+                    .cases
+                    .get(inspection)
+                    .and_then(|case| case.scan(scan))
+                    .map(|one| &*one.scan);
+                // The records that were joined on the strength of this one have lost their container.
+                if let Some(known) = known.filter(|known| !known.is_joined())
+                    && let Some(lane) = known.origin.lane()
+                {
+                    self.recheck_joins(lane, self.timing_of(known).lane_time(known.captured_at));
+                }
                 self.follow(spot, inspection, actor, event);
             }
             events_outside!(Scanner) => {}
+        }
+    }
+
+    /// An image or a suspicious record whose join is taken back belongs to no container, and has no case of its own any more.
+    fn alert_if_ownerless(&mut self, spot: Spot, no: InspectionNo, id: Digest) {
+        let Some((case, one)) = self.cases.get(no).and_then(|case| Some((case, case.scan(id)?))) else {
+            return;
+        };
+        let matters = one.verdict.tier > Tier::Release || !views_of(case.scan_evidence(one)).is_empty();
+        if let Some(scanner) = one.scan.origin.scanner().filter(|_| matters && one.scan.is_joined())
+            && self.inspections_with_scan(id).next().is_none()
+        {
+            let detail = format!(
+                "a record of {scanner} in {no} may be of the truck before or after it; check those containers too"
+            );
+            self.raise(AlarmKey::Record(scanner.clone()), spot.entry, spot.at, detail);
         }
     }
 

@@ -17,9 +17,10 @@ pub(super) struct Heartbeat {
     at: Timestamp,
     valid_ms: u64,
     folder_readable: bool,
+    delivered_until: Option<Timestamp>,
 }
 
-canonical!(struct Heartbeat { at, valid_ms, folder_readable });
+canonical!(struct Heartbeat { at, valid_ms, folder_readable, delivered_until });
 
 /// Whether an installed scanner can be expected to deliver scans.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -39,6 +40,17 @@ pub enum ScannerState {
 impl Scanner {
     fn heartbeat(&self) -> Option<Heartbeat> {
         self.installation.as_ref()?.heartbeat
+    }
+
+    /// The lane time up to which its gateway has delivered; none if it has never reported that.
+    pub(super) fn delivered_until(&self) -> Option<Timestamp> {
+        let until = self.heartbeat()?.delivered_until?;
+        Some(self.timing().lane_time(until).min(until))
+    }
+
+    /// How long its gateway may stay silent, in milliseconds; none if it has sent no heartbeat.
+    pub(super) fn heartbeat_validity_ms(&self) -> Option<u64> {
+        Some(self.heartbeat()?.valid_ms)
     }
 
     /// Whether a heartbeat that arrives at `now` is worth replicating. Never before the scanner has a lane.
@@ -80,12 +92,20 @@ impl Ledger {
         now.millis_since(since) > heartbeat.valid_ms
     }
 
-    pub(in crate::ledger) fn record_heartbeat(&mut self, scanner: &DeviceId, valid_ms: u64, folder_readable: bool) {
+    pub(in crate::ledger) fn record_heartbeat(
+        &mut self,
+        scanner: &DeviceId,
+        valid_ms: u64,
+        folder_readable: bool,
+        delivered_until: Option<Timestamp>,
+    ) {
         if let Some(installation) = self.scans.installation_mut(scanner) {
             installation.heartbeat = Some(Heartbeat {
                 at: self.now,
                 valid_ms,
                 folder_readable,
+                // A restarted gateway cannot tell until it has listed the folder.
+                delivered_until: delivered_until.or(installation.heartbeat.and_then(|last| last.delivered_until)),
             });
         }
     }

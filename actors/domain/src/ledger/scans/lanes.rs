@@ -131,15 +131,30 @@ impl Ledger {
         self.scanners().filter(move |scanner| scanner.lane() == Some(lane))
     }
 
+    /// The sensors of a lane, whether they attach over gRPC or deliver files. In order, each once.
+    pub(in crate::ledger) fn sensors_of(&self, lane: &Lane) -> Vec<Modality> {
+        let mut sensors = lane.spec.modalities();
+        sensors.extend(self.scanners_of(lane.spec.id).flat_map(Scanner::sensors));
+        sensors.sort_unstable();
+        sensors.dedup();
+        sensors
+    }
+
+    /// Whether a lane has all of these sensors.
+    pub(in crate::ledger) fn lane_has(&self, lane: &Lane, wanted: &[Modality]) -> bool {
+        let sensors = self.sensors_of(lane);
+        wanted.iter().all(|sensor| sensors.contains(sensor))
+    }
+
     /// The lane on which a scan was made. For one from before cluster version 6, this is the current lane of its scanner.
     pub(in crate::ledger) fn lane_of_scan(&self, scan: &Scan) -> Option<LaneId> {
         let current = || self.scanner(scan.origin.scanner()?)?.lane();
         scan.origin.lane().or_else(current)
     }
 
-    /// Whether a lane is unscheduled and has no devices that attach over gRPC. Always false before cluster version 6.
+    /// Whether a lane has no devices that attach over gRPC. Always false before cluster version 6.
     pub(in crate::ledger) fn has_only_scanners(&self, lane: &Lane) -> bool {
-        self.holds(Rule::ScannersBelongToLanes) && lane.spec.devices.is_empty() && !lane.spec.scheduled
+        self.holds(Rule::ScannersBelongToLanes) && lane.spec.devices.is_empty()
     }
 
     /// Sets the lane of a submitted scan. A revised or reassigned scan keeps its lane, even if its scanner has moved since.
@@ -306,7 +321,7 @@ impl Ledger {
                 devices: Vec::new(),
                 nodes: Vec::new(),
                 usual_pass_s: DEFAULT_PASS_S,
-                scheduled: false,
+                scheduled: id < FIRST_AUTOMATIC_LANE,
             },
         };
         Some(Event::LaneDefined { spec })

@@ -3,7 +3,7 @@
 use imbl::{OrdMap, Vector};
 
 use super::lanes::{Installation, LaneCheck};
-use super::nearby_alarms::Traffic;
+use super::traffic::Traffic;
 use crate::base::codec::canonical;
 use crate::base::id::{DeviceId, Digest, InspectionNo, LaneId, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
@@ -14,7 +14,7 @@ use crate::log::event::Event;
 use crate::log::outcome::Answer;
 use crate::screening::policy::Tier;
 use crate::sensing::evidence::{Evidence, Modality};
-use crate::sensing::scan::{Fingerprint, Scan, ScannerSpec};
+use crate::sensing::scan::{CONTAINERS_MAX, Fingerprint, Scan, ScannerSpec, joined_name};
 
 const SCANNERS_MAX: usize = 1000;
 /// The index keeps this many containers' scans, at about 300 bytes each. The oldest give way.
@@ -115,7 +115,7 @@ pub(in crate::ledger) struct Registry {
     slots: OrdMap<(Digest, EquipmentId), Slot>,
     oldest_first: Vector<(Digest, EquipmentId)>,
     /// Empty before cluster version 6.
-    pub(super) traffic: Traffic,
+    pub(in crate::ledger) traffic: Traffic,
     /// None between commands.
     pub(super) lane_check: Option<LaneCheck>,
 }
@@ -132,6 +132,11 @@ impl Registry {
         let from = self.slots.range((id, least)..);
         from.take_while(move |((scan, _), _)| *scan == id)
             .map(|((_, named), slot)| (named, slot))
+    }
+
+    /// Where a lane has joined a record without a number.
+    pub(super) fn joined_slots(&self, id: Digest) -> impl Iterator<Item = &Slot> {
+        (0..CONTAINERS_MAX as u8).filter_map(move |position| self.slot(id, &joined_name(id, position)))
     }
 
     /// Whether this revision is recorded with this inspection.

@@ -20,14 +20,14 @@ use crate::screening::fusion::CLOCKS_APART_MS;
 use crate::screening::inspection::Inspection;
 use crate::screening::policy::Tier;
 use crate::screening::visit::Closure;
-use crate::sensing::scan::{differences, placeholder};
+use crate::sensing::scan::{differences, is_number, placeholder};
 
 /// A scanner may stand beyond the gate that reports the departure: 1 hour, in milliseconds.
 const AFTER_DEPARTURE_MS: u64 = 3600 * 1000;
 /// A visit that only a scan has opened waits this long for documents: 7 days.
-const DOCUMENTS_WITHIN_MS: u64 = 7 * 24 * 3600 * 1000;
-/// One without a valid number waits only if it has a clean portal record that the policy does not need. It is kept open for
-/// an hour, in which the record may still be rewritten or assigned.
+pub(super) const DOCUMENTS_WITHIN_MS: u64 = 7 * 24 * 3600 * 1000;
+/// One without a valid number waits only if it has a quiet record. It is kept open for at least an hour, in which the record
+/// may still be joined, rewritten or assigned.
 const UNIDENTIFIED_KEPT_MS: u64 = 3600 * 1000;
 /// A number is a likely misreading of another if at most this many characters differ.
 pub(super) const MISREAD_MAX: usize = 2;
@@ -62,11 +62,16 @@ impl Ledger {
             }
             _ => {}
         }
+        if let Some(slot) = self
+            .scans
+            .joined_slots(id)
+            .find(|slot| slot.revision == revision && !is_number(named))
+        {
+            return ScanTarget::Recorded(slot.inspection, slot.equipment.clone());
+        }
         self.visit_at(named, captured_at).unwrap_or_else(|| {
             // Texts such as NOREAD stand for many containers, and an exercise keeps its number for itself.
-            let mut flaws = named.findings().into_iter();
-            let is_number = flaws.all(|flaw| flaw.code != FindingCode::EquipmentIdShape);
-            ScanTarget::Unannounced(match is_number && self.open_inspection(named).is_none() {
+            ScanTarget::Unannounced(match is_number(named) && self.open_inspection(named).is_none() {
                 true => named.clone(),
                 false => placeholder(id, position),
             })
@@ -98,7 +103,10 @@ impl Ledger {
     pub fn misattached(&self, id: Digest, named: &[EquipmentId]) -> Vec<(InspectionNo, EquipmentId)> {
         let (right, wrong): (Vec<_>, Vec<_>) = self.scans.slots_of(id).partition(|(number, _)| named.contains(number));
         let wrong = wrong.into_iter().map(|(_, slot)| slot);
+        // A revision that still has no number does not contradict a join.
+        let joined = Vec::from_iter(self.scans.joined_slots(id).filter(|_| !named.iter().any(is_number)));
         wrong
+            .filter(|slot| !joined.contains(slot))
             .filter(|slot| right.iter().all(|(_, one)| one.inspection != slot.inspection))
             .map(|slot| (slot.inspection, slot.equipment.clone()))
             .collect()

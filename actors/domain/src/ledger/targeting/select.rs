@@ -172,6 +172,9 @@ impl Ledger {
         } else if case.stage == Stage::Seized {
             return wrong_stage("is seized; record its examination without a referral");
         } else if channel == Channel::Scan && case.conclusion.is_some() {
+            if self.holds(Rule::EvidenceIsAwaited) {
+                return self.order_rescan(case, reason);
+            }
             return wrong_stage("has been through a lane already; refer it for an examination");
         }
         let (digest, policy) = self.policy_in_force()?;
@@ -312,7 +315,7 @@ impl Ledger {
         let mut lanes = self.lanes.values().filter(|lane| lane.spec.terminal == case.terminal);
         let scanners = || self.scanners().filter(|one| one.spec.terminal == case.terminal);
         further.is_empty()
-            || lanes.any(|lane| needs.iter().all(|need| lane.spec.modalities().contains(need)))
+            || lanes.any(|lane| self.lane_has(lane, &needs))
             || needs.iter().all(|need| scanners().any(|one| one.provides(need)))
     }
 

@@ -1,10 +1,13 @@
 //! Commands from actors that hold a placement.
 
+use std::sync::Arc;
+
 use crate::base::codec::canonical;
 use crate::base::id::{CommandNo, Digest, Epoch, InspectionNo, LaneId, PassNo, Sequence};
 use crate::cluster::placement::ActorKey;
 use crate::screening::fusion::Verdict;
 use crate::sensing::evidence::Evidence;
+use crate::sensing::scan::{Analysis, Scan};
 
 /// A command of an actor. Fenced by epoch, deduplicated by sequence number.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -96,13 +99,30 @@ pub enum ActorBody {
         /// What follows.
         verdict: Verdict,
     },
+    /// Scheduler: send a container to a lane that has no call-ups. Needs cluster version 6.
+    Advise {
+        /// The inspection.
+        inspection: InspectionNo,
+        /// None withdraws the advice.
+        lane: Option<LaneId>,
+    },
+    /// Lane: a record without a container number belongs to this visit. Needs cluster version 6.
+    JoinRecord {
+        /// The visit, open or ended.
+        inspection: InspectionNo,
+        /// The planned [`Join::scan`](crate::ledger::Join::scan), with the visit's own copies of the files.
+        scan: Arc<Scan>,
+        /// The record's evidence, compared with the visit's declarations.
+        analysis: Analysis,
+    },
 }
 
 canonical!(enum ActorBody {
     1 => Profile { inspection, evidence }, 2 => Enqueue { inspection }, 3 => Assign { inspection, expect, lane, lane_epoch },
     4 => Claim { inspection }, 5 => StartPass { inspection },
     6 => RecordEvidence { inspection, pass, evidence, completes_pass }, 7 => Abort { inspection, cause },
-    8 => Conclude { inspection, policy, evidence, verdict }, 9 => LookAgain { inspection, policy, verdict }
+    8 => Conclude { inspection, policy, evidence, verdict }, 9 => LookAgain { inspection, policy, verdict },
+    10 => Advise { inspection, lane }, 11 => JoinRecord { inspection, scan, analysis }
 });
 
 /// Why a call-up or pass broke off.

@@ -249,6 +249,8 @@ pub enum ClusterCommand {
         valid_ms: u64,
         /// The gateway can read the scanner's folder.
         folder_readable: bool,
+        /// The gateway has delivered every record that the folder had at this time; none if it cannot tell.
+        delivered_until: Option<crate::base::id::Timestamp>,
     },
 }
 
@@ -268,5 +270,5 @@ canonical!(enum ClusterCommand {
     16 => CompareShadow { run, comparisons }, 17 => AssessCanary { run, inspection, pass, evidence },
     27 => ReanalyseScan { inspection, scan, analysis }, 28 => LapseVisit { inspection },
     29 => NoteBill { inspection, bill }, 35 => RestoreFrozen { cluster, until }, 36 => Allocation(command),
-    37 => ScannerHeartbeat { scanner, valid_ms, folder_readable }
+    37 => ScannerHeartbeat { scanner, valid_ms, folder_readable, delivered_until }
 });

@@ -57,6 +57,10 @@ impl CommandBody {
                 body: E::Scan(super::ScanCommand::Install { .. }),
                 ..
             })
+            | Self::Actor(ActorCommand {
+                body: A::Advise { .. } | A::JoinRecord { .. },
+                ..
+            })
             | Self::Cluster(C::ScannerHeartbeat { .. }) => Version::V6,
             Self::External(ExternalCommand {
                 body: E::Scan(super::ScanCommand::Record { scan, .. }),

@@ -69,6 +69,8 @@ impl Event {
             Self::CauseRemoved { stage, .. } | Self::ImageReviewSettled { stage, .. } => {
                 stage.map(|stage| stage == Stage::Released)
             }
+            Self::RescanOrdered { .. } => Some(false),
+            Self::EvidenceCompleted { released, .. } => released.then_some(true),
             Self::ReleaseSuspended { .. } => Some(false),
             Self::ReleaseResumed { observed, .. } => (!observed).then_some(true),
             // No wildcard: a new event about containers does not compile until it is classified.
@@ -87,6 +89,7 @@ impl Event {
             | Self::Profiled { .. }
             | Self::Enqueued { .. }
             | Self::Assigned { .. }
+            | Self::LaneAdvised { .. }
             | Self::PassStarted { .. }
             | Self::EvidenceRecorded { .. }
             | Self::Aborted { .. }

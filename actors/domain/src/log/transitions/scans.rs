@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::Spot;
 use crate::base::finding::FindingCode;
-use crate::base::id::{Digest, PassNo};
+use crate::base::id::{Digest, PassNo, Timestamp};
 use crate::freight::manifest::packed::PackedManifest;
 use crate::log::event::{Actor, Event};
 use crate::screening::fusion::CLOCKS_APART_MS;
@@ -13,6 +13,9 @@ use crate::screening::policy::Tier;
 use crate::screening::scans::{RecordedScan, ScanResult};
 use crate::screening::selection::{Channel, Ground};
 use crate::sensing::scan::{Analysis, Scan};
+
+/// A rescan may be dated this long before its order. A larger margin would let late records of the first pass count as the rescan.
+const RESCAN_CLOCK_MARGIN_MS: u64 = 30_000;
 
 impl Inspection {
     /// Whether an event only revises a scan's record, so that a pending ruling stays.
@@ -72,8 +75,19 @@ impl Inspection {
             .filter(|_| self.is_referred_for_scan() && self.conclusion.is_none());
         let before_referral = match &known {
             Some(known) => known.before_referral,
-            None => referred.is_some_and(|(_, at)| at.millis_since(scan.captured_at) > CLOCKS_APART_MS),
+            None => {
+                let precedes = |at: Timestamp, margin_ms| at.millis_since(scan.captured_at) > margin_ms;
+                referred.is_some_and(|(_, at)| precedes(at, CLOCKS_APART_MS))
+                    || self
+                        .visit
+                        .lane_work
+                        .rescan
+                        .is_some_and(|(_, at)| precedes(at, RESCAN_CLOCK_MARGIN_MS))
+            }
         };
+        if known.is_none() && scan.origin.lane() == self.visit.lane_work.advice.map(|(lane, _)| lane) {
+            self.visit.lane_work.advice = None;
+        }
         let recorded = RecordedScan {
             scan,
             entry: spot.entry,

@@ -19,6 +19,8 @@ const CUSTOM_FAMILIES: u16 = 4;
 const DIFFERENCES: u16 = 5;
 const GASES: u16 = 6;
 const IMAGE_REVIEW: u16 = 7;
+/// Has no content, and sets a flag of the image review section.
+const DRIVE_ON: u16 = 8;
 
 /// A tag and the canonical bytes of its content.
 type Section = (u16, Vec<u8>);
@@ -34,6 +36,13 @@ impl Policy {
             (DIFFERENCES, list_bytes(&self.differences)),
             (GASES, list_bytes(&self.gases)),
             (IMAGE_REVIEW, self.image_review.as_ref().map(to_bytes)),
+            (
+                DRIVE_ON,
+                self.image_review
+                    .as_ref()
+                    .filter(|one| one.drive_on)
+                    .map(|_| Vec::new()),
+            ),
         ];
         all.into_iter().filter_map(|(tag, bytes)| Some((tag, bytes?))).collect()
     }
@@ -53,6 +62,14 @@ impl Policy {
                 DIFFERENCES => self.differences = read_list(&bytes)?,
                 GASES => self.gases = read_list(&bytes)?,
                 IMAGE_REVIEW => self.image_review = Some(from_bytes(&bytes)?),
+                DRIVE_ON => match &mut self.image_review {
+                    Some(section) if bytes.is_empty() => section.drive_on = true,
+                    _ => {
+                        return invalid(format!(
+                            "section {tag} must be empty and follow the image review section"
+                        ));
+                    }
+                },
                 // Skipping it would make this node decide differently from the others.
                 _ => return invalid(format!("section {tag} is unknown; install a newer portcullis")),
             }

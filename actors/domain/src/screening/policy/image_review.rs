@@ -23,9 +23,11 @@ pub struct ImageReviewPolicy {
     pub timeout_s: u32,
     /// An image that waits for this long raises an alarm, in seconds.
     pub overdue_s: u32,
+    /// A container that is already released keeps its release while a further image of it is read. Needs cluster version 6.
+    pub drive_on: bool,
 }
 
-canonical!(struct ImageReviewPolicy { share_ppm, score_from, rules, second_read_ppm, timeout_s, overdue_s });
+canonical!(struct ImageReviewPolicy { share_ppm, score_from, rules, second_read_ppm, timeout_s, overdue_s } besides { drive_on });
 
 /// No image is read. These terms also apply to the reviews that are left when a policy drops the section.
 impl Default for ImageReviewPolicy {
@@ -37,6 +39,7 @@ impl Default for ImageReviewPolicy {
             second_read_ppm: 0,
             timeout_s: 600,
             overdue_s: 3600,
+            drive_on: false,
         }
     }
 }
@@ -84,6 +87,7 @@ impl ImageReviewPolicy {
             .is_some_and(|old| self.score_from.is_none_or(|new| new > old));
         let by_rule = old.rules.iter().any(|rule| !self.rules.contains(rule));
         self.share_ppm < old.share_ppm
+            || (self.drive_on && !old.drive_on && *old != Self::default())
             || self.second_read_ppm < old.second_read_ppm
             || (self.share_ppm < CERTAIN_PPM && (by_score || by_rule))
     }

@@ -74,11 +74,11 @@ fn ask(port: &mut Port, by: &str, command: ImageReviewCommand) -> Done {
     port.external(by, ExternalBody::ImageReview(command))
 }
 
-fn sign_on(port: &mut Port, by: &str) {
+pub(super) fn sign_on(port: &mut Port, by: &str) {
     ask(port, by, ImageReviewCommand::StartDuty { terminals: Vec::new() }).unwrap();
 }
 
-fn sign_off(port: &mut Port, by: &str) {
+pub(super) fn sign_off(port: &mut Port, by: &str) {
     ask(
         port,
         by,
@@ -90,14 +90,14 @@ fn sign_off(port: &mut Port, by: &str) {
 }
 
 /// Does what the leader would.
-fn allocate(port: &mut Port) {
+pub(super) fn allocate(port: &mut Port) {
     let seed = Digest::of(&to_bytes(&(port.commands.len() as u64))).0;
     for command in port.ledger.plan_allocation(port.ledger.now(), seed) {
         port.cluster(command).unwrap();
     }
 }
 
-fn held(port: &Port, by: &str) -> Vec<EntryNo> {
+pub(super) fn held(port: &Port, by: &str) -> Vec<EntryNo> {
     port.ledger
         .duty(&by.parse().unwrap())
         .map_or(Vec::new(), |duty| duty.held.clone())
@@ -145,7 +145,7 @@ fn read_as(port: &mut Port, by: &str, verdict: ImageVerdict, lot: u32) -> EntryN
     review
 }
 
-fn read(port: &mut Port, verdict: ImageVerdict) {
+pub(super) fn read(port: &mut Port, verdict: ImageVerdict) {
     read_as(port, "ida", verdict, ONCE);
 }
 

@@ -54,7 +54,7 @@ fn rollout(port: &mut Port, command: RolloutCommand) {
     port.external("ana", ExternalBody::Rollout(command)).unwrap();
 }
 
-fn observe(port: &mut Port, lane: LaneId) {
+pub(super) fn observe(port: &mut Port, lane: LaneId) {
     let (observe_only, reason) = (true, "trial".to_owned());
     rollout(
         port,
@@ -77,6 +77,7 @@ fn heartbeat(port: &mut Port, folder_readable: bool) {
         scanner: "north-1".parse().unwrap(),
         valid_ms: MINUTE_MS,
         folder_readable,
+        delivered_until: None,
     })
     .unwrap();
 }

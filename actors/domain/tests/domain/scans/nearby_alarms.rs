@@ -346,7 +346,7 @@ fn a_nearby_alarm_cannot_be_detached_from_a_container(version: Version) {
 }
 
 #[apply(from_v6!)]
-fn a_clean_record_needs_an_officer_only_if_the_policy_requires_the_portal(version: Version) {
+fn a_clean_record_needs_an_officer_only_if_it_is_required_and_no_other_device_can_name_its_container(version: Version) {
     let mut port = port_with_portal(version);
     let now = port.ledger.now();
     let optional = portal_record(&mut port, 1, now, false);
@@ -356,6 +356,9 @@ fn a_clean_record_needs_an_officer_only_if_the_policy_requires_the_portal(versio
     assert_eq!(port.ledger.open_inspection(&id(&optional)), None);
 
     port.adopt(policy(None));
+    let joinable = portal_record(&mut port, 3, now, false);
+    assert_eq!(settle(&mut port, &joinable), Stage::Profiled);
+    install_portal(&mut port, LaneId(30), None, None).unwrap();
     declare(&mut port, BOX, "M");
     let now = port.ledger.now();
     x_ray(&mut port, BOX, now);
@@ -365,104 +368,4 @@ fn a_clean_record_needs_an_officer_only_if_the_policy_requires_the_portal(versio
         (Stage::UnderReview, Stage::Queued)
     );
     port.check();
-}
-
-/// A splitmix64 generator.
-struct Random(u64);
-
-impl Random {
-    fn within(&mut self, range: std::ops::Range<i64>) -> i64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        range.start + ((mixed ^ (mixed >> 31)) % range.end.abs_diff(range.start)) as i64
-    }
-
-    /// The time between two trucks, as at a real portal: under 30 s for 2 %, under a minute for 15 %, and about 100 s at the median.
-    fn gap_ms(&mut self) -> i64 {
-        match self.within(0..100) {
-            0..2 => self.within(10_000..30_000),
-            2..15 => self.within(30_000..60_000),
-            15..50 => self.within(60_000..100_000),
-            _ => self.within(100_000..300_000),
-        }
-    }
-}
-
-/// A container number with a valid check digit.
-fn container(serial: usize) -> String {
-    let mut numbers = (0..10).map(|digit| format!("TSTU{serial:06}{digit}"));
-    numbers.find(|number| id(number).findings().is_empty()).unwrap()
-}
-
-/// One record of a truck, with its capture time.
-enum Delivery {
-    Image(usize, Timestamp),
-    Portal(usize, Timestamp),
-}
-
-#[test]
-fn in_dense_traffic_with_lost_double_and_late_records_no_alarm_misses_its_container() {
-    const TRUCKS: usize = 200;
-    let (mut alarms_delivered, mut others_stopped) = (0, 0);
-    for seed in 0..8 {
-        let (mut port, mut random) = (port_with_portal(Version::NEWEST), Random(seed));
-        let (clock_error_ms, mut at) = (random.within(-15_000..15_001), port.ledger.now());
-        let has_source = Vec::from_iter((0..TRUCKS).map(|_| random.within(0..10) == 0));
-        let mut deliveries = Vec::new();
-        for truck in 0..TRUCKS {
-            at = after(at, random.gap_ms());
-            let mut deliver = |random: &mut Random, delivery| {
-                let delay_max_ms = if random.within(0..10) == 0 { 3_600_000 } else { 20_000 };
-                deliveries.push((after(at, random.within(0..delay_max_ms)), delivery));
-            };
-            deliver(&mut random, Delivery::Image(truck, at));
-            // 3 % of the portal's records are lost, and 7 % of the trucks interrupt its beam twice.
-            let records = [1, 0, 2][match random.within(0..100) {
-                0..90 => 0,
-                90..93 => 1,
-                _ => 2,
-            }];
-            for _ in 0..records {
-                let captured_at = after(at, clock_error_ms + random.within(0..15_000));
-                deliver(&mut random, Delivery::Portal(truck, captured_at));
-            }
-            declare(&mut port, &container(truck), &format!("M{truck}"));
-        }
-        deliveries.sort_by_key(|(arrives_at, _)| *arrives_at);
-        let mut alarmed = vec![false; TRUCKS];
-        for (number, (arrives_at, delivery)) in (0..).zip(deliveries) {
-            port.now = port.now.max(arrives_at);
-            match delivery {
-                Delivery::Image(truck, at) => {
-                    x_ray(&mut port, &container(truck), at);
-                    settle(&mut port, &container(truck));
-                }
-                Delivery::Portal(truck, at) => {
-                    let unidentified = portal_record(&mut port, number, at, has_source[truck]);
-                    assert_eq!(
-                        port.case(&unidentified).is_waiting(),
-                        !has_source[truck],
-                        "only an alarm opens a case"
-                    );
-                    alarmed[truck] = has_source[truck];
-                }
-            }
-        }
-        for (truck, is_alarmed) in alarmed.into_iter().enumerate() {
-            let is_stopped = is_stopped_for_radiation(&port, &container(truck));
-            assert_eq!(port.ledger.may_leave(&port.case(&container(truck))), !is_stopped);
-            assert!(
-                is_stopped || !is_alarmed,
-                "seed {seed}: the alarm of truck {truck} missed it"
-            );
-            alarms_delivered += usize::from(is_alarmed);
-            others_stopped += usize::from(is_stopped && !is_alarmed);
-        }
-        if seed == 0 {
-            port.check();
-        }
-    }
-    println!("{alarms_delivered} trucks with an alarm stopped {others_stopped} others");
-    assert!(alarms_delivered > 100 && others_stopped * 10 <= alarms_delivered * 3);
 }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::command::{ClusterCommand, CommandBody};
+use portcullis_domain::id::Timestamp;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::scanner_gateway_service_server::ScannerGatewayService;
 use portcullis_wire::scan::decode_scanner_name;
@@ -40,10 +41,18 @@ impl ScannerGatewayService for Gateway {
                 self.core.propose(CommandBody::Cluster(command), &asked).await?;
             }
         }
-        if scanner.needs_heartbeat(self.core.now(ledger), folder_readable) {
+        let (now, clock) = (self.core.now(ledger), self.core.port_time.rate);
+        let backlog = request.backlog_ms.map(Duration::from_millis);
+        let delivered_until = backlog.map(|backlog| Timestamp(now.0.saturating_sub(clock.port_ms(backlog))));
+        let join_waits = scanner
+            .lane()
+            .zip(delivered_until)
+            .is_some_and(|(lane, until)| ledger.has_unjoined_record(lane, until));
+        if join_waits || scanner.needs_heartbeat(now, folder_readable) {
             let command = ClusterCommand::ScannerHeartbeat {
                 scanner: id,
-                valid_ms: self.core.port_time.rate.port_ms(HEARTBEAT_VALIDITY),
+                valid_ms: clock.port_ms(HEARTBEAT_VALIDITY),
+                delivered_until,
                 folder_readable,
             };
             self.core.propose(CommandBody::Cluster(command), &asked).await?;

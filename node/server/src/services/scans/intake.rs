@@ -13,7 +13,7 @@ use portcullis_domain::id::{Digest, InspectionNo, RequestId, Timestamp};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::ledger::{Ledger, ScanTarget, Scope};
 use portcullis_domain::outcome::{Applied, RefusalReason};
-use portcullis_domain::scan::{FileKind, Origin, Scan, ScanFile, ScannerSpec, placeholder};
+use portcullis_domain::scan::{Analysis, FileKind, Origin, Scan, ScanFile, ScannerSpec, placeholder};
 use portcullis_domain::version::Rule;
 use portcullis_personal::Record;
 use portcullis_proto::v1 as pb;
@@ -194,6 +194,37 @@ impl Scans {
             findings: submission.all_findings(&originals.findings),
         };
         (scan, personal)
+    }
+
+    /// Stores a record's files and readings with a visit. Returns the scan, which now names these copies, and its analysis.
+    pub(super) async fn store_and_analyse(
+        &self,
+        ledger: &Ledger,
+        cases: (&Inspection, Option<&Inspection>),
+        mut scan: Scan,
+        (files, originals): (&[Original], &Originals),
+    ) -> Result<(Scan, Analysis), Status> {
+        let (case, _) = cases;
+        let mut blobs = Vec::new();
+        if let Some(device) = scan.origin.scanner() {
+            let owner = Owner {
+                device,
+                inspection: case.no,
+                captured_at: scan.captured_at,
+            };
+            for (position, _, content) in files {
+                let (digest, bytes) = block_in_place(|| owner.pack_file(content));
+                scan.files[*position].stored = Some(digest);
+                blobs.push((digest, bytes));
+            }
+        }
+        let (analysis, readings) = self.analyse(ledger, cases, &scan, originals).await?;
+        blobs.extend(readings);
+        blobs.sort_by_key(|(digest, _)| *digest);
+        blobs.dedup_by_key(|(digest, _)| *digest);
+        let kept = self.core.consensus.keep_readings(case.no, blobs).await;
+        kept.map_err(|error| status::not_applied("READING_AWAY", &error.to_string(), AGAIN_AFTER))?;
+        Ok((scan, analysis))
     }
 
     /// Returns the inspection that has the scan from now on.
@@ -404,28 +435,11 @@ impl Intake<'_> {
         &self,
         ledger: &Ledger,
         cases: (&Inspection, Option<&Inspection>),
-        mut scan: Scan,
+        scan: Scan,
     ) -> Result<Applied, Status> {
         let (case, _) = cases;
-        let mut blobs = Vec::new();
-        if let Some(device) = scan.origin.scanner() {
-            let owner = Owner {
-                device,
-                inspection: case.no,
-                captured_at: scan.captured_at,
-            };
-            for (position, _, content) in &self.files {
-                let (digest, bytes) = block_in_place(|| owner.pack_file(content));
-                scan.files[*position].stored = Some(digest);
-                blobs.push((digest, bytes));
-            }
-        }
-        let (analysis, readings) = self.scans.analyse(ledger, cases, &scan, &self.originals).await?;
-        blobs.extend(readings);
-        blobs.sort_by_key(|(digest, _)| *digest);
-        blobs.dedup_by_key(|(digest, _)| *digest);
-        let kept = self.scans.core.consensus.keep_readings(case.no, blobs).await;
-        kept.map_err(|error| status::not_applied("READING_AWAY", &error.to_string(), AGAIN_AFTER))?;
+        let files = (&self.files[..], &self.originals);
+        let (scan, analysis) = self.scans.store_and_analyse(ledger, cases, scan, files).await?;
         let command = ScanCommand::Record {
             inspection: case.no,
             equipment: case.equipment.clone(),

@@ -1,0 +1,96 @@
+//! Derives each container's instruction, and tracks when the barrier of a lane needs a new order.
+
+use super::Ledger;
+use crate::base::id::{EntryNo, InspectionNo, LaneId, Timestamp};
+use crate::base::version::Rule;
+use crate::log::event::Event;
+use crate::log::transitions::Spot;
+use crate::screening::inspection::{Inspection, Ruling, Stage};
+use crate::screening::instruction::Instruction;
+use crate::screening::policy::Tier;
+
+impl Ledger {
+    /// The instruction for a container at `now`.
+    ///
+    /// None if its visit has ended, if an observe-only lane leaves it to the port's own procedure, or if a scanner has only seen it.
+    pub fn instruction(&self, case: &Inspection, now: Timestamp) -> Option<Instruction> {
+        let to_lane = match case.second_look.is_some() || case.awaits_rescan() {
+            true => Instruction::ScanAgain,
+            false => Instruction::GoToLane,
+        };
+        let is_only_seen = case.is_waiting() && self.awaits_announcement(case) && case.visit.stops.is_empty();
+        Some(match case.stage {
+            _ if !case.is_open() || is_only_seen => return None,
+            Stage::Observed if self.release_gate(case).is_empty() => return None,
+            _ if self.may_leave(case) => Instruction::Leave,
+            Stage::Assigned { lane } => to_lane(Some(lane)),
+            _ if self.needs_lane(case, now) => match case.visit.lane_work.advice {
+                Some((lane, _)) if self.lane(lane).is_some_and(|one| one.spec.terminal == case.terminal) => {
+                    to_lane(Some(lane))
+                }
+                _ if !case.awaits_rescan() && self.will_be_scheduled(case) => Instruction::Wait,
+                _ => to_lane(None),
+            },
+            Stage::Held if needs_examination(case) => Instruction::GoToExamination,
+            _ => Instruction::Wait,
+        })
+    }
+
+    /// Whether its terminal has a scheduled lane that can scan a container.
+    fn will_be_scheduled(&self, case: &Inspection) -> bool {
+        let needs = self
+            .policy()
+            .map(|(_, policy)| self.sensors_to_plan(case, policy))
+            .unwrap_or_default();
+        let mut scheduled = self.lanes.values().filter(|lane| lane.spec.scheduled);
+        scheduled.any(|lane| lane.spec.terminal == case.terminal && self.lane_has(lane, &needs))
+    }
+
+    /// The entry that last released or stopped a container after its pass, as long as that is the last live pass of the lane.
+    pub fn clearance_change_at_barrier(&self, lane: LaneId, no: InspectionNo) -> Option<EntryNo> {
+        let (last, change) = self.scans.traffic.at_barrier.get(&lane)?;
+        change.filter(|_| *last == no)
+    }
+
+    /// Notes that a live pass on `lane`, if there was one, has got its result.
+    pub(super) fn note_at_barrier(&mut self, lane: Option<LaneId>, no: InspectionNo) {
+        if let Some(lane) = lane.filter(|_| self.holds(Rule::BarriersFollowClearance)) {
+            self.scans.traffic.at_barrier.insert(lane, (no, None));
+        }
+    }
+
+    /// Notes an event, which is not applied yet, if it changes the clearance of a container at a barrier.
+    pub(super) fn note_clearance(&mut self, spot: Spot, no: InspectionNo, event: &Event) {
+        let Some(may_leave) = event.clearance() else { return };
+        let was_measured = |case: &Inspection| case.conclusion.is_some() || !case.scans.is_empty();
+        if self
+            .cases
+            .get(no)
+            .is_some_and(|case| was_measured(case) && may_leave != (case.stage == Stage::Released))
+        {
+            let barriers = &mut self.scans.traffic.at_barrier;
+            let lanes = barriers
+                .iter()
+                .filter(|(_, (last, _))| *last == no)
+                .map(|(lane, _)| *lane);
+            for lane in Vec::from_iter(lanes) {
+                barriers.insert(lane, (no, Some(spot.entry)));
+            }
+        }
+    }
+}
+
+/// Whether a held container is to be opened. A hold or a radiation alarm keeps it where it is until an officer orders that.
+fn needs_examination(case: &Inspection) -> bool {
+    let targeting = &case.targeting;
+    if case.radiation_alarm().is_some() {
+        return case.is_referred_for_examination();
+    }
+    let is_on_hold = targeting.hold.is_some() || !case.visit.stops.is_empty();
+    let is_suspected = case.proposed_tier() == Some(Tier::Exam)
+        || case
+            .adjudications
+            .last()
+            .is_some_and(|last| last.ruling == Ruling::Hold);
+    targeting.examination_due || (is_suspected && !is_on_hold && targeting.examinations.is_empty() && !targeting.waived)
+}

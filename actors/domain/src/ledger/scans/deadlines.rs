@@ -1,0 +1,186 @@
+//! How long a conclusion waits for the devices of a lane, from cluster version 6.
+//!
+//! [`Ledger::is_evidence_overdue`] is a rule, and uses only what the log has. [`Ledger::awaits_records`] also uses heartbeats, so it
+//! only delays the proposals of fusion shards.
+
+use super::{Scanner, ScannerState};
+use crate::base::id::{LaneId, Timestamp};
+use crate::base::version::Rule;
+use crate::cluster::alarm::AlarmKey;
+use crate::ledger::Ledger;
+use crate::screening::inspection::{Inspection, Stage};
+use crate::screening::policy::{Policy, Tier};
+use crate::screening::scans::RecordedScan;
+use crate::screening::selection::{Channel, Ground};
+use crate::sensing::evidence::Modality;
+use crate::sensing::lane::Lane;
+use crate::sensing::scan::PassTiming;
+
+/// A required record is overdue this long after the previous record of its pass.
+const DEADLINE_MS: u64 = 5 * 60 * 1000;
+/// A gateway that is catching up extends the deadline to at most this.
+const EXTENDED_DEADLINE_MS: u64 = 30 * 60 * 1000;
+/// The time that a gateway without heartbeats gets to deliver a record, beyond its scanner's offset and window.
+const DELIVERY_MS: u64 = 60_000;
+
+/// A container's latest drive-through.
+#[derive(Clone, Copy)]
+struct LatestPass {
+    lane: LaneId,
+    /// Its lane time.
+    at: Timestamp,
+    /// When its latest record was received.
+    received_at: Timestamp,
+}
+
+impl Inspection {
+    /// Whether an officer has referred it for an examination that is still to be done.
+    pub fn is_referred_for_examination(&self) -> bool {
+        let mut grounds = self.targeting.selection.iter().flat_map(|one| &one.grounds);
+        self.targeting.examination_due && grounds.any(|ground| *ground == Ground::Referral(Channel::Examination))
+    }
+}
+
+impl Ledger {
+    /// Whether the scans of a container cannot be concluded on until documents have come or have been compared with them.
+    pub(super) fn awaits_documents(&self, case: &Inspection) -> bool {
+        self.awaits_selection(case) || case.scan_to_reanalyse().is_some() || self.is_undeclared_export(case)
+    }
+
+    /// The required sensors that have not measured a container: for its conclusion, or else for its ordered rescan.
+    pub(in crate::ledger) fn sensors_outstanding(&self, case: &Inspection, policy: &Policy) -> Vec<Modality> {
+        let (mut sensors, set) = match case.awaits_rescan() {
+            true => (
+                case.rescan_sensors(policy),
+                case.completed_evidence_set(|scan| self.is_from_enforcing_lane(scan)),
+            ),
+            false => (case.needs(policy), case.evidence_set()),
+        };
+        let evidence = case.evidence_at(&set);
+        sensors.retain(|sensor| sensor.is_measured() && evidence.iter().all(|one| one.modality != *sensor));
+        sensors
+    }
+
+    /// Whether a waiting container is concluded without required evidence, which takes it to an officer (P7).
+    ///
+    /// That happens at the deadline if the lane that scanned it has the missing sensors, or if they are down. It also happens if an officer
+    /// has referred the container for an examination while no open lane can scan it.
+    pub fn is_evidence_overdue(&self, case: &Inspection, now: Timestamp) -> bool {
+        let waits = matches!(case.stage, Stage::Profiled | Stage::Queued) && case.second_look.is_none();
+        let is_referred = case.stage == Stage::Queued && case.is_referred_for_examination();
+        if !waits || (case.scans.is_empty() && !is_referred) || !self.holds(Rule::EvidenceIsAwaited) {
+            return false;
+        }
+        let Some((_, policy)) = self.policy().filter(|_| !self.awaits_documents(case)) else {
+            return false;
+        };
+        let missing = self.sensors_outstanding(case, policy);
+        let is_everywhere = |sensor: &Modality, is_out: &dyn Fn(&Lane) -> bool| {
+            let lanes = self.lanes.values().filter(|lane| lane.spec.terminal == case.terminal);
+            let mut able = lanes.filter(|lane| self.lane_has(lane, &[*sensor])).peekable();
+            able.peek().is_some() && able.all(|lane| is_out(lane) || self.is_sensor_down(lane, sensor))
+        };
+        if is_referred && missing.iter().any(|sensor| is_everywhere(sensor, &|lane| !lane.open)) {
+            return true;
+        }
+        let is_partly_measured = case
+            .needs(policy)
+            .iter()
+            .any(|need| need.is_measured() && !missing.contains(need));
+        let is_overdue = |pass: LatestPass| {
+            let was_passed =
+                |sensor: &Modality| self.lane(pass.lane).is_some_and(|lane| self.lane_has(lane, &[*sensor]));
+            now.millis_since(pass.received_at) >= DEADLINE_MS
+                && missing
+                    .iter()
+                    .all(|sensor| was_passed(sensor) || is_everywhere(sensor, &|_| false))
+        };
+        is_partly_measured && !missing.is_empty() && self.latest_pass(case).is_some_and(is_overdue)
+    }
+
+    /// Whether every device of a lane that has this sensor is a scanner whose alarm stands.
+    fn is_sensor_down(&self, lane: &Lane, sensor: &Modality) -> bool {
+        let mut scanners = self
+            .scanners_of(lane.spec.id)
+            .filter(|scanner| scanner.provides(sensor));
+        !lane.spec.modalities().contains(sensor)
+            && scanners.all(|scanner| self.alarms.stands(&AlarmKey::Scanner(scanner.spec.id.clone())))
+    }
+
+    /// Whether further records of a container's latest drive-through can be expected at `now`, or have to be analysed.
+    ///
+    /// An optional device is awaited for its usual delivery time, unless it is down or the container is suspicious already.
+    pub fn awaits_records(&self, case: &Inspection, now: Timestamp) -> bool {
+        if !self.holds(Rule::EvidenceIsAwaited) || case.is_simulated() || case.second_look.is_some() {
+            return false;
+        } else if case.scan_to_reanalyse().is_some() {
+            return true;
+        }
+        let (Some(pass), Some((_, policy))) = (self.latest_pass(case), self.policy()) else {
+            return false;
+        };
+        let waited_ms = now.millis_since(pass.received_at);
+        if waited_ms < DEADLINE_MS
+            && case.suspicion() == Tier::Release
+            && self.has_open_join(pass.lane, pass.at, case.no)
+        {
+            return true;
+        }
+        let is_of_pass = |one: &&RecordedScan| {
+            one.scan.captured_at.0.abs_diff(pass.at.0) <= 2 * PassTiming::MAX_MS && !one.before_referral
+        };
+        let has_reported = |scanner: &Scanner| {
+            let mut scans = case
+                .scans
+                .iter()
+                .filter(is_of_pass)
+                .filter(|one| !one.scan.is_nearby_alarm());
+            scans.any(|one| one.scan.origin.scanner() == Some(&scanner.spec.id))
+        };
+        let mut silent = self.scanners_of(pass.lane).filter(|scanner| !has_reported(scanner));
+        silent.any(|scanner| {
+            let is_required = self
+                .sensors_outstanding(case, policy)
+                .iter()
+                .any(|sensor| scanner.provides(sensor));
+            let tolerated = if is_required { Tier::Review } else { Tier::Release };
+            // A live pass occupies its lane, and a late record still completes its evidence.
+            let until_deadline = is_required && case.stage.lane().is_none();
+            case.suspicion() <= tolerated && waited_ms < self.wait_ms(scanner, pass, until_deadline, now)
+        })
+    }
+
+    fn wait_ms(&self, scanner: &Scanner, pass: LatestPass, until_deadline: bool, now: Timestamp) -> u64 {
+        let PassTiming { offset_ms, window_ms } = scanner.timing();
+        let usual_ms =
+            offset_ms.max(0).unsigned_abs() + window_ms + scanner.heartbeat_validity_ms().unwrap_or(DELIVERY_MS);
+        let is_working = self.scanner_state(scanner, now) == ScannerState::Ok;
+        let is_behind = scanner
+            .delivered_until()
+            .is_some_and(|until| until < pass.at.plus_millis(window_ms));
+        match (until_deadline, is_working) {
+            (true, true) if is_behind => usual_ms.max(EXTENDED_DEADLINE_MS),
+            (true, _) => usual_ms.max(DEADLINE_MS),
+            (false, true) => usual_ms,
+            (false, false) => 0,
+        }
+    }
+
+    fn latest_pass(&self, case: &Inspection) -> Option<LatestPass> {
+        if let Stage::InPass { lane } = case.stage {
+            let at = case.evidence.iter().rfind(|one| one.pass == case.passes)?.at;
+            return Some(LatestPass {
+                lane,
+                at,
+                received_at: at,
+            });
+        }
+        let scans = case.scans.iter().filter(|one| case.flaw_of(one).is_none());
+        let latest = scans.max_by_key(|one| one.scan.captured_at)?;
+        Some(LatestPass {
+            lane: latest.scan.origin.lane()?,
+            at: self.timing_of(&latest.scan).lane_time(latest.scan.captured_at),
+            received_at: latest.at,
+        })
+    }
+}

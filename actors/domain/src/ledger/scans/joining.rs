@@ -1,0 +1,437 @@
+//! Joins records without a container number to the containers of their drive-through, from cluster version 6.
+//!
+//! Such a record is first kept by an unidentified inspection. Once the lane's devices have delivered its time, the lane actor takes it
+//! from [`Ledger::joins_due`], compares it with the container's declarations, and proposes `JoinRecord`. The ledger derives the join again
+//! and closes the unidentified inspection. If a late record makes a join ambiguous, the ledger detaches it in the same command.
+
+use std::sync::Arc;
+
+use super::traffic::{LaneTraffic, RecordKey, UnnumberedRecord, around};
+use super::{Scanner, ScannerState, has_room};
+use crate::base::finding::FindingCode;
+use crate::base::id::{Digest, InspectionNo, LaneId, Timestamp};
+use crate::base::refusal::{Refusal, RefusalReason};
+use crate::base::version::Rule;
+use crate::freight::equipment::EquipmentId;
+use crate::ledger::validation::refuse;
+use crate::ledger::{Decision, Ledger};
+use crate::log::event::Event;
+use crate::screening::inspection::Inspection;
+use crate::screening::join::{Owner, Sighting, Tolerance, Vehicle, owners, vehicles};
+use crate::screening::policy::Policy;
+use crate::sensing::evidence::{Ability, Evidence, Modality};
+use crate::sensing::scan::{Analysis, CONTAINERS_MAX, FileKind, Scan, joined_name};
+
+/// A truck can interrupt a portal's beam twice. At a real portal, a pass took up to 15 s, and such records were under 10 s apart.
+const REPEAT_MS: u64 = 20_000;
+/// The order of records is used within this many windows before and after the one that is joined.
+const CONTEXT_WINDOWS: u64 = 6;
+/// With more records or sightings than this in that span, the capture times cannot be real, and nothing is joined.
+const CONTEXT_MAX: usize = 200;
+/// A join waits this long for a gateway that is silent or behind.
+const GATEWAY_WAIT_MS: u64 = 4 * 60 * 1000;
+/// With one of these findings, a portal's record is not quiet even if the policy would release on it.
+const NOT_QUIET: [FindingCode; 4] = [
+    FindingCode::GammaAlarm,
+    FindingCode::GammaUnexplained,
+    FindingCode::BackgroundMissing,
+    FindingCode::DetectorSilent,
+];
+
+/// A record without a number, and one container of its vehicle.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Join {
+    /// The container's visit, open or ended.
+    pub inspection: InspectionNo,
+    /// The visit of another container on the same trailer.
+    pub neighbour: Option<InspectionNo>,
+    /// The record as that visit gets it. Its files are still those of the unidentified inspection.
+    pub scan: Scan,
+    equipment: EquipmentId,
+}
+
+/// A consequence of the current command that may need an entry.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(super) enum JoinCheck {
+    /// The unidentified inspection ends once every container has the record.
+    Close(LaneId, RecordKey),
+    /// The traffic around a joined record has changed.
+    Confirm(LaneId, RecordKey),
+}
+
+/// The vehicle of an unnumbered record.
+struct Attribution {
+    /// Its identified containers, by inspection number.
+    visits: Vec<(InspectionNo, EquipmentId)>,
+    /// The number of its containers, including unidentified ones.
+    containers: usize,
+    is_contested: bool,
+    /// Records up to this lane time could change the result.
+    depends_until: Timestamp,
+    /// When its latest sighting was recorded.
+    received_at: Timestamp,
+}
+
+impl Ledger {
+    /// Whether an unsuspicious record can wait for its container, or lapse, without an officer. An image never can. Neither can a record
+    /// that the policy requires, if no other device of its lane could supply the number.
+    pub(super) fn is_dispensable(&self, policy: &Policy, scan: &Scan, analysis: &Analysis) -> bool {
+        let required = policy.required.iter().map(|one| &one.modality);
+        let mut wanted = required.chain(policy.selection.iter().flat_map(|one| &one.passive));
+        let has_partner = |lane: LaneId| {
+            self.scanners_of(lane).nth(1).is_some() || self.lane(lane).is_some_and(|lane| !lane.spec.devices.is_empty())
+        };
+        self.is_quiet(scan, analysis)
+            && (scan.origin.lane().is_some_and(has_partner)
+                || wanted.all(|sensor| {
+                    analysis
+                        .evidence
+                        .iter()
+                        .all(|one| one.modality != policy.sensor_for(*sensor))
+                }))
+    }
+
+    /// Whether a record has no image, and nothing that an officer would have to look at without knowing its container.
+    pub(in crate::ledger) fn is_quiet(&self, scan: &Scan, analysis: &Analysis) -> bool {
+        let is_quiet = |one: &Evidence| match one.modality {
+            Modality::Radiation => {
+                one.total().is_some_and(|step| step.ability != Ability::Shielded)
+                    && one
+                        .findings
+                        .iter()
+                        .all(|noted| !NOT_QUIET.contains(&noted.finding.code))
+            }
+            other => matches!(other, Modality::Weighbridge | Modality::Ocr),
+        };
+        self.holds(Rule::AlarmsAreJoined)
+            && !analysis.evidence.is_empty()
+            && analysis.evidence.iter().all(is_quiet)
+            && !scan.has_file(FileKind::Image)
+            && scan.unreadable().is_none()
+    }
+
+    /// The joins that a lane should propose at `now`, oldest first. This depends on heartbeats, so no decision may use it.
+    pub fn joins_due(&self, lane: LaneId, now: Timestamp) -> impl Iterator<Item = Join> {
+        let traffic = self.scans.traffic.lanes.get(&lane).into_iter();
+        let records = traffic.flat_map(|traffic| traffic.unnumbered.iter().map(move |entry| (traffic, entry)));
+        let due = records.filter_map(move |(traffic, (key, record))| {
+            let source = self.cases.get(record.source)?;
+            let attribution = self.attribute(traffic, *key)?;
+            let waited_ms = now.millis_since(attribution.received_at.max(source.announced_at));
+            let has_delivered = |scanner: &Scanner| match scanner.delivered_until() {
+                Some(until) if until >= attribution.depends_until => true,
+                // Waiting for a gateway that has long been down would delay every truck.
+                Some(until)
+                    if now.millis_since(until) < GATEWAY_WAIT_MS
+                        || self.scanner_state(scanner, now) != ScannerState::GatewaySilent =>
+                {
+                    waited_ms >= GATEWAY_WAIT_MS
+                }
+                _ => waited_ms >= self.window_of(record),
+            };
+            self.scanners_of(lane)
+                .all(has_delivered)
+                .then(|| self.joins_of(*key, record, &attribution))
+        });
+        due.flatten()
+    }
+
+    /// Whether a lane has an unnumbered record that was captured shortly before `at`, and is not joined yet.
+    pub fn has_unjoined_record(&self, lane: LaneId, at: Timestamp) -> bool {
+        self.scans.traffic.lanes.get(&lane).is_some_and(|traffic| {
+            let mut recent = around(&traffic.unnumbered, at, 2 * self.widest_window(lane) + REPEAT_MS);
+            recent.any(|(_, record)| self.cases.get(record.source).is_some())
+        })
+    }
+
+    /// Whether a lane has a record that it is going to join to a container which passed at this lane time.
+    pub(super) fn has_open_join(&self, lane: LaneId, at: Timestamp, no: InspectionNo) -> bool {
+        self.scans.traffic.lanes.get(&lane).is_some_and(|traffic| {
+            around(&traffic.unnumbered, at, 2 * self.widest_window(lane))
+                .filter(|(_, record)| self.cases.get(record.source).is_some())
+                .filter_map(|(key, record)| Some(self.joins_of(*key, record, &self.attribute(traffic, *key)?)))
+                .any(|joins| joins.iter().any(|join| join.inspection == no))
+        })
+    }
+
+    /// Whether an unidentified inspection should not lapse yet, because a gateway of its lane may still deliver its container.
+    pub(crate) fn may_still_be_joined(&self, case: &Inspection, now: Timestamp) -> bool {
+        let is_behind = |scan: &Scan| {
+            let timing = self.timing_of(scan);
+            // The margin leaves time for the join after the gateway has caught up.
+            let needed = timing
+                .lane_time(scan.captured_at)
+                .plus_millis(timing.window_ms + GATEWAY_WAIT_MS);
+            scan.origin.lane().is_some_and(|lane| {
+                self.scanners_of(lane)
+                    .any(|scanner| scanner.delivered_until().is_some_and(|until| until < needed))
+                    || !self.open_joins(lane, scan).is_empty()
+            })
+        };
+        case.is_unidentified()
+            && now.millis_since(case.announced_at) <= super::visits::DOCUMENTS_WITHIN_MS
+            && case.scans.iter().any(|one| is_behind(&one.scan))
+    }
+
+    fn window_of(&self, record: &UnnumberedRecord) -> u64 {
+        self.scanner(&record.scanner)
+            .map(Scanner::timing)
+            .unwrap_or_default()
+            .window_ms
+    }
+
+    fn widest_window(&self, lane: LaneId) -> u64 {
+        self.scanners_of(lane)
+            .map(|scanner| scanner.timing().window_ms)
+            .max()
+            .unwrap_or(0)
+    }
+
+    /// Finds the vehicle of a record, from as few later records as it takes: their own vehicles may not be sighted yet.
+    fn attribute(&self, traffic: &LaneTraffic, key: RecordKey) -> Option<Attribution> {
+        let (record, at) = (traffic.unnumbered.get(&key)?, key.0);
+        let window_ms = self.window_of(record);
+        let span_ms = CONTEXT_WINDOWS * window_ms;
+        let nearby = Vec::from_iter(around(&traffic.unnumbered, at, span_ms + window_ms).take(CONTEXT_MAX + 1));
+        let mut sightings = Vec::new();
+        for (&(at, visit), sighted) in traffic.sightings_around(at, span_ms + window_ms).take(CONTEXT_MAX + 1) {
+            let records = sighted.records.iter().map(|(scanner, id)| Some((scanner, *id)));
+            let records = records.chain(sighted.records.is_empty().then_some(None));
+            sightings.extend(records.map(|record| Sighting { at, visit, record }));
+        }
+        if nearby.len().max(sightings.len()) > CONTEXT_MAX {
+            return None;
+        }
+        let (mut own, others): (Vec<_>, Vec<_>) =
+            nearby.into_iter().partition(|(_, one)| one.scanner == record.scanner);
+        own.retain(|((other, _), _)| other.0.abs_diff(at.0) <= span_ms);
+        // An image proves that a truck has passed, even if nobody knows its container.
+        let images = others
+            .into_iter()
+            .filter(|(_, one)| one.has_image && one.joined.is_empty());
+        sightings.extend(images.map(|(&(at, id), image)| Sighting {
+            at,
+            visit: image.source,
+            record: Some((&image.scanner, id)),
+        }));
+
+        let vehicles = vehicles(sightings, window_ms);
+        let times = Vec::from_iter(own.iter().map(|((at, _), _)| *at));
+        let position = own.iter().position(|(other, _)| **other == key)?;
+        let repeat_ms = if record.has_image { 0 } else { REPEAT_MS };
+        (position..times.len()).find_map(|last| {
+            let (vehicle, is_contested) =
+                match owners(&times[..=last], &vehicles, Tolerance { window_ms, repeat_ms })[position] {
+                    Owner::Unknown => return None,
+                    Owner::Certain(index) => (&vehicles[index], false),
+                    Owner::Contested(index) => (&vehicles[index], true),
+                };
+            let has_rival = times
+                .get(last + 1)
+                .is_some_and(|next| next.millis_since(vehicle.last_seen()) <= window_ms);
+            // A scanner that has named this vehicle in another record has probably seen a second one.
+            let mut records = vehicle.0.iter().filter_map(|sighting| sighting.record);
+            let is_named = records.any(|(scanner, id)| *scanner == record.scanner && id != key.1);
+            let depends_until = vehicle.last_seen().max(times[last]).plus_millis(window_ms);
+            (!has_rival).then(|| self.attribution_to(traffic, vehicle, is_contested || is_named, depends_until))
+        })
+    }
+
+    fn attribution_to(
+        &self,
+        traffic: &LaneTraffic,
+        vehicle: &Vehicle<'_>,
+        is_contested: bool,
+        depends_until: Timestamp,
+    ) -> Attribution {
+        let (mut visits, mut containers, mut received_at) = (Vec::new(), 1, Timestamp::ZERO);
+        for sighting in &vehicle.0 {
+            let (no, id) = (sighting.visit, sighting.record.map(|(_, id)| id));
+            let Some(sighted) = traffic.sightings.get(&(sighting.at, no)) else {
+                continue;
+            };
+            let is_attached = id.is_none_or(|id| self.inspections_with_scan(id).any(|other| other == no));
+            let visit = self.visit_of(no, &sighted.equipment);
+            if is_attached
+                && let Ok(case) = visit
+                && !case.is_some_and(Inspection::is_unidentified)
+            {
+                visits.push((no, sighted.equipment.clone()));
+                let scan = case.zip(id).and_then(|(case, id)| case.scan(id));
+                containers = containers.max(scan.map_or(1, |one| usize::from(one.scan.containers)));
+                received_at = received_at.max(sighted.received_at);
+            }
+        }
+        visits.sort_unstable();
+        visits.dedup();
+        Attribution {
+            containers: containers.max(visits.len()),
+            visits,
+            is_contested,
+            depends_until,
+            received_at,
+        }
+    }
+
+    /// The joins that the containers of a record's vehicle still lack.
+    fn joins_of(&self, (_, id): RecordKey, record: &UnnumberedRecord, attribution: &Attribution) -> Vec<Join> {
+        let source = self.cases.get(record.source).filter(|case| self.is_only_scanned(case));
+        let Some((source, recorded)) = source.and_then(|case| Some((case, case.scan(id)?))) else {
+            return Vec::new();
+        };
+        let (evidence, visits) = (source.scan_evidence(recorded), &attribution.visits);
+        // If any of the contested portal records has an alarm, that stops the container anyway.
+        let is_quiet_portal = source.is_waiting() && record.is_portal;
+        // Nothing says which part of an image shows which container.
+        let containers_max = if record.has_image { 1 } else { CONTAINERS_MAX };
+        let is_usable = !recorded.detached && recorded.copy_of.is_none() && !evidence.is_empty();
+        let is_whole =
+            recorded.scan.containers == 1 && attribution.containers == visits.len() && visits.len() <= containers_max;
+        if !is_usable || !is_whole || (attribution.is_contested && !is_quiet_portal) {
+            return Vec::new();
+        }
+        let joins = (0..).zip(visits).map(|(position, (no, equipment))| Join {
+            inspection: *no,
+            neighbour: visits.iter().map(|(other, _)| *other).find(|other| other != no),
+            scan: Scan {
+                named: joined_name(id, position),
+                position,
+                containers: visits.len() as u8,
+                ..Scan::clone(&recorded.scan)
+            },
+            equipment: equipment.clone(),
+        });
+        joins
+            .filter(|join| !self.scans.has(&join.scan, join.inspection))
+            .collect()
+    }
+
+    /// The joins of a record, whether or not the lane's gateways have caught up.
+    fn open_joins(&self, lane: LaneId, scan: &Scan) -> Vec<Join> {
+        let joins = self.scans.traffic.lanes.get(&lane).and_then(|traffic| {
+            let key = traffic.key_of(scan)?;
+            Some(self.joins_of(key, traffic.unnumbered.get(&key)?, &self.attribute(traffic, key)?))
+        });
+        joins.unwrap_or_default()
+    }
+
+    pub(in crate::ledger) fn join_record(
+        &self,
+        lane: LaneId,
+        no: InspectionNo,
+        scan: &Arc<Scan>,
+        analysis: &Analysis,
+    ) -> Result<Decision, Refusal> {
+        let without_copies = |scan: &Scan| {
+            let mut scan = scan.clone();
+            for file in scan.files.iter_mut().filter(|file| !file.kind.is_personal()) {
+                file.stored = file.stored.and(Some(Digest([0; 32])));
+            }
+            scan
+        };
+        let mut joins = self.open_joins(lane, scan).into_iter();
+        let Some(join) = joins.find(|join| join.inspection == no && without_copies(&join.scan) == without_copies(scan))
+        else {
+            let why = format!("the traffic of {lane} does not assign this record to {no}");
+            return refuse(RefusalReason::StalePlan, "scan", why);
+        };
+        if analysis.evidence.is_empty() {
+            return refuse(
+                RefusalReason::InvalidArgument,
+                "analysis",
+                "a joined record needs evidence",
+            );
+        } else if self
+            .cases
+            .get(no)
+            .is_some_and(|case| !has_room(case, scan.id, analysis))
+        {
+            return refuse(RefusalReason::TooMany, "scan", format!("{no} has too many scans"));
+        }
+        self.scan_event(
+            no,
+            join.equipment,
+            Arc::clone(scan),
+            analysis.clone(),
+            self.scans.copy_of(scan, no),
+        )
+    }
+
+    /// Enters a join that was just recorded.
+    pub(super) fn note_join(&mut self, lane: LaneId, no: InspectionNo, scan: &Scan) {
+        let traffic = self.scans.traffic.lanes.entry(lane).or_default();
+        let Some(key) = traffic.key_of(scan) else { return };
+        if let Some(record) = traffic
+            .unnumbered
+            .get_mut(&key)
+            .filter(|record| !record.joined.contains(&no))
+        {
+            record.joined.push(no);
+        }
+        self.scans.traffic.join_checks.push_back(JoinCheck::Close(lane, key));
+    }
+
+    /// Queues the joins that a change of the traffic at this lane time may affect.
+    pub(super) fn recheck_joins(&mut self, lane: LaneId, at: Timestamp) {
+        let span_ms = (CONTEXT_WINDOWS + 1) * self.widest_window(lane);
+        let all = &mut self.scans.traffic;
+        let nearby = all
+            .lanes
+            .get(&lane)
+            .into_iter()
+            .flat_map(|traffic| around(&traffic.unnumbered, at, span_ms));
+        let joined = nearby.filter(|(_, record)| !record.joined.is_empty());
+        all.join_checks
+            .extend(joined.map(|(key, _)| JoinCheck::Confirm(lane, *key)));
+    }
+
+    /// The next entry that closes the unidentified inspection of a joined record, or takes back a join.
+    pub(in crate::ledger) fn join_entry_due(&mut self) -> Option<Event> {
+        while let Some(&check) = self.scans.traffic.join_checks.front() {
+            let due = match check {
+                JoinCheck::Close(lane, key) => self.source_closure(lane, key),
+                JoinCheck::Confirm(lane, key) => self.join_retraction(lane, key),
+            };
+            if due.is_some() {
+                return due;
+            }
+            self.scans.traffic.join_checks.pop_front();
+        }
+        None
+    }
+
+    fn source_closure(&self, lane: LaneId, key: RecordKey) -> Option<Event> {
+        let source = self
+            .cases
+            .get(self.scans.traffic.lanes.get(&lane)?.unnumbered.get(&key)?.source)?;
+        let is_joined = self.open_joins(lane, &source.scan(key.1)?.scan).is_empty();
+        let decision = self.detach_scan(source.no, source.equipment.clone(), key.1).ok()?;
+        decision.event.filter(|_| is_joined)
+    }
+
+    fn join_retraction(&self, lane: LaneId, key: RecordKey) -> Option<Event> {
+        let (traffic, id) = (self.scans.traffic.lanes.get(&lane)?, key.1);
+        let record = traffic.unnumbered.get(&key)?;
+        let attribution = self
+            .attribute(traffic, key)
+            .filter(|one| record.is_portal || !one.is_contested);
+        let is_confirmed = |no| {
+            attribution
+                .iter()
+                .flat_map(|one| &one.visits)
+                .any(|(visit, _)| *visit == no)
+        };
+        let joined = self
+            .scans
+            .joined_slots(id)
+            .filter(|slot| record.joined.contains(&slot.inspection));
+        joined.filter(|slot| !is_confirmed(slot.inspection)).find_map(|slot| {
+            // A later revision may have named the container.
+            let current = self.cases.get(slot.inspection).and_then(|case| case.scan(id));
+            let decision = self.detach_scan(slot.inspection, slot.equipment.clone(), id).ok()?;
+            decision
+                .event
+                .filter(|_| current.is_none_or(|one| one.scan.is_joined()))
+        })
+    }
+}

@@ -1,0 +1,196 @@
+//! The recent traffic of the lanes that have installed scanners, from cluster version 6: the containers that passed, and the records
+//! that name none. `nearby_alarms` and `joining` match the two.
+
+use imbl::{OrdMap, OrdSet, Vector};
+
+use super::Scanner;
+use super::joining::JoinCheck;
+use super::nearby_alarms::{Alarm, Match};
+use crate::base::codec::canonical;
+use crate::base::id::{DeviceId, Digest, EntryNo, InspectionNo, LaneId, Timestamp};
+use crate::base::version::Rule;
+use crate::freight::equipment::EquipmentId;
+use crate::ledger::Ledger;
+use crate::log::transitions::Spot;
+use crate::screening::images::views_of;
+use crate::sensing::evidence::Modality;
+use crate::sensing::scan::{FileKind, PassTiming, Scan, is_number};
+
+/// The sightings, and the unnumbered records, that are kept for each lane: several days of a busy one, for a gateway that catches up.
+const ENTRIES_MAX: usize = 5_000;
+
+/// The queues are empty between commands.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub(in crate::ledger) struct Traffic {
+    pub(super) lanes: OrdMap<LaneId, LaneTraffic>,
+    /// The container of each lane's last live pass, and the entry that has last changed its clearance since.
+    pub(in crate::ledger) at_barrier: OrdMap<LaneId, (InspectionNo, Option<EntryNo>)>,
+    pub(super) alarms_due: Vector<Match>,
+    pub(super) join_checks: Vector<JoinCheck>,
+    /// The inspections whose evidence a new scan may have completed.
+    pub(super) completion_checks: OrdSet<InspectionNo>,
+}
+
+canonical!(struct Traffic { lanes, at_barrier } besides { alarms_due, join_checks, completion_checks });
+
+/// The lane time and id of a record.
+pub(super) type RecordKey = (Timestamp, Digest);
+
+/// All keys have [lane times](PassTiming::lane_time).
+#[derive(Debug, Clone, PartialEq, Default)]
+pub(super) struct LaneTraffic {
+    pub(super) sightings: OrdMap<(Timestamp, InspectionNo), SightedContainer>,
+    pub(super) unnumbered: OrdMap<RecordKey, UnnumberedRecord>,
+    /// By their time and the id of their notice.
+    pub(super) alarms: OrdMap<RecordKey, Alarm>,
+}
+
+canonical!(struct LaneTraffic { sightings, unnumbered, alarms });
+
+#[derive(Debug, Clone, PartialEq)]
+pub(super) struct SightedContainer {
+    pub(super) equipment: EquipmentId,
+    /// The scanners and records that show it at this time; empty for a live pass.
+    pub(super) records: Vec<(DeviceId, Digest)>,
+    pub(super) received_at: Timestamp,
+}
+
+canonical!(struct SightedContainer { equipment, records, received_at });
+
+#[derive(Debug, Clone, PartialEq)]
+pub(super) struct UnnumberedRecord {
+    pub(super) scanner: DeviceId,
+    /// The unidentified inspection that was opened for it, and keeps it until it is joined.
+    pub(super) source: InspectionNo,
+    pub(super) has_image: bool,
+    /// It has only radiation evidence.
+    pub(super) is_portal: bool,
+    /// The visits that the lane has joined it to.
+    pub(super) joined: Vec<InspectionNo>,
+}
+
+canonical!(struct UnnumberedRecord { scanner, source, has_image, is_portal, joined });
+
+impl LaneTraffic {
+    pub(super) fn sightings_around(
+        &self,
+        at: Timestamp,
+        span_ms: u64,
+    ) -> impl Iterator<Item = (&(Timestamp, InspectionNo), &SightedContainer)> {
+        let first = (Timestamp(at.0.saturating_sub(span_ms)), InspectionNo(0));
+        self.sightings
+            .range(first..=(at.plus_millis(span_ms), InspectionNo(u64::MAX)))
+    }
+
+    /// The entry of a record. Its time is that of its first revision, under the offset that its scanner had then.
+    pub(super) fn key_of(&self, scan: &Scan) -> Option<RecordKey> {
+        let mut keys = around(&self.unnumbered, scan.captured_at, PassTiming::MAX_MS).map(|(key, _)| *key);
+        keys.find(|(_, id)| *id == scan.id)
+    }
+}
+
+/// The entries within `span_ms` before or after a time.
+pub(super) fn around<V: Clone>(
+    map: &OrdMap<RecordKey, V>,
+    at: Timestamp,
+    span_ms: u64,
+) -> impl Iterator<Item = (&RecordKey, &V)> {
+    let first = (Timestamp(at.0.saturating_sub(span_ms)), Digest([0; 32]));
+    map.range(first..=(at.plus_millis(span_ms), Digest([u8::MAX; 32])))
+}
+
+/// Inserts an entry, and drops the first one if there are then more than `max`. Returns whether the key is new.
+pub(super) fn insert_bounded<K: Ord + Copy, V: Clone>(map: &mut OrdMap<K, V>, key: K, value: V, max: usize) -> bool {
+    let is_new = map.insert(key, value).is_none();
+    if let Some(&(first, _)) = map.get_min().filter(|_| map.len() > max) {
+        map.remove(&first);
+    }
+    is_new
+}
+
+impl Ledger {
+    /// The timing of the scanner that made a scan; the default for a live pass or a removed scanner.
+    pub(super) fn timing_of(&self, scan: &Scan) -> PassTiming {
+        let scanner = scan.origin.scanner().and_then(|id| self.scanner(id));
+        scanner.map(Scanner::timing).unwrap_or_default()
+    }
+
+    /// Enters a scan or a revision that was just recorded.
+    pub(super) fn note_scan(&mut self, spot: Spot, (no, equipment): (InspectionNo, &EquipmentId), scan: &Scan) {
+        let Some(lane) = scan.origin.lane().filter(|_| self.holds(Rule::AlarmsAreJoined)) else {
+            return;
+        };
+        let at = self.timing_of(scan).lane_time(scan.captured_at);
+        if is_number(equipment) || self.cases.get(no).is_some_and(|case| !case.is_unannounced()) {
+            let record = scan.origin.scanner().map(|scanner| (scanner.clone(), scan.id));
+            self.add_sighting(spot, (lane, at), (no, equipment), record);
+        } else {
+            self.add_unnumbered(lane, at, no, scan);
+        }
+        self.match_alarm_of(spot, (lane, at), no, scan);
+    }
+
+    /// Enters a live pass that has just started.
+    pub(in crate::ledger) fn note_live_pass(&mut self, spot: Spot, lane: LaneId, no: InspectionNo) {
+        let case = self
+            .cases
+            .get(no)
+            .filter(|case| self.holds(Rule::AlarmsAreJoined) && !case.is_simulated());
+        if let Some(equipment) = case.map(|case| case.equipment.clone()) {
+            self.add_sighting(spot, (lane, spot.at), (no, &equipment), None);
+        }
+    }
+
+    pub(in crate::ledger) fn forget_traffic(&mut self, lane: LaneId) {
+        self.scans.traffic.lanes.remove(&lane);
+        self.scans.traffic.at_barrier.remove(&lane);
+    }
+
+    fn add_sighting(
+        &mut self,
+        spot: Spot,
+        (lane, at): (LaneId, Timestamp),
+        (no, equipment): (InspectionNo, &EquipmentId),
+        record: Option<(DeviceId, Digest)>,
+    ) {
+        if self.scanners_of(lane).next().is_none() {
+            return;
+        }
+        let sightings = &mut self.scans.traffic.lanes.entry(lane).or_default().sightings;
+        let mut sighted = sightings.get(&(at, no)).cloned().unwrap_or_else(|| SightedContainer {
+            equipment: equipment.clone(),
+            records: Vec::new(),
+            received_at: spot.at,
+        });
+        let record = record.filter(|new| !sighted.records.contains(new) && sighted.records.len() < super::SCANS_MAX);
+        sighted.records.extend(record);
+        if insert_bounded(sightings, (at, no), sighted, ENTRIES_MAX) {
+            self.match_known_alarms(spot, (lane, at), (no, equipment));
+            self.recheck_joins(lane, at);
+        }
+    }
+
+    fn add_unnumbered(&mut self, lane: LaneId, at: Timestamp, source: InspectionNo, scan: &Scan) {
+        let (Some(scanner), Some(case)) = (scan.origin.scanner(), self.cases.get(source)) else {
+            return;
+        };
+        let evidence = case.scan(scan.id).map(|recorded| case.scan_evidence(recorded));
+        let is_portal = evidence.iter().flatten().all(|one| one.modality == Modality::Radiation);
+        let has_image = scan.has_file(FileKind::Image) || !views_of(evidence.unwrap_or_default()).is_empty();
+        let traffic = self.scans.traffic.lanes.entry(lane).or_default();
+        let key = traffic.key_of(scan).unwrap_or((at, scan.id));
+        let record = UnnumberedRecord {
+            scanner: scanner.clone(),
+            source,
+            has_image,
+            is_portal: is_portal && !has_image,
+            joined: traffic
+                .unnumbered
+                .remove(&key)
+                .map(|known| known.joined)
+                .unwrap_or_default(),
+        };
+        insert_bounded(&mut traffic.unnumbered, key, record, ENTRIES_MAX);
+        self.recheck_joins(lane, at);
+    }
+}

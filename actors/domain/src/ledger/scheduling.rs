@@ -1,0 +1,219 @@
+//! Plans the lanes of a terminal with [`plan`], and grants advice.
+//!
+//! A lane with live sensors calls up one container at a time. A lane whose sensors all deliver files takes no orders, so from cluster
+//! version 6 it has a queue of advised containers instead. Advice binds nobody: a pass on any able lane counts.
+
+use super::validation::refuse;
+use super::{Decision, Ledger, NO_SHOW_AGAIN_MS, ScannerState};
+use crate::base::id::{Epoch, LaneId, TerminalId, Timestamp};
+use crate::base::refusal::{Refusal, RefusalReason};
+use crate::log::command::ActorBody;
+use crate::log::event::Event;
+use crate::log::outcome::Answer;
+use crate::screening::inspection::{Inspection, Stage};
+use crate::screening::policy::Policy;
+use crate::screening::schedule::{Candidate, PlanRules, Waiting, plan};
+use crate::sensing::evidence::Modality;
+use crate::sensing::lane::Lane;
+
+/// A lane's queue holds this much work, and older advice no longer counts towards it. Trucks that never come thus cost no capacity.
+const QUEUE_MS: u64 = NO_SHOW_AGAIN_MS;
+
+/// The kinds of waiting containers, in the order in which they are planned.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum ScanKind {
+    /// A rescan that the policy requires. It needs a call-up to an enforcing lane.
+    SecondLook,
+    /// A rescan that an officer has ordered. Live lanes take it without a call-up.
+    Ordered,
+    /// An exercise has no truck that could follow advice.
+    Exercise,
+    First,
+}
+
+impl Ledger {
+    /// Whether the scheduler plans for a lane by advice.
+    pub fn takes_advice(&self, lane: &Lane) -> bool {
+        lane.spec.scheduled && self.scanners_of(lane.spec.id).next().is_some() && lane.spec.modalities().is_empty()
+    }
+
+    /// Whether a container has to be brought to a lane, rather than wait for the result of a pass that it has made.
+    pub(super) fn needs_lane(&self, case: &Inspection, now: Timestamp) -> bool {
+        let is_scanned = || {
+            self.awaits_records(case, now)
+                || self.is_satisfied_by_scans(case)
+                || self.is_evidence_overdue(case, now)
+                || self.awaits_manifest(case)
+        };
+        (case.stage == Stage::Queued || case.awaits_rescan()) && (case.scans.is_empty() || !is_scanned())
+    }
+
+    /// The commands that a terminal's scheduler should propose: at most one new container for each lane, and the withdrawal of advice for
+    /// lanes that cannot take their containers any more.
+    ///
+    /// `cases` are its queued containers and ordered rescans. `live` are its lanes that can call a container up, with their live sensors.
+    pub fn plan_lanes(
+        &self,
+        terminal: &TerminalId,
+        cases: &[&Inspection],
+        live: Vec<Candidate>,
+        now: Timestamp,
+    ) -> Vec<ActorBody> {
+        let Some((_, policy)) = self.policy() else {
+            return Vec::new();
+        };
+        let is_advisory = |id: LaneId| self.lane(id).is_some_and(|lane| self.takes_advice(lane));
+        let mut lanes = Vec::from_iter(live.into_iter().filter(|lane| !is_advisory(lane.lane)));
+        let own = self
+            .lanes
+            .values()
+            .filter(|lane| lane.spec.terminal == *terminal && lane.open);
+        lanes.extend(
+            own.filter(|lane| self.takes_advice(lane))
+                .map(|lane| self.advisory_candidate(lane, cases, now)),
+        );
+        for lane in &mut lanes {
+            lane.can.extend(self.working_scanner_sensors(lane.lane, now));
+            lane.can.sort_unstable();
+            lane.can.dedup();
+        }
+
+        let (mut commands, mut unplanned) = (Vec::new(), Vec::new());
+        let has_free_slot = lanes.iter().any(|lane| lane.slot_free);
+        for &case in cases {
+            if let Some((advised, _)) = case.visit.lane_work.advice {
+                let needs = self.sensors_to_plan(case, policy);
+                let is_able =
+                    |lane: &Candidate| lane.lane == advised && needs.iter().all(|need| lane.can.contains(need));
+                if !is_advisory(advised) || !lanes.iter().any(is_able) {
+                    commands.push(ActorBody::Advise {
+                        inspection: case.no,
+                        lane: None,
+                    });
+                }
+            } else if has_free_slot
+                && self.needs_lane(case, now)
+                && (case.awaits_rescan() || case.passes.0 < policy.passes_max)
+            {
+                unplanned.push(case);
+            }
+        }
+
+        // If every lane can take a second look, it competes with the other containers by its deadline.
+        let has_advisory = lanes.iter().any(|lane| is_advisory(lane.lane));
+        let are_alike = !has_advisory && lanes.iter().all(|lane| !self.is_observe_only(lane.lane));
+        let kind_of = |case: &Inspection| match case.awaits_rescan() {
+            true => ScanKind::Ordered,
+            false if case.second_look.is_some() && !are_alike => ScanKind::SecondLook,
+            false if case.is_simulated() && has_advisory => ScanKind::Exercise,
+            false => ScanKind::First,
+        };
+        for kind in [
+            ScanKind::SecondLook,
+            ScanKind::Ordered,
+            ScanKind::Exercise,
+            ScanKind::First,
+        ] {
+            let takes = |lane: &&Candidate| match kind {
+                ScanKind::SecondLook => !is_advisory(lane.lane) && !self.is_observe_only(lane.lane),
+                ScanKind::Ordered => is_advisory(lane.lane) && !self.is_observe_only(lane.lane),
+                ScanKind::Exercise => !is_advisory(lane.lane),
+                ScanKind::First => true,
+            };
+            let waiting = unplanned
+                .iter()
+                .filter(|case| kind_of(case) == kind)
+                .map(|case| Waiting {
+                    inspection: case.no,
+                    version: case.version,
+                    priority: case.priority,
+                    ready_at: case.ready_at,
+                    due_at: case.due_at,
+                    needs: self.sensors_to_plan(case, policy),
+                });
+            let able = Vec::from_iter(lanes.iter().filter(takes).cloned());
+            for step in plan(now, &Vec::from_iter(waiting), &able, &PlanRules::default()) {
+                lanes
+                    .iter_mut()
+                    .for_each(|lane| lane.slot_free &= lane.lane != step.lane);
+                commands.push(match is_advisory(step.lane) {
+                    true => ActorBody::Advise {
+                        inspection: step.inspection,
+                        lane: Some(step.lane),
+                    },
+                    false => ActorBody::Assign {
+                        inspection: step.inspection,
+                        expect: step.expect,
+                        lane: step.lane,
+                        lane_epoch: step.lane_epoch,
+                    },
+                });
+            }
+        }
+        commands
+    }
+
+    /// The sensors that a container's next lane must have.
+    pub(super) fn sensors_to_plan(&self, case: &Inspection, policy: &Policy) -> Vec<Modality> {
+        match case.awaits_rescan() {
+            true => case.rescan_sensors(policy),
+            false => case.needs(policy),
+        }
+    }
+
+    fn advisory_candidate(&self, lane: &Lane, cases: &[&Inspection], now: Timestamp) -> Candidate {
+        let (id, pass_ms) = (lane.spec.id, u64::from(lane.spec.usual_pass_s) * 1000);
+        let advice = cases.iter().filter_map(|case| case.visit.lane_work.advice);
+        let queued = advice
+            .filter(|(advised, at)| *advised == id && now.millis_since(*at) < QUEUE_MS)
+            .count() as u64;
+        // A scanner without recent scans may be broken, or may only have had no traffic. One truck shows which.
+        let is_quiet = self.scanners_of(id).all(|scanner| scanner.is_quiet(now));
+        Candidate {
+            lane: id,
+            epoch: Epoch::NONE,
+            can: Vec::new(),
+            free_at: now.plus_millis(if is_quiet { queued * QUEUE_MS } else { queued * pass_ms }),
+            pass_s: lane.spec.usual_pass_s,
+            slot_free: queued * pass_ms < QUEUE_MS,
+        }
+    }
+
+    fn working_scanner_sensors(&self, lane: LaneId, now: Timestamp) -> impl Iterator<Item = Modality> {
+        self.scanners_of(lane)
+            .filter(move |scanner| matches!(self.scanner_state(scanner, now), ScannerState::Ok | ScannerState::Quiet))
+            .flat_map(super::Scanner::sensors)
+    }
+
+    pub(super) fn advise(&self, case: &Inspection, lane: Option<LaneId>) -> Result<Decision, Refusal> {
+        if case.visit.lane_work.advice.map(|(advised, _)| advised) == lane {
+            return Decision::nothing_new(Answer::Done);
+        }
+        if let Some(id) = lane {
+            let (no, lane, (_, policy)) = (case.no, self.known_lane(id)?, self.policy_in_force()?);
+            let is_queued = case.stage == Stage::Queued && case.second_look.is_none();
+            let is_able =
+                lane.spec.terminal == case.terminal && self.lane_has(lane, &self.sensors_to_plan(case, policy));
+            if !is_queued && !case.awaits_rescan() {
+                return refuse(
+                    RefusalReason::WrongStage,
+                    "inspection",
+                    format!("{no} waits for no lane"),
+                );
+            } else if !lane.open {
+                return refuse(RefusalReason::LaneClosed, "lane", format!("{id} is closed"));
+            } else if !is_able || !self.takes_advice(lane) {
+                return refuse(
+                    RefusalReason::LaneUnable,
+                    "lane",
+                    format!("{id} cannot be advised for {no}"),
+                );
+            }
+        }
+        Decision::event(Event::LaneAdvised {
+            inspection: case.no,
+            equipment: case.equipment.clone(),
+            lane,
+        })
+    }
+}

@@ -1,0 +1,72 @@
+//! The effect of advice, ordered rescans and late evidence on an inspection.
+
+use std::sync::Arc;
+
+use super::Spot;
+use crate::log::event::Event;
+use crate::screening::image_review::{ImageReview, ImageSource, ImageVerdict};
+use crate::screening::inspection::{Inspection, Stage};
+use crate::screening::lane_work::Completion;
+use crate::screening::policy::Tier;
+use crate::sensing::scan::Origin;
+
+impl Inspection {
+    /// Other events change nothing.
+    pub(super) fn follow_lane_work(&mut self, spot: Spot, event: Event) {
+        match event {
+            Event::LaneAdvised { lane, .. } => self.visit.lane_work.advice = lane.map(|lane| (lane, spot.at)),
+            Event::RescanOrdered { .. } => {
+                self.visit.lane_work.rescan = Some((spot.entry, spot.at));
+                self.scans.iter_mut().for_each(|scan| scan.before_referral = true);
+                if matches!(self.stage, Stage::Released | Stage::Observed) {
+                    self.stage = Stage::UnderReview;
+                }
+            }
+            Event::EvidenceCompleted {
+                evidence,
+                verdict,
+                released,
+                ..
+            } => {
+                self.complete_evidence(evidence, verdict.tier);
+                if released {
+                    self.stage = Stage::Released;
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Keeps a rescan or a late record from deciding a case that officers had begun to decide. Neither exists before cluster version 6.
+    pub(super) fn note_discarded_ruling(&mut self, by: &Event) {
+        let is_record =
+            matches!(by, Event::ScanRecorded { scan, .. } if matches!(scan.origin, Origin::LaneScanner { .. }));
+        self.visit.lane_work.needs_ruling |= self.awaits_rescan() || (is_record && self.awaits_late_evidence());
+    }
+
+    /// Ends the wait for late evidence or a rescan. An image of the rescan that analysts have to read replaces the unreadable ones.
+    pub(crate) fn complete_evidence(&mut self, evidence: Vec<u32>, tier: Tier) {
+        self.visit.lane_work.completion = Some(Arc::new(Completion {
+            evidence,
+            tier: self.completed_tier().map_or(tier, |earlier| earlier.max(tier)),
+            rulings: self.adjudications.len() as u32,
+        }));
+        let Some((ordered, _)) = self.visit.lane_work.rescan.take() else {
+            return;
+        };
+        let is_replacement = |review: &ImageReview| match review.task.source {
+            ImageSource::Scan(id) => {
+                review.id > ordered
+                    && self
+                        .scan(id)
+                        .is_some_and(|scan| self.flaw_of(scan).is_none() && self.rests_on(scan))
+            }
+            ImageSource::Pass(_) => false,
+        };
+        if self.image_reviews.iter().any(is_replacement) {
+            for review in self.image_reviews.iter_mut().filter(|review| review.id < ordered) {
+                review.overruled |= review.outcome == Some(ImageVerdict::Unreadable);
+            }
+        }
+    }
+}

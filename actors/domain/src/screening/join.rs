@@ -1,0 +1,186 @@
+//! Decides which vehicle each of a device's records belongs to, from capture times and their order.
+//!
+//! The result depends only on the records and sightings, not on when they arrived. Any record may be lost, and a device may report one
+//! vehicle twice, so a record is assigned only if no other assignment is possible.
+
+use crate::base::id::{DeviceId, Digest, InspectionNo, Timestamp};
+
+/// A container that a record or a live pass shows on a lane.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Sighting<'a> {
+    pub(crate) at: Timestamp,
+    pub(crate) visit: InspectionNo,
+    /// The scanner and the id of its record; none for a live pass.
+    pub(crate) record: Option<(&'a DeviceId, Digest)>,
+}
+
+/// The sightings of one drive-through, in order of time. Never empty.
+#[derive(Debug, Clone)]
+pub(crate) struct Vehicle<'a>(pub(crate) Vec<Sighting<'a>>);
+
+/// The vehicle of a record, by its position.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Owner {
+    /// There is no candidate, or more than one.
+    Unknown,
+    /// Every possible assignment gives it this vehicle.
+    Certain(usize),
+    /// This is the only candidate, but the device has recorded more vehicles than were sighted.
+    Contested(usize),
+}
+
+/// How far a device's capture times can be trusted.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Tolerance {
+    /// A record is at most this far from a sighting of its vehicle.
+    pub(crate) window_ms: u64,
+    /// Records that are less than this far apart may be of one vehicle.
+    pub(crate) repeat_ms: u64,
+}
+
+/// A record with the positions of its first and last candidate.
+#[derive(Debug, Clone, Copy)]
+struct Candidates {
+    record: usize,
+    at: Timestamp,
+    first: usize,
+    last: usize,
+}
+
+impl Vehicle<'_> {
+    pub(crate) fn last_seen(&self) -> Timestamp {
+        self.0.last().map_or(Timestamp::ZERO, |sighting| sighting.at)
+    }
+
+    fn is_near(&self, at: Timestamp, window_ms: u64) -> bool {
+        self.0.iter().any(|sighting| sighting.at.0.abs_diff(at.0) <= window_ms)
+    }
+}
+
+/// Groups sightings into vehicles, in order of passing. The containers of one record share a trailer, and several devices may see one
+/// container.
+pub(crate) fn vehicles(mut sightings: Vec<Sighting<'_>>, window_ms: u64) -> Vec<Vehicle<'_>> {
+    sightings.sort_by_key(|sighting| (sighting.at, sighting.visit));
+    let mut vehicles: Vec<Vehicle<'_>> = Vec::new();
+    for new in sightings {
+        let is_same = |known: &Sighting<'_>| {
+            (known.record.is_some() && known.record == new.record)
+                || (known.visit == new.visit && new.at.millis_since(known.at) <= 2 * window_ms)
+        };
+        let same = vehicles.extract_if(.., |vehicle| vehicle.0.iter().any(is_same));
+        let mut merged = Vec::from_iter(same.flat_map(|vehicle| vehicle.0).chain([new]));
+        merged.sort_by_key(|sighting| (sighting.at, sighting.visit));
+        vehicles.push(Vehicle(merged));
+    }
+    vehicles.sort_by_key(|vehicle| vehicle.0.first().map(|sighting| (sighting.at, sighting.visit)));
+    vehicles
+}
+
+/// Returns the owner of each record. `records` has the capture times of one device, in ascending order.
+pub(crate) fn owners(records: &[Timestamp], vehicles: &[Vehicle<'_>], tolerance: Tolerance) -> Vec<Owner> {
+    let candidates = Vec::from_iter(records.iter().enumerate().filter_map(|(record, &at)| {
+        let is_near = |vehicle: &Vehicle<'_>| vehicle.is_near(at, tolerance.window_ms);
+        let first = vehicles.iter().position(is_near)?;
+        let last = mutant!(JoinTakesFirstCandidate, first, vehicles.iter().rposition(is_near)?);
+        Some(Candidates {
+            record,
+            at,
+            first,
+            last,
+        })
+    }));
+    let mut owners = vec![Owner::Unknown; records.len()];
+    for group in candidates.chunk_by(|earlier, later| later.first <= earlier.last) {
+        let narrowed = narrow_by_order(group, tolerance.repeat_ms);
+        let owner = if narrowed.is_some() {
+            Owner::Certain
+        } else {
+            Owner::Contested
+        };
+        for one in narrowed.as_deref().unwrap_or(group) {
+            if one.first == one.last {
+                owners[one.record] = owner(one.first);
+            }
+        }
+    }
+    owners
+}
+
+/// Removes the candidates that would require vehicles to overtake. None if the records need more vehicles than there are.
+fn narrow_by_order(group: &[Candidates], repeat_ms: u64) -> Option<Vec<Candidates>> {
+    let vehicles_apart = |later: usize| usize::from(group[later].at.millis_since(group[later - 1].at) >= repeat_ms);
+    let mut narrowed = group.to_vec();
+    for later in 1..group.len() {
+        let earliest = narrowed[later - 1].first + vehicles_apart(later);
+        narrowed[later].first = narrowed[later].first.max(earliest);
+    }
+    for later in (1..group.len()).rev() {
+        let latest = narrowed[later].last.checked_sub(vehicles_apart(later))?;
+        narrowed[later - 1].last = narrowed[later - 1].last.min(latest);
+    }
+    narrowed.iter().all(|one| one.first <= one.last).then_some(narrowed)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Owner::{Certain, Contested, Unknown};
+    use super::*;
+
+    fn sighting(second: u64, visit: u64) -> Sighting<'static> {
+        Sighting {
+            at: Timestamp(second * 1000),
+            visit: InspectionNo(visit),
+            record: None,
+        }
+    }
+
+    fn joined(trucks_s: &[u64], records_s: &[u64]) -> Vec<Owner> {
+        let (window_ms, repeat_ms) = (30_000, 20_000);
+        let trucks = vehicles(trucks_s.iter().map(|at| sighting(*at, *at)).collect(), window_ms);
+        let records = Vec::from_iter(records_s.iter().map(|at| Timestamp(at * 1000)));
+        owners(&records, &trucks, Tolerance { window_ms, repeat_ms })
+    }
+
+    #[test]
+    fn a_record_belongs_to_the_only_truck_in_its_window_even_if_it_comes_twice() {
+        assert_eq!(
+            joined(&[100, 200], &[95, 103, 150, 230]),
+            [Certain(0), Certain(0), Unknown, Certain(1)]
+        );
+    }
+
+    #[test]
+    fn order_separates_close_trucks_unless_a_record_is_lost_or_may_be_a_repeat() {
+        assert_eq!(joined(&[100, 125], &[101, 126]), [Certain(0), Certain(1)]);
+        assert_eq!(joined(&[100, 125], &[101]), [Unknown]);
+        assert_eq!(joined(&[100, 115], &[101, 116]), [Unknown, Unknown]);
+    }
+
+    #[test]
+    fn a_vehicle_that_was_not_sighted_contests_only_its_neighbour() {
+        assert_eq!(
+            joined(&[100, 200], &[75, 101, 201]),
+            [Contested(0), Contested(0), Certain(1)]
+        );
+    }
+
+    #[test]
+    fn a_trailer_seen_by_two_devices_is_one_vehicle_and_its_return_is_another() {
+        let scanner = "x-ray".parse().unwrap();
+        let in_image = |visit| Sighting {
+            record: Some((&scanner, Digest([1; 32]))),
+            ..sighting(110, visit)
+        };
+        let all = vec![
+            sighting(400, 1),
+            in_image(2),
+            sighting(100, 1),
+            sighting(102, 2),
+            in_image(1),
+        ];
+        assert_eq!(
+            Vec::from_iter(vehicles(all, 30_000).iter().map(|one| one.0.len())),
+            [4, 1]
+        );
+    }
+}

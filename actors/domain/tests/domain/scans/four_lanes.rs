@@ -1,0 +1,554 @@
+//! A terminal with four lanes, each with an X-ray scanner, a portal and a weighbridge. The same tests run with devices that attach over
+//! gRPC, with devices that write files, and with both on one lane (P24).
+
+mod joining;
+mod outages;
+mod scheduling;
+mod stories;
+
+use std::collections::BTreeMap;
+use std::ops::{Deref, DerefMut};
+
+use portcullis_domain::event::Event;
+use portcullis_domain::evidence::Modality::{Ocr, Radiation, Radiography, Weighbridge};
+use portcullis_domain::evidence::{Noted, ThreatFamily, Weights};
+use portcullis_domain::id::{DeviceId, Epoch, LaneId, SampleNo};
+use portcullis_domain::image_review::ImageReviewPolicy;
+use portcullis_domain::image_review::ImageVerdict::{self, Clear, Suspicious, Unreadable};
+use portcullis_domain::inspection::Inspection;
+use portcullis_domain::instruction::Instruction;
+use portcullis_domain::manifest::Manifest;
+use portcullis_domain::outcome::RefusalReason;
+use portcullis_domain::policy::{CERTAIN_PPM, FindingRule, Policy};
+use portcullis_domain::scan::placeholder;
+use portcullis_domain::schedule::Candidate;
+
+use super::*;
+
+const TERMINAL: &str = "east";
+const LANES: [LaneId; 4] = [LaneId(11), LaneId(12), LaneId(13), LaneId(14)];
+const LANE: LaneId = LANES[0];
+const SENSORS: [Modality; 3] = [Radiation, Radiography, Weighbridge];
+const MINUTE_MS: u64 = 60_000;
+/// A little more than the default window, after which a record without a number is joined.
+const JOIN_MS: u64 = 31_000;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Transport {
+    Live,
+    Files,
+    /// The portal attaches over gRPC, and the other devices write files.
+    Mixed,
+}
+
+impl Transport {
+    fn is_live(self, sensor: Modality) -> bool {
+        self == Self::Live || (self == Self::Mixed && sensor == Radiation)
+    }
+}
+
+/// What the devices would find on a truck. The default is compliant cargo.
+#[derive(Debug, Clone, Copy, Default)]
+struct Load {
+    /// The image's weight of evidence, if it shows something.
+    object: Option<i32>,
+    has_source: bool,
+    is_overweight: bool,
+    /// The sensor that records nothing.
+    lost: Option<Modality>,
+}
+
+struct Site {
+    port: Port,
+    transport: Transport,
+    /// The load behind each record, as its files would show it.
+    loads: BTreeMap<Digest, (Modality, Load)>,
+    /// Whether portals and weighbridges write container numbers.
+    all_write_numbers: bool,
+}
+
+impl Deref for Site {
+    type Target = Port;
+
+    fn deref(&self) -> &Port {
+        &self.port
+    }
+}
+
+impl DerefMut for Site {
+    fn deref_mut(&mut self) -> &mut Port {
+        &mut self.port
+    }
+}
+
+fn scanner_name(lane: LaneId, sensor: Modality) -> DeviceId {
+    format!("{sensor}-{}", lane.0).parse().unwrap()
+}
+
+/// A container number with a valid check digit.
+fn container(serial: usize) -> String {
+    let mut numbers = (0..10).map(|digit| format!("TSTU{serial:06}{digit}"));
+    numbers.find(|number| id(number).findings().is_empty()).unwrap()
+}
+
+impl Site {
+    /// Its policy requires the X-ray and the portal, and has every image read.
+    fn new(transport: Transport) -> Self {
+        let mut site = Self {
+            port: port(Version::NEWEST, None),
+            transport,
+            loads: BTreeMap::new(),
+            all_write_numbers: false,
+        };
+        let (live, by_files): (Vec<_>, Vec<_>) = SENSORS.into_iter().partition(|sensor| transport.is_live(*sensor));
+        for lane in LANES {
+            if !live.is_empty() {
+                site.external("admin", ExternalBody::DefineLane(build::lane(lane, TERMINAL, &live)))
+                    .unwrap();
+            }
+            by_files.iter().for_each(|sensor| site.install(lane, *sensor));
+        }
+        for key in LANES.map(ActorKey::Lane).into_iter().chain([Self::scheduler()]) {
+            let (expect, node, boot) = (Epoch::NONE, build::NODE, build::BOOT);
+            site.cluster(ClusterCommand::Place {
+                key,
+                expect,
+                node,
+                boot,
+            })
+            .unwrap();
+        }
+        site.change_policy(|own| {
+            own.required = policy(None).required;
+            own.maximum_ages.clear();
+            own.findings.push(FindingRule {
+                code: FindingCode::MassOverDeclared,
+                tier: Tier::Review,
+            });
+            own.image_review = Some(ImageReviewPolicy {
+                share_ppm: CERTAIN_PPM,
+                ..ImageReviewPolicy::default()
+            });
+        });
+        site
+    }
+
+    /// A site of installed equipment where no analyst reads.
+    fn unattended() -> Self {
+        let mut site = Self::new(Transport::Files);
+        site.change_policy(|policy| policy.image_review = None);
+        site
+    }
+
+    fn scheduler() -> ActorKey {
+        ActorKey::Scheduler(TERMINAL.parse().unwrap())
+    }
+
+    fn install(&mut self, lane: LaneId, sensor: Modality) {
+        let spec = ScannerSpec {
+            id: scanner_name(lane, sensor),
+            terminal: TERMINAL.parse().unwrap(),
+            public_key: None,
+            quiet_ms: 0,
+        };
+        command(
+            self,
+            ScanCommand::Install {
+                spec,
+                lane: Some(lane),
+                sensors: vec![sensor],
+                offset_ms: None,
+                window_ms: None,
+            },
+        );
+    }
+
+    fn change_policy(&mut self, change: impl FnOnce(&mut Policy)) {
+        let mut policy = Policy::clone(self.ledger.policy().unwrap().1);
+        change(&mut policy);
+        self.adopt(policy);
+    }
+
+    /// Selects no container, and lets released ones drive on while their images are read.
+    fn scan_at_the_gate(&mut self) {
+        self.change_policy(|policy| {
+            policy.selection = Some(SelectionPolicy::with_budget(0));
+            policy.image_review.as_mut().unwrap().drive_on = true;
+        });
+    }
+
+    fn land(&mut self, container: &str) {
+        self.declare(container, cuscar(container, "090111", 12));
+    }
+
+    fn declare(&mut self, container: &str, manifest: Manifest) {
+        let announcement = build::announcement(id(container), TERMINAL, manifest);
+        self.external("tos", ExternalBody::Announce(announcement)).unwrap();
+        self.run_actors();
+    }
+
+    /// What an interpreter makes of a load. An excess shows only against a declaration.
+    fn evidence(&self, sensor: Modality, load: Load, is_declared: bool) -> Evidence {
+        let (weights, code) = match sensor {
+            Radiography => (build::narcotics(load.object.unwrap_or(CLEAN)), None),
+            Radiation if load.has_source => (
+                Weights::ZERO.with(ThreatFamily::Nuclear, CONTRABAND),
+                Some(FindingCode::GammaAlarm),
+            ),
+            Weighbridge if load.is_overweight && is_declared => (Weights::ZERO, Some(FindingCode::MassOverDeclared)),
+            _ => (Weights::ZERO, None),
+        };
+        Evidence {
+            readings: Some(build::reading(LANE, sensor, self.sent())),
+            findings: Vec::from_iter(code.map(|code| Noted {
+                sample: SampleNo(1),
+                finding: Finding::new(code, "load", ""),
+            })),
+            ..build::evidence(sensor, self.ledger.now(), weights)
+        }
+    }
+
+    fn analysis(&self, no: InspectionNo, scan: &Scan) -> Analysis {
+        let (case, (sensor, load)) = (self.ledger.inspection(no), self.loads[&scan.id]);
+        let evidence = Evidence {
+            captured_at: scan.captured_at,
+            readings: Some(build::reading(LANE, sensor, 1)),
+            ..self.evidence(sensor, load, case.is_none_or(|case| !case.lacks_goods()))
+        };
+        Analysis {
+            evidence: vec![evidence],
+            manifest: case.map_or(Digest([0; 32]), |case| case.manifest_digest()),
+        }
+    }
+
+    /// Submits a new record of a device of [`LANE`].
+    fn write(&mut self, sensor: Modality, numbers: &[&str], captured_at: Timestamp, load: Load) -> Scan {
+        self.write_on(LANE, sensor, numbers, captured_at, load)
+    }
+
+    fn write_on(
+        &mut self,
+        lane: LaneId,
+        sensor: Modality,
+        numbers: &[&str],
+        captured_at: Timestamp,
+        load: Load,
+    ) -> Scan {
+        let id = Digest::of(&to_bytes(&self.sent()));
+        self.loads.insert(id, (sensor, load));
+        let scan = Scan {
+            id,
+            revision: id,
+            origin: Origin::Scanner {
+                id: scanner_name(lane, sensor),
+                signed: true,
+            },
+            captured_at,
+            named: placeholder(id, 0),
+            fingerprint: None,
+            ..record(self, 0, BOX)
+        };
+        self.submit(&scan, numbers);
+        scan
+    }
+
+    /// Does what a node does with a submitted record.
+    fn submit(&mut self, scan: &Scan, numbers: &[&str]) {
+        let mut named = Vec::from_iter(numbers.iter().map(|number| id(number)));
+        named.extend(numbers.is_empty().then(|| placeholder(scan.id, 0)));
+        for (position, number) in (0..).zip(&named) {
+            let scan = Scan {
+                named: number.clone(),
+                position,
+                containers: named.len() as u8,
+                ..scan.clone()
+            };
+            match self
+                .ledger
+                .scan_target((scan.id, scan.revision), position, number, scan.captured_at)
+            {
+                ScanTarget::Recorded(..) => {}
+                ScanTarget::Visit(no, equipment) => self.record_with(no, equipment.as_str(), scan),
+                ScanTarget::Unannounced(equipment) => {
+                    let scanner = scan.origin.scanner().unwrap().clone();
+                    command(
+                        self,
+                        ScanCommand::OpenVisit {
+                            scanner,
+                            equipment: equipment.clone(),
+                        },
+                    );
+                    self.record_with(self.case(equipment.as_str()).no, equipment.as_str(), scan);
+                }
+            }
+        }
+        for (inspection, equipment) in self.ledger.misattached(scan.id, &named) {
+            command(
+                self,
+                ScanCommand::Detach {
+                    inspection,
+                    equipment,
+                    scan: scan.id,
+                },
+            );
+        }
+    }
+
+    fn record_with(&mut self, inspection: InspectionNo, container: &str, scan: Scan) {
+        let (analysis, scan) = (self.analysis(inspection, &scan), Arc::new(scan));
+        command(
+            self,
+            ScanCommand::Record {
+                inspection,
+                equipment: id(container),
+                scan,
+                analysis,
+            },
+        );
+    }
+
+    /// An officer assigns the first scan of one visit to another.
+    fn identify(&mut self, from: &str, to: &str) {
+        let (source, target) = (self.case(from), self.case(to));
+        let scan = &source.scans[0].scan;
+        self.record_with(target.no, to, Scan::clone(scan));
+        command(
+            self,
+            ScanCommand::Detach {
+                inspection: source.no,
+                equipment: id(from),
+                scan: scan.id,
+            },
+        );
+    }
+
+    fn drive(&mut self, container: &str) {
+        self.drive_with(&[container], Load::default());
+    }
+
+    /// A truck drives through [`LANE`] two minutes after the last one, and its records are joined.
+    fn drive_with(&mut self, containers: &[&str], load: Load) {
+        self.advance(2 * MINUTE_MS);
+        let (now, transport) = (self.ledger.now(), self.transport);
+        let sensors = SENSORS.into_iter().filter(|sensor| load.lost != Some(*sensor));
+        let (live, by_files): (Vec<_>, Vec<_>) = sensors.partition(|sensor| transport.is_live(*sensor));
+        if transport != Transport::Files {
+            let case = self.case(containers[0]);
+            let (inspection, evidence) = (
+                case.no,
+                Vec::from_iter(live.iter().map(|sensor| self.evidence(*sensor, load, true))),
+            );
+            if self.ledger.takes_repeat_pass(&case) {
+                let repeat = ActorBody::RecordEvidence {
+                    inspection,
+                    pass: case.next_scan_pass(),
+                    evidence,
+                    completes_pass: true,
+                };
+                self.actor(ActorKey::Lane(LANE), repeat).unwrap();
+            } else {
+                self.start_pass(inspection, LANE).unwrap();
+                self.finish_pass(inspection, LANE, evidence).unwrap();
+            }
+        }
+        for sensor in by_files {
+            self.run_actors();
+            let has_numbers = sensor == Radiography || self.all_write_numbers;
+            self.write(sensor, if has_numbers { containers } else { &[] }, now, load);
+        }
+        self.run_actors();
+        self.advance(JOIN_MS);
+    }
+
+    fn advance(&mut self, ms: u64) {
+        self.wait(ms);
+        self.run_actors();
+    }
+
+    fn open_cases(&self) -> Vec<Arc<Inspection>> {
+        self.ledger.inspections_from(InspectionNo(0)).cloned().collect()
+    }
+
+    /// Does what the lanes, the fusion shards and the leader would.
+    fn run_actors(&mut self) {
+        for lane in LANES {
+            while let Some(join) = Vec::from_iter(self.ledger.joins_due(lane, self.now).take(1)).pop() {
+                let (inspection, analysis) = (join.inspection, self.analysis(join.inspection, &join.scan));
+                self.actor(
+                    ActorKey::Lane(lane),
+                    ActorBody::JoinRecord {
+                        inspection,
+                        scan: join.scan.into(),
+                        analysis,
+                    },
+                )
+                .unwrap();
+            }
+        }
+        for case in self
+            .open_cases()
+            .into_iter()
+            .filter(|case| case.is_waiting() || case.stage.lane().is_some())
+        {
+            let (inspection, container) = (case.no, case.equipment.as_str());
+            self.profile(container);
+            while let Some(known) = self.case(container).scan_to_reanalyse() {
+                let (scan, analysis) = (known.scan.id, self.analysis(inspection, &known.scan));
+                self.cluster(ClusterCommand::ReanalyseScan {
+                    inspection,
+                    scan,
+                    analysis,
+                })
+                .unwrap();
+            }
+            self.settle(container);
+            let (case, ledger) = (self.case(container), &self.ledger);
+            let is_ready = case.pass_complete
+                || ledger.is_satisfied_by_scans(&case)
+                || ledger.is_evidence_overdue(&case, self.now);
+            if is_ready && !ledger.awaits_records(&case, self.now) {
+                self.conclude(inspection).unwrap();
+            }
+        }
+    }
+
+    /// Does what the scheduler would, until it has nothing more to propose.
+    fn schedule(&mut self) {
+        loop {
+            let open = LANES
+                .iter()
+                .filter_map(|id| self.ledger.lane(*id))
+                .filter(|lane| lane.open);
+            let live = open.filter(|lane| !lane.spec.devices.is_empty()).map(|lane| Candidate {
+                lane: lane.spec.id,
+                epoch: self.ledger.placement(&ActorKey::Lane(lane.spec.id)).unwrap().epoch,
+                can: lane.spec.modalities(),
+                free_at: self.now,
+                pass_s: lane.spec.usual_pass_s,
+                slot_free: lane.next.is_none(),
+            });
+            let cases = self.ledger.inspections_from(InspectionNo(0)).map(AsRef::as_ref);
+            let commands = self.ledger.plan_lanes(
+                &TERMINAL.parse().unwrap(),
+                &Vec::from_iter(cases),
+                live.collect(),
+                self.now,
+            );
+            if commands.is_empty() {
+                return;
+            }
+            for command in commands {
+                self.actor(Self::scheduler(), command).unwrap();
+            }
+        }
+    }
+
+    fn switch(&mut self, lane: LaneId, open: bool) {
+        self.external(
+            "ana",
+            ExternalBody::SwitchLane {
+                lane,
+                open,
+                reason: "maintenance".to_owned(),
+            },
+        )
+        .unwrap();
+    }
+
+    /// A gateway reports that it has delivered everything up to this time.
+    fn heartbeat(&mut self, lane: LaneId, sensor: Modality, delivered_until: Timestamp) {
+        let heartbeat = ClusterCommand::ScannerHeartbeat {
+            scanner: scanner_name(lane, sensor),
+            valid_ms: MINUTE_MS,
+            folder_readable: true,
+            delivered_until: Some(delivered_until),
+        };
+        self.cluster(heartbeat).unwrap();
+    }
+
+    fn read(&mut self, verdict: ImageVerdict) {
+        image_review::read(self, verdict);
+    }
+
+    fn instruction(&self, container: &str) -> Option<Instruction> {
+        self.ledger.instruction(&self.case(container), self.now)
+    }
+
+    fn may_leave(&self, container: &str) -> bool {
+        self.instruction(container) == Some(Instruction::Leave)
+    }
+
+    /// The sensors that the conclusion weighed, in the order of [`SENSORS`].
+    fn weighed(&self, container: &str) -> Vec<Modality> {
+        let case = self.case(container);
+        let evidence = case.evidence_at(&case.conclusion.as_ref().unwrap().evidence);
+        Vec::from_iter(
+            SENSORS
+                .into_iter()
+                .filter(|sensor| evidence.iter().any(|one| one.modality == *sensor)),
+        )
+    }
+
+    /// What a terminal has been told about a container's clearance, without repetitions.
+    fn clearances(&self, container: &str) -> Vec<bool> {
+        let own = self
+            .leaves
+            .iter()
+            .filter(|leaf| leaf.event.subjects().equipment == Some(id(container)));
+        let mut told = Vec::from_iter(own.filter_map(|leaf| leaf.event.clearance()));
+        told.dedup();
+        told
+    }
+
+    fn officers_cases(&self) -> Vec<String> {
+        let cases = self.open_cases().into_iter();
+        let stopped =
+            cases.filter(|case| matches!(case.stage, Stage::UnderReview | Stage::Held) && !case.awaits_only_analyst());
+        stopped.map(|case| case.equipment.to_string()).collect()
+    }
+
+    /// Asserts that no case and no alarm is left for an officer.
+    #[track_caller]
+    fn assert_calm(&mut self) {
+        let mut standing = alarms(self);
+        // The shared fixture has this idle scanner at another terminal.
+        standing.retain(|alarm| alarm != "scanner:north-1");
+        assert_eq!((self.officers_cases(), standing), (Vec::new(), Vec::new()));
+    }
+}
+
+/// Runs a story at a new site for each transport, and checks the logs.
+fn over(transports: &[Transport], story: impl Fn(&mut Site)) {
+    for &transport in transports {
+        eprintln!("{transport:?}");
+        let mut site = Site::new(transport);
+        story(&mut site);
+        site.check();
+    }
+}
+
+const ALL: &[Transport] = &[Transport::Live, Transport::Files, Transport::Mixed];
+/// For stories that a live pass cannot express: it is of one announced container, under its right number.
+const FILES: &[Transport] = &[Transport::Files];
+
+/// A splitmix64 generator.
+struct Random(u64);
+
+impl Random {
+    fn within(&mut self, range: std::ops::Range<i64>) -> i64 {
+        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
+        let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+        let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+        range.start + ((mixed ^ (mixed >> 31)) % range.end.abs_diff(range.start)) as i64
+    }
+
+    /// The time between two trucks, as at a real portal: under 30 s for 2 %, under a minute for 15 %, and about 100 s at the median.
+    fn gap_ms(&mut self) -> i64 {
+        match self.within(0..100) {
+            0..2 => self.within(10_000..30_000),
+            2..15 => self.within(30_000..60_000),
+            15..50 => self.within(60_000..100_000),
+            _ => self.within(100_000..300_000),
+        }
+    }
+}

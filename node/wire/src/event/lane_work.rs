@@ -1,0 +1,44 @@
+//! The details of events about advice, ordered rescans and late evidence.
+
+use portcullis_domain::event::{Event, Leaf, events_outside};
+use portcullis_domain::id::EntryNo;
+use portcullis_proto::v1::event::{self as of, Details};
+
+use crate::inspection::scans::encode_verdict;
+
+/// All fields; none for an event of another area.
+pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
+    Some(match &leaf.event {
+        Event::LaneAdvised {
+            inspection,
+            equipment,
+            lane,
+        } => Details::LaneAdvised(of::LaneAdvised {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            lane: lane.map(|lane| lane.0),
+        }),
+        Event::RescanOrdered {
+            inspection,
+            equipment,
+            reason,
+        } => Details::RescanOrdered(of::RescanOrdered {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            reason: reason.clone(),
+        }),
+        Event::EvidenceCompleted {
+            inspection,
+            equipment,
+            policy,
+            evidence,
+            verdict,
+            ..
+        } => Details::EvidenceCompleted(of::EvidenceCompleted {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            verdict: Some(encode_verdict(verdict, *policy, evidence.clone(), (entry, leaf.at))),
+        }),
+        events_outside!(LaneWork) => return None,
+    })
+}
