@@ -51,6 +51,8 @@ pub struct Settings {
 struct Workload {
     containers: u64,
     lane_minutes: f64,
+    /// Passes that are known only from files, which do not say how long they took.
+    untimed_passes: u64,
     officer_minutes: f64,
 }
 
@@ -94,6 +96,10 @@ impl Workload {
         }
         self.containers += 1;
         self.lane_minutes += row.timeline.lane_ms as f64 / 60_000.0;
+        if row.timeline.passes == 0 && row.timeline.lane_ms == 0 && row.timeline.lane.is_some() {
+            self.untimed_passes += 1;
+            self.lane_minutes += 1.0;
+        }
         if row.timeline.stopped_at.is_some() {
             self.officer_minutes += settings.review_minutes;
         }

@@ -108,6 +108,9 @@ pub(super) fn resources(outlooks: &[Outlook], workload: &Workload, settings: &Se
          else {} minutes. Containers that already wait, and peaks within a shift, are not included.",
         settings.review_minutes, settings.examination_minutes
     )];
+    if workload.untimed_passes > 0 {
+        notes.push("A pass that is known only from a scanner's files counts as one minute of lane time.".to_owned());
+    }
     if workload.containers >= MIN_OBSERVATIONS {
         notes.push(format!(
             "Over {} decided containers, an arrival took {:.2} lane minutes and {:.2} officer minutes on average.",

@@ -1,4 +1,4 @@
-use portcullis_domain::id::{InspectionNo, Timestamp};
+use portcullis_domain::id::{InspectionNo, LaneId, Timestamp};
 use portcullis_domain::inspection::Stage;
 
 use super::evaluation::{by_shift, routes};
@@ -50,6 +50,15 @@ fn an_announced_vessel_adds_to_its_shift_and_to_the_lanes_and_officers_needed() 
     assert!((value(&arrivals[2].cells[1]) - 1032.0).abs() <= 1.0, "{arrivals:?}");
     assert_eq!([1, 2].map(|shift| value(&resources[shift].cells[0])), [2.0, 9.0]);
     assert!(value(&resources[2].cells[1]) > 5.0 * value(&resources[1].cells[1]));
+}
+
+#[test]
+fn passes_that_are_known_only_from_files_need_a_lane_too() {
+    let mut all = inspections(1, 0.0);
+    for row in &mut all {
+        (row.timeline.lane, row.timeline.lane_ms, row.timeline.passes) = (Some(LaneId(3)), 0, 0);
+    }
+    assert_eq!(value(&rows(&forecast(all, MONTH), "resources")[1].cells[0]), 1.0);
 }
 
 #[test]
