@@ -20,6 +20,8 @@ const WATCH_LIST_EVERY: u64 = 2 * SELECTIVE_EVERY;
 const IMAGE_REVIEW_EVERY: u64 = 5 * SELECTIVE_EVERY;
 /// The multiples of this seed also lose personal data stores.
 const STORE_LOST_EVERY: u64 = 2;
+/// The multiples of this seed have a lane of installed equipment.
+const INSTALLED_LANE_EVERY: u64 = 7;
 /// One seed in so many, from seed 1 on, tries out candidate policies.
 const ROLLOUTS_EVERY: u64 = 4;
 
@@ -126,6 +128,10 @@ impl Plan {
             });
         }
         plan
+    }
+
+    pub(crate) fn has_installed_lane(&self) -> bool {
+        self.seed.is_multiple_of(INSTALLED_LANE_EVERY)
     }
 
     /// Sets what the plan says of a node.

@@ -116,6 +116,9 @@ impl World {
         let mut found =
             NodeConfig::with_defaults(NodeId(1), Path::new("/node"), SocketAddr::from(([127, 0, 0, 1], PORT)))?;
         found.cluster.id = Some(CLUSTER);
+        if plan.has_installed_lane() {
+            port.add_installed_lane(Timestamp(EPOCH_MS));
+        }
         found.lanes = port.lanes();
         found.clock = PortClock {
             origin: Timestamp(EPOCH_MS),

@@ -1,8 +1,10 @@
-//! P7: fail closed. A barrier opens only on a committed conclusion that releases the container, and never while no node has a
+//! P7: fail closed. A barrier opens only on a committed entry that releases the container, and never while no node has a
 //! quorum. Only released or seized containers leave. No container is released if required evidence is missing, could not see, is
 //! stale or is not authentic; on a drifting device; or after a scan whose readings were all forged, replayed, from another boot
 //! or from a skewed clock. The requirements are derived here from the policy and the container's selection, independently of the
 //! engine.
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use portcullis_domain::audit::{Promise, releases};
 use portcullis_domain::drift::ChartKey;
@@ -11,14 +13,17 @@ use portcullis_domain::evidence::{Ability, Evidence as Piece};
 use portcullis_domain::fusion::{CLOCKS_APART_MS, Verdict};
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::policy::{Policy, Requirement, Scope, Tier};
+use portcullis_wire::scan::decode_record;
 
 use super::{Evidence, Record, Replayed, Violations};
 use crate::evidence::record::Judged;
-use crate::history::{Misdeed, Wrong};
+use crate::history::{Misdeed, Request, Wrong};
+use crate::write::Told;
 
 pub(super) fn check(evidence: &Evidence, record: &Record, replayed: &Replayed) -> Violations {
     let mut found = Violations::by_audit("P7", record, Promise::LeavesFree);
     orders(evidence, record, &mut found);
+    joins(evidence, record, &mut found);
     for judged in &replayed.judged {
         let Some(leaf) = record.leaf(judged.entry) else {
             continue;
@@ -91,6 +96,40 @@ fn orders(evidence: &Evidence, record: &Record, found: &mut Violations) {
             .any(|cut| cut.from <= order.given.at && order.given.at <= cut.until)
         {
             found.add(format!("{what}, while no node had a quorum"));
+        }
+    }
+}
+
+/// Once its own truck was reported, no record stays joined to another one.
+fn joins(evidence: &Evidence, record: &Record, found: &mut Violations) {
+    let (mut passes, mut sighted) = (BTreeMap::new(), BTreeSet::new());
+    for operation in &evidence.history.operations {
+        if let Request::SubmitScan(request) = &*operation.request
+            && let Some(submitted) = &request.record
+        {
+            if submitted.containers.is_empty() {
+                passes.extend(decode_record(submitted.clone()).map(|decoded| (decoded.id, &submitted.record_id)));
+            } else if matches!(operation.told, Told::Applied(_)) {
+                sighted.insert(&submitted.record_id);
+            }
+        }
+    }
+    let mut joined = BTreeMap::new();
+    for (entry, leaf) in &record.leaves {
+        match &leaf.event {
+            Event::ScanRecorded { equipment, scan, .. } if scan.is_joined() => {
+                _ = joined.insert((scan.id, equipment), entry)
+            }
+            Event::ScanDetached { equipment, scan, .. } => _ = joined.remove(&(*scan, equipment)),
+            _ => {}
+        }
+    }
+    for ((id, equipment), entry) in joined {
+        if let Some(pass) = passes
+            .get(&id)
+            .filter(|pass| sighted.contains(*pass) && !pass.starts_with(equipment.as_str()))
+        {
+            found.add(format!("entry {entry} joins the record of {pass} to {equipment}"));
         }
     }
 }

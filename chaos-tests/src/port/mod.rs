@@ -13,6 +13,7 @@ mod device;
 mod evader;
 mod gate;
 mod image_analyst;
+mod installed_lane;
 mod lanes;
 mod line;
 mod nodes;
@@ -38,7 +39,7 @@ use std::sync::atomic::Ordering;
 use anyhow::Context as _;
 use ed25519_dalek::SigningKey;
 use portcullis_domain::evidence::ThreatFamily;
-use portcullis_domain::id::DeviceId;
+use portcullis_domain::id::{DeviceId, Timestamp};
 use portcullis_domain::lane::LaneSpec;
 use portcullis_proto::v1 as pb;
 use portcullis_simulator::{Arrivals, PortPlan};
@@ -71,6 +72,7 @@ pub struct Port {
     lanes: Vec<LaneSpec>,
     keys: BTreeMap<DeviceId, SigningKey>,
     clients: JoinSet<()>,
+    installed_lane: Option<Timestamp>,
 }
 
 impl Port {
@@ -97,12 +99,18 @@ impl Port {
             lanes,
             keys,
             clients: JoinSet::new(),
+            installed_lane: None,
         })
     }
 
     /// The lanes with their devices, for the configuration that founds the cluster.
     pub fn lanes(&self) -> Vec<LaneSpec> {
         self.lanes.clone()
+    }
+
+    /// Adds a lane of installed equipment before the start. At `origin`, the port's clock must have shown the real time.
+    pub fn add_installed_lane(&mut self, origin: Timestamp) {
+        self.installed_lane = Some(origin);
     }
 
     /// Starts all clients, in the runtime that this is called in. They wait until a node tells them the port's time.
@@ -138,6 +146,9 @@ impl Port {
             if shared.options.watch_list {
                 spawn.spawn(agency::keep_watch_list(client("list-keeper".to_owned())));
             }
+        }
+        if let Some(origin) = self.installed_lane {
+            spawn.spawn(installed_lane::run(client("installed-lane".to_owned()), origin));
         }
         if shared.options.image_review {
             for number in 0..IMAGE_ANALYSTS {

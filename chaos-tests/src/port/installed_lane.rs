@@ -1,0 +1,104 @@
+//! A lane of installed equipment: a camera that names containers, and a weighbridge that does not. Trucks pass alone or close together,
+//! records arrive in any order, and some weighings are lost.
+
+use std::sync::Arc;
+
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::id::Timestamp;
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::Stage::{Released, UnderReview};
+use portcullis_proto::v1::scan_file::Kind;
+use rand::RngExt as _;
+use rand::seq::SliceRandom as _;
+
+use super::client::Client;
+use super::lanes::TERMINAL;
+use crate::history::Request;
+
+const LANE: u32 = 801;
+const CAMERA: &str = "installed-camera";
+const WEIGHBRIDGE: &str = "installed-weighbridge";
+/// The port time between two convoys.
+const GAP_MS: u64 = 3 * 60 * 1000;
+
+/// Submits records until the port is calm. At `origin`, the port's clock showed the real time.
+pub(super) async fn run(mut client: Client, origin: Timestamp) {
+    let shared = client.shared.clone();
+    for number in (0_u64..).take_while(|_| !shared.is_calm()) {
+        let clock = shared.time().await;
+        tokio::time::sleep(clock.real_wait(GAP_MS)).await;
+        if number == 0 {
+            register(&mut client).await;
+        }
+        let mut cases = client.at_stages(&[Released, UnderReview]).await;
+        cases.retain(|case| shared.world().announced.contains_key(&case.number));
+        cases.shuffle(&mut client.rng);
+        let containers = cases
+            .into_iter()
+            .map(|case| case.equipment_id)
+            .chain((2 * number..).filter_map(unannounced));
+        let convoy = Vec::from_iter(containers.take(client.rng.random_range(1..=2)));
+
+        let (mut records, mut at_ms) = (Vec::new(), clock.now().millis_since(origin));
+        for container in convoy {
+            at_ms -= client.rng.random_range(8_000..28_000);
+            let record = |scanner: &str, kind: Kind, content: String| pb::ScanRecord {
+                scanner: scanner.to_owned(),
+                // The cluster only hashes the id. The invariants read the true container from it.
+                record_id: format!("{container}/{number}"),
+                captured_at_ms: origin.0 + clock.real_wait(at_ms).as_millis() as u64,
+                containers: Vec::from_iter((scanner == CAMERA).then(|| container.clone())),
+                files: vec![pb::ScanFile {
+                    kind: kind.into(),
+                    content: content.into_bytes().into(),
+                    ..Default::default()
+                }],
+                ..Default::default()
+            };
+            records.push(record(
+                CAMERA,
+                Kind::Recognition,
+                format!(r#"{{"numbers":["{container}"]}}"#),
+            ));
+            if client.rng.random_ratio(3, 4) {
+                let gross_kg = client.rng.random_range(18_000..40_000);
+                records.push(record(
+                    WEIGHBRIDGE,
+                    Kind::Weighing,
+                    format!(r#"{{"gross_kg":{gross_kg}}}"#),
+                ));
+            }
+        }
+        records.shuffle(&mut client.rng);
+        for record in records {
+            let request = pb::SubmitScanRequest {
+                context: client.context(&record.scanner, &record.scanner),
+                record: Some(record),
+                ..Default::default()
+            };
+            client.insist(&Arc::new(Request::SubmitScan(request))).await;
+        }
+    }
+}
+
+/// A valid container number that no terminal announces.
+fn unannounced(serial: u64) -> Option<String> {
+    let mut numbers = (0..10).map(|digit| format!("TSTU{serial:06}{digit}"));
+    numbers.find(|number| EquipmentId::new(number).is_ok_and(|id| id.findings().is_empty()))
+}
+
+async fn register(client: &mut Client) {
+    for (name, sensor) in [(CAMERA, pb::Modality::Ocr), (WEIGHBRIDGE, pb::Modality::Weighbridge)] {
+        let request = pb::DefineScannerRequest {
+            context: client.context(name, "operator"),
+            definition: Some(pb::ScannerDefinition {
+                name: name.to_owned(),
+                terminal: TERMINAL.to_owned(),
+                lane: Some(LANE),
+                sensors: vec![sensor.into()],
+                ..Default::default()
+            }),
+        };
+        client.insist(&Arc::new(Request::DefineScanner(request))).await;
+    }
+}
