@@ -4,6 +4,7 @@
 mod course;
 mod drill;
 mod fault;
+mod installed_lane;
 mod pace;
 mod past;
 mod past_cargo;

@@ -8,6 +8,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
+use futures::future::OptionFuture;
 use portcullis_config::{PortClock, all_detectors_policy, selective_policy, shipped_models};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::Timestamp;
@@ -23,6 +24,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::course::Course;
 use super::fault::{Injected, inject};
+use super::installed_lane::{self, InstalledLane};
 use super::pace::choose_speed;
 use super::progress::Progress;
 use super::report::{Containers, Latency, Report, Truth, decisions, replica};
@@ -167,21 +169,14 @@ impl<'a> Demo<'a> {
         self.ready(Instant::now()).await?;
         self.progress.starting("setting up the port");
         self.choose_policy().await?;
-        // A demo that reports counts only its own containers.
-        let has_scanner = !self.args.until_done;
-        if has_scanner {
-            let registered = scanner::register(&self.cluster.addresses()).await;
-            registered.map_err(|failure| anyhow::anyhow!("registering the scanner: {}", failure.what))?;
-            std::fs::create_dir_all(scanner::folder(&self.cluster.dir)).context("creating the scanner's folder")?;
-        }
-        let scanned = RefCell::default();
-        let mut watching = Box::pin(scanner::run(
-            self.cluster.addresses(),
-            self.cluster.dir.clone(),
-            &scanned,
-        ));
+        let installed = self.install_scanners().await?;
+        let (addresses, scanned) = (self.cluster.addresses(), RefCell::default());
+        let mut watching = Box::pin(scanner::run(addresses.clone(), self.cluster.dir.clone(), &scanned));
+        let (to_installed, installed_events) = tokio::sync::mpsc::unbounded_channel();
+        let running = installed.as_ref().map(|lane| lane.run(&addresses, installed_events));
+        let mut running = Box::pin(OptionFuture::from(running));
         let ready_s = started.elapsed().as_secs_f64();
-        self.introduce(ready_s).await?;
+        self.introduce(ready_s, installed.as_ref()).await?;
         self.progress.count(self.args.containers);
 
         start_devices(&self.cluster.lanes, &self.cluster.keys, &self.port);
@@ -195,6 +190,10 @@ impl<'a> Demo<'a> {
                 event = events.recv() => {
                     let event = event.context("the event stream ended")?;
                     self.course.take_in(&event).map_err(|gap| anyhow::anyhow!("{gap}"))?;
+                    if installed.as_ref().is_some_and(|lane| lane.visit(&event.equipment).is_some()) {
+                        _ = to_installed.send(event);
+                        continue;
+                    }
                     if let Some(showcase) = &self.showcase {
                         showcase.take_in(&event, &self.port);
                     }
@@ -208,7 +207,8 @@ impl<'a> Demo<'a> {
                         injected.notice(&event);
                     }
                 }
-                Err(failure) = &mut watching, if has_scanner => bail!("watching the scanner's folder: {}", failure.what),
+                Err(failure) = &mut watching, if !self.args.until_done => bail!("watching the scanner's folder: {}", failure.what),
+                Some(Err(error)) = &mut running => return Err(error.context("running the lane of installed equipment")),
                 _ = ticks.tick() => {
                     scanned.take().iter().for_each(|line| self.progress.say(line));
                     self.progress.show(&self.course, self.clock.rate.speed, started.elapsed());
@@ -239,6 +239,20 @@ impl<'a> Demo<'a> {
         self.judge_drills(true).await;
         self.progress.finish();
         self.report(started, ready_s).await.map(Some)
+    }
+
+    /// A demo that reports counts only its own containers, and one with a number of containers keeps to that.
+    async fn install_scanners(&self) -> anyhow::Result<Option<InstalledLane>> {
+        if !self.args.until_done {
+            let registered = scanner::register(&self.cluster.addresses()).await;
+            registered.map_err(|failure| anyhow::anyhow!("registering the scanner: {}", failure.what))?;
+            std::fs::create_dir_all(scanner::folder(&self.cluster.dir)).context("creating the scanner's folder")?;
+        }
+        if self.showcase.is_none() || self.args.containers.is_some() {
+            return Ok(None);
+        }
+        let lane = InstalledLane::set_up(&self.cluster.dir, self.port.clone()).await;
+        lane.map(Some).context("setting up the lane of installed equipment")
     }
 
     fn start_terminal(&mut self) -> JoinHandle<()> {
@@ -366,7 +380,7 @@ impl<'a> Demo<'a> {
         }
     }
 
-    async fn introduce(&self, ready_s: f64) -> anyhow::Result<()> {
+    async fn introduce(&self, ready_s: f64, installed: Option<&InstalledLane>) -> anyhow::Result<()> {
         let spare = self.cluster.spare_lane;
         let endpoints: Vec<String> = self
             .cluster
@@ -396,6 +410,13 @@ impl<'a> Demo<'a> {
             self.progress.say(&format!(
                 "scanner    copy an X-ray image or a scanner's record into {}",
                 folder.display()
+            ));
+        }
+        if let Some(lane) = installed {
+            self.progress.say(&format!(
+                "installed  lane {} has an X-ray, a portal and a weighbridge that write files into {}",
+                installed_lane::LANE,
+                lane.folder.display()
             ));
         }
         if self.showcase.is_some() {

@@ -103,3 +103,27 @@ async fn a_scan_over_http_releases_a_container_a_later_pass_holds_it_and_a_copie
     until(&demo, "CSQU3054383", "held", 1).await;
     demo.interrupt().await;
 }
+
+#[tokio::test]
+#[ignore = "slow: scanners"]
+async fn the_endless_demo_decides_on_the_files_of_three_installed_devices() {
+    let dir = tempfile::tempdir().unwrap();
+    let demo = Demo::start(dir.path(), &["--nodes", "1", "--lanes", "1"]).await;
+    let line = demo.line("that write files into ").await;
+    let images = std::path::Path::new(line.split_once(" into ").unwrap().1.trim()).join("x-ray");
+    let image = eventually("a truck has followed its advice", async || {
+        std::fs::read_dir(&images).unwrap().next().ok_or(String::new())
+    });
+    let name = image.await.unwrap().file_name().into_string().unwrap();
+    let case = eventually("its container is decided", async || {
+        let case = run(&demo, &["inspection", "show", &name[..BOX.len()]]).await["inspection"].take();
+        let is_decided = case["conclusion"].is_object() && case["scans"][2].is_object();
+        is_decided.then(|| case.clone()).ok_or(case.to_string())
+    })
+    .await;
+    let scans = case["scans"].as_array().unwrap().iter();
+    assert_eq!(
+        Vec::from_iter(scans.map(|scan| scan["joined"] == true)),
+        [false, true, true]
+    );
+}

@@ -1,6 +1,7 @@
 //! An X-ray image as one array, for fingerprints and for the report.
 
 use image::codecs::jpeg::JpegEncoder;
+use image::codecs::png::PngEncoder;
 use image::{GrayImage, ImageBuffer, Luma, imageops};
 use portcullis_domain::reading::{ImageStrip, TRANSMISSION_FULL};
 
@@ -82,6 +83,13 @@ impl Picture {
             .encode_image(&self.scaled(width, height, curve))
             .expect("a small grey image fits into a JPEG in memory");
         bytes
+    }
+
+    /// Without loss.
+    pub(super) fn png(&self) -> Option<Vec<u8>> {
+        let mut bytes = Vec::new();
+        self.pixels.write_with_encoder(PngEncoder::new(&mut bytes)).ok()?;
+        Some(bytes)
     }
 
     fn scaled(&self, width: u32, height: u32, curve: fn(f32) -> f32) -> GrayImage {

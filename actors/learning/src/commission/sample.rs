@@ -38,11 +38,27 @@ pub fn write(directory: &Path, containers: u32, seed: u64, progress: &dyn Fn(u64
         let readings = |modality| Vec::from_iter(source.readings(modality, visit).map(|(_, content)| content));
         let file = |extension: &str| directory.join(format!("{}.{extension}", visit.equipment));
         std::fs::write(file("jpg"), scan(&readings(Modality::Radiography)).unwrap_or_default())?;
-        std::fs::write(file("n42"), record(&readings(Modality::Radiation)))?;
+        std::fs::write(file("n42"), record(&readings(Modality::Radiation), true))?;
         std::fs::write(file("xml"), declaration(visit))
     };
     let visits = visits(containers.min(CONTAINERS_MAX) as usize, seed);
     parallel::map(&visits, &write, progress).into_iter().collect()
+}
+
+/// The X-ray image of a simulated visit, as a 16-bit PNG file.
+pub fn image_file(source: &ReadingSource, visit: &Visit) -> Option<Vec<u8>> {
+    let readings = Vec::from_iter(
+        source
+            .readings(Modality::Radiography, visit)
+            .map(|(_, content)| content),
+    );
+    Picture::of(&strips_of(&readings))?.png()
+}
+
+/// The portal record of a simulated visit, as an N42 file without a date or a container number.
+pub fn portal_file(source: &ReadingSource, visit: &Visit) -> String {
+    let readings = source.readings(Modality::Radiation, visit);
+    record(&Vec::from_iter(readings.map(|(_, content)| content)), false)
 }
 
 fn visits(count: usize, seed: u64) -> Vec<Visit> {
@@ -83,7 +99,7 @@ fn scan(readings: &[ReadingContent]) -> Option<Vec<u8>> {
 }
 
 /// N42.42-2012 with gross counts.
-fn record(readings: &[ReadingContent]) -> String {
+fn record(readings: &[ReadingContent], is_dated: bool) -> String {
     let samples = readings.iter().filter_map(|content| match content {
         ReadingContent::RadiationBackground(sample) => Some(("Background", sample)),
         ReadingContent::Radiation(sample) => Some(("Foreground", sample)),
@@ -112,12 +128,16 @@ fn record(readings: &[ReadingContent]) -> String {
     let seconds = |us: u64| us as f64 / 1e6;
     let mut start_s = 0;
     for (number, (class, sample)) in samples.into_iter().enumerate() {
+        let start = format!(
+            "<StartDateTime>2026-03-02T09:{:02}:{:02}Z</StartDateTime>",
+            start_s / 60,
+            start_s % 60
+        );
         _ = writeln!(
             xml,
             "<RadMeasurement id=\"m{number}\"><MeasurementClassCode>{class}</MeasurementClassCode>\
-             <StartDateTime>2026-03-02T09:{:02}:{:02}Z</StartDateTime><RealTimeDuration>PT{}S</RealTimeDuration>",
-            start_s / 60,
-            start_s % 60,
+             {}<RealTimeDuration>PT{}S</RealTimeDuration>",
+            if is_dated { start.as_str() } else { "" },
             seconds(sample.real_time_us)
         );
         start_s += sample.real_time_us.div_ceil(1_000_000);

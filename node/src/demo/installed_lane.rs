@@ -1,0 +1,158 @@
+//! The demo's lane of installed equipment. Its X-ray scanner, portal and weighbridge write files, which gateways deliver. Only the image
+//! has a container number, and trucks come when the scheduler advises them.
+//!
+//! The lane is at a terminal of its own, so that the prepared cases stay on the lanes that have every sensor.
+
+use std::fs;
+use std::io::Write as _;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context as _, anyhow};
+use futures::future::try_join_all;
+use portcullis_domain::evidence::Modality;
+use portcullis_domain::reading::ReadingContent;
+use portcullis_gateway::scanner::watch;
+use portcullis_learning::commission::sample::{image_file, portal_file};
+use portcullis_proto::v1 as pb;
+use portcullis_simulator::{Condition, Outfit, PortOptions, PortPlan, ReadingSource, Visit};
+use tokio::sync::mpsc;
+
+use crate::client::Cluster;
+use crate::simulated_port::{CALL_WITHIN, Happened, Port, announce, announcement, demo_context};
+use crate::time;
+
+/// Above the demo's other lanes, and below those of its history.
+pub(super) const LANE: u32 = 801;
+const TERMINAL: &str = "T2";
+const CONTAINERS: u32 = 1_000;
+const X_RAY: &str = "x-ray";
+const PORTAL: &str = "portal";
+const WEIGHBRIDGE: &str = "weighbridge";
+const DEVICES: [(&str, pb::Modality); 3] = [
+    (X_RAY, pb::Modality::Radiography),
+    (PORTAL, pb::Modality::Radiation),
+    (WEIGHBRIDGE, pb::Modality::Weighbridge),
+];
+const TICKETS: &str = "tickets.csv";
+const TICKET_HEADER: &str = "Time;Gross;Vehicle\n";
+const TICKET_MAPPING: &str = "time = 'Time'\ngross_mass = 'Gross'\nvehicle_mass = 'Vehicle'\nmass_unit = 'kg'\n";
+/// The port time between two trucks.
+const GAP_MS: u64 = 4 * 60 * 1000;
+/// Gateways work in real time, however fast the port's clock runs.
+const GAP_MIN: Duration = Duration::from_secs(20);
+
+/// The lane's folders and the containers that come to it.
+pub(super) struct InstalledLane {
+    pub(super) folder: PathBuf,
+    port: Arc<Port>,
+    visits: Vec<Visit>,
+}
+
+impl InstalledLane {
+    /// Creates the folders and registers the devices.
+    pub(super) async fn set_up(demo: &Path, port: Arc<Port>) -> anyhow::Result<Self> {
+        let plan = PortPlan::new(!port.plan.seed(), CONTAINERS, PortOptions::for_terminal(TERMINAL)?);
+        let is_usable =
+            |visit: &&Visit| visit.equipment.findings().is_empty() && port.plan.visit(&visit.equipment).is_none();
+        let lane = Self {
+            folder: demo.join(format!("lane-{LANE}")),
+            visits: plan.visits().iter().filter(is_usable).cloned().collect(),
+            port,
+        };
+        for (name, sensor) in DEVICES {
+            fs::create_dir_all(lane.folder.join(name))?;
+            fs::create_dir_all(lane.state_dir(name))?;
+            let request = pb::DefineScannerRequest {
+                context: Some(demo_context(name)),
+                definition: Some(pb::ScannerDefinition {
+                    name: name.to_owned(),
+                    terminal: TERMINAL.to_owned(),
+                    lane: Some(LANE),
+                    sensors: vec![sensor.into()],
+                    ..pb::ScannerDefinition::default()
+                }),
+            };
+            lane.port.nodes.write(&request).await?;
+        }
+        fs::write(lane.state_dir(WEIGHBRIDGE).join("mapping.toml"), TICKET_MAPPING)?;
+        fs::write(lane.folder.join(WEIGHBRIDGE).join(TICKETS), TICKET_HEADER)?;
+        Ok(lane)
+    }
+
+    fn state_dir(&self, device: &str) -> PathBuf {
+        self.folder.join("gateways").join(device)
+    }
+
+    /// The visit of one of this lane's containers.
+    pub(super) fn visit(&self, equipment: &str) -> Option<&Visit> {
+        self.visits.iter().find(|visit| visit.equipment.as_str() == equipment)
+    }
+
+    /// Runs the gateways and the traffic until one fails. `events` are those about this lane's containers.
+    pub(super) async fn run(
+        &self,
+        addresses: &[String],
+        events: mpsc::UnboundedReceiver<Happened>,
+    ) -> anyhow::Result<()> {
+        let gateway = async |name: &str| {
+            let (cluster, folder) = (Cluster::new(addresses, CALL_WITHIN)?, self.folder.join(name));
+            watch(cluster, (name, &folder), &self.state_dir(name), &|_, _| {}).await
+        };
+        let gateways = try_join_all(DEVICES.map(|(name, _)| Box::pin(gateway(name))));
+        let gateways = async { gateways.await.map_err(|failure| anyhow!("{}", failure.what)) };
+        tokio::try_join!(gateways, self.drive_trucks(events)).map(drop)
+    }
+
+    /// Announces one container at a time, and drives up each one that is advised, also for a rescan.
+    async fn drive_trucks(&self, mut events: mpsc::UnboundedReceiver<Happened>) -> anyhow::Result<()> {
+        let gap = self.port.clock.rate.real_wait(GAP_MS).max(GAP_MIN);
+        for planned in &self.visits {
+            let mut next = planned.clone();
+            next.ready_after_ms = 0;
+            let mut request = announcement(&next, self.port.clock.now());
+            request.context = Some(demo_context(next.equipment.as_str()));
+            announce(&self.port, request, 0).await;
+            while let Some(event) = events.recv().await {
+                let is_advised = event.kind == "lane_advised" && event.lane == Some(LANE);
+                if let Some(visit) = self.visit(&event.equipment).filter(|_| is_advised) {
+                    let (folder, visit, seed) = (self.folder.clone(), visit.clone(), event.entry);
+                    tokio::task::spawn_blocking(move || write_records(&folder, &visit, seed)).await??;
+                }
+                let is_done = event.equipment == next.equipment.as_str() && (is_advised || event.decided.is_some());
+                if is_advised || is_done {
+                    tokio::time::sleep(gap).await;
+                }
+                if is_done {
+                    break;
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Writes the files of one drive-through. `pass` names them, and seeds the sensors' noise.
+fn write_records(folder: &Path, visit: &Visit, pass: u64) -> anyhow::Result<()> {
+    let source = ReadingSource::new(pass, Outfit::Basic).with_condition(Condition::Plain);
+    let (image, counts) = (
+        image_file(&source, visit).context("simulating an image")?,
+        portal_file(&source, visit),
+    );
+    fs::write(
+        folder.join(X_RAY).join(format!("{}_{pass}.png", visit.equipment)),
+        image,
+    )?;
+    fs::write(folder.join(PORTAL).join(format!("pass-{pass}.n42")), counts)?;
+    let mut tickets = fs::File::options()
+        .append(true)
+        .open(folder.join(WEIGHBRIDGE).join(TICKETS))?;
+    for (_, reading) in source.readings(Modality::Weighbridge, visit) {
+        if let ReadingContent::Weighing(weighing) = reading {
+            let (gross, vehicle) = (weighing.gross_mass_kg, weighing.vehicle_mass_kg.unwrap_or(0));
+            writeln!(tickets, "{};{gross};{vehicle}", time::exact(time::now()))?;
+        }
+    }
+    Ok(())
+}
