@@ -72,8 +72,10 @@ pub(crate) fn list(frame: &Frame, case: &pb::Inspection, policy: &pb::Policy, fi
     html! {
         @if !case.release_gate.is_empty() {
             section.notice.gate #gate aria-labelledby="gate-title" {
-                h2 #gate-title { (say!("release-gate")) }
-                @if let Some(instruction) = case.instruction { p #instruction { (instruction_sentence(instruction)) } }
+                div.gate-heading {
+                    h2 #gate-title { (say!("release-gate")) }
+                    @if let Some(instruction) = case.instruction { p #instruction { (instruction_sentence(instruction)) } }
+                }
                 ul {
                     @for entry in &case.release_gate {
                         @let unknown = of_code("gate", &entry.kind, "").is_none();

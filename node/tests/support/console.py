@@ -138,6 +138,7 @@ def seize(ana: Officer, container: str, case: str) -> None:
     assert re.fullmatch(r"/case/\d+", ana.page.url.removeprefix(ana.base)) and not ana.page.url.endswith(case)
     ana.sees("#radiation", "Radiation")
     ana.sees("#gate [data-kind=radiation]", "Radiation alarm")
+    ana.sees("#instruction", "Instruction to the terminal")
     ana.check()
     with ana.page.expect_navigation():
         ana.page.locator("header.bar [name=q]").fill(container[:8])
