@@ -33,7 +33,7 @@ async fn a_departed_inspection_is_shown_with_its_timeline_after_restart_and_with
     let mut as_it_was = before.inspection.clone().unwrap();
     as_it_was.set_stage(pb::Stage::Departed);
     (as_it_was.version, as_it_was.facts) = (case.version, case.facts);
-    as_it_was.may_leave = Some(false);
+    (as_it_was.may_leave, as_it_was.instruction) = (Some(false), None);
     as_it_was.departed_at_ms = case.departed_at_ms;
     as_it_was.adjudications.clone_from(&case.adjudications);
     assert_ne!(case.headline, as_it_was.headline, "the headline states the new status");
