@@ -36,6 +36,9 @@ pub(super) fn matches_request(event: &Event, request: &Request, answer: &[u8]) -
                 |ground: &Ground| matches!(ground, Ground::Referral(to) if encode_channel(*to) == asked.channel());
             asked.inspection == inspection.0 && asked.reason == *reason && selection.grounds.iter().any(referred)
         }
+        (Request::Refer(asked), Event::RescanOrdered { inspection, reason, .. }) => {
+            asked.inspection == inspection.0 && asked.reason == *reason && asked.channel() == pb::Channel::Scan
+        }
         (
             Request::Examine(asked),
             Event::ExaminationRecorded {
