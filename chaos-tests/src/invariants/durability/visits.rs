@@ -18,6 +18,14 @@ pub(super) fn is_one_application(record: &Record, entries: &[u64]) -> bool {
         [Event::Selected { .. }, Event::NqrReported { .. }] => true,
         [Event::AlarmRaised { .. }, Event::VisitClosed { .. }] => true,
         [Event::VisitClosed { closure, .. }, Event::Announced { .. }] => *closure == Closure::LaterVisit,
+        // An exit first ends a visit that only a scanner had opened.
+        [
+            Event::VisitClosed {
+                closure: Closure::Unannounced,
+                ..
+            },
+            second,
+        ] => !matches!(second, Event::VisitClosed { .. }),
         [Event::LeftUnreleased { .. }, second] => !matches!(second, Event::LeftUnreleased { .. }),
         [
             Event::Disputed { .. },
