@@ -124,15 +124,17 @@ impl Drill {
             old.hold(&released).await?;
             old.hold(&unknown).await?;
             terminal.expect(&[&released, &unknown], DETAINED).await?;
-            futures::future::try_join_all(sites.main.iter_mut().map(Server::kill)).await?;
-            sites.standby.resume();
-            sites.link.set_up(true);
             anyhow::Ok(link_failed)
         };
-        tokio::select! {
-            result = disaster => result,
-            failed = old.load(numbers) => failed.map(|never| match never {}),
-        }
+        let link_failed = tokio::select! {
+            result = disaster => result?,
+            failed = old.load(numbers) => match failed? {},
+        };
+        // The load has to end first, or a write that the crash interrupts would fail the drill.
+        futures::future::try_join_all(sites.main.iter_mut().map(Server::kill)).await?;
+        sites.standby.resume();
+        sites.link.set_up(true);
+        Ok(link_failed)
     }
 
     /// Measures recovery point and time, and returns the size of the log that survived.
