@@ -1,7 +1,7 @@
 //! The fusion actor, one per shard of the inspections.
 //!
-//! Scores manifests, proposes conclusions from the recorded evidence, and notifies a lane when a pass has gathered
-//! enough evidence to stop early.
+//! Scores manifests, compares scans with later documents, proposes conclusions from the recorded evidence, and notifies
+//! a lane when a pass has gathered enough evidence to stop early.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -17,12 +17,15 @@ use portcullis_domain::ledger::Ledger;
 use portcullis_domain::message::{Feature, Message, Steer};
 use portcullis_domain::outcome::Refusal;
 use portcullis_domain::placement::{ActorKey, shard_of};
-use portcullis_domain::policy::Policy;
+use portcullis_domain::scan::Analysis;
+use portcullis_domain::version::Rule;
 use tokio::time::Instant;
-use tracing::{debug, info};
+use tracing::{debug, info, warn};
 
+use crate::analysis_jobs::{AnalysisJobs, guarded};
 use crate::block_in_place::block_in_place;
 use crate::models::Models;
+use crate::ports::BlobError;
 use crate::runner::{ActorBehaviour, ActorContext, ExitReason};
 
 /// Limit on tracked passes. A shard sees one 64th of all passes, so a real port never reaches it.
@@ -37,7 +40,12 @@ const CANARY_TIMEOUT: Duration = Duration::from_secs(10);
 pub(crate) enum FusionMessage {
     /// One sensor's interim result after a sample of a running pass.
     Feature(Feature),
+    /// A scan was compared with the documents that have come since.
+    Reanalysed(ReanalysisKey, Result<Analysis, BlobError>),
 }
+
+/// An inspection, and the id of one of its scans.
+type ReanalysisKey = (InspectionNo, Digest);
 
 pub(crate) struct FusionArgs {
     pub(crate) shard: u8,
@@ -63,6 +71,7 @@ pub(crate) struct FusionActor {
     tracked_passes: BTreeMap<InspectionNo, TrackedPass>,
     /// When each container started waiting for the canary.
     canary_wait_started: BTreeMap<InspectionNo, Instant>,
+    reanalyses: AnalysisJobs<ReanalysisKey>,
 }
 
 /// A running pass, reconstructed from the interim results that have reached this shard.
@@ -102,6 +111,7 @@ impl ActorBehaviour for FusionActor {
             to_check,
             tracked_passes: BTreeMap::new(),
             canary_wait_started: BTreeMap::new(),
+            reanalyses: AnalysisJobs::new(),
         }
     }
 
@@ -142,6 +152,7 @@ impl ActorBehaviour for FusionActor {
     fn on_message(&mut self, message: FusionMessage) -> Result<(), ExitReason> {
         match message {
             FusionMessage::Feature(feature) => self.handle_feature(feature),
+            FusionMessage::Reanalysed(key, result) => self.record_reanalysis(key, result),
         }
         Ok(())
     }
@@ -168,25 +179,8 @@ fn inspections_to_check(ledger: &Ledger, shard: u8, now: Timestamp) -> impl Iter
 }
 
 /// Returns whether the shard must score the inspection's manifest or conclude it.
-///
-/// A container is concluded after a complete pass. It is concluded without one if it has used up its passes, if its
-/// rescan (`second_look`) can no longer happen, if its submitted scans replace the pass, or if the rest of its evidence is
-/// overdue. Further records of its lane are awaited first.
 fn needs_command(ledger: &Ledger, case: &Inspection, now: Timestamp) -> bool {
-    let is_ready = match case.stage {
-        Stage::Announced => return true,
-        Stage::InPass { .. } => case.pass_complete,
-        Stage::UnderReview => portcullis_domain::mutant!(ConcludedTwice, true, false),
-        Stage::Profiled | Stage::Queued | Stage::Assigned { .. } => {
-            let exhausted = |(_, policy): (_, &Arc<Policy>)| case.passes.0 >= policy.passes_max;
-            (case.stage == Stage::Queued && ledger.policy().is_some_and(exhausted))
-                || ledger.gave_up_second_look(case, now)
-                || ledger.is_satisfied_by_scans(case)
-                || ledger.is_evidence_overdue(case, now)
-        }
-        _ => false,
-    };
-    is_ready && !ledger.awaits_records(case, now)
+    case.stage == Stage::Announced || ledger.is_ready_to_conclude(case, now)
 }
 
 /// Returns whether the container is waiting for a rescan, for further sensors, or for a scan that an examination may
@@ -212,6 +206,9 @@ impl FusionActor {
                 continue;
             };
             self.untrack_finished_pass(case);
+            if !pending.contains(&inspection_no) {
+                self.start_reanalysis(&ledger, case);
+            }
             if !needs_command(&ledger, case, now) {
                 if needs_periodic_check(case) {
                     self.to_check.insert(inspection_no);
@@ -243,6 +240,39 @@ impl FusionActor {
                 None => {
                     self.to_check.insert(inspection_no);
                 }
+            }
+        }
+    }
+
+    /// Starts to compare a scan with the documents that have come since, if that is due. Before cluster version 6, the
+    /// leader does that.
+    fn start_reanalysis(&mut self, ledger: &Ledger, case: &Inspection) {
+        if let Some(key @ (inspection, scan)) = case.scan_to_reanalyse().map(|known| (case.no, known.scan.id))
+            && ledger.holds(Rule::LanesInterpretRecords)
+            && self.reanalyses.try_start(key)
+        {
+            let blobs = Arc::clone(&self.context.ports.blobs);
+            self.context.spawn_task(async move {
+                FusionMessage::Reanalysed(key, guarded(blobs.reanalyse(inspection, scan)).await)
+            });
+        }
+    }
+
+    fn record_reanalysis(&mut self, key @ (inspection, scan): ReanalysisKey, result: Result<Analysis, BlobError>) {
+        let attempts = self.reanalyses.finish(key);
+        match result {
+            Ok(analysis) => {
+                self.context.submit(
+                    ActorBody::ReanalyseScan {
+                        inspection,
+                        scan,
+                        analysis,
+                    },
+                    inspection,
+                );
+            }
+            Err(BlobError(error)) => {
+                warn!(%inspection, error, attempts, "a scan could not be analysed again; retrying")
             }
         }
     }
@@ -279,8 +309,12 @@ impl FusionActor {
         let Some(case) = ledger.inspection(feature.inspection) else {
             return;
         };
-        // A rescan is never stopped early.
-        if case.conclusion.is_some() || case.second_look.is_some() || feature.pass < case.passes {
+        // A rescan is never stopped early. Nor is a pass without documents, which may turn out to need more evidence.
+        if case.conclusion.is_some()
+            || case.is_unannounced()
+            || case.second_look.is_some()
+            || feature.pass < case.passes
+        {
             return;
         }
         if self.tracked_passes.len() >= TRACKED_PASSES_MAX && !self.tracked_passes.contains_key(&feature.inspection) {

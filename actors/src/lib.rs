@@ -26,7 +26,7 @@
 //!   threat family; a coded remark on the container or on data quality.
 //! - **Conclusion**: the committed verdict on an inspection: release, review or examination.
 //! - **Rescan** (`second_look`): a further pass that the policy requires before a conclusion.
-//! - **Repeat pass**: a pass of a container that is already decided.
+//! - **Repeat pass**: a pass of a container that is already decided, or not announced.
 //! - **Scan** (`case.scans`): a result recorded outside the regular passes, by an installed scanner or a repeat pass.
 //! - **Port time**: the sea port's clock ([`Clock`]). In a simulation it may run faster than real time.
 //!
@@ -40,6 +40,7 @@
 #![cfg_attr(not(test), warn(clippy::disallowed_methods))]
 
 mod algorithms;
+mod analysis_jobs;
 mod block_in_place;
 mod command_stream;
 mod config;
@@ -80,6 +81,8 @@ pub use ports::{
     ReadingDecoder,
 };
 pub use reinterpret::Reinterpreter;
+#[doc(hidden)]
+pub use reinterpret::reanalyse_pass;
 
 // Former names, kept for compatibility.
 #[doc(hidden)]

@@ -8,7 +8,7 @@ use std::time::Duration;
 use portcullis_detectors::algorithm::{Failure, Input, Model, Output};
 use portcullis_domain::command::CommandBody;
 use portcullis_domain::id::{Digest, InspectionNo, NodeId, Timestamp};
-use portcullis_domain::ledger::{Join, Ledger};
+use portcullis_domain::ledger::{Ledger, RecordTask};
 use portcullis_domain::message::Envelope;
 use portcullis_domain::outcome::Outcome;
 use portcullis_domain::reading::Reading;
@@ -93,10 +93,15 @@ pub trait Blobs: Send + Sync + 'static {
     /// SHA-256 of its bytes. Idempotent; the bytes are in an `Arc` so that callers can retry after a failure.
     fn put(&self, inspection: InspectionNo, blobs: Vec<(Digest, Arc<[u8]>)>) -> BoxFuture<'_, Result<(), BlobError>>;
 
-    /// Stores a copy of a joined record's files for its container, and interprets them against that container's declarations. Returns
-    /// the record with the new copies. Idempotent. The default fails, which leaves records without a number unjoined.
-    fn copy_joined(&self, _join: Join) -> BoxFuture<'_, Result<(Scan, Analysis), BlobError>> {
+    /// Decodes the stored files of a record, and compares them with the declarations of one container. Returns the decoded record, with
+    /// that container's own copies of the files. Idempotent. The default fails.
+    fn interpret(&self, _task: RecordTask) -> BoxFuture<'_, Result<(Scan, Analysis), BlobError>> {
         Box::pin(async { Err(BlobError("this store cannot read the files of records".to_owned())) })
+    }
+
+    /// Compares the stored readings of a scan with the current declarations of its container. Idempotent. The default fails.
+    fn reanalyse(&self, _inspection: InspectionNo, _scan: Digest) -> BoxFuture<'_, Result<Analysis, BlobError>> {
+        Box::pin(async { Err(BlobError("this store cannot read the readings of scans".to_owned())) })
     }
 }
 

@@ -1,7 +1,8 @@
-//! Reinterprets a container's stored readings as a lane would under a candidate policy.
+//! Reinterprets a container's stored readings as a lane would: under a candidate policy, or against later documents.
 
 use std::sync::Arc;
 
+use portcullis_detectors::radiography::ImageWeighing;
 use portcullis_detectors::{Declared, LearnedModels, algorithm};
 use portcullis_domain::codec::from_bytes;
 use portcullis_domain::evidence::{Ability, EVIDENCE_FINDINGS_MAX, Evidence, Modality, Noted};
@@ -11,7 +12,7 @@ use portcullis_domain::ledger::Ledger;
 use portcullis_domain::policy::Policy;
 use portcullis_domain::reading::SignedReading;
 
-use crate::algorithms::evaluate;
+use crate::algorithms::{AlgorithmInput, evaluate};
 use crate::block_in_place::block_in_place;
 use crate::fusion::manifest_evidence;
 use crate::ports::{Algorithms, ReadingDecoder};
@@ -92,7 +93,16 @@ impl Reinterpreter {
             evidence.push(manifest_evidence(case, &self.models.manifests));
         }
         for (recorded, bytes) in stored {
-            let mut session = block_in_place(|| self.replay(case, recorded, &evidence_set, bytes.as_ref(), decoder))?;
+            let replay = Replay {
+                case,
+                images: &self.models.images,
+                algorithms_of: self
+                    .needs_external_scoring(recorded, &evidence_set)
+                    .then_some(&*self.policy),
+                evidence_count: evidence_set.len().saturating_sub(1),
+                decoder,
+            };
+            let mut session = block_in_place(|| replay.run(recorded, bytes.as_ref()))?;
             if self.needs_image_rescoring(recorded) {
                 let mut rescored = session.evidence().ok_or("the stored readings give no evidence")?;
                 rescored.readings.clone_from(&recorded.readings);
@@ -113,22 +123,70 @@ impl Reinterpreter {
         evidence.retain(|updated| !evidence_set.contains(&updated));
         Ok(evidence)
     }
+}
 
+/// Compares the stored readings of a live pass with the container's current documents. `stored` pairs the recorded
+/// evidence of each sensor with its readings.
+///
+/// # Errors
+/// If the stored readings cannot be decoded or yield no evidence.
+pub async fn reanalyse_pass(
+    case: &Inspection,
+    stored: &[(&Evidence, impl AsRef<[u8]>)],
+    (policy, images): (&Policy, &ImageWeighing),
+    decoder: &dyn ReadingDecoder,
+    algorithms: &dyn Algorithms,
+) -> Result<Vec<Evidence>, String> {
+    let replay = Replay {
+        case,
+        images,
+        algorithms_of: Some(policy),
+        evidence_count: stored.len() + algorithm::of(policy).count(),
+        decoder,
+    };
+    let (mut evidence, mut inputs) = (Vec::new(), Vec::new());
+    for (recorded, bytes) in stored {
+        let mut session = block_in_place(|| replay.run(recorded, bytes.as_ref()))?;
+        let mut updated = session.evidence().ok_or("the stored readings give no evidence")?;
+        copy_provenance(&mut updated, recorded);
+        inputs.extend(session.take_algorithm_input().map(|input| AlgorithmInput {
+            sensor: updated.clone(),
+            ..input
+        }));
+        evidence.push(updated);
+    }
+    algorithm::merge(&mut evidence, evaluate(algorithms, &case.manifest, inputs).await);
+    Ok(evidence)
+}
+
+/// The settings with which stored readings are interpreted again.
+#[derive(Clone, Copy)]
+struct Replay<'a> {
+    case: &'a Inspection,
+    images: &'a ImageWeighing,
+    /// The policy whose external algorithms need the readings, if any do.
+    algorithms_of: Option<&'a Policy>,
+    /// The pieces of evidence that share one log entry.
+    evidence_count: usize,
+    decoder: &'a dyn ReadingDecoder,
+}
+
+impl Replay<'_> {
     /// Feeds the stored readings in `bytes` through a new sensor session.
-    fn replay(
-        &self,
-        case: &Inspection,
-        recorded: &Evidence,
-        evidence_set: &[&Evidence],
-        bytes: &[u8],
-        decoder: &dyn ReadingDecoder,
-    ) -> Result<SensorSession, String> {
+    fn run(self, recorded: &Evidence, bytes: &[u8]) -> Result<SensorSession, String> {
+        let Self {
+            case,
+            images,
+            algorithms_of,
+            evidence_count,
+            decoder,
+        } = self;
         let range = recorded.readings.as_ref().ok_or("the evidence has no readings")?;
         let declared = Declared {
             manifest: &case.manifest,
             equipment: &case.equipment,
         };
-        let (pre_pass, evidence_count) = (&mut PrePassBuffer::default(), evidence_set.len().saturating_sub(1));
+        let pre_pass = &mut PrePassBuffer::default();
         let mut session = SensorSession::new(
             range.device.clone(),
             range.boot,
@@ -136,9 +194,9 @@ impl Reinterpreter {
             evidence_count,
             pre_pass,
         )
-        .with_image_scoring(&self.models.images);
-        if self.needs_external_scoring(recorded, evidence_set) {
-            session = session.with_algorithms_of(&self.policy);
+        .with_image_scoring(images);
+        if let Some(policy) = algorithms_of {
+            session = session.with_algorithms_of(policy);
         }
         for signed in from_bytes::<Vec<SignedReading>>(bytes).map_err(|error| error.to_string())? {
             let reading = decoder.decode(&signed.body)?;

@@ -85,6 +85,8 @@ struct ChangeSet {
     /// The same inspections by terminal. A `Vec` suffices, because a sea port has few terminals.
     by_terminal: Vec<(TerminalId, Vec<InspectionNo>)>,
     lanes: BTreeSet<LaneId>,
+    /// The lanes that have records to interpret.
+    inboxes: BTreeSet<LaneId>,
     placements_changed: bool,
 }
 
@@ -117,6 +119,7 @@ impl LedgerCursor {
         }
         change_set.changed.sort_unstable();
         change_set.lanes = self.lanes.affected_lanes(ledger, &change_set.changed);
+        change_set.inboxes = ledger.lanes_with_records().collect();
         change_set.placements_changed = self.placements.update(ledger);
         self.number = ledger.number();
         change_set
@@ -185,7 +188,7 @@ fn wake_affected_actors(change_set: &ChangeSet, directory: &ActorDirectory) {
     for (key, entry) in directory.all() {
         match &key {
             ActorKey::Lane(id) => {
-                if change_set.lanes.contains(id) {
+                if change_set.lanes.contains(id) || change_set.inboxes.contains(id) {
                     entry.wake(&[]);
                 }
             }

@@ -11,14 +11,15 @@ use portcullis_domain::inspection::{Inspection, Stage};
 use portcullis_domain::lane::{DeviceKind, Lane};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::message::DeviceReason;
+use portcullis_domain::version::Rule;
 use tokio::time::Instant;
 use tracing::info;
 
 use super::barrier::BarrierOrder;
 use super::{LaneActor, LaneCommandTag};
 
-/// How long to wait before rejecting an unknown container, because its announcement may not have reached this replica
-/// yet.
+/// How long to wait before treating a container as unannounced, because its announcement may not have reached this
+/// replica yet.
 const UNKNOWN_CONTAINER_GRACE: Duration = Duration::from_secs(1);
 
 /// A container waiting at the lane's entrance. It is cleared when the pass begins, a barrier order is reissued or the
@@ -69,6 +70,11 @@ impl LaneActor {
     /// Takes the next step for the waiting container, if there is one.
     pub(super) fn reconcile_arrival(&mut self, ledger: &Ledger, lane: &Lane) {
         let Some(arrival) = &self.arrival else { return };
+        if ledger.barrier_follows_records(lane) {
+            // Installed devices need no start signal. A repeated report gets the barrier order again.
+            (self.arrival, self.barrier_order) = (None, None);
+            return;
+        }
         if self.is_pending(&[LaneCommandTag::Claim, LaneCommandTag::StartPass, LaneCommandTag::Abort])
             || Instant::now() < arrival.retry_at
         {
@@ -77,10 +83,7 @@ impl LaneActor {
         let equipment = arrival.equipment.clone();
         let Some(case) = ledger.open_inspection(&equipment) else {
             if arrival.since_instant.elapsed() >= UNKNOWN_CONTAINER_GRACE {
-                self.reject_arrival(
-                    DeviceReason::UnknownContainer,
-                    format!("{equipment} has not been announced"),
-                );
+                self.handle_unannounced(ledger, lane, equipment);
             }
             return;
         };
@@ -90,12 +93,12 @@ impl LaneActor {
             // Ignore a second report of the container being scanned. Any other one waits until the lane is free.
             self.arrival.take_if(|_| pass.inspection == case.no);
         } else if lane.open
-            && !ledger.is_observe_only(self.id)
+            && (case.is_unannounced() || !ledger.is_observe_only(self.id))
             && ledger.takes_repeat_pass(case)
             && (case.awaits_rescan() || !self.has_not_moved(ledger, lane, case))
             && self.sensors_attached_or_expected()
         {
-            // The container is already decided and has come back, so run a repeat pass.
+            // The container is already decided or has no documents, so its pass needs no call-up.
             if let Some(present) = self.ready_sensors(lane).filter(|_| lane.current.is_none()) {
                 self.expected_sensors = present;
                 self.begin_pass(ledger, lane, Arc::clone(case), case.next_scan_pass());
@@ -104,6 +107,7 @@ impl LaneActor {
             .barrier_order
             .as_mut()
             .filter(|order| order.inspection == case.no && order.repeat.is_some())
+            .filter(|_| !matches!(case.stage, Stage::Queued | Stage::Assigned { .. }) || case.is_unannounced())
         {
             // The container has not moved on since its repeat pass, so resend that order.
             order.sent = false;
@@ -126,6 +130,20 @@ impl LaneActor {
             self.reject_arrival(DeviceReason::LaneClosed, format!("{} is closed to containers", self.id));
         } else {
             self.claim(ledger, case);
+        }
+    }
+
+    /// Opens a visit, so that the container is scanned. A controller can read an invalid number again, and may repeat the
+    /// report of a container that has just left, so those arrivals are rejected.
+    fn handle_unannounced(&mut self, ledger: &Ledger, lane: &Lane, equipment: EquipmentId) {
+        let can_scan = ledger.holds(Rule::AllPassesCount) && lane.open && self.sensors().next().is_some();
+        if !can_scan || !equipment.findings().is_empty() || ledger.visit_at(&equipment, self.context.now()).is_some() {
+            self.reject_arrival(
+                DeviceReason::UnknownContainer,
+                format!("{equipment} has not been announced"),
+            );
+        } else if self.has_quorum() {
+            self.open_visit(equipment);
         }
     }
 

@@ -46,8 +46,19 @@ impl LaneActor {
     }
 
     /// Prepares a barrier order when the ledger takes a container off the lane with a conclusion or for a rescan. An
-    /// aborted pass gets no order.
+    /// aborted pass gets no order. Without live sensors, the first record of the container that has arrived prepares it.
     pub(super) fn reconcile_conclusion(&mut self, ledger: &Ledger, lane: &Lane) {
+        if self.barrier_order.is_none()
+            && self.arrival.is_none()
+            && ledger.barrier_follows_records(lane)
+            && let Some(case) = self
+                .last_arrived
+                .as_ref()
+                .and_then(|equipment| ledger.open_inspection(equipment))
+            && ledger.clearance_change_at_barrier(self.id, case.no).is_some()
+        {
+            self.barrier_order = Some(self.new_barrier_order(case.no));
+        }
         if self.last_seen_on_lane == lane.current {
             return;
         }
@@ -90,6 +101,7 @@ impl LaneActor {
         }
         let (entry, tier) = match (change, order.repeat, deciding_entry(case)) {
             (Some(entry), ..) => (entry, (case.stage == Stage::Released).then_some(Tier::Release)),
+            (None, ..) if ledger.barrier_follows_records(lane) => return,
             // After a repeat pass, open only if the container was already released and the new scan raises no suspicion.
             (None, Some((entry, stage_before)), _) => {
                 let scan = case.scans.iter().find(|scan| scan.entry == entry);
@@ -109,6 +121,13 @@ impl LaneActor {
             ),
             (None, None, None) => return,
         };
+        // A container that was released before its pass waits for the lane's other records too.
+        if tier == Some(Tier::Release)
+            && ledger.barrier_follows_records(lane)
+            && ledger.awaits_records(case, self.context.now())
+        {
+            return;
+        }
         let recipients = self.barrier_recipients(lane);
         if recipients.is_empty() || !self.has_quorum() {
             return;

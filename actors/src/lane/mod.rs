@@ -6,43 +6,41 @@
 //! continue from the ledger alone.
 //!
 //! A container goes through the submodules in this order: `call_up`, `arrival`, `pass_lifecycle` with `readings`, then
-//! `barrier`. Beside that, `joining` assigns the records of installed devices that have no container number.
+//! `barrier`. Beside that, `records` interprets and joins the records of installed devices.
 
 mod arrival;
 mod barrier;
 mod call_up;
 mod devices;
-mod joining;
 mod load;
 mod pass_lifecycle;
 mod readings;
+mod records;
 mod repeat_pass;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use portcullis_domain::command::AbortCause;
+use portcullis_domain::command::{AbortCause, ActorBody};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::Evidence;
 use portcullis_domain::id::{DeviceId, InspectionNo, LaneId, PassNo, Timestamp};
 use portcullis_domain::ledger::DeviceMark;
 use portcullis_domain::message::{DeviceReason, LaneLoad, Steer, ToDevice};
 use portcullis_domain::outcome::Refusal;
-use portcullis_domain::scan::{Analysis, Scan};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
-use tracing::error;
+use tracing::{error, info};
 
 use self::arrival::Arrival;
 use self::barrier::BarrierOrder;
 use self::call_up::CallUpState;
 use self::devices::AttachedDevice;
 pub(crate) use self::devices::DeviceInput;
-use self::joining::JoinState;
+use self::records::{Interpreted, RecordKey, RecordState};
 use crate::models::Models;
 use crate::pass::ActivePass;
-use crate::ports::BlobError;
 use crate::runner::{ActorBehaviour, ActorContext, ExitReason};
 use crate::sensor_session::PrePassBuffer;
 
@@ -80,8 +78,8 @@ pub(crate) enum LaneMessage {
     },
     /// The readings of a pass could not be stored in time.
     StoreTimedOut { inspection: InspectionNo, pass: PassNo },
-    /// A record without a container number was compared with the declarations of its container.
-    JoinAnalysed(Result<(Arc<Scan>, Analysis), BlobError>),
+    /// An installed device's record was compared with the declarations of a container.
+    Interpreted(Box<Interpreted>),
 }
 
 /// The purpose of a pending lane command.
@@ -92,7 +90,8 @@ pub(crate) enum LaneCommandTag {
     StartPass,
     Record,
     Abort,
-    Join,
+    OpenVisit,
+    RecordPass(RecordKey),
 }
 
 pub(crate) struct LaneArgs {
@@ -133,7 +132,9 @@ pub(crate) struct LaneActor {
     average_pass_s: Option<u32>,
     idle_since: Timestamp,
     last_report: Option<(LaneLoad, Instant)>,
-    joins: JoinState,
+    /// Leaves the local replica time to show a visit that was just opened.
+    next_visit_at: Instant,
+    records: RecordState,
 }
 
 impl ActorBehaviour for LaneActor {
@@ -161,7 +162,8 @@ impl ActorBehaviour for LaneActor {
             average_pass_s: None,
             idle_since: Timestamp::ZERO,
             last_report: None,
-            joins: JoinState::default(),
+            next_visit_at: Instant::now(),
+            records: RecordState::new(),
         }
     }
 
@@ -197,7 +199,7 @@ impl ActorBehaviour for LaneActor {
                 scored,
             } => self.record_evidence(inspection, pass, scored),
             LaneMessage::StoreTimedOut { inspection, pass } => self.handle_store_timeout(inspection, pass),
-            LaneMessage::JoinAnalysed(result) => self.record_join(result),
+            LaneMessage::Interpreted(result) => self.record_pass(*result),
         }
         self.reconcile();
         Ok(())
@@ -220,8 +222,10 @@ impl ActorBehaviour for LaneActor {
                 error!(%refusal, "evidence refused");
                 self.abort_pass(AbortCause::DeviceLost);
             }
-            // The traffic or the declarations have changed. The join is planned again.
-            LaneCommandTag::Join => {}
+            // The traffic or the declarations have changed. The work stays due, and is planned again.
+            LaneCommandTag::OpenVisit | LaneCommandTag::RecordPass(_) => {
+                info!(%refusal, "a record or visit was refused")
+            }
             LaneCommandTag::Abort => {
                 // The pass or call-up may already be over. Let the local replica catch up before retrying.
                 self.next_abort_at = Instant::now() + COMMAND_RETRY_DELAY;
@@ -252,13 +256,22 @@ impl LaneActor {
         self.send_barrier_order(&ledger, lane);
         self.reconcile_call_up(&ledger, lane);
         self.reconcile_arrival(&ledger, lane);
-        self.reconcile_joins(&ledger);
+        self.reconcile_records(&ledger);
         self.report_load(lane);
     }
 
     /// Returns whether a command with one of these tags is pending.
     fn is_pending(&self, tags: &[LaneCommandTag]) -> bool {
         self.context.commands.pending().any(|tag| tags.contains(tag))
+    }
+
+    /// Requests a visit for a container that nobody has announced. Safe to call repeatedly.
+    fn open_visit(&mut self, equipment: EquipmentId) {
+        if Instant::now() >= self.next_visit_at && !self.is_pending(&[LaneCommandTag::OpenVisit]) {
+            self.next_visit_at = Instant::now() + COMMAND_RETRY_DELAY;
+            self.context
+                .submit(ActorBody::OpenVisit { equipment }, LaneCommandTag::OpenVisit);
+        }
     }
 
     fn may_abort(&self) -> bool {

@@ -1,6 +1,6 @@
-//! Repeat passes: scans of a container that arrives at a lane although it is already decided.
+//! Repeat passes: scans of a container that arrives at a lane although it is already decided, or not announced.
 //!
-//! It is scanned anyway, because a later scan can revoke a release.
+//! It is scanned anyway, because the scan can revoke a release, or satisfy a later selection.
 
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::lane::Lane;
@@ -68,7 +68,13 @@ impl LaneActor {
         let own_scans =
             new_scans.filter(|recorded| recorded.scan.origin == Origin::Lane(self.id) && !recorded.evidence.is_empty());
         if let Some(scan) = own_scans.last().filter(|_| pass.phase == PassPhase::Recording) {
-            let repeat = Some((scan.entry, pass.case.stage));
+            // Documents may have come during the pass, and released the container.
+            let stage = if pass.case.is_unannounced() {
+                case.stage
+            } else {
+                pass.case.stage
+            };
+            let repeat = Some((scan.entry, stage));
             self.barrier_order = Some(BarrierOrder {
                 repeat,
                 ..self.new_barrier_order(case.no)

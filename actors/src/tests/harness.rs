@@ -10,14 +10,14 @@ use portcullis_detectors::algorithm::{Cause, Failure, Input, Model, Output};
 use portcullis_domain::command::{ClusterCommand, Command, CommandBody, ExternalBody, ExternalCommand};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::Event;
-use portcullis_domain::evidence::Modality;
+use portcullis_domain::evidence::{Ability, Evidence, Modality, ReadingRange, Step, Weights};
 use portcullis_domain::id::{
     BootId, ClusterId, DeviceId, Digest, InspectionNo, LaneId, NodeId, PassNo, Principal, RequestId, SampleNo,
     SourceId, TerminalId, Timestamp,
 };
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::lane::{DeviceKind, DeviceSpec, LaneSpec};
-use portcullis_domain::ledger::{Ledger, LogEntry};
+use portcullis_domain::ledger::{Ledger, LogEntry, RecordTask};
 use portcullis_domain::manifest::{Announcement, GoodsItem, Manifest};
 use portcullis_domain::message::{Envelope, FromDevice, ToDevice};
 use portcullis_domain::outcome::Outcome;
@@ -27,6 +27,7 @@ use portcullis_domain::reading::{
     Candidate, DetectorCounts, RadiationKind, RadiationSample, Reading, ReadingContent, ReadingHeader, Recognition,
     SignedReading, Weighing,
 };
+use portcullis_domain::scan::{Analysis, Scan};
 use portcullis_domain::version::Version;
 use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
@@ -136,6 +137,41 @@ impl Link for FakePorts {
 }
 
 impl Blobs for FakePorts {
+    /// Finds every record clean for the sensors of [`full_lane`]. Fails like `put`.
+    fn interpret(&self, task: RecordTask) -> BoxFuture<'_, Result<(Scan, Analysis), BlobError>> {
+        Box::pin(async move {
+            self.put(task.inspection, Vec::new()).await?;
+            let case = self.0.case(task.inspection);
+            let clean = |modality| Evidence {
+                modality,
+                readings: Some(ReadingRange {
+                    device: task.scan.origin.scanner().unwrap().clone(),
+                    boot: 1,
+                    first: 1,
+                    last: 1,
+                }),
+                captured_at: task.scan.captured_at,
+                findings: Vec::new(),
+                steps: vec![Step {
+                    sample: SampleNo(1),
+                    ability: Ability::Clear,
+                    weights: Weights([-5000; 6]),
+                }],
+                ..case.manifest_evidence().unwrap().clone()
+            };
+            let evidence = [Modality::Radiation, Modality::Weighbridge, Modality::Ocr]
+                .map(clean)
+                .to_vec();
+            Ok((
+                task.scan,
+                Analysis {
+                    evidence,
+                    manifest: case.manifest_digest(),
+                },
+            ))
+        })
+    }
+
     fn put(&self, _: InspectionNo, blobs: Vec<(Digest, Arc<[u8]>)>) -> BoxFuture<'_, Result<(), BlobError>> {
         Box::pin(async move {
             if self.0.store_full.load(Ordering::SeqCst) {

@@ -612,7 +612,7 @@ async fn barrier_order_is_resent_when_a_controller_reattaches_but_not_a_sensor()
     controller.reattach().await;
     assert_eq!(barrier_fields(&controller.expect_barrier().await).1, inspection_no);
     // Once another container has arrived, the order is no longer resent.
-    controller.arrive(&EquipmentId::new("TEMU3412100").unwrap()).await;
+    controller.arrive(&EquipmentId::new("TGHU7654322").unwrap()).await;
     assert_eq!(controller.expect_refusal().await, "UNKNOWN_CONTAINER");
     controller.reattach().await;
     tokio::time::sleep(Duration::from_secs(2)).await;

@@ -7,6 +7,7 @@ mod harness;
 mod lanes;
 mod pass_reports;
 mod policies;
+mod records;
 mod refused_scans;
 mod repeat_passes;
 mod rescans;

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use portcullis_domain::event::{Actor, Event};
+use portcullis_domain::placement::ActorKey;
 use portcullis_domain::policy::Tier;
 use portcullis_proto::v1 as pb;
 use prost::Message as _;
@@ -16,7 +17,14 @@ pub(super) fn check(evidence: &Evidence, record: &Record) -> Violations {
     let mut found = Violations::of("P22");
     let mut recorded: BTreeMap<(&[u8], &str), Vec<Tier>> = BTreeMap::new();
     for (_, leaf) in &record.leaves {
-        if let (Actor::External { .. }, Event::ScanRecorded { scan, result, .. }) = (&leaf.actor, &leaf.event) {
+        if let (
+            Actor::External { .. }
+            | Actor::Placed {
+                key: ActorKey::Lane(_), ..
+            },
+            Event::ScanRecorded { scan, result, .. },
+        ) = (&leaf.actor, &leaf.event)
+        {
             recorded
                 .entry((&scan.id.0, scan.named.as_str()))
                 .or_default()

@@ -145,6 +145,7 @@ impl Attachment {
             | Event::Reported { .. }
             | Event::ExaminationRecorded { .. }
             | Event::PhotoAdded { .. }
+            | Event::RecordReceived { .. }
             | Event::ScanRecorded { .. }
             | Event::ImageRead { .. }
             | Event::NoteAdded { .. } => {

@@ -106,8 +106,7 @@ impl<'a> Checker<'a> {
             };
             *self.files.entry((attachment.kind, omitted)).or_default() += 1;
         }
-        // An installed scanner signs no readings.
-        let is_signed = !matches!(event, Event::ScanRecorded { scan, .. } if scan.origin.scanner().is_some());
+        let is_signed = !matches!(event, Event::ScanRecorded { .. }) || is_new_live_scan(event, before);
         for range in event
             .evidence()
             .iter()
@@ -136,9 +135,7 @@ impl<'a> Checker<'a> {
         let (no, pass) = match *event {
             Event::EvidenceRecorded { inspection, pass, .. } => (inspection, Some(pass)),
             Event::EvidenceAfterConclusion { inspection, .. } => (inspection, None),
-            Event::ScanRecorded {
-                inspection, ref scan, ..
-            } if scan.origin.scanner().is_none() => (inspection, None),
+            Event::ScanRecorded { inspection, .. } if is_new_live_scan(event, before) => (inspection, None),
             _ => return Ok(None),
         };
         let case = match (before.inspection(no), event) {
@@ -213,4 +210,10 @@ impl<'a> Checker<'a> {
         });
         report.notes.extend(notes);
     }
+}
+
+/// Whether a scan brings signed readings that are not checked yet. An installed scanner signs none, and a reanalysis names known ones.
+fn is_new_live_scan(event: &Event, before: &Ledger) -> bool {
+    matches!(event, Event::ScanRecorded { inspection, scan, .. }
+        if scan.origin.scanner().is_none() && before.inspection(*inspection).is_none_or(|case| case.scan(scan.id).is_none()))
 }

@@ -68,6 +68,7 @@ mod start_up;
 mod submit;
 mod targeting;
 mod three_nodes;
+mod unannounced;
 mod upgrade;
 mod watchlists;
 mod webhooks;

@@ -407,3 +407,44 @@ async fn three_devices_that_write_files_form_one_decision_and_the_terminal_is_to
     assert_eq!(by(&port, OFFICER, "inspection queue").await.good()["cases"], json!([]));
     verify_audit_packs(&port).await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: scanners"]
+async fn a_plate_joins_a_weighing_to_the_right_one_of_two_trucks_and_stays_out_of_the_log() {
+    let (port, _) = port_with_scanner().await;
+    let now = time::now();
+    let [first, second] = [now - 9_000, now - 8_000].map(time::exact);
+    let camera = format!("Time;Plate;Box\n{first};HH-AB 123;CSQU3054383\n{second};HH-CD 456;{CONTAINER}\n");
+    let ticket = format!("Time;Plate;Gross\n{first};hhcd456;29900\n");
+    let mut gateways = Vec::new();
+    for (kind, columns, rows, scans) in [
+        ("ocr", "containers = 'Box'\ncamera = true", camera, 1),
+        ("weighbridge", "gross_mass = 'Gross'\nmass_unit = 'kg'", ticket, 2),
+    ] {
+        let site = Site::register(&port, kind, "T1").await;
+        by(
+            &port,
+            ANA,
+            &format!("scanner add {kind} --kind {kind} --terminal T1 --lane 3 --window 2s"),
+        )
+        .await
+        .good();
+        fs::write(
+            port.path(&format!("{kind}-rows.toml")),
+            format!("time = 'Time'\nplates = 'Plate'\n{columns}\n"),
+        )
+        .unwrap();
+        let config = fs::read_to_string(&site.config).unwrap();
+        fs::write(&site.config, format!("{config}mapping = '{kind}-rows.toml'\n")).unwrap();
+        fs::write(site.folder.join("rows.csv"), rows).unwrap();
+        gateways.push(site.start(&port, &port.addresses));
+        case_when(&port, CONTAINER, |case| {
+            case["scans"].as_array().map(Vec::len) == Some(scans)
+        })
+        .await;
+    }
+    case_when(&port, "CSQU3054383", |case| case["scans"][1].is_null()).await;
+    let events = by(&port, ANA, "events tail --no-follow").await.stdout.to_uppercase();
+    assert!(events.contains("RECORD_RECEIVED") && !events.contains("HHCD") && !events.contains("HH-CD"));
+    verify_audit_packs(&port).await;
+}

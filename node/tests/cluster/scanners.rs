@@ -419,9 +419,14 @@ async fn a_day_of_two_sites_records_every_scan_once_and_its_decisions_re_derive(
         );
     }
     let events = by(&port, ANA, "events tail --no-follow").await.stdout;
-    let submitted = |line: &&str| line.contains("\"scan_recorded\"") && line.contains("\"external\"");
-    // One for each container, one for the identification, the update and the second scan.
-    assert_eq!(events.lines().filter(submitted).count(), 18 + 3);
+    let submitted = |kind: &str| {
+        events
+            .lines()
+            .filter(|line| line.contains(&format!("\"{kind}\"")) && line.contains("\"external\""))
+            .count()
+    };
+    // One for each container, the update and the second scan. Only the officer's identification bypasses the lane.
+    assert_eq!((submitted("record_received"), submitted("scan_recorded")), (18 + 2, 1));
     assert!(
         !events.contains("ZZZ0Z06") && !events.contains("OP.10"),
         "plates and logins are not in the log"

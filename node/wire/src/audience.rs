@@ -120,6 +120,7 @@ impl Audience {
             | E::ScanDetached { .. }
             | E::RescanOrdered { .. }
             | E::EvidenceCompleted { .. }
+            | E::RecordReceived { .. }
             | E::AirMeasured { .. }
             | events_in!(ImageReview)
             | E::NoteAdded { .. }
@@ -452,6 +453,7 @@ mod tests {
                     event,
                     Event::Observed { .. }
                         | Event::ScanRecorded { .. }
+                        | Event::RecordReceived { .. }
                         | Event::ScanDetached { .. }
                         | Event::RescanOrdered { .. }
                         | Event::EvidenceCompleted { .. }
@@ -472,6 +474,7 @@ mod tests {
             if matches!(
                 event,
                 Event::ScanRecorded { .. }
+                    | Event::RecordReceived { .. }
                     | Event::ScanDetached { .. }
                     | Event::RescanOrdered { .. }
                     | Event::EvidenceCompleted { .. }

@@ -42,3 +42,17 @@ impl fmt::Display for Actor {
         }
     }
 }
+
+impl Actor {
+    /// The source of an inspection that it opens; none if it cannot open one.
+    pub(crate) fn into_announcer(self) -> Option<SourceId> {
+        match self {
+            Self::External { source, .. } => Some(source),
+            Self::Placed {
+                key: ActorKey::Lane(lane),
+                ..
+            } => SourceId::new(format!("lane-{}", lane.0)).ok(),
+            Self::Placed { .. } | Self::Cluster => None,
+        }
+    }
+}

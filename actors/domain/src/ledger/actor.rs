@@ -100,11 +100,23 @@ impl Ledger {
                 allow(key, &ActorKey::Scheduler(case.terminal.clone()))?;
                 self.advise(case, *lane)
             }
-            ActorBody::JoinRecord {
+            ActorBody::RecordPass {
                 inspection,
                 scan,
                 analysis,
-            } => self.join_record(self.own_lane(key)?.0, *inspection, scan, analysis),
+            } => self.record_pass(self.own_lane(key)?.0, *inspection, scan, analysis),
+            ActorBody::OpenVisit { equipment } => {
+                let (id, lane) = self.own_lane(key)?;
+                self.open_visit(id, Ok(&lane.spec.terminal), equipment.clone())
+            }
+            ActorBody::ReanalyseScan {
+                inspection,
+                scan,
+                analysis,
+            } => {
+                allow(key, &ActorKey::Fusion(shard_of(*inspection)))?;
+                self.reanalyse_scan(*inspection, *scan, analysis.clone())
+            }
             ActorBody::Claim { inspection } => self.claim(key, *inspection),
             ActorBody::StartPass { inspection } => {
                 let (id, lane) = self.own_lane(key)?;
@@ -140,7 +152,11 @@ impl Ledger {
                 verdict,
             } => {
                 let (case, active, rules) = self.judgeable(key, *inspection)?;
-                at_stage(case, case.pass_complete, "scanned completely")?;
+                at_stage(
+                    case,
+                    case.pass_complete || self.may_look_again_after_scans(case),
+                    "scanned completely",
+                )?;
                 judged_by(*policy, active)?;
                 let verdict = self.same_verdict(case, rules, verdict)?;
                 self.look_again(case, rules, verdict)
@@ -450,6 +466,10 @@ impl Ledger {
         let again = mutant!(ConcludedTwice, case.stage == Stage::UnderReview, false);
         let in_vain = self.gave_up_second_look(case, self.now);
         at_stage(case, scanned || exhausted || again || in_vain, "scanned completely")?;
+        if self.has_record_in_inbox(no) {
+            let why = format!("a record of {no} is not interpreted yet");
+            return Err(Refusal::new(RefusalReason::EvidenceChanged, "evidence", why));
+        }
         judged_by(policy_digest, active)?;
         let mut named = evidence.to_vec();
         named.sort_unstable();

@@ -125,7 +125,10 @@ impl Ledger {
 
     /// Whether a container's selection waits for its manifest, its arrival, or the comparison of a scan with its documents.
     pub fn defers_selection(&self, case: &Inspection) -> bool {
-        self.awaits_manifest(case) || self.awaits_arrival(case) || case.scan_to_reanalyse().is_some()
+        self.awaits_manifest(case)
+            || self.awaits_arrival(case)
+            || case.scan_to_reanalyse().is_some()
+            || (self.has_record_in_inbox(case.no) && self.awaits_selection(case))
     }
 
     fn may_defer(&self, case: &Inspection) -> bool {
@@ -147,6 +150,9 @@ impl Ledger {
             });
         let refusing: Vec<Blocker> = refusing.collect();
         let why = match refusing.first() {
+            None if self.has_record_in_inbox(case.no) && !emergency => {
+                "has a new scanner record that is not interpreted yet; wait for its result, then decide".to_owned()
+            }
             None => return Ok(()),
             Some(_) if self.holds(Rule::ReleasesAreGated) => {
                 let each = refusing.iter().map(|one| [one.description(), one.next_step()]);

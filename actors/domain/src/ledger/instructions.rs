@@ -8,6 +8,7 @@ use crate::log::transitions::Spot;
 use crate::screening::inspection::{Inspection, Ruling, Stage};
 use crate::screening::instruction::Instruction;
 use crate::screening::policy::Tier;
+use crate::sensing::lane::Lane;
 
 impl Ledger {
     /// The instruction for a container at `now`.
@@ -46,7 +47,7 @@ impl Ledger {
         scheduled.any(|lane| lane.spec.terminal == case.terminal && self.lane_has(lane, &needs))
     }
 
-    /// The entry that last released or stopped a container after its pass, as long as that is the last live pass of the lane.
+    /// The entry that last released or stopped a container after its pass, as long as that is the last pass of the lane.
     pub fn clearance_change_at_barrier(&self, lane: LaneId, no: InspectionNo) -> Option<EntryNo> {
         let (last, change) = self.scans.traffic.at_barrier.get(&lane)?;
         change.filter(|_| *last == no)
@@ -57,6 +58,13 @@ impl Ledger {
         if let Some(lane) = lane.filter(|_| self.holds(Rule::BarriersFollowClearance)) {
             self.scans.traffic.at_barrier.insert(lane, (no, None));
         }
+    }
+
+    /// Whether a lane has a controller, and all its sensors deliver files. Its barrier then follows their records.
+    pub fn barrier_follows_records(&self, lane: &Lane) -> bool {
+        !lane.spec.devices.is_empty()
+            && lane.spec.modalities().is_empty()
+            && self.scanners_of(lane.spec.id).next().is_some()
     }
 
     /// Notes an event, which is not applied yet, if it changes the clearance of a container at a barrier.

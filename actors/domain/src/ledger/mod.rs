@@ -75,7 +75,7 @@ pub use policies::Activation;
 pub use replay::{Excerpt, Proved, Replay};
 pub use reports::StandingPermit;
 pub use rollout::{COMPARISONS_MAX, Candidate, Checkpoint, Ending, Rollout, Run};
-pub use scans::{Downtime, Join, ScanTarget, Scanner, ScannerState};
+pub use scans::{Downtime, RecordTask, ScanTarget, Scanner, ScannerState};
 pub use state::Ledger;
 pub use targeting::{CARRIED_MS, HOLDS_MAX};
 pub use upgrade::Behind;

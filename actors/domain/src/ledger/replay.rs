@@ -12,6 +12,8 @@ use super::announcements::is_changeable;
 use super::{Decision, Ledger};
 use crate::base::id::{Digest, EntryNo, InspectionNo};
 use crate::base::refusal::{Refusal, RefusalReason};
+use crate::base::version::Rule;
+use crate::cluster::placement::ActorKey;
 use crate::log::event::{Actor, Event, Leaf};
 use crate::screening::inspection::Stage;
 use crate::screening::ruling::{Awaited, FirstRuling, WAITS_MS};
@@ -152,6 +154,19 @@ impl Ledger {
                 announcement,
                 ..
             } => {
+                if let Actor::Placed {
+                    key: ActorKey::Lane(id),
+                    ..
+                } = leaf.actor
+                    && self.holds(Rule::AllPassesCount)
+                {
+                    // An excerpt need not have the lane's definition.
+                    let terminal = self.lane(id).map_or(&announcement.terminal, |lane| &lane.spec.terminal);
+                    return compare(
+                        self.open_visit(id, Ok(terminal), announcement.equipment.clone()),
+                        &leaf.event,
+                    );
+                }
                 let checked = announcement.manifest.check();
                 checked.map_err(|error| error.to_string())?;
                 let external = matches!(leaf.actor, Actor::External { .. });

@@ -4,9 +4,11 @@ mod completion;
 mod deadlines;
 mod evolve;
 mod health;
+mod inbox;
 mod joining;
 mod lanes;
 mod nearby_alarms;
+mod plates;
 mod registry;
 mod traffic;
 mod visits;
@@ -14,7 +16,7 @@ mod visits;
 use std::sync::Arc;
 
 pub use self::health::ScannerState;
-pub use self::joining::Join;
+pub use self::inbox::RecordTask;
 pub(super) use self::registry::Registry;
 pub use self::registry::{Downtime, Scanner};
 pub use self::visits::ScanTarget;
@@ -22,7 +24,7 @@ use super::validation::{invalid, refuse};
 use super::{Decision, Ledger};
 use crate::base::codec::to_bytes;
 use crate::base::finding::{Finding, FindingCode};
-use crate::base::id::{Digest, InspectionNo, LaneId, PassNo};
+use crate::base::id::{DeviceId, Digest, InspectionNo, LaneId, PassNo};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
@@ -64,9 +66,24 @@ impl Ledger {
             }
             ScanCommand::Remove(scanner) => {
                 self.known_scanner(&scanner)?;
+                if self.oldest_in_inbox(&scanner).is_some() {
+                    let why =
+                        format!("records of {scanner} are still being interpreted; stop its gateway, and try again");
+                    return refuse(RefusalReason::LaneBusy, "scanner", why);
+                }
                 Decision::event(Event::ScannerRemoved { scanner })
             }
-            ScanCommand::OpenVisit { scanner, equipment } => self.open_visit(&scanner, equipment),
+            ScanCommand::OpenVisit { scanner, equipment } => {
+                let terminal = self.known_scanner(&scanner).map(|known| &known.spec.terminal);
+                self.open_visit(&scanner, terminal, equipment)
+            }
+            ScanCommand::Receive {
+                inspection,
+                equipment,
+                scan,
+                numbers,
+                same_plate,
+            } => self.receive_record((inspection, equipment), scan, numbers, same_plate),
             ScanCommand::Record {
                 inspection,
                 equipment,
@@ -88,43 +105,35 @@ impl Ledger {
         scan: Arc<Scan>,
         analysis: Analysis,
     ) -> Result<Decision, Refusal> {
-        let Some(scanner) = scan.origin.scanner() else {
-            return refuse(
-                RefusalReason::InvalidArgument,
-                "scanner",
-                "a lane records its own passes",
-            );
-        };
-        if scan.files.len() > FILES_MAX || scan.findings.len() > FINDINGS_MAX || scan.names.len() > NAMES_MAX {
-            let why = format!("at most {FILES_MAX} files, {FINDINGS_MAX} findings and {NAMES_MAX} names are accepted");
-            return refuse(RefusalReason::TooMany, "record", why);
-        }
+        let scanner = check_record(&scan)?;
         if self.scans.has(&scan, no) {
             return Decision::nothing_new(Answer::Done);
         }
         let case = self.visit_of(no, &equipment)?;
-        mutant!(LaterScanDropped, {
-            if case.is_some_and(|case| case.conclusion.is_some() || case.stage == Stage::Released) {
-                return Decision::nothing_new(Answer::Done);
-            }
-        });
         if case.is_some_and(|case| !has_room(case, scan.id, &analysis)) {
-            return Decision::event(Event::AlarmRaised {
-                alarm: AlarmKey::Record(scanner.clone()),
-                detail: format!(
-                    "a scan of {equipment} was not recorded, because {no} has too many; look at the scanner's files"
-                ),
-            });
+            return Decision::event(overflow_alarm(scanner, no, &equipment));
         }
+        self.submitted_scan_event(no, equipment, self.with_lane(scan), analysis)
+    }
+
+    /// Like [`Self::scan_event`], after a comparison with the record's earlier revisions and with other records' images.
+    fn submitted_scan_event(
+        &self,
+        no: InspectionNo,
+        equipment: EquipmentId,
+        scan: Arc<Scan>,
+        analysis: Analysis,
+    ) -> Result<Decision, Refusal> {
         // An image that was submitted before its record came is no other scan.
         let is_same_scan = |other: &Inspection| {
             let is_bare = |first: &Scan| first.files.len() == 1 && scan.files.len() > 1;
             let mut scans = other.scans.iter().map(|one| &*one.scan);
-            other.is_unidentified() && scans.all(|first| first.origin.scanner() == Some(scanner) && is_bare(first))
+            other.is_unidentified()
+                && scans.all(|first| first.origin.scanner() == scan.origin.scanner() && is_bare(first))
         };
         let copy_of = self.scans.copy_of(&scan, no);
         let copy_of = copy_of.filter(|other| self.cases.get(*other).is_none_or(|other| !is_same_scan(other)));
-        let scan = self.merge_revisions(self.with_lane(scan));
+        let scan = self.merge_revisions(scan);
         self.scan_event(no, equipment, scan, analysis, copy_of)
     }
 
@@ -173,6 +182,20 @@ impl Ledger {
                 format!("{no} has no such scan to analyse again"),
             );
         };
+        // The signatures of a live pass are checked once, so a reanalysis must not bring other readings.
+        let recorded = case.scan_evidence(known);
+        let is_known = |new: &Evidence| {
+            recorded
+                .iter()
+                .any(|old| (old.digest, &old.readings) == (new.digest, &new.readings))
+        };
+        if known.scan.origin.scanner().is_none() && !analysis.evidence.iter().all(is_known) {
+            return refuse(
+                RefusalReason::InvalidArgument,
+                "evidence",
+                "it names other readings than those of the pass",
+            );
+        }
         let analysis = match has_room(case, id, &analysis) {
             true => analysis,
             false => Analysis {
@@ -189,14 +212,15 @@ impl Ledger {
         )
     }
 
-    /// Whether a lane scans a container that stands before it, although that needs no further pass.
+    /// Whether a lane scans a container that stands before it, although it is decided already, or has no documents yet.
     pub fn takes_repeat_pass(&self, case: &Inspection) -> bool {
         let is_decided = matches!(
             case.stage,
             Stage::Released | Stage::Observed | Stage::UnderReview | Stage::Held
         );
         let has_room = case.scans.len() < SCANS_MAX && case.evidence.len() < EVIDENCE_MAX;
-        self.holds(Rule::ScansAreRecorded) && is_decided && has_room && !case.is_simulated()
+        let is_undeclared = self.holds(Rule::AllPassesCount) && case.is_waiting() && self.awaits_announcement(case);
+        self.holds(Rule::ScansAreRecorded) && (is_decided || is_undeclared) && has_room && !case.is_simulated()
     }
 
     /// Records a lane's repeat pass as a scan, also if the container's exit was reported meanwhile. It has no evidence if it was aborted.
@@ -220,7 +244,10 @@ impl Ledger {
             id,
             revision: id,
             origin: Origin::Lane(lane),
-            limited_to: None,
+            limited_to: self
+                .lane(lane)
+                .filter(|_| self.holds(Rule::AllPassesCount))
+                .map(|lane| lane.spec.terminal.clone()),
             captured_at: evidence.iter().map(|one| one.captured_at).max().unwrap_or(self.now),
             named: equipment.clone(),
             position: 0,
@@ -270,7 +297,12 @@ impl Ledger {
         }
         let (digest, policy) = self.policy_in_force()?;
         let documents = case.and_then(|case| case.current_manifest_evidence());
-        let documents = documents.filter(|_| !analysis.evidence.is_empty());
+        // A live pass is compared with the documents of its start. If others have come since, the container waits again, and the
+        // fusion shard has to compare the pass with those.
+        let may_be_outdated = scan.origin.scanner().is_none()
+            && scan.can_satisfy_selection()
+            && case.is_some_and(|case| case.is_before_pass() && case.scan(scan.id).is_none());
+        let documents = documents.filter(|_| !analysis.evidence.is_empty() && !may_be_outdated);
         let (evidence, undeclared) = (
             Vec::from_iter(documents.into_iter().chain(&analysis.evidence)),
             Manifest::default(),
@@ -359,7 +391,7 @@ impl Ledger {
                 .image_reviews
                 .iter()
                 .all(|one| !one.is_adverse() || is_taken_over(one.task.image));
-        if has_moved && case.scans.len() == 1 && self.is_only_scanned(case) {
+        if has_moved && case.scans.len() == 1 && self.is_only_scanned(case) && !self.has_record_in_inbox(inspection) {
             return Decision::event(self.end_unannounced(case, Closure::Identified));
         }
         let stage = stage_under(
@@ -406,6 +438,31 @@ impl Ledger {
         lacking.is_empty()
             || needs_examination
             || (lacking.len() < needs.len() && !by_lane() && !lacking.iter().all(by_scanner))
+    }
+}
+
+/// Checks the limits of a submitted record, and returns its scanner.
+fn check_record(scan: &Scan) -> Result<&DeviceId, Refusal> {
+    let Some(scanner) = scan.origin.scanner() else {
+        return refuse(
+            RefusalReason::InvalidArgument,
+            "scanner",
+            "a lane records its own passes",
+        );
+    };
+    if scan.files.len() > FILES_MAX || scan.findings.len() > FINDINGS_MAX || scan.names.len() > NAMES_MAX {
+        let why = format!("at most {FILES_MAX} files, {FINDINGS_MAX} findings and {NAMES_MAX} names are accepted");
+        return refuse(RefusalReason::TooMany, "record", why);
+    }
+    Ok(scanner)
+}
+
+fn overflow_alarm(scanner: &DeviceId, no: InspectionNo, equipment: &EquipmentId) -> Event {
+    Event::AlarmRaised {
+        alarm: AlarmKey::Record(scanner.clone()),
+        detail: format!(
+            "a scan of {equipment} was not recorded, because {no} has too many; look at the scanner's files"
+        ),
     }
 }
 

@@ -45,7 +45,9 @@ impl Ledger {
                 || self.is_evidence_overdue(case, now)
                 || self.awaits_manifest(case)
         };
-        (case.stage == Stage::Queued || case.awaits_rescan()) && (case.scans.is_empty() || !is_scanned())
+        (case.stage == Stage::Queued || case.awaits_rescan())
+            && (case.scans.is_empty() || !is_scanned())
+            && !self.has_record_in_inbox(case.no)
     }
 
     /// The commands that a terminal's scheduler should propose: at most one new container for each lane, and the withdrawal of advice for

@@ -3,10 +3,11 @@
 use super::{Decision, Ledger};
 use crate::base::id::Timestamp;
 use crate::base::refusal::{Refusal, RefusalReason};
+use crate::base::version::Rule;
 use crate::log::event::Event;
 use crate::screening::fusion::Verdict;
 use crate::screening::inspection::{Inspection, Stage};
-use crate::screening::policy::Policy;
+use crate::screening::policy::{Policy, Tier};
 use crate::screening::rescan::{LookAgain, worth_another};
 use crate::sensing::evidence::Modality;
 
@@ -16,7 +17,8 @@ impl Ledger {
     pub fn second_look_due(&self, case: &Inspection, policy: &Policy, verdict: &Verdict) -> Option<LookAgain> {
         // A canary assesses a container after its last pass, and an observe-only lane sends it nowhere.
         let last_pass = case.rollout.assessment.is_some() || self.only_observes(case);
-        if last_pass || case.second_look.is_some() || !matches!(case.stage, Stage::InPass { .. }) {
+        let has_passed = || matches!(case.stage, Stage::InPass { .. }) || self.may_look_again_after_scans(case);
+        if last_pass || case.second_look.is_some() || !has_passed() {
             return None;
         }
         let evidence = case.evidence_at(&case.evidence_set());
@@ -27,6 +29,15 @@ impl Ledger {
         let verdict = unblocked.as_ref().unwrap_or(verdict);
         let again = worth_another(policy, &case.as_case(&evidence, self.now, &adrift), verdict)?;
         self.can_look_again(case, again.with).then_some(again)
+    }
+
+    /// Whether a container's scans have replaced its first pass. A suspicious scan needs an officer whatever a second look shows.
+    pub(super) fn may_look_again_after_scans(&self, case: &Inspection) -> bool {
+        self.holds(Rule::AllPassesCount)
+            && case.suspicion() == Tier::Release
+            && self.is_satisfied_by_scans(case)
+            && case.passes.0 == 0
+            && case.weighed_scans().all(|one| one.scan.origin.lane().is_some())
     }
 
     /// Whether a container waits for a second look that will not come any more: for too long by this time, or with no lane left that

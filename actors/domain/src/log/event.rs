@@ -570,6 +570,19 @@ events! {
             /// Which.
             scanner: DeviceId,
         },
+        /// A scanner's record was stored for one of its containers, and waits for its lane to interpret it.
+        215 => RecordReceived as "record_received" about [inspection, equipment] personal [scan] {
+            /// The inspection, open or closed.
+            inspection: InspectionNo,
+            /// The container.
+            equipment: EquipmentId,
+            /// The record, whose files are not decoded yet.
+            scan: Arc<Scan>,
+            /// All container numbers of the record, in order.
+            numbers: Vec<EquipmentId>,
+            /// The ids of the lane's nearby records that have one of its licence plates.
+            same_plate: Vec<Digest>,
+        },
         /// A scan was recorded, revised, or analysed again against new documents.
         155 => ScanRecorded as "scan_recorded" about [inspection, equipment] personal [scan] {
             /// The inspection, open or closed.

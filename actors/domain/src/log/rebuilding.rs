@@ -3,7 +3,7 @@
 use thiserror::Error;
 
 use crate::base::id::{EntryNo, InspectionNo};
-use crate::log::event::{Actor, Event, Leaf};
+use crate::log::event::{Event, Leaf};
 use crate::log::transitions::Spot;
 use crate::screening::inspection::Inspection;
 
@@ -70,17 +70,21 @@ pub fn rebuild(leaves: impl IntoIterator<Item = (EntryNo, Leaf)>) -> Result<Insp
 /// The inspection that a log entry opens; `None` unless the entry is an announcement.
 pub fn open(entry: EntryNo, leaf: Leaf) -> Option<Inspection> {
     let spot = spot(entry, &leaf);
-    match (leaf.actor, leaf.event) {
-        (
-            Actor::External { source, .. },
-            Event::Announced {
-                inspection,
-                announcement,
-                findings,
-            },
-        ) => Some(Inspection::opened(spot, inspection, source, announcement, findings)),
-        _ => None,
-    }
+    let Event::Announced {
+        inspection,
+        announcement,
+        findings,
+    } = leaf.event
+    else {
+        return None;
+    };
+    Some(Inspection::opened(
+        spot,
+        inspection,
+        leaf.actor.into_announcer()?,
+        announcement,
+        findings,
+    ))
 }
 
 /// Applies the next log entry that has `case` among its subjects.

@@ -125,7 +125,7 @@ impl Inspection {
             self.attention.facts = Some(facts);
             return self.follow_lane_work(spot, event);
         }
-        if self.is_routine_revision(&event) {
+        if matches!(event, Event::RecordReceived { .. }) || self.is_routine_revision(&event) {
             self.attention.facts = Some(facts);
             return self.follow_scans(spot, event);
         }

@@ -21,6 +21,9 @@ const STANDING_MAX: usize = ALARMS_MAX / 4;
 /// The most unannounced visits that one check ends.
 const LAPSES_MAX: usize = 256;
 
+/// A record that has waited this long for its lane raises an alarm, in milliseconds.
+const INBOX_WAIT_MS: u64 = 2 * 60 * 1000;
+
 /// How long a visit may last, in milliseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Deadlines {
@@ -103,6 +106,14 @@ fn causes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> BTreeMap<Ala
     for scanner in ledger.scanners() {
         let (id, minutes) = (&scanner.spec.id, scanner.spec.quiet_ms.div_ceil(60_000));
         let detail = match ledger.scanner_state(scanner, now) {
+            _ if ledger
+                .oldest_in_inbox(id)
+                .is_some_and(|at| now.millis_since(at) > INBOX_WAIT_MS) =>
+            {
+                format!(
+                    "records of {id} are stored, but not interpreted; see the log of the node that runs its lane (`lane ls`)"
+                )
+            }
             ScannerState::Ok | ScannerState::Closed => continue,
             ScannerState::GatewaySilent => {
                 format!("the gateway of {id} has stopped reporting; check that it runs and can reach the cluster")

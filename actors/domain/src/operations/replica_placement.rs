@@ -174,6 +174,7 @@ pub fn mentioned(leaf: &[u8]) -> Result<Option<Mention>, CodecError> {
     Ok(Some(match Event::take(from)? {
         ref event @ (Event::EvidenceRecorded { inspection, .. }
         | Event::EvidenceAfterConclusion { inspection, .. }
+        | Event::RecordReceived { inspection, .. }
         | Event::ScanRecorded { inspection, .. }) => Mention::Recorded(inspection, event.readings()),
         Event::ReadingsDeleted {
             inspections, archived, ..

@@ -1,4 +1,4 @@
-//! Decides which vehicle each of a device's records belongs to, from capture times and their order.
+//! Decides which vehicle each of a device's records belongs to, from licence plates, or else from capture times and their order.
 //!
 //! The result depends only on the records and sightings, not on when they arrived. Any record may be lost, and a device may report one
 //! vehicle twice, so a record is assigned only if no other assignment is possible.
@@ -74,6 +74,24 @@ pub(crate) fn vehicles(mut sightings: Vec<Sighting<'_>>, window_ms: u64) -> Vec<
     }
     vehicles.sort_by_key(|vehicle| vehicle.0.first().map(|sighting| (sighting.at, sighting.visit)));
     vehicles
+}
+
+/// Returns the owner of a record according to the sightings that have its plate; none if the plate does not decide it.
+///
+/// A plate doubles the window. Beyond that, the truck may have come back with another container, so the record has no owner. Different
+/// plates prove nothing: cameras misread them, and a tractor and its trailer have their own.
+pub(crate) fn owner_by_plate(
+    at: Timestamp,
+    vehicles: &[Vehicle<'_>],
+    has_plate: impl Fn(&Sighting<'_>) -> bool,
+    window_ms: u64,
+) -> Option<Owner> {
+    let matching = Vec::from_iter((0..vehicles.len()).filter(|index| vehicles[*index].0.iter().any(&has_plate)));
+    match matching[..] {
+        [only] if vehicles[only].is_near(at, 2 * window_ms) => Some(Owner::Certain(only)),
+        [_] => Some(Owner::Unknown),
+        _ => None,
+    }
 }
 
 /// Returns the owner of each record. `records` has the capture times of one device, in ascending order.

@@ -350,10 +350,11 @@ impl Inspection {
         flaws.into_iter().find_map(|(has, flaw)| has.then_some(flaw))
     }
 
-    /// The scans of installed scanners that can satisfy its selection.
+    /// The scans that can satisfy its selection.
     pub(crate) fn usable_scans(&self) -> impl Iterator<Item = &RecordedScan> {
-        let installed = self.scans.iter().filter(|one| one.scan.origin.scanner().is_some());
-        installed.filter(|one| self.flaw_of(one).is_none())
+        self.scans
+            .iter()
+            .filter(|one| one.scan.can_satisfy_selection() && self.flaw_of(one).is_none())
     }
 
     /// The evidence that its usable scans offer for a conclusion: for each sensor the clearest, and of those the latest.
@@ -436,7 +437,7 @@ impl Inspection {
         }
         let current = self.current_manifest_evidence()?.digest;
         self.scans.iter().find(|one| {
-            let is_readable = one.scan.origin.scanner().is_some() && !self.scan_evidence(one).is_empty();
+            let is_readable = one.scan.can_satisfy_selection() && !self.scan_evidence(one).is_empty();
             let can_count = !one.detached && (!is_in_pass || one.scan.origin.lane().is_some());
             is_readable && can_count && one.manifest != Some(current)
         })

@@ -256,7 +256,7 @@ pub struct Scan {
     pub revision: Digest,
     /// Who made it.
     pub origin: Origin,
-    /// The only terminal that its sender serves; none for the whole port.
+    /// The only terminal that its sender serves; none for the whole port. From cluster version 6, a live pass has that of its lane.
     pub limited_to: Option<TerminalId>,
     /// When, by the scanner's clock.
     pub captured_at: Timestamp,
@@ -304,6 +304,25 @@ impl Scan {
         matches!(self.origin, Origin::LaneScanner { .. })
             || self.has_file(FileKind::Weighing)
             || self.has_file(FileKind::Recognition)
+    }
+
+    /// False only for a live repeat pass from before cluster version 6, which could revoke a release but not earn one.
+    pub(crate) fn can_satisfy_selection(&self) -> bool {
+        self.origin.scanner().is_some() || self.limited_to.is_some()
+    }
+
+    /// The files, without the digests that differ between the copies of two visits.
+    pub(crate) fn files_without_copies(&self) -> impl Iterator<Item = ScanFile> {
+        self.files.iter().map(|file| ScanFile {
+            stored: file.stored.map(|digest| {
+                if file.kind.is_personal() {
+                    digest
+                } else {
+                    Digest([0; 32])
+                }
+            }),
+            ..*file
+        })
     }
 
     /// Whether both have one image, or copies of it.

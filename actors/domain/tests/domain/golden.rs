@@ -962,7 +962,10 @@ fn actor_body(index: usize) -> Option<(&'static str, ActorBody)> {
         ActorBody::Abort { .. } => "abort",
         ActorBody::Conclude { .. } => "conclude",
         ActorBody::LookAgain { .. } => "look_again",
-        ActorBody::Advise { .. } | ActorBody::JoinRecord { .. } => unreachable!("lane-work-commands.hex has these"),
+        ActorBody::Advise { .. }
+        | ActorBody::RecordPass { .. }
+        | ActorBody::OpenVisit { .. }
+        | ActorBody::ReanalyseScan { .. } => unreachable!("pinned in scans/four_lanes"),
     };
     Some((name, body))
 }

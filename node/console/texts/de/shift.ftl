@@ -74,6 +74,7 @@ event-evidence_completed = Messungen vervollständigt
 event-scanner_installed = Scanner einer Spur zugeordnet
 event-scanner_removed = Scanner entfernt
 event-scan_recorded = Scan erfasst
+event-record_received = Datensatz eines Scanners eingegangen
 event-scan_detached = Scan einem anderen Container zugeordnet
 event-reported = Meldung erfasst
 event-standing_permit_set = Dauergenehmigung erteilt oder widerrufen

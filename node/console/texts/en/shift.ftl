@@ -59,6 +59,7 @@ event-evidence_completed = Evidence completed
 event-scanner_installed = Scanner assigned to a lane
 event-scanner_removed = Scanner removed
 event-scan_recorded = Scan recorded
+event-record_received = Scanner record received
 event-scan_detached = Scan assigned to another container
 event-reported = Report recorded
 event-standing_permit_set = Standing permit issued or cancelled

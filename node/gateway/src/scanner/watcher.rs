@@ -296,8 +296,9 @@ impl<'a> Watcher<'a> {
             Ok(response) => response,
             Err(mut failure) => {
                 self.counts.errors.update(|count| count + 1);
-                pending.failures +=
-                    u32::from(self.sender.check(&self.scanner.name).await.is_ok() && failure.exit != Exit::Denied);
+                // Sending fewer files helps neither with a missing permission nor with a full inbox.
+                let may_be_the_files = failure.exit != Exit::Denied && failure.reason.as_deref() != Some("LANE_BUSY");
+                pending.failures += u32::from(self.sender.check(&self.scanner.name).await.is_ok() && may_be_the_files);
                 failure.what = format!("{name} stays in the folder: {}", failure.what);
                 return Err(failure);
             }

@@ -161,6 +161,9 @@ pub(crate) fn changes_of(event: &Event) -> Vec<Change> {
         | Event::PhotoAdded {
             inspection, equipment, ..
         }
+        | Event::RecordReceived {
+            inspection, equipment, ..
+        }
         | Event::ScanRecorded {
             inspection, equipment, ..
         } if !records.is_empty() => {

@@ -2,20 +2,23 @@
 
 mod analysis;
 mod heartbeats;
+mod identify;
 mod intake;
-mod joining;
+mod interpretation;
+mod plates;
 mod reanalysis;
 mod records;
 mod stored;
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 use portcullis_actors::Models;
 use portcullis_domain::access::Role;
-use portcullis_domain::id::TerminalId;
+use portcullis_domain::id::{Digest, TerminalId};
 use portcullis_domain::ledger::{Ledger, Scope};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::scan_service_server::ScanService;
+use portcullis_scans::originals::Originals;
 use portcullis_wire::scan::{decode_define, decode_remove, encode_scanner, encode_state};
 use portcullis_wire::status;
 use portcullis_wire::write::encode_applied;
@@ -32,17 +35,19 @@ use crate::tasks::supervise;
 /// Scans that a node decodes and interprets at the same time. Others wait, which bounds memory and leaves CPU time to Raft.
 const CONCURRENT: usize = 2;
 
-/// What the intake and the reanalysis of scans share.
+/// Stores submitted records, and interprets stored ones for the actors of this node.
 pub(super) struct Scans {
     core: Arc<Core>,
     readings: Arc<Readings>,
     inference: Inference,
     models: Models,
     slots: Semaphore,
+    /// The revision and decoded files of the last record that has a further container, so that a trailer is decoded once.
+    last_trailer: Mutex<Option<(Digest, Originals)>>,
 }
 
 impl Scans {
-    /// Also starts the reanalysis, which works while this node leads.
+    /// Also starts the reanalysis, which works while this node leads a cluster of version 5.
     pub(super) fn start(core: Arc<Core>, readings: Arc<Readings>, inference: Inference) -> Arc<Self> {
         let scans = Arc::new(Self {
             core,
@@ -50,6 +55,7 @@ impl Scans {
             inference,
             models: Models::default(),
             slots: Semaphore::new(CONCURRENT),
+            last_trailer: Mutex::default(),
         });
         let (tasks, stop) = (scans.core.heartbeats.tasks(), &scans.core.stop);
         supervise!(tasks, "scan-reanalysis", stop, [scans], async move {

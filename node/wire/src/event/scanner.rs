@@ -30,6 +30,19 @@ pub(super) fn encode_details(entry: EntryNo, leaf: &Leaf) -> Option<Details> {
         Event::ScannerRemoved { scanner } => Details::ScannerRemoved(of::ScannerRemoved {
             name: scanner.to_string(),
         }),
+        Event::RecordReceived {
+            inspection,
+            equipment,
+            scan,
+            numbers,
+            same_plate,
+        } => Details::RecordReceived(of::RecordReceived {
+            inspection: inspection.0,
+            equipment_id: equipment.to_string(),
+            scan: Some(encode_scan(scan)),
+            numbers: numbers.iter().map(ToString::to_string).collect(),
+            same_plate: same_plate.iter().map(encode_digest).collect(),
+        }),
         Event::ScanRecorded {
             inspection,
             equipment,

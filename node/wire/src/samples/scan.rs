@@ -76,6 +76,13 @@ pub(crate) fn scan_events() -> Vec<Event> {
             released: true,
         },
         Event::ScannerRemoved { scanner: id },
+        Event::RecordReceived {
+            inspection,
+            equipment: equipment(),
+            scan: Arc::new(scan.clone()),
+            numbers: vec![equipment()],
+            same_plate: vec![digest],
+        },
         Event::ScanRecorded {
             inspection,
             equipment: equipment(),

@@ -19,7 +19,7 @@ impl Ledger {
                 announcement,
                 findings,
             } => {
-                let Actor::External { source, .. } = actor else {
+                let Some(source) = actor.into_announcer() else {
                     return;
                 };
                 if self.holds(Rule::VisitsAreTracked) && findings.iter().any(|one| one.code == FindingCode::GoodsLate) {

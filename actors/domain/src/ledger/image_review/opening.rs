@@ -61,7 +61,13 @@ impl Ledger {
                 .cases
                 .get(no)
                 .and_then(|case| Some(self.opening(no, &case.equipment, self.task_due(case)?)));
-            let settlement = || self.room.of_inspection(no).find_map(|open| self.settlement_due(open));
+            // Interpreting a waiting record queues the inspection again.
+            let is_timely = |event: &Event| event.clearance() != Some(true) || !self.has_record_in_inbox(no);
+            let settlement = || {
+                self.room
+                    .of_inspection(no)
+                    .find_map(|open| self.settlement_due(open).filter(is_timely))
+            };
             if let due @ Some(_) = opening.or_else(settlement) {
                 return due;
             }

@@ -135,7 +135,26 @@ impl Ledger {
                 ref scan,
                 ref analysis,
                 ..
-            } if scan.origin.scanner().is_none() => ActorBody::RecordEvidence {
+            } if matches!(
+                by,
+                Actor::Placed {
+                    key: ActorKey::Fusion(_),
+                    ..
+                }
+            ) =>
+            {
+                ActorBody::ReanalyseScan {
+                    inspection,
+                    scan: scan.id,
+                    analysis: analysis.clone(),
+                }
+            }
+            Event::ScanRecorded {
+                inspection,
+                ref scan,
+                ref analysis,
+                ..
+            } if scan.origin.scanner().is_none() && *by != Actor::Cluster => ActorBody::RecordEvidence {
                 inspection,
                 pass: self.scan_pass_of(inspection),
                 evidence: analysis.evidence.clone(),
@@ -146,7 +165,7 @@ impl Ledger {
                 ref scan,
                 ref analysis,
                 ..
-            } if matches!(by, Actor::Placed { .. }) => ActorBody::JoinRecord {
+            } if matches!(by, Actor::Placed { .. }) => ActorBody::RecordPass {
                 inspection,
                 scan: Arc::clone(scan),
                 analysis: analysis.clone(),
@@ -303,6 +322,19 @@ fn external_command(event: &Event) -> Option<ExternalBody> {
             equipment: equipment.clone(),
             scan: Arc::clone(scan),
             analysis: analysis.clone(),
+        }),
+        Event::RecordReceived {
+            inspection,
+            equipment,
+            scan,
+            numbers,
+            same_plate,
+        } => ExternalBody::Scan(ScanCommand::Receive {
+            inspection: *inspection,
+            equipment: equipment.clone(),
+            scan: Arc::clone(scan),
+            numbers: numbers.clone(),
+            same_plate: same_plate.clone(),
         }),
         Event::ScanDetached {
             inspection,

@@ -84,7 +84,7 @@ impl Ledger {
         let case = self
             .cases
             .get(no)
-            .filter(|case| case.awaits_rescan() || case.awaits_late_evidence())?;
+            .filter(|case| (case.awaits_rescan() || case.awaits_late_evidence()) && !self.has_record_in_inbox(no))?;
         let ((digest, active), positions) = (self.policy()?, case.completed_evidence_set(counts));
         let evidence = case.evidence_at(&positions);
         let has = |sensor| evidence.iter().any(|one| one.modality == sensor);

@@ -107,23 +107,48 @@ impl Ledger {
             && scanners.all(|scanner| self.alarms.stands(&AlarmKey::Scanner(scanner.spec.id.clone())))
     }
 
+    /// Whether a fusion shard should propose a container's conclusion, or a second look, at `now`.
+    ///
+    /// That is after a complete pass. It is also when it has used up its passes, when its second look can no longer happen, when its scans
+    /// replace the pass, or when the rest of its evidence is overdue. Further records of its lane are awaited first.
+    pub fn is_ready_to_conclude(&self, case: &Inspection, now: Timestamp) -> bool {
+        let is_measured = match case.stage {
+            Stage::InPass { .. } => case.pass_complete,
+            Stage::UnderReview => mutant!(ConcludedTwice, true, false),
+            Stage::Profiled | Stage::Queued | Stage::Assigned { .. } => {
+                (case.stage == Stage::Queued
+                    && self
+                        .policy()
+                        .is_some_and(|(_, policy)| case.passes.0 >= policy.passes_max))
+                    || self.gave_up_second_look(case, now)
+                    || self.is_satisfied_by_scans(case)
+                    || self.is_evidence_overdue(case, now)
+            }
+            _ => false,
+        };
+        is_measured && !self.awaits_records(case, now)
+    }
+
     /// Whether further records of a container's latest drive-through can be expected at `now`, or have to be analysed.
     ///
     /// An optional device is awaited for its usual delivery time, unless it is down or the container is suspicious already.
     pub fn awaits_records(&self, case: &Inspection, now: Timestamp) -> bool {
-        if !self.holds(Rule::EvidenceIsAwaited) || case.is_simulated() || case.second_look.is_some() {
-            return false;
-        } else if case.scan_to_reanalyse().is_some() {
+        if self.has_record_in_inbox(case.no)
+            || (self.holds(Rule::EvidenceIsAwaited) && case.scan_to_reanalyse().is_some())
+        {
             return true;
+        } else if !self.holds(Rule::EvidenceIsAwaited) || case.is_simulated() || case.second_look.is_some() {
+            return false;
         }
         let (Some(pass), Some((_, policy))) = (self.latest_pass(case), self.policy()) else {
             return false;
         };
         let waited_ms = now.millis_since(pass.received_at);
-        if waited_ms < DEADLINE_MS
-            && case.suspicion() == Tier::Release
-            && self.has_open_join(pass.lane, pass.at, case.no)
-        {
+        let is_being_joined = || {
+            self.has_unnumbered_in_inbox(pass.lane, pass.at)
+                || (waited_ms < DEADLINE_MS && self.has_open_join(pass.lane, pass.at, case.no))
+        };
+        if case.suspicion() == Tier::Release && is_being_joined() {
             return true;
         }
         let is_of_pass = |one: &&RecordedScan| {

@@ -7,6 +7,7 @@ use super::visits::MISREAD_MAX;
 use crate::base::id::{DeviceId, Digest, InspectionNo};
 use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
+use crate::cluster::placement::ActorKey;
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
 use crate::log::event::{Actor, Event, events_outside};
@@ -42,6 +43,21 @@ impl Ledger {
                     self.forget_charts();
                 }
             }
+            Event::RecordReceived {
+                inspection,
+                equipment,
+                scan,
+                numbers,
+                same_plate,
+            } => {
+                self.scans
+                    .traffic
+                    .inbox
+                    .push((*inspection, equipment), scan, numbers, spot.at);
+                self.scans.note_delivery(scan, spot.at);
+                self.note_same_plate(scan, same_plate);
+                self.follow(spot, *inspection, actor, event);
+            }
             Event::ScanRecorded {
                 inspection,
                 equipment,
@@ -50,7 +66,18 @@ impl Ledger {
                 result,
             } => {
                 let no = *inspection;
-                let live_lane = scan.origin.lane().filter(|_| scan.origin.scanner().is_none());
+                let is_by_lane = matches!(
+                    actor,
+                    Actor::Placed {
+                        key: ActorKey::Lane(_),
+                        ..
+                    }
+                );
+                let live_lane = scan
+                    .origin
+                    .lane()
+                    .filter(|_| is_by_lane && scan.origin.scanner().is_none());
+                let part = is_by_lane.then(|| self.scans.traffic.inbox.take(scan)).flatten();
                 self.note_image(
                     spot,
                     (no, equipment),
@@ -69,14 +96,14 @@ impl Ledger {
                 // A joined record was placed by the sightings, so it must not count as one.
                 let is_traffic = !scan.is_nearby_alarm() && !scan.is_joined();
                 let to_match = is_traffic.then(|| (equipment.clone(), Arc::clone(scan)));
-                match (&scan.origin, actor) {
-                    (Origin::Lane(_), _) => {
+                match &scan.origin {
+                    Origin::Lane(_) if is_by_lane => {
                         self.mark_devices(&analysis.evidence);
                         if result.stage.is_none() && result.verdict.tier > Tier::Release {
                             self.raise_late(spot, no, equipment, "a suspicious scan");
                         }
                     }
-                    (Origin::LaneScanner { lane, .. }, Actor::Placed { .. }) => {
+                    Origin::LaneScanner { lane, .. } if is_by_lane && part.is_none() => {
                         if self.has_left(no, equipment) && result.verdict.tier > Tier::Release {
                             self.raise_late(spot, no, equipment, "a suspicious scan");
                         }
@@ -84,8 +111,11 @@ impl Ledger {
                             .insert(scan, (no, equipment), result.verdict.tier, result.copy_of.is_some());
                         self.note_join(*lane, no, scan);
                     }
-                    (_, Actor::External { .. }) => {
+                    _ if is_by_lane || matches!(actor, Actor::External { .. }) => {
                         self.alert(spot, actor, (no, equipment), scan, result);
+                        if !is_by_lane {
+                            self.scans.note_delivery(scan, spot.at);
+                        }
                         self.scans.count(scan, &analysis.evidence, spot.at);
                         // A clean portal record that needs no officer may come again with its number, after its visit has lapsed.
                         let is_unidentified = self.cases.get(no).is_some_and(|case| case.is_unidentified());
@@ -97,6 +127,9 @@ impl Ledger {
                             .insert(scan, (no, equipment), result.verdict.tier, is_no_original);
                     }
                     _ => {}
+                }
+                if let Some(part) = part {
+                    self.finish_part(part, scan);
                 }
                 self.recheck_completion(no);
                 self.follow(spot, no, actor, event);

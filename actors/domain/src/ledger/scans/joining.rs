@@ -1,15 +1,16 @@
 //! Joins records without a container number to the containers of their drive-through, from cluster version 6.
 //!
 //! Such a record is first kept by an unidentified inspection. Once the lane's devices have delivered its time, the lane actor takes it
-//! from [`Ledger::joins_due`], compares it with the container's declarations, and proposes `JoinRecord`. The ledger derives the join again
+//! from [`Ledger::joins_due`], compares it with the container's declarations, and proposes `RecordPass`. The ledger derives the join again
 //! and closes the unidentified inspection. If a late record makes a join ambiguous, the ledger detaches it in the same command.
 
 use std::sync::Arc;
 
+use super::inbox::RecordTask;
 use super::traffic::{LaneTraffic, RecordKey, UnnumberedRecord, around};
 use super::{Scanner, ScannerState, has_room};
 use crate::base::finding::FindingCode;
-use crate::base::id::{Digest, InspectionNo, LaneId, Timestamp};
+use crate::base::id::{InspectionNo, LaneId, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::base::version::Rule;
 use crate::freight::equipment::EquipmentId;
@@ -17,7 +18,7 @@ use crate::ledger::validation::refuse;
 use crate::ledger::{Decision, Ledger};
 use crate::log::event::Event;
 use crate::screening::inspection::Inspection;
-use crate::screening::join::{Owner, Sighting, Tolerance, Vehicle, owners, vehicles};
+use crate::screening::join::{Owner, Sighting, Tolerance, Vehicle, owner_by_plate, owners, vehicles};
 use crate::screening::policy::Policy;
 use crate::sensing::evidence::{Ability, Evidence, Modality};
 use crate::sensing::scan::{Analysis, CONTAINERS_MAX, FileKind, Scan, joined_name};
@@ -37,18 +38,6 @@ const NOT_QUIET: [FindingCode; 4] = [
     FindingCode::BackgroundMissing,
     FindingCode::DetectorSilent,
 ];
-
-/// A record without a number, and one container of its vehicle.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Join {
-    /// The container's visit, open or ended.
-    pub inspection: InspectionNo,
-    /// The visit of another container on the same trailer.
-    pub neighbour: Option<InspectionNo>,
-    /// The record as that visit gets it. Its files are still those of the unidentified inspection.
-    pub scan: Scan,
-    equipment: EquipmentId,
-}
 
 /// A consequence of the current command that may need an entry.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -111,7 +100,7 @@ impl Ledger {
     }
 
     /// The joins that a lane should propose at `now`, oldest first. This depends on heartbeats, so no decision may use it.
-    pub fn joins_due(&self, lane: LaneId, now: Timestamp) -> impl Iterator<Item = Join> {
+    pub fn joins_due(&self, lane: LaneId, now: Timestamp) -> impl Iterator<Item = RecordTask> {
         let traffic = self.scans.traffic.lanes.get(&lane).into_iter();
         let records = traffic.flat_map(|traffic| traffic.unnumbered.iter().map(move |entry| (traffic, entry)));
         let due = records.filter_map(move |(traffic, (key, record))| {
@@ -129,8 +118,13 @@ impl Ledger {
                 }
                 _ => waited_ms >= self.window_of(record),
             };
-            self.scanners_of(lane)
-                .all(has_delivered)
+            // A gateway counts a record as delivered once it is in the inbox.
+            let is_outstanding = |scan: &Scan| {
+                let at = self.timing_of(scan).lane_time(scan.captured_at);
+                let is_near = at <= attribution.depends_until && key.0.millis_since(at) <= self.join_span_ms(lane);
+                scan.id == key.1 || (scan.origin.lane() == Some(lane) && is_near)
+            };
+            (self.scanners_of(lane).all(has_delivered) && !self.scans.traffic.inbox.records().any(is_outstanding))
                 .then(|| self.joins_of(*key, record, &attribution))
         });
         due.flatten()
@@ -187,6 +181,11 @@ impl Ledger {
             .unwrap_or(0)
     }
 
+    /// How far apart two records of a lane can be and still affect each other's joins.
+    pub(super) fn join_span_ms(&self, lane: LaneId) -> u64 {
+        (CONTEXT_WINDOWS + 1) * self.widest_window(lane)
+    }
+
     /// Finds the vehicle of a record, from as few later records as it takes: their own vehicles may not be sighted yet.
     fn attribute(&self, traffic: &LaneTraffic, key: RecordKey) -> Option<Attribution> {
         let (record, at) = (traffic.unnumbered.get(&key)?, key.0);
@@ -216,6 +215,25 @@ impl Ledger {
         }));
 
         let vehicles = vehicles(sightings, window_ms);
+        // A scanner that has named a vehicle in another record has probably seen a second one.
+        let is_named = |vehicle: &Vehicle<'_>| {
+            let mut records = vehicle.0.iter().filter_map(|sighting| sighting.record);
+            records.any(|(scanner, id)| *scanner == record.scanner && id != key.1)
+        };
+        let same_plate = traffic.with_same_plate(key.1, at, span_ms + window_ms);
+        let has_plate = |one: &Sighting<'_>| {
+            one.record.is_some_and(|(_, id)| same_plate.contains(&id))
+                && traffic.sightings.contains_key(&(one.at, one.visit))
+        };
+        match owner_by_plate(at, &vehicles, has_plate, window_ms) {
+            Some(Owner::Certain(index)) => {
+                let vehicle = &vehicles[index];
+                let depends_until = vehicle.last_seen().max(at).plus_millis(window_ms);
+                return Some(self.attribution_to(traffic, vehicle, is_named(vehicle), depends_until));
+            }
+            Some(_) => return None,
+            None => {}
+        }
         let times = Vec::from_iter(own.iter().map(|((at, _), _)| *at));
         let position = own.iter().position(|(other, _)| **other == key)?;
         let repeat_ms = if record.has_image { 0 } else { REPEAT_MS };
@@ -229,11 +247,9 @@ impl Ledger {
             let has_rival = times
                 .get(last + 1)
                 .is_some_and(|next| next.millis_since(vehicle.last_seen()) <= window_ms);
-            // A scanner that has named this vehicle in another record has probably seen a second one.
-            let mut records = vehicle.0.iter().filter_map(|sighting| sighting.record);
-            let is_named = records.any(|(scanner, id)| *scanner == record.scanner && id != key.1);
             let depends_until = vehicle.last_seen().max(times[last]).plus_millis(window_ms);
-            (!has_rival).then(|| self.attribution_to(traffic, vehicle, is_contested || is_named, depends_until))
+            (!has_rival)
+                .then(|| self.attribution_to(traffic, vehicle, is_contested || is_named(vehicle), depends_until))
         })
     }
 
@@ -274,7 +290,7 @@ impl Ledger {
     }
 
     /// The joins that the containers of a record's vehicle still lack.
-    fn joins_of(&self, (_, id): RecordKey, record: &UnnumberedRecord, attribution: &Attribution) -> Vec<Join> {
+    fn joins_of(&self, (_, id): RecordKey, record: &UnnumberedRecord, attribution: &Attribution) -> Vec<RecordTask> {
         let source = self.cases.get(record.source).filter(|case| self.is_only_scanned(case));
         let Some((source, recorded)) = source.and_then(|case| Some((case, case.scan(id)?))) else {
             return Vec::new();
@@ -290,7 +306,7 @@ impl Ledger {
         if !is_usable || !is_whole || (attribution.is_contested && !is_quiet_portal) {
             return Vec::new();
         }
-        let joins = (0..).zip(visits).map(|(position, (no, equipment))| Join {
+        let joins = (0..).zip(visits).map(|(position, (no, equipment))| RecordTask {
             inspection: *no,
             neighbour: visits.iter().map(|(other, _)| *other).find(|other| other != no),
             scan: Scan {
@@ -307,7 +323,7 @@ impl Ledger {
     }
 
     /// The joins of a record, whether or not the lane's gateways have caught up.
-    fn open_joins(&self, lane: LaneId, scan: &Scan) -> Vec<Join> {
+    fn open_joins(&self, lane: LaneId, scan: &Scan) -> Vec<RecordTask> {
         let joins = self.scans.traffic.lanes.get(&lane).and_then(|traffic| {
             let key = traffic.key_of(scan)?;
             Some(self.joins_of(key, traffic.unnumbered.get(&key)?, &self.attribute(traffic, key)?))
@@ -315,19 +331,16 @@ impl Ledger {
         joins.unwrap_or_default()
     }
 
-    pub(in crate::ledger) fn join_record(
+    pub(super) fn join_record(
         &self,
         lane: LaneId,
         no: InspectionNo,
         scan: &Arc<Scan>,
         analysis: &Analysis,
     ) -> Result<Decision, Refusal> {
-        let without_copies = |scan: &Scan| {
-            let mut scan = scan.clone();
-            for file in scan.files.iter_mut().filter(|file| !file.kind.is_personal()) {
-                file.stored = file.stored.and(Some(Digest([0; 32])));
-            }
-            scan
+        let without_copies = |scan: &Scan| Scan {
+            files: scan.files_without_copies().collect(),
+            ..scan.clone()
         };
         let mut joins = self.open_joins(lane, scan).into_iter();
         let Some(join) = joins.find(|join| join.inspection == no && without_copies(&join.scan) == without_copies(scan))
@@ -373,7 +386,7 @@ impl Ledger {
 
     /// Queues the joins that a change of the traffic at this lane time may affect.
     pub(super) fn recheck_joins(&mut self, lane: LaneId, at: Timestamp) {
-        let span_ms = (CONTEXT_WINDOWS + 1) * self.widest_window(lane);
+        let span_ms = self.join_span_ms(lane);
         let all = &mut self.scans.traffic;
         let nearby = all
             .lanes

@@ -204,6 +204,15 @@ impl Registry {
         self.scanners.remove(id);
     }
 
+    /// Notes that a record was stored. After a restore, its gateway submits again what it delivered after the last such time.
+    pub(super) fn note_delivery(&mut self, scan: &Scan, at: Timestamp) {
+        if self.slots_of(scan.id).next().is_none()
+            && let Some(scanner) = scan.origin.scanner().and_then(|id| self.scanners.get_mut(id))
+        {
+            scanner.last_recorded = Some(at);
+        }
+    }
+
     /// Counts a scan for its scanner, once for all its containers and revisions.
     pub(super) fn count(&mut self, scan: &Scan, evidence: &[Evidence], at: Timestamp) {
         let is_new = self.slots_of(scan.id).next().is_none();
@@ -214,7 +223,6 @@ impl Registry {
         scanner.modalities.sort_unstable();
         scanner.modalities.dedup();
         if is_new {
-            scanner.last_recorded = Some(at);
             *scanner.hours.entry(scan.captured_at.min(at).0 / HOUR_MS).or_default() += 1;
             while let Some(&(oldest, _)) = scanner.hours.get_min()
                 && oldest + HOURS_KEPT < at.0 / HOUR_MS

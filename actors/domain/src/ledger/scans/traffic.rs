@@ -4,6 +4,7 @@
 use imbl::{OrdMap, OrdSet, Vector};
 
 use super::Scanner;
+use super::inbox::Inbox;
 use super::joining::JoinCheck;
 use super::nearby_alarms::{Alarm, Match};
 use crate::base::codec::canonical;
@@ -12,18 +13,20 @@ use crate::base::version::Rule;
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
 use crate::log::transitions::Spot;
+use crate::screening::fusion::CLOCKS_APART_MS;
 use crate::screening::images::views_of;
 use crate::sensing::evidence::Modality;
 use crate::sensing::scan::{FileKind, PassTiming, Scan, is_number};
 
 /// The sightings, and the unnumbered records, that are kept for each lane: several days of a busy one, for a gateway that catches up.
-const ENTRIES_MAX: usize = 5_000;
+pub(super) const ENTRIES_MAX: usize = 5_000;
 
 /// The queues are empty between commands.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(in crate::ledger) struct Traffic {
+    pub(super) inbox: Inbox,
     pub(super) lanes: OrdMap<LaneId, LaneTraffic>,
-    /// The container of each lane's last live pass, and the entry that has last changed its clearance since.
+    /// The container of the last pass of each lane with a barrier, and the entry that has last changed its clearance since.
     pub(in crate::ledger) at_barrier: OrdMap<LaneId, (InspectionNo, Option<EntryNo>)>,
     pub(super) alarms_due: Vector<Match>,
     pub(super) join_checks: Vector<JoinCheck>,
@@ -31,7 +34,7 @@ pub(in crate::ledger) struct Traffic {
     pub(super) completion_checks: OrdSet<InspectionNo>,
 }
 
-canonical!(struct Traffic { lanes, at_barrier } besides { alarms_due, join_checks, completion_checks });
+canonical!(struct Traffic { inbox, lanes, at_barrier } besides { alarms_due, join_checks, completion_checks });
 
 /// The lane time and id of a record.
 pub(super) type RecordKey = (Timestamp, Digest);
@@ -41,11 +44,13 @@ pub(super) type RecordKey = (Timestamp, Digest);
 pub(super) struct LaneTraffic {
     pub(super) sightings: OrdMap<(Timestamp, InspectionNo), SightedContainer>,
     pub(super) unnumbered: OrdMap<RecordKey, UnnumberedRecord>,
+    /// For each record, the ids of those received before it that have its licence plate.
+    pub(super) same_plate: OrdMap<RecordKey, Vec<Digest>>,
     /// By their time and the id of their notice.
     pub(super) alarms: OrdMap<RecordKey, Alarm>,
 }
 
-canonical!(struct LaneTraffic { sightings, unnumbered, alarms });
+canonical!(struct LaneTraffic { sightings, unnumbered, same_plate, alarms });
 
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct SightedContainer {
@@ -156,6 +161,7 @@ impl Ledger {
         if self.scanners_of(lane).next().is_none() {
             return;
         }
+        let has_barrier = self.lane(lane).is_some_and(|lane| self.barrier_follows_records(lane));
         let sightings = &mut self.scans.traffic.lanes.entry(lane).or_default().sightings;
         let mut sighted = sightings.get(&(at, no)).cloned().unwrap_or_else(|| SightedContainer {
             equipment: equipment.clone(),
@@ -165,8 +171,30 @@ impl Ledger {
         let record = record.filter(|new| !sighted.records.contains(new) && sighted.records.len() < super::SCANS_MAX);
         sighted.records.extend(record);
         if insert_bounded(sightings, (at, no), sighted, ENTRIES_MAX) {
+            // A late record of an earlier truck must not take the barrier. Neither may one with a time far in the future keep it.
+            let next = sightings
+                .range((at.plus_millis(1), InspectionNo(0))..)
+                .next()
+                .map(|((next, _), _)| *next);
+            let is_latest = next.is_none_or(|next| next.millis_since(spot.at) > CLOCKS_APART_MS);
+            if is_latest && has_barrier {
+                self.scans.traffic.at_barrier.insert(lane, (no, Some(spot.entry)));
+            }
             self.match_known_alarms(spot, (lane, at), (no, equipment));
             self.recheck_joins(lane, at);
+        }
+        // An order is about one container, and would let the other one of a trailer through too.
+        let mut scans = self
+            .cases
+            .get(no)
+            .into_iter()
+            .flat_map(|case| &case.scans)
+            .map(|one| &one.scan);
+        let is_shared =
+            scans.any(|scan| scan.containers > 1 && scan.captured_at.0.abs_diff(at.0) <= PassTiming::MAX_MS);
+        let barriers = &mut self.scans.traffic.at_barrier;
+        if has_barrier && is_shared && barriers.get(&lane).is_some_and(|(last, _)| *last == no) {
+            barriers.remove(&lane);
         }
     }
 

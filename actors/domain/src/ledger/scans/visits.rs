@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::base::finding::{Finding, FindingCode};
-use crate::base::id::{DeviceId, Digest, InspectionNo, Timestamp};
+use crate::base::id::{Digest, InspectionNo, TerminalId, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::base::version::Rule;
 use crate::freight::amendment::Amendment;
@@ -36,7 +36,7 @@ const CANDIDATES_MAX: usize = 10;
 /// Where one container's part in a scan goes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ScanTarget {
-    /// This revision is recorded there already.
+    /// This revision is recorded there already, or waits in its lane's inbox.
     Recorded(InspectionNo, EquipmentId),
     /// To this visit, open or ended.
     Visit(InspectionNo, EquipmentId),
@@ -53,6 +53,9 @@ impl Ledger {
         named: &EquipmentId,
         captured_at: Timestamp,
     ) -> ScanTarget {
+        if let Some((no, equipment)) = self.scans.traffic.inbox.visit_of(id, revision, named) {
+            return ScanTarget::Recorded(no, equipment.clone());
+        }
         match self.scans.slot(id, named) {
             Some(slot) if slot.revision == revision => {
                 return ScanTarget::Recorded(slot.inspection, slot.equipment.clone());
@@ -156,18 +159,24 @@ impl Ledger {
         stopped.iter().cloned().chain(others).take(CANDIDATES_MAX).collect()
     }
 
-    pub(super) fn open_visit(&self, scanner: &DeviceId, equipment: EquipmentId) -> Result<Decision, Refusal> {
+    /// Opens a visit at the terminal of the scanner or lane that saw a container. That may be unknown if the container has one.
+    pub(in crate::ledger) fn open_visit(
+        &self,
+        seen_by: impl std::fmt::Display,
+        terminal: Result<&TerminalId, Refusal>,
+        equipment: EquipmentId,
+    ) -> Result<Decision, Refusal> {
         if let Some(open) = self.open_inspection(&equipment) {
             let (inspection, known) = (open.no, true);
             return Decision::nothing_new(Answer::Inspection { inspection, known });
         }
-        let terminal = self.known_scanner(scanner)?.spec.terminal.clone();
+        let terminal = terminal?.clone();
         let (inspection, known) = (InspectionNo(self.number.0), false);
         let mut findings = equipment.findings();
         findings.push(Finding::new(
             FindingCode::Unannounced,
             "announcement",
-            format!("{scanner} scanned it"),
+            format!("{seen_by} scanned it"),
         ));
         let announcement = Announcement {
             equipment,
@@ -221,7 +230,9 @@ impl Ledger {
     pub fn has_lapsed(&self, case: &Inspection, now: Timestamp) -> bool {
         let is_over = |limit_ms| now.millis_since(case.announced_at) > limit_ms;
         let is_clean_record = || self.holds(Rule::AlarmsAreJoined) && !case.scans.is_empty() && case.is_unidentified();
-        (is_over(DOCUMENTS_WITHIN_MS) || (is_over(UNIDENTIFIED_KEPT_MS) && is_clean_record())) && self.may_lapse(case)
+        (is_over(DOCUMENTS_WITHIN_MS) || (is_over(UNIDENTIFIED_KEPT_MS) && is_clean_record()))
+            && self.may_lapse(case)
+            && !self.has_record_in_inbox(case.no)
     }
 
     pub(in crate::ledger) fn lapse(&self, no: InspectionNo) -> Result<Decision, Refusal> {
@@ -248,7 +259,10 @@ impl Ledger {
     /// The same for an exit that was no later than `latest`.
     pub(in crate::ledger) fn lapse_if_left(&self, equipment: &EquipmentId, latest: Option<Timestamp>) -> Option<Event> {
         let case = self.open_inspection(equipment).filter(|case| self.may_lapse(case))?;
-        let mut captured = case.scans.iter().map(|one| one.scan.captured_at);
+        let recorded = case.scans.iter().map(|one| &*one.scan);
+        let mut captured = recorded
+            .chain(self.scans.traffic.inbox.records_of(case.no))
+            .map(|scan| scan.captured_at);
         let is_earlier = latest.is_some_and(|left_at| captured.any(|at| at.millis_since(left_at) > CLOCKS_APART_MS));
         (!is_earlier).then(|| self.end_unannounced(case, Closure::Unannounced))
     }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use crate::base::codec::canonical;
 use crate::base::id::{CommandNo, Digest, Epoch, InspectionNo, LaneId, PassNo, Sequence};
 use crate::cluster::placement::ActorKey;
+use crate::freight::equipment::EquipmentId;
 use crate::screening::fusion::Verdict;
 use crate::sensing::evidence::Evidence;
 use crate::sensing::scan::{Analysis, Scan};
@@ -106,13 +107,27 @@ pub enum ActorBody {
         /// None withdraws the advice.
         lane: Option<LaneId>,
     },
-    /// Lane: a record without a container number belongs to this visit. Needs cluster version 6.
-    JoinRecord {
+    /// Lane: the evidence of a record from its inbox, or of one that it has joined to this visit. Needs cluster version 6.
+    RecordPass {
         /// The visit, open or ended.
         inspection: InspectionNo,
-        /// The planned [`Join::scan`](crate::ledger::Join::scan), with the visit's own copies of the files.
+        /// The [`RecordTask::scan`](crate::ledger::RecordTask::scan) as decoded, with the visit's own copies of the files.
         scan: Arc<Scan>,
         /// The record's evidence, compared with the visit's declarations.
+        analysis: Analysis,
+    },
+    /// Lane: it has seen a container that has no visit. Needs cluster version 6.
+    OpenVisit {
+        /// The container, or a placeholder.
+        equipment: EquipmentId,
+    },
+    /// Fusion: a scan was compared with the documents that have come since. Needs cluster version 6.
+    ReanalyseScan {
+        /// The inspection.
+        inspection: InspectionNo,
+        /// The id of the scan.
+        scan: Digest,
+        /// Its new evidence.
         analysis: Analysis,
     },
 }
@@ -122,7 +137,8 @@ canonical!(enum ActorBody {
     4 => Claim { inspection }, 5 => StartPass { inspection },
     6 => RecordEvidence { inspection, pass, evidence, completes_pass }, 7 => Abort { inspection, cause },
     8 => Conclude { inspection, policy, evidence, verdict }, 9 => LookAgain { inspection, policy, verdict },
-    10 => Advise { inspection, lane }, 11 => JoinRecord { inspection, scan, analysis }
+    10 => Advise { inspection, lane }, 11 => RecordPass { inspection, scan, analysis },
+    12 => OpenVisit { equipment }, 13 => ReanalyseScan { inspection, scan, analysis }
 });
 
 /// Why a call-up or pass broke off.

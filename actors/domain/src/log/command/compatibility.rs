@@ -54,11 +54,11 @@ impl CommandBody {
         use {ActorBody as A, ClusterCommand as C, DocumentCommand as D, ExternalBody as E, VisitCommand as V};
         match self {
             Self::External(ExternalCommand {
-                body: E::Scan(super::ScanCommand::Install { .. }),
+                body: E::Scan(super::ScanCommand::Install { .. } | super::ScanCommand::Receive { .. }),
                 ..
             })
             | Self::Actor(ActorCommand {
-                body: A::Advise { .. } | A::JoinRecord { .. },
+                body: A::Advise { .. } | A::RecordPass { .. } | A::OpenVisit { .. } | A::ReanalyseScan { .. },
                 ..
             })
             | Self::Cluster(C::ScannerHeartbeat { .. }) => Version::V6,

@@ -22,7 +22,8 @@ pub enum ScanCommand {
         /// The container, or a placeholder.
         equipment: EquipmentId,
     },
-    /// Records one container's part in a scan, or a new revision of it.
+    /// Records one container's part in a scan that the caller has interpreted: one that an officer assigns, or any before cluster
+    /// version 6.
     Record {
         /// The visit, open or ended.
         inspection: InspectionNo,
@@ -55,10 +56,24 @@ pub enum ScanCommand {
         /// The new [`window_ms`](crate::scan::PassTiming::window_ms). None keeps the current one.
         window_ms: Option<u64>,
     },
+    /// Puts one container's part in a record, or in a new revision of it, into the inbox of its lane. Needs cluster version 6.
+    Receive {
+        /// The visit, open or ended.
+        inspection: InspectionNo,
+        /// Its container.
+        equipment: EquipmentId,
+        /// The record, with the visit's own copies of the files.
+        scan: Arc<Scan>,
+        /// All container numbers of the record, in order.
+        numbers: Vec<EquipmentId>,
+        /// The ids of the lane's nearby records that have one of its licence plates.
+        same_plate: Vec<Digest>,
+    },
 }
 
 canonical!(enum ScanCommand {
     1 => Define(spec), 2 => Remove(scanner), 3 => OpenVisit { scanner, equipment },
     4 => Record { inspection, equipment, scan, analysis }, 5 => Detach { inspection, equipment, scan },
-    6 => Install { spec, lane, sensors, offset_ms, window_ms }
+    6 => Install { spec, lane, sensors, offset_ms, window_ms },
+    7 => Receive { inspection, equipment, scan, numbers, same_plate }
 });

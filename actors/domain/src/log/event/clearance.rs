@@ -99,6 +99,7 @@ impl Event {
             | Self::ScannerDefined { .. }
             | Self::ScannerInstalled { .. }
             | Self::ScannerRemoved { .. }
+            | Self::RecordReceived { .. }
             | Self::Reserved { .. }
             | Self::RulingSealed { .. }
             | Self::RulingsDiffer { .. }

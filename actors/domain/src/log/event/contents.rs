@@ -15,7 +15,7 @@ const CONFIGURATION: [u8; 12] = [1, 5, 10, 13, 14, 15, 81, 82, 90, 96, 163, 165]
 
 impl Event {
     /// The tags of the events that say something about readings: see [`mentioned`](crate::replica_placement::mentioned).
-    pub(crate) const MENTION_READINGS: [u8; 7] = [26, 29, 31, 33, 61, 145, 155];
+    pub(crate) const MENTION_READINGS: [u8; 8] = [26, 29, 31, 33, 61, 145, 155, 215];
 
     /// The inspection that it closes, if any.
     pub fn closes(&self) -> Option<InspectionNo> {
@@ -54,7 +54,7 @@ impl Event {
     pub fn readings(&self) -> Vec<Digest> {
         let originals = match self {
             Self::EvidenceRecorded { .. } | Self::EvidenceAfterConclusion { .. } => None,
-            Self::ScanRecorded { scan, .. } => Some(scan.readings()),
+            Self::RecordReceived { scan, .. } | Self::ScanRecorded { scan, .. } => Some(scan.readings()),
             _ => return Vec::new(),
         };
         let measured = self.evidence().iter().filter(|one| one.readings.is_some());

@@ -1,6 +1,7 @@
 //! A terminal with four lanes, each with an X-ray scanner, a portal and a weighbridge. The same tests run with devices that attach over
 //! gRPC, with devices that write files, and with both on one lane (P24).
 
+mod inbox;
 mod joining;
 mod outages;
 mod scheduling;
@@ -17,8 +18,10 @@ use portcullis_domain::image_review::ImageReviewPolicy;
 use portcullis_domain::image_review::ImageVerdict::{self, Clear, Suspicious, Unreadable};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::instruction::Instruction;
+use portcullis_domain::ledger::RecordTask;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::outcome::RefusalReason;
+use portcullis_domain::placement::shard_of;
 use portcullis_domain::policy::{CERTAIN_PPM, FindingRule, Policy};
 use portcullis_domain::scan::placeholder;
 use portcullis_domain::schedule::Candidate;
@@ -61,8 +64,12 @@ struct Load {
 struct Site {
     port: Port,
     transport: Transport,
-    /// The load behind each record, as its files would show it.
-    loads: BTreeMap<Digest, (Modality, Load)>,
+    /// The sensors and the load behind each scan, as its files or readings would show them.
+    loads: BTreeMap<Digest, (Vec<Modality>, Load)>,
+    /// Whether records stay in the inbox until [`Self::empty_inboxes`].
+    lanes_are_stalled: bool,
+    /// The records that have the plate of the next one.
+    same_plate: Vec<Digest>,
     /// Whether portals and weighbridges write container numbers.
     all_write_numbers: bool,
 }
@@ -98,6 +105,8 @@ impl Site {
             port: port(Version::NEWEST, None),
             transport,
             loads: BTreeMap::new(),
+            lanes_are_stalled: false,
+            same_plate: Vec::new(),
             all_write_numbers: false,
         };
         let (live, by_files): (Vec<_>, Vec<_>) = SENSORS.into_iter().partition(|sensor| transport.is_live(*sensor));
@@ -209,14 +218,27 @@ impl Site {
     }
 
     fn analysis(&self, no: InspectionNo, scan: &Scan) -> Analysis {
-        let (case, (sensor, load)) = (self.ledger.inspection(no), self.loads[&scan.id]);
-        let evidence = Evidence {
-            captured_at: scan.captured_at,
-            readings: Some(build::reading(LANE, sensor, 1)),
-            ..self.evidence(sensor, load, case.is_none_or(|case| !case.lacks_goods()))
-        };
+        let (case, (sensors, load)) = (self.ledger.inspection(no), &self.loads[&scan.id]);
+        let known = case
+            .and_then(|case| Some(case.scan_evidence(case.scan(scan.id)?)))
+            .unwrap_or_default();
+        let evidence = sensors.iter().map(|&sensor| {
+            let new = Evidence {
+                captured_at: scan.captured_at,
+                readings: Some(build::reading(LANE, sensor, 1)),
+                ..self.evidence(sensor, *load, case.is_none_or(|case| !case.lacks_goods()))
+            };
+            match known.iter().find(|one| one.modality == sensor) {
+                Some(known) => Evidence {
+                    readings: known.readings.clone(),
+                    digest: known.digest,
+                    ..new
+                },
+                None => new,
+            }
+        });
         Analysis {
-            evidence: vec![evidence],
+            evidence: evidence.collect(),
             manifest: case.map_or(Digest([0; 32]), |case| case.manifest_digest()),
         }
     }
@@ -235,7 +257,7 @@ impl Site {
         load: Load,
     ) -> Scan {
         let id = Digest::of(&to_bytes(&self.sent()));
-        self.loads.insert(id, (sensor, load));
+        self.loads.insert(id, (vec![sensor], load));
         let scan = Scan {
             id,
             revision: id,
@@ -252,7 +274,7 @@ impl Site {
         scan
     }
 
-    /// Does what a node does with a submitted record.
+    /// Does what a node, and then the lane, does with a submitted record.
     fn submit(&mut self, scan: &Scan, numbers: &[&str]) {
         let mut named = Vec::from_iter(numbers.iter().map(|number| id(number)));
         named.extend(numbers.is_empty().then(|| placeholder(scan.id, 0)));
@@ -263,35 +285,66 @@ impl Site {
                 containers: named.len() as u8,
                 ..scan.clone()
             };
-            match self
-                .ledger
-                .scan_target((scan.id, scan.revision), position, number, scan.captured_at)
-            {
-                ScanTarget::Recorded(..) => {}
-                ScanTarget::Visit(no, equipment) => self.record_with(no, equipment.as_str(), scan),
-                ScanTarget::Unannounced(equipment) => {
-                    let scanner = scan.origin.scanner().unwrap().clone();
-                    command(
-                        self,
-                        ScanCommand::OpenVisit {
-                            scanner,
-                            equipment: equipment.clone(),
-                        },
-                    );
-                    self.record_with(self.case(equipment.as_str()).no, equipment.as_str(), scan);
-                }
-            }
-        }
-        for (inspection, equipment) in self.ledger.misattached(scan.id, &named) {
+            let (inspection, equipment) =
+                match self
+                    .ledger
+                    .scan_target((scan.id, scan.revision), position, number, scan.captured_at)
+                {
+                    ScanTarget::Recorded(..) => continue,
+                    ScanTarget::Visit(no, equipment) => (no, equipment),
+                    ScanTarget::Unannounced(equipment) => {
+                        let scanner = scan.origin.scanner().unwrap().clone();
+                        command(
+                            self,
+                            ScanCommand::OpenVisit {
+                                scanner,
+                                equipment: equipment.clone(),
+                            },
+                        );
+                        (self.case(equipment.as_str()).no, equipment)
+                    }
+                };
+            let (numbers, same_plate) = (named.clone(), self.same_plate.clone());
             command(
                 self,
-                ScanCommand::Detach {
+                ScanCommand::Receive {
                     inspection,
                     equipment,
-                    scan: scan.id,
+                    scan: scan.into(),
+                    numbers,
+                    same_plate,
                 },
             );
         }
+        self.same_plate.clear();
+        if !self.lanes_are_stalled {
+            self.empty_inboxes();
+        }
+    }
+
+    fn empty_inboxes(&mut self) {
+        while let Some(lane) = self.ledger.lanes_with_records().min() {
+            if let Some(equipment) = self.ledger.visit_to_open(lane).cloned() {
+                self.actor(ActorKey::Lane(lane), ActorBody::OpenVisit { equipment })
+                    .unwrap();
+            }
+            let task = self.ledger.records_due(lane).next().unwrap();
+            self.interpret(lane, task).unwrap();
+        }
+    }
+
+    fn interpret(&mut self, lane: LaneId, task: RecordTask) -> Result<(), RefusalReason> {
+        let (inspection, analysis) = (task.inspection, self.analysis(task.inspection, &task.scan));
+        let scan = task.scan.into();
+        self.actor(
+            ActorKey::Lane(lane),
+            ActorBody::RecordPass {
+                inspection,
+                scan,
+                analysis,
+            },
+        )
+        .map(drop)
     }
 
     fn record_with(&mut self, inspection: InspectionNo, container: &str, scan: Scan) {
@@ -333,10 +386,18 @@ impl Site {
         let sensors = SENSORS.into_iter().filter(|sensor| load.lost != Some(*sensor));
         let (live, by_files): (Vec<_>, Vec<_>) = sensors.partition(|sensor| transport.is_live(*sensor));
         if transport != Transport::Files {
+            let equipment = id(containers[0]);
+            if self.ledger.open_inspection(&equipment).is_none() {
+                self.actor(ActorKey::Lane(LANE), ActorBody::OpenVisit { equipment })
+                    .unwrap();
+            }
             let case = self.case(containers[0]);
             let (inspection, evidence) = (
                 case.no,
-                Vec::from_iter(live.iter().map(|sensor| self.evidence(*sensor, load, true))),
+                Vec::from_iter(
+                    live.iter()
+                        .map(|sensor| self.evidence(*sensor, load, !case.lacks_goods())),
+                ),
             );
             if self.ledger.takes_repeat_pass(&case) {
                 let repeat = ActorBody::RecordEvidence {
@@ -346,6 +407,8 @@ impl Site {
                     completes_pass: true,
                 };
                 self.actor(ActorKey::Lane(LANE), repeat).unwrap();
+                let scan = self.case(containers[0]).scans[case.scans.len()].scan.id;
+                self.loads.insert(scan, (live, load));
             } else {
                 self.start_pass(inspection, LANE).unwrap();
                 self.finish_pass(inspection, LANE, evidence).unwrap();
@@ -373,16 +436,7 @@ impl Site {
     fn run_actors(&mut self) {
         for lane in LANES {
             while let Some(join) = Vec::from_iter(self.ledger.joins_due(lane, self.now).take(1)).pop() {
-                let (inspection, analysis) = (join.inspection, self.analysis(join.inspection, &join.scan));
-                self.actor(
-                    ActorKey::Lane(lane),
-                    ActorBody::JoinRecord {
-                        inspection,
-                        scan: join.scan.into(),
-                        analysis,
-                    },
-                )
-                .unwrap();
+                self.interpret(lane, join).unwrap();
             }
         }
         for case in self
@@ -394,19 +448,34 @@ impl Site {
             self.profile(container);
             while let Some(known) = self.case(container).scan_to_reanalyse() {
                 let (scan, analysis) = (known.scan.id, self.analysis(inspection, &known.scan));
-                self.cluster(ClusterCommand::ReanalyseScan {
-                    inspection,
-                    scan,
-                    analysis,
-                })
+                self.actor(
+                    ActorKey::Fusion(shard_of(inspection)),
+                    ActorBody::ReanalyseScan {
+                        inspection,
+                        scan,
+                        analysis,
+                    },
+                )
                 .unwrap();
             }
             self.settle(container);
             let (case, ledger) = (self.case(container), &self.ledger);
-            let is_ready = case.pass_complete
-                || ledger.is_satisfied_by_scans(&case)
-                || ledger.is_evidence_overdue(&case, self.now);
-            if is_ready && !ledger.awaits_records(&case, self.now) {
+            if !ledger.is_ready_to_conclude(&case, self.now) {
+                continue;
+            }
+            let (policy, rules) = ledger.policy().unwrap();
+            let verdict = ledger.verdict_of(&case, rules);
+            if ledger.second_look_due(&case, rules, &verdict).is_some() {
+                self.actor(
+                    ActorKey::Fusion(shard_of(inspection)),
+                    ActorBody::LookAgain {
+                        inspection,
+                        policy,
+                        verdict,
+                    },
+                )
+                .unwrap();
+            } else {
                 self.conclude(inspection).unwrap();
             }
         }
@@ -528,7 +597,7 @@ fn over(transports: &[Transport], story: impl Fn(&mut Site)) {
 }
 
 const ALL: &[Transport] = &[Transport::Live, Transport::Files, Transport::Mixed];
-/// For stories that a live pass cannot express: it is of one announced container, under its right number.
+/// For stories that a live pass cannot express: it is of one container, under its right number.
 const FILES: &[Transport] = &[Transport::Files];
 
 /// A splitmix64 generator.

@@ -7,14 +7,14 @@ use portcullis_domain::evidence::ReadingRange;
 use portcullis_domain::id::Digest;
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::ledger::Ledger;
-use portcullis_domain::scan::{Analysis, Scan, Setup, sensor_device};
+use portcullis_domain::scan::{Analysis, FINDINGS_MAX, Scan, Setup, sensor_device};
 use portcullis_domain::version::Rule;
 use portcullis_scans::originals::{Measured, Originals, Subject};
 use portcullis_wire::status;
 use tonic::Status;
 
 use super::Scans;
-use super::stored::{Original, Owner};
+use super::stored::{Original, Owner, copy_files};
 
 /// Decodes the files that the interpreters read.
 pub(super) fn read_originals(files: &[Original], setup: Setup) -> Originals {
@@ -26,6 +26,26 @@ pub(super) fn read_originals(files: &[Original], setup: Setup) -> Originals {
     block_in_place(|| Originals::read(&files, setup))
 }
 
+/// Adds to a record what its decoded files show: their fingerprint, their defects, and a container that it does not name.
+pub(super) fn add_decoded(scan: &mut Scan, originals: &mut Originals) {
+    block_in_place(|| {
+        if scan.containers == 1 && originals.containers_shown() > 1 {
+            scan.containers = 2;
+            originals.forget_order();
+        }
+        (scan.setup, scan.fingerprint) = (originals.setup(), originals.fingerprint());
+    });
+    let new = Vec::from_iter(
+        originals
+            .findings
+            .iter()
+            .filter(|one| !scan.findings.contains(one))
+            .cloned(),
+    );
+    scan.findings.extend(new);
+    scan.findings.truncate(FINDINGS_MAX);
+}
+
 fn declared(case: &Inspection) -> Declared<'_> {
     Declared {
         manifest: &case.manifest,
@@ -34,6 +54,22 @@ fn declared(case: &Inspection) -> Declared<'_> {
 }
 
 impl Scans {
+    /// Stores a record's files and readings with a visit. Returns the scan, which now names these copies, and its analysis.
+    pub(super) async fn store_and_analyse(
+        &self,
+        ledger: &Ledger,
+        cases: (&Inspection, Option<&Inspection>),
+        mut scan: Scan,
+        (files, originals): (&[Original], &Originals),
+    ) -> Result<(Scan, Analysis), Status> {
+        let (case, _) = cases;
+        let mut blobs = copy_files(&mut scan, case.no, files);
+        let (analysis, readings) = self.analyse(ledger, cases, &scan, originals).await?;
+        blobs.extend(readings);
+        self.store(case.no, blobs).await?;
+        Ok((scan, analysis))
+    }
+
     /// Also returns the readings that the evidence names, which have to be stored before it is recorded. `neighbour` is the other
     /// container on the trailer. `scan.files` must name this inspection's copies of the originals, because recipes refer to them.
     pub(super) async fn analyse(

@@ -1,6 +1,6 @@
-//! Records a submitted scan with the visit of each container, and moves a scan to another container.
+//! Authenticates a submitted record, and stores it with the visit of each container for its lane to interpret.
 //!
-//! A scan takes several commands: open a visit, record, detach. Each is idempotent by its content, so a retry completes the rest.
+//! A record takes several commands. Each is idempotent by its content, so a retry completes the rest.
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use portcullis_domain::id::{Digest, InspectionNo, RequestId, Timestamp};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::ledger::{Ledger, ScanTarget, Scope};
 use portcullis_domain::outcome::{Applied, RefusalReason};
-use portcullis_domain::scan::{Analysis, FileKind, Origin, Scan, ScanFile, ScannerSpec, placeholder};
+use portcullis_domain::scan::{FileKind, Origin, Scan, ScanFile, ScannerSpec, placeholder};
 use portcullis_domain::version::Rule;
 use portcullis_personal::Record;
 use portcullis_proto::v1 as pb;
@@ -21,13 +21,14 @@ use portcullis_scans::originals::Originals;
 use portcullis_wire::context::Context;
 use portcullis_wire::scan::{Submission, decode_record};
 use portcullis_wire::{InvalidField, status};
+use tokio::time::{Instant, timeout_at};
 use tonic::{Code, Status};
 use tonic_types::StatusExt as _;
 
-use super::analysis::read_originals;
-use super::stored::{Original, Owner};
+use super::analysis::{add_decoded, read_originals};
+use super::stored::{Original, copy_files};
 use super::{Scans, check_terminal, records};
-use crate::access::methods::{JUDGES, SUBMITTERS};
+use crate::access::methods::SUBMITTERS;
 use crate::closed::deletion;
 use crate::personal::Kind;
 use crate::services::targeting::invalid;
@@ -35,16 +36,27 @@ use crate::services::{AGAIN_AFTER, Asked, absent};
 
 /// Opening a visit takes one attempt, and so does each document that overtakes the analysis.
 const ATTEMPTS: usize = 5;
-const QUORUM: i32 = pb::Consistency::Quorum as i32;
+pub(super) const QUORUM: i32 = pb::Consistency::Quorum as i32;
 
-/// A scan on its way into the log.
-struct Intake<'a> {
-    scans: &'a Scans,
-    asked: &'a Asked,
-    context: Context,
-    /// Those that go among the raw readings.
-    files: Vec<Original>,
-    originals: Originals,
+/// A record on its way into the log.
+pub(super) struct Intake<'a> {
+    pub(super) scans: &'a Scans,
+    pub(super) asked: &'a Asked,
+    pub(super) context: Context,
+    /// The files that are stored among the raw readings.
+    pub(super) files: Vec<Original>,
+    pub(super) route: Route,
+}
+
+/// Where a record is interpreted.
+pub(super) enum Route {
+    /// By its lane.
+    Inbox {
+        numbers: Vec<EquipmentId>,
+        same_plate: Vec<Digest>,
+    },
+    /// Here, from these decoded files: for an officer's assignment, and before cluster version 6.
+    Direct(Originals),
 }
 
 impl Scans {
@@ -53,6 +65,7 @@ impl Scans {
         asked: &Asked,
         mut request: pb::SubmitScanRequest,
     ) -> Result<pb::SubmitScanResponse, Status> {
+        let deadline = Instant::now() + asked.within;
         let context = asked.context(&mut request.context)?;
         let record = request.record.ok_or_else(|| invalid(InvalidField::missing("record")))?;
         let submission = block_in_place(|| decode_record(record)).map_err(|error| invalid(error.within("record")))?;
@@ -66,24 +79,15 @@ impl Scans {
         check_terminal(&ledger, asked, SUBMITTERS, &spec.terminal)?;
         let signed = check_signature(spec, &submission, &request.signature)?;
 
-        let _slot = self.slots.acquire().await;
         let files = submission
             .files
             .iter()
             .enumerate()
             .filter(|(_, file)| !file.kind.is_personal());
         let files = Vec::from_iter(files.filter_map(|(at, file)| Some((at, file.kind, file.content.clone()?.0))));
-        let mut originals = read_originals(&files, submission.setup);
-        // A container in the image that the record does not name must not pass unnoticed.
         let mut named = submission.containers.clone();
-        if named.len() < 2 {
-            let shown = block_in_place(|| originals.containers_shown()).max(1);
-            if shown > named.len() {
-                originals.forget_order();
-                named.extend((named.len()..shown).map(|position| placeholder(submission.id, position as u8)));
-            }
-        }
-        let (mut scan, personal) = self.scan_of(&submission, signed, &request.signature, &originals);
+        named.extend(named.is_empty().then(|| placeholder(submission.id, 0)));
+        let (mut scan, personal) = self.scan_of(&submission, signed, &request.signature);
         scan.containers = named.len() as u8;
         let is_limited = |name| {
             let has = |scope| ledger.grant_for(name, SUBMITTERS, scope).is_some();
@@ -94,12 +98,28 @@ impl Scans {
             .proved()
             .is_some_and(is_limited)
             .then(|| spec.terminal.clone());
+        let (route, _slot) = if ledger.holds(Rule::LanesInterpretRecords) {
+            let same_plate = self.records_with_same_plate(&ledger, &submission, &scan).await;
+            (
+                Route::Inbox {
+                    numbers: named.clone(),
+                    same_plate,
+                },
+                None,
+            )
+        } else {
+            let slot = self.slots.acquire().await;
+            let mut originals = read_originals(&files, scan.setup);
+            add_decoded(&mut scan, &mut originals);
+            named.extend((named.len() as u8..scan.containers).map(|position| placeholder(scan.id, position)));
+            (Route::Direct(originals), Some(slot))
+        };
         let intake = Intake {
             scans: self,
             asked,
             context,
             files,
-            originals,
+            route,
         };
 
         let (mut parts, mut personal) = (Vec::new(), Some(personal));
@@ -117,10 +137,12 @@ impl Scans {
             let neighbour = named.iter().find(|other| *other != number);
             parts.push(intake.record(&scan, neighbour, &target).await?);
         }
-        // An update may have corrected a number.
-        let ledger = Arc::clone(&self.core.view(QUORUM, asked).await?.view.ledger);
-        for (inspection, equipment) in ledger.misattached(scan.id, &named) {
-            intake.detach(inspection, equipment, scan.id).await?;
+        let ledger = intake.finish(scan.id, &named, deadline).await?;
+        // The lane may have found a second container in the image.
+        if let [pb::submit_scan_response::Part { known, .. }] = parts[..]
+            && let Some((no, equipment)) = ledger.unnamed_container_of(scan.id, scan.revision)
+        {
+            parts.push(part(no, equipment, known));
         }
         for part in parts.iter_mut().filter(|_| scan.limited_to.is_some()) {
             if ledger
@@ -137,13 +159,7 @@ impl Scans {
     }
 
     /// The scan of its first container, without its raw readings, and its records for the personal data store.
-    fn scan_of(
-        &self,
-        submission: &Submission,
-        signed: bool,
-        signature: &[u8],
-        originals: &Originals,
-    ) -> (Scan, Vec<Arc<Record>>) {
+    fn scan_of(&self, submission: &Submission, signed: bool, signature: &[u8]) -> (Scan, Vec<Arc<Record>>) {
         let mut personal = Vec::new();
         let mut commit = |kind, salt, content: &[u8]| {
             let record = Record::new(kind, salt, content);
@@ -186,127 +202,14 @@ impl Scans {
             named: placeholder(submission.id, 0),
             position: 0,
             containers: 1,
-            setup: originals.setup(),
-            fingerprint: block_in_place(|| originals.fingerprint()),
+            setup: submission.setup,
+            fingerprint: None,
             files,
             record: Some(record),
             names,
-            findings: submission.all_findings(&originals.findings),
+            findings: submission.all_findings(&[]),
         };
         (scan, personal)
-    }
-
-    /// Stores a record's files and readings with a visit. Returns the scan, which now names these copies, and its analysis.
-    pub(super) async fn store_and_analyse(
-        &self,
-        ledger: &Ledger,
-        cases: (&Inspection, Option<&Inspection>),
-        mut scan: Scan,
-        (files, originals): (&[Original], &Originals),
-    ) -> Result<(Scan, Analysis), Status> {
-        let (case, _) = cases;
-        let mut blobs = Vec::new();
-        if let Some(device) = scan.origin.scanner() {
-            let owner = Owner {
-                device,
-                inspection: case.no,
-                captured_at: scan.captured_at,
-            };
-            for (position, _, content) in files {
-                let (digest, bytes) = block_in_place(|| owner.pack_file(content));
-                scan.files[*position].stored = Some(digest);
-                blobs.push((digest, bytes));
-            }
-        }
-        let (analysis, readings) = self.analyse(ledger, cases, &scan, originals).await?;
-        blobs.extend(readings);
-        blobs.sort_by_key(|(digest, _)| *digest);
-        blobs.dedup_by_key(|(digest, _)| *digest);
-        let kept = self.core.consensus.keep_readings(case.no, blobs).await;
-        kept.map_err(|error| status::not_applied("READING_AWAY", &error.to_string(), AGAIN_AFTER))?;
-        Ok((scan, analysis))
-    }
-
-    /// Returns the inspection that has the scan from now on.
-    pub(super) async fn identify(
-        &self,
-        asked: &Asked,
-        mut request: pb::IdentifyScanRequest,
-    ) -> Result<InspectionNo, Status> {
-        let context = asked.context(&mut request.context)?;
-        let wrong = |field, why: String| invalid(InvalidField::new(field, why));
-        let equipment =
-            EquipmentId::new(&request.equipment_id).map_err(|error| wrong("equipment_id", error.to_string()))?;
-        let view = self.core.view(QUORUM, asked).await?.view;
-        let (ledger, from) = (
-            &view.ledger,
-            crate::services::examinations::find(&self.core, &view, request.inspection).await?,
-        );
-        check_terminal(ledger, asked, JUDGES, &from.terminal)?;
-        let installed = from.scans.iter().filter(|one| one.scan.origin.scanner().is_some());
-        // A nearby alarm is assigned from the case that has its files.
-        let installed = installed.filter(|one| !one.scan.is_nearby_alarm());
-        let chosen = installed.filter(|one| request.scan.is_empty() || one.scan.id.0 == *request.scan);
-        let [recorded] = Vec::from_iter(chosen)[..] else {
-            return Err(wrong(
-                "scan",
-                format!("give the id of one scan of an installed scanner that {} has", from.no),
-            ));
-        };
-        let scan = &recorded.scan;
-        let target = |ledger: &Ledger| {
-            let visit = ledger.visit_at(&equipment, scan.captured_at);
-            visit.unwrap_or_else(|| ScanTarget::Unannounced(equipment.clone()))
-        };
-        match (target(ledger), equipment.findings().first()) {
-            (ScanTarget::Visit(no, _), _) if no == from.no => {
-                return Err(wrong(
-                    "equipment_id",
-                    format!("the scan is already recorded with {equipment}"),
-                ));
-            }
-            // A retry finds its work done. A different request must name the inspection that has the scan now.
-            (ScanTarget::Visit(no, _), _) if recorded.detached || ledger.inspection(from.no).is_none() => {
-                let is_there = ledger.inspections_with_scan(scan.id).any(|known| known == no);
-                let why = format!("{} is closed, or no longer has this scan", from.no);
-                return is_there.then_some(no).ok_or_else(|| wrong("inspection", why));
-            }
-            (ScanTarget::Visit(no, _), _) => {
-                if let Some(to) = ledger.inspection(no) {
-                    check_terminal(ledger, asked, JUDGES, &to.terminal)?;
-                }
-            }
-            (_, Some(flaw)) => {
-                return Err(wrong(
-                    "equipment_id",
-                    format!("{equipment} is not announced, and {}", flaw.detail),
-                ));
-            }
-            _ if recorded.detached || ledger.inspection(from.no).is_none() => {
-                return Err(wrong(
-                    "inspection",
-                    format!("{} is closed, or no longer has this scan", from.no),
-                ));
-            }
-            _ => {}
-        }
-        let _slot = self.slots.acquire().await;
-        let lost = || status::reading_missing("scan", "the files of this scan are on no node any more");
-        let files = self
-            .originals(scan, |kind| !kind.is_personal())
-            .await?
-            .ok_or_else(lost)?;
-        let intake = Intake {
-            scans: self,
-            asked,
-            context,
-            originals: read_originals(&files, scan.setup),
-            files,
-        };
-        let neighbour = ledger.sharing_scan(scan.id, from.no).map(|other| &other.equipment);
-        let part = intake.record(scan, neighbour, &target).await?;
-        intake.detach(from.no, from.equipment.clone(), scan.id).await?;
-        Ok(InspectionNo(part.inspection))
     }
 }
 
@@ -359,7 +262,32 @@ impl Intake<'_> {
             .await
     }
 
-    async fn detach(&self, inspection: InspectionNo, equipment: EquipmentId, scan: Digest) -> Result<(), Status> {
+    /// Returns the ledger once a record whose parts are all committed is interpreted, or at the deadline.
+    async fn finish(&self, id: Digest, named: &[EquipmentId], deadline: Instant) -> Result<Arc<Ledger>, Status> {
+        let core = &self.scans.core;
+        let mut applied = core.consensus.applied();
+        let ledger = Arc::clone(&core.view(QUORUM, self.asked).await?.view.ledger);
+        if let Route::Direct(_) = self.route {
+            // An update may have corrected a number.
+            for (inspection, equipment) in ledger.misattached(id, named) {
+                self.detach(inspection, equipment, id).await?;
+            }
+            return Ok(ledger);
+        }
+        drop(ledger);
+        let interpreted =
+            async { while core.consensus.peek(|ledger| ledger.is_in_inbox(id)) && applied.changed().await.is_ok() {} };
+        // A stored record is a success. After failures, a gateway would send it again with fewer files.
+        let _ = timeout_at(deadline, core.stop.run_until_cancelled(interpreted)).await;
+        Ok(Arc::clone(&core.consensus.view().ledger))
+    }
+
+    pub(super) async fn detach(
+        &self,
+        inspection: InspectionNo,
+        equipment: EquipmentId,
+        scan: Digest,
+    ) -> Result<(), Status> {
         let command = ScanCommand::Detach {
             inspection,
             equipment,
@@ -369,18 +297,13 @@ impl Intake<'_> {
     }
 
     /// Records one container's part where `target` says, and opens that visit if need be.
-    async fn record(
+    pub(super) async fn record(
         &self,
         scan: &Scan,
         neighbour: Option<&EquipmentId>,
         target: &(dyn Fn(&Ledger) -> ScanTarget + Sync),
     ) -> Result<pb::submit_scan_response::Part, Status> {
         let core = &self.scans.core;
-        let part = |no: InspectionNo, equipment: &EquipmentId, known| pb::submit_scan_response::Part {
-            equipment_id: equipment.to_string(),
-            inspection: no.0,
-            known,
-        };
         for _ in 0..ATTEMPTS {
             let view = core.view(QUORUM, self.asked).await?.view;
             let ledger = &view.ledger;
@@ -435,18 +358,44 @@ impl Intake<'_> {
         &self,
         ledger: &Ledger,
         cases: (&Inspection, Option<&Inspection>),
-        scan: Scan,
+        mut scan: Scan,
     ) -> Result<Applied, Status> {
-        let (case, _) = cases;
-        let files = (&self.files[..], &self.originals);
-        let (scan, analysis) = self.scans.store_and_analyse(ledger, cases, scan, files).await?;
-        let command = ScanCommand::Record {
-            inspection: case.no,
-            equipment: case.equipment.clone(),
-            scan: Arc::new(scan),
-            analysis,
+        let (inspection, equipment) = (cases.0.no, cases.0.equipment.clone());
+        let command = match &self.route {
+            Route::Inbox { numbers, same_plate } => {
+                self.scans
+                    .store(inspection, copy_files(&mut scan, inspection, &self.files))
+                    .await?;
+                ScanCommand::Receive {
+                    inspection,
+                    equipment,
+                    scan: Arc::new(scan),
+                    numbers: numbers.clone(),
+                    same_plate: same_plate.clone(),
+                }
+            }
+            Route::Direct(originals) => {
+                let (scan, analysis) = self
+                    .scans
+                    .store_and_analyse(ledger, cases, scan, (&self.files, originals))
+                    .await?;
+                ScanCommand::Record {
+                    inspection,
+                    equipment,
+                    scan: Arc::new(scan),
+                    analysis,
+                }
+            }
         };
         self.write(command).await
+    }
+}
+
+fn part(no: InspectionNo, equipment: &EquipmentId, known: bool) -> pb::submit_scan_response::Part {
+    pb::submit_scan_response::Part {
+        equipment_id: equipment.to_string(),
+        inspection: no.0,
+        known,
     }
 }
 

@@ -1,19 +1,26 @@
-//! On the leader: compares stored scans with the documents that have come since. Selection and conclusion wait for that.
+//! Compares stored scans with the documents that have come since. Selection and conclusion wait for that.
+//!
+//! Fusion shards ask for it. Before cluster version 6 the leader does, because a shard may run on a node of 0.5.0.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use anyhow::Context as _;
+use portcullis_actors::reanalyse_pass;
 use portcullis_domain::command::{ClusterCommand, CommandBody};
-use portcullis_domain::evidence::Ability;
-use portcullis_domain::id::{CommandNo, InspectionNo};
+use portcullis_domain::evidence::{Ability, Evidence, Modality};
+use portcullis_domain::id::{CommandNo, Digest, InspectionNo};
+use portcullis_domain::inspection::Inspection;
+use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::Outcome;
-use portcullis_domain::scan::{Analysis, FileKind};
+use portcullis_domain::scan::{Analysis, FileKind, Scan};
+use portcullis_domain::version::Rule;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use super::Scans;
 use super::analysis::read_originals;
-use crate::actor_ports::unstamped;
+use crate::actor_ports::{ByContract, unstamped};
 use crate::tasks::while_leader;
 
 const POLL: Duration = Duration::from_millis(250);
@@ -24,13 +31,18 @@ impl Scans {
         let consensus = &self.core.consensus;
         let work = |ended: CancellationToken| async move {
             ended.run_until_cancelled(Box::pin(self.reanalyse_all())).await;
+            ended.cancelled().await;
         };
         while_leader(consensus.node(), consensus.leadership(), stop, work).await;
     }
 
     async fn reanalyse_all(&self) {
         let (mut seen, mut due) = (CommandNo(0), BTreeMap::new());
-        loop {
+        while !self
+            .core
+            .consensus
+            .peek(|ledger| ledger.holds(Rule::LanesInterpretRecords))
+        {
             let now = Instant::now();
             self.core.consensus.peek(|ledger| {
                 let waiting = ledger
@@ -49,7 +61,7 @@ impl Scans {
             }
             for no in ready {
                 due.remove(&no);
-                if let Err(error) = self.reanalyse(no).await {
+                if let Err(error) = self.reanalyse_as_leader(no).await {
                     tracing::info!(inspection = %no, error = format!("{error:#}"), "retrying the analysis of a scan");
                     due.insert(no, Instant::now() + RETRY_AFTER);
                 }
@@ -57,34 +69,82 @@ impl Scans {
         }
     }
 
-    async fn reanalyse(&self, no: InspectionNo) -> anyhow::Result<()> {
-        let consensus = &self.core.consensus;
-        let view = consensus.view();
+    /// If the readings of the scan are lost, its suspicion stands, and it no longer counts as a look at the declared goods.
+    pub(super) async fn reanalyse_scan(&self, no: InspectionNo, id: Digest) -> anyhow::Result<Analysis> {
+        let _slot = self.slots.acquire().await;
+        let view = self.core.consensus.view();
         let ledger = &view.ledger;
-        let Some((case, known)) = ledger
+        let (case, known) = ledger
             .inspection(no)
-            .and_then(|case| Some((case, case.scan_to_reanalyse()?)))
+            .and_then(|case| Some((case, case.scan(id)?)))
+            .context("the visit has ended")?;
+        let mut evidence = match known.scan.origin.scanner() {
+            Some(_) => self.reanalyse_files(ledger, case, &known.scan).await?,
+            None => {
+                self.reanalyse_readings(ledger, case, &case.scan_evidence(known))
+                    .await?
+            }
+        };
+        if evidence.is_empty() {
+            tracing::warn!(inspection = %no, "a scan cannot be compared with its documents: its files are lost");
+            evidence.extend(case.scan_evidence(known).into_iter().cloned());
+            let steps = evidence.iter_mut().flat_map(|one| &mut one.steps);
+            steps.for_each(|step| step.ability = Ability::Shielded);
+        }
+        Ok(Analysis {
+            evidence,
+            manifest: case.manifest_digest(),
+        })
+    }
+
+    async fn reanalyse_files(&self, ledger: &Ledger, case: &Inspection, scan: &Scan) -> anyhow::Result<Vec<Evidence>> {
+        let files = self.originals(scan, FileKind::is_interpreted).await?;
+        let originals = read_originals(&files.unwrap_or_default(), scan.setup);
+        let neighbour = ledger.sharing_scan(scan.id, case.no).map(AsRef::as_ref);
+        let (analysis, blobs) = self.analyse(ledger, (case, neighbour), scan, &originals).await?;
+        self.store(case.no, blobs).await?;
+        Ok(analysis.evidence)
+    }
+
+    async fn reanalyse_readings(
+        &self,
+        ledger: &Ledger,
+        case: &Inspection,
+        recorded: &[&Evidence],
+    ) -> anyhow::Result<Vec<Evidence>> {
+        // An external algorithm names the readings of its sensor once more.
+        let is_custom = |one: &Evidence| matches!(one.modality, Modality::Custom(_));
+        let mut stored = Vec::new();
+        for &one in recorded {
+            if is_custom(one)
+                && recorded
+                    .iter()
+                    .any(|sensor| !is_custom(sensor) && sensor.digest == one.digest)
+            {
+                continue;
+            }
+            let Some(readings) = self.readings.reading(one.digest).await? else {
+                return Ok(Vec::new());
+            };
+            stored.push((one, readings));
+        }
+        let ((_, policy), models) = (ledger.policy().context("no policy is active")?, self.models.of(ledger));
+        let evidence = reanalyse_pass(case, &stored, (policy, &models.images), &ByContract, &self.inference).await;
+        Ok(evidence
+            .inspect_err(|why| tracing::warn!(inspection = %case.no, why, "stored readings are unusable"))
+            .unwrap_or_default())
+    }
+
+    async fn reanalyse_as_leader(&self, inspection: InspectionNo) -> anyhow::Result<()> {
+        let consensus = &self.core.consensus;
+        let Some(scan) = consensus.peek(|ledger| Some(ledger.inspection(inspection)?.scan_to_reanalyse()?.scan.id))
         else {
             return Ok(());
         };
-        let (scan, _slot) = (&known.scan, self.slots.acquire().await);
-        let files = self.originals(scan, FileKind::is_interpreted).await?;
-        let originals = read_originals(&files.unwrap_or_default(), scan.setup);
-        let neighbour = ledger.sharing_scan(scan.id, no).map(AsRef::as_ref);
-        let (mut analysis, blobs) = self.analyse(ledger, (case, neighbour), scan, &originals).await?;
-        if analysis.evidence.is_empty() {
-            // Its suspicion stands, and it no longer counts as a look at the declared goods.
-            tracing::warn!(inspection = %no, "a scan cannot be compared with its documents: its files are lost");
-            let mut evidence = Vec::from_iter(case.scan_evidence(known).into_iter().cloned());
-            let steps = evidence.iter_mut().flat_map(|one| &mut one.steps);
-            steps.for_each(|step| step.ability = Ability::Shielded);
-            analysis = Analysis { evidence, ..analysis };
-        } else {
-            consensus.keep_readings(no, blobs).await?;
-        }
+        let analysis = self.reanalyse_scan(inspection, scan).await?;
         let command = ClusterCommand::ReanalyseScan {
-            inspection: no,
-            scan: scan.id,
+            inspection,
+            scan,
             analysis,
         };
         let command = unstamped(CommandBody::Cluster(command), String::new());

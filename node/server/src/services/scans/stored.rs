@@ -5,6 +5,7 @@
 mod derived;
 
 use bytes::Bytes;
+use portcullis_actors::block_in_place;
 use portcullis_domain::id::{DeviceId, Digest, InspectionNo, SampleNo, Timestamp};
 use portcullis_domain::reading::{Reading, ReadingContent, ReadingHeader};
 use portcullis_domain::scan::{FileKind, Scan};
@@ -16,6 +17,7 @@ use portcullis_wire::status;
 use tonic::Status;
 
 use super::Scans;
+use crate::services::AGAIN_AFTER;
 
 /// It leaves room for the header of a reading.
 const CHUNK_BYTES: usize = READING_BODY_MAX - 1024;
@@ -63,6 +65,23 @@ impl Owner<'_> {
     }
 }
 
+/// Makes a record name an inspection's own copies of its files. Returns the copies that it did not name yet, which have to be stored.
+pub(super) fn copy_files(scan: &mut Scan, inspection: InspectionNo, files: &[Original]) -> Vec<(Digest, Bytes)> {
+    let Some(device) = scan.origin.scanner() else {
+        return Vec::new();
+    };
+    let owner = Owner {
+        device,
+        inspection,
+        captured_at: scan.captured_at,
+    };
+    let copies = files.iter().filter_map(|(position, _, content)| {
+        let (digest, bytes) = block_in_place(|| owner.pack_file(content));
+        (scan.files[*position].stored.replace(digest) != Some(digest)).then_some((digest, bytes))
+    });
+    copies.collect()
+}
+
 /// The inverse of [`Owner::pack_file`].
 fn unpack_file(digest: Digest, kept: &Bytes) -> Result<Bytes, Status> {
     let damaged = || status::internal(&format!("readings {digest} are not a file"));
@@ -77,6 +96,14 @@ fn unpack_file(digest: Digest, kept: &Bytes) -> Result<Bytes, Status> {
 }
 
 impl Scans {
+    /// Stores files and readings so that they survive the loss of a node.
+    pub(super) async fn store(&self, inspection: InspectionNo, mut blobs: Vec<(Digest, Bytes)>) -> Result<(), Status> {
+        blobs.sort_by_key(|(digest, _)| *digest);
+        blobs.dedup_by_key(|(digest, _)| *digest);
+        let stored = self.core.consensus.keep_readings(inspection, blobs).await;
+        stored.map_err(|error| status::not_applied("READING_AWAY", &error.to_string(), AGAIN_AFTER))
+    }
+
     /// An original file among the raw readings; none if no node has it.
     pub(super) async fn original(&self, digest: Digest) -> Result<Option<Bytes>, Status> {
         let kept = self.readings.reading(digest).await?;

@@ -67,14 +67,43 @@ fn a_join_waits_for_a_gateway_that_is_behind_and_is_taken_back_if_a_neighbour_tu
 
     site.write(Radiography, &[SECOND], after(now, 20_000), Load::default());
     assert_eq!(site.clearances(BOX), [false, true, false]);
-    let (inspection, analysis) = (planned.inspection, site.analysis(planned.inspection, &planned.scan));
-    let stale = ActorBody::JoinRecord {
-        inspection,
-        scan: planned.scan.into(),
-        analysis,
-    };
-    assert_eq!(site.actor(ActorKey::Lane(LANE), stale), Err(RefusalReason::StalePlan));
+    assert_eq!(site.interpret(LANE, planned), Err(RefusalReason::StalePlan));
     site.check();
+}
+
+#[test]
+fn a_plate_tells_trucks_apart_that_time_and_order_cannot() {
+    let heavy = Load {
+        is_overweight: true,
+        ..Load::default()
+    };
+    // The last one is near the first truck only, and too far from the one that has its plate.
+    for (second_ms, is_ticket_first, is_joined) in [
+        (8_000, true, true),
+        (8_000, false, true),
+        (55_000, false, true),
+        (90_000, false, false),
+    ] {
+        let mut site = Site::unattended();
+        site.land(BOX);
+        site.land(SECOND);
+        let now = site.now;
+        site.write(Radiography, &[BOX], now, Load::default());
+        let mut records: [(_, &[&str], _); 2] =
+            [(Radiography, &[SECOND], after(now, second_ms)), (Weighbridge, &[], now)];
+        records.rotate_left(usize::from(is_ticket_first));
+        for (sensor, numbers, at) in records {
+            site.same_plate = vec![site.write(sensor, numbers, at, heavy).id];
+        }
+        site.advance(2 * MINUTE_MS);
+        let expected = [Tier::Release, if is_joined { Tier::Review } else { Tier::Release }];
+        assert_eq!(
+            [BOX, SECOND].map(|one| site.case(one).suspicion()),
+            expected,
+            "{second_ms}"
+        );
+        site.check();
+    }
 }
 
 #[test]

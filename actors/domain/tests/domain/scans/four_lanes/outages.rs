@@ -241,7 +241,7 @@ fn the_commands_and_events_of_a_rescan_keep_their_bytes() {
         .iter()
         .filter(|one| one.body.needs() == Version::V6);
     let commands = Vec::from_iter(
-        ["advise", "join_record"]
+        ["advise", "receive", "record_pass"]
             .map(str::to_owned)
             .into_iter()
             .zip(commands.cloned()),

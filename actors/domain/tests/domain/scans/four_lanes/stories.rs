@@ -163,7 +163,7 @@ fn a_customs_hold_during_the_reading_needs_one_release_after_it_is_lifted() {
 #[test]
 fn a_manifest_that_arrives_after_the_scan_is_compared_with_all_its_records() {
     for is_overweight in [false, true] {
-        over(FILES, |site| {
+        over(ALL, |site| {
             site.drive_with(
                 &[BOX],
                 Load {
@@ -213,7 +213,7 @@ fn the_next_shift_gets_the_image_that_an_analyst_left() {
 
 #[test]
 fn an_export_that_is_scanned_at_the_gate_waits_for_its_declaration() {
-    over(FILES, |site| {
+    over(ALL, |site| {
         let export = |mut manifest: Manifest| {
             manifest.routing.direction = Some(Direction::Export);
             manifest
@@ -278,7 +278,7 @@ fn two_containers_on_a_trailer_share_its_records() {
 
 #[test]
 fn an_unannounced_empty_leaves_no_case_behind() {
-    over(FILES, |site| {
+    over(ALL, |site| {
         site.drive(BOX);
         site.read(Clear);
         let exit = portcullis_domain::command::DocumentCommand::Exit {
@@ -324,7 +324,7 @@ fn a_suspicious_verdict_stops_a_container_that_drove_on_or_reports_that_it_has_l
 
 #[test]
 fn a_container_that_is_selected_after_it_drove_on_waits_for_the_verdict() {
-    over(FILES, |site| {
+    over(ALL, |site| {
         site.scan_at_the_gate();
         let mut manifest = cuscar("M", "090111", 12);
         manifest.dispatch_country = "BR".into();
@@ -410,4 +410,42 @@ fn an_examined_container_leaves_through_the_scanner_unless_it_shows_something_ne
             assert_eq!(site.clearances(BOX) == [false, true], may_leave, "{way_out:?}");
         });
     }
+}
+
+#[test]
+fn a_doubtful_pass_gets_the_second_look_that_the_policy_asks_for() {
+    over(ALL, |site| {
+        let (overhead, with) = (LaneId(20), Modality::RadiographyAbove);
+        let mut lane = build::lane(overhead, TERMINAL, &[Radiation, Radiography, with]);
+        lane.scheduled = true;
+        site.external("admin", ExternalBody::DefineLane(lane)).unwrap();
+        let (key, expect, node, boot) = (ActorKey::Lane(overhead), Epoch::NONE, build::NODE, build::BOOT);
+        site.cluster(ClusterCommand::Place {
+            key,
+            expect,
+            node,
+            boot,
+        })
+        .unwrap();
+        site.change_policy(|policy| {
+            policy.image_review = None;
+            policy.look_again = Some(portcullis_domain::rescan::LookAgain {
+                with,
+                from: -60_000,
+                lowers: 0,
+                makes_up_for: Radiography,
+                wait_s: 1800,
+            });
+        });
+        site.land(BOX);
+        site.drive(BOX);
+        let case = site.case(BOX);
+        assert!(case.second_look.is_some() && case.conclusion.is_none());
+        site.start_pass(case.no, overhead).unwrap();
+        let mut evidence = site.measure(overhead, Weights::ZERO);
+        evidence.retain(|one| one.modality == with);
+        site.finish_pass(case.no, overhead, evidence).unwrap();
+        site.run_actors();
+        assert_eq!((site.weighed(BOX), site.may_leave(BOX)), (SENSORS.to_vec(), true));
+    });
 }

@@ -1,0 +1,368 @@
+//! The records that are stored and wait for their lane to interpret them, from cluster version 6.
+//!
+//! A node stores a record with the visit of each container that it names, and decodes nothing. The lane actor takes these parts from
+//! [`Ledger::records_due`], and proposes `RecordPass` for each. Until then, the container gets no selection, conclusion or first release.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use imbl::Vector;
+
+use super::plates::SAME_PLATE_MAX;
+use super::visits::ScanTarget;
+use super::{SCANS_MAX, check_record, has_room, overflow_alarm};
+use crate::base::codec::canonical;
+use crate::base::finding::{Finding, FindingCode};
+use crate::base::id::{DeviceId, Digest, InspectionNo, LaneId, Timestamp};
+use crate::base::refusal::{Refusal, RefusalReason};
+use crate::freight::equipment::EquipmentId;
+use crate::ledger::validation::refuse;
+use crate::ledger::{Decision, Ledger};
+use crate::log::event::Event;
+use crate::log::outcome::Answer;
+use crate::sensing::scan::{Analysis, CONTAINERS_MAX, FINDINGS_MAX, Scan, placeholder};
+
+/// Beyond this many waiting parts of one scanner, its records are refused, and stay in its gateway's folder.
+const PARTS_PER_SCANNER_MAX: usize = 512;
+
+/// A record that a lane has to interpret for one container: a part from its inbox, or the result of a join.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RecordTask {
+    /// The container's visit, open or ended.
+    pub inspection: InspectionNo,
+    /// The visit of another container on the same trailer.
+    pub neighbour: Option<InspectionNo>,
+    /// The record as that visit gets it. Its files may still be the copies of another visit.
+    pub scan: Scan,
+    pub(super) equipment: EquipmentId,
+}
+
+#[derive(Debug, Clone, PartialEq, Default)]
+pub(super) struct Inbox {
+    /// Of all lanes, in order of receipt.
+    parts: Vector<Part>,
+    /// The visits that a new revision of a record no longer names. Empty between commands.
+    misattached: Vector<(Digest, InspectionNo, EquipmentId)>,
+}
+
+canonical!(struct Inbox { parts } besides { misattached });
+
+/// One container's part in a record.
+#[derive(Debug, Clone, PartialEq)]
+pub(super) struct Part {
+    /// None for a container that only the image shows. It goes to the open visit of `equipment`, which the lane opens.
+    inspection: Option<InspectionNo>,
+    equipment: EquipmentId,
+    scan: Arc<Scan>,
+    numbers: Vec<EquipmentId>,
+    received_at: Timestamp,
+}
+
+canonical!(struct Part { inspection, equipment, scan, numbers, received_at });
+
+impl Part {
+    fn is_of(&self, id: Digest, revision: Digest, named: &EquipmentId) -> bool {
+        (self.scan.id, self.scan.revision, &self.scan.named) == (id, revision, named)
+    }
+
+    /// The stored record with the results of decoding it. The lane can change nothing else.
+    fn decoded_as(&self, proposed: &Scan) -> Scan {
+        let mut scan = Scan::clone(&self.scan);
+        let is_new = |one: &&Finding| one.code != FindingCode::RecognitionAlarm && !self.scan.findings.contains(one);
+        scan.findings.extend(proposed.findings.iter().filter(is_new).cloned());
+        scan.findings.truncate(FINDINGS_MAX);
+        scan.containers = scan.containers.max(proposed.containers.min(2));
+        (scan.fingerprint, scan.setup.order) = (proposed.fingerprint, proposed.setup.order);
+        if scan.files_without_copies().eq(proposed.files_without_copies()) {
+            scan.files.clone_from(&proposed.files);
+        }
+        scan
+    }
+}
+
+impl Inbox {
+    /// The visit for which this revision of a record waits under a number.
+    pub(super) fn visit_of(
+        &self,
+        id: Digest,
+        revision: Digest,
+        named: &EquipmentId,
+    ) -> Option<(InspectionNo, &EquipmentId)> {
+        let part = self.parts.iter().find(|part| part.is_of(id, revision, named))?;
+        Some((part.inspection?, &part.equipment))
+    }
+
+    pub(super) fn push(
+        &mut self,
+        (no, equipment): (InspectionNo, &EquipmentId),
+        scan: &Arc<Scan>,
+        numbers: &[EquipmentId],
+        at: Timestamp,
+    ) {
+        self.parts.push_back(Part {
+            inspection: Some(no),
+            equipment: equipment.clone(),
+            scan: Arc::clone(scan),
+            numbers: numbers.to_vec(),
+            received_at: at,
+        });
+    }
+
+    /// Removes the part that a lane has just interpreted as `scan`; none if the scan is the result of a join.
+    pub(super) fn take(&mut self, scan: &Scan) -> Option<Part> {
+        let position = self
+            .parts
+            .iter()
+            .position(|part| part.is_of(scan.id, scan.revision, &scan.named))?;
+        Some(self.parts.remove(position))
+    }
+
+    pub(super) fn records(&self) -> impl Iterator<Item = &Scan> {
+        self.parts.iter().map(|part| &*part.scan)
+    }
+
+    pub(super) fn records_of(&self, no: InspectionNo) -> impl Iterator<Item = &Scan> {
+        self.parts
+            .iter()
+            .filter(move |part| part.inspection == Some(no))
+            .map(|part| &*part.scan)
+    }
+
+    fn of_scanner(&self, scanner: &DeviceId) -> impl Iterator<Item = &Part> {
+        self.parts
+            .iter()
+            .filter(move |part| part.scan.origin.scanner() == Some(scanner))
+    }
+}
+
+impl Ledger {
+    /// Whether a visit has a record that its lane has not interpreted yet.
+    pub fn has_record_in_inbox(&self, no: InspectionNo) -> bool {
+        self.scans.traffic.inbox.records_of(no).next().is_some()
+    }
+
+    /// Whether a part of the record with this id is not interpreted yet.
+    pub fn is_in_inbox(&self, id: Digest) -> bool {
+        self.scans.traffic.inbox.records().any(|scan| scan.id == id)
+    }
+
+    /// Whether a lane has a waiting record without a valid number that may be of a truck which passed at this lane time.
+    pub(super) fn has_unnumbered_in_inbox(&self, lane: LaneId, at: Timestamp) -> bool {
+        self.scans.traffic.inbox.records().any(|scan| {
+            let timing = self.timing_of(scan);
+            scan.origin.lane() == Some(lane)
+                && timing.lane_time(scan.captured_at).0.abs_diff(at.0) <= 2 * timing.window_ms
+                && !scan.named.findings().is_empty()
+        })
+    }
+
+    /// When the oldest waiting record of a scanner was received.
+    pub(crate) fn oldest_in_inbox(&self, scanner: &DeviceId) -> Option<Timestamp> {
+        Some(self.scans.traffic.inbox.of_scanner(scanner).next()?.received_at)
+    }
+
+    /// The parts that a lane can interpret now, oldest first. They may be interpreted concurrently.
+    pub fn records_due(&self, lane: LaneId) -> impl Iterator<Item = RecordTask> {
+        self.next_parts(lane).filter_map(|part| {
+            let inspection = self.visit_of_part(part)?;
+            let named = || self.open_inspection(part.numbers.iter().find(|other| **other != part.scan.named)?);
+            Some(RecordTask {
+                inspection,
+                neighbour: self
+                    .sharing_scan(part.scan.id, inspection)
+                    .or_else(named)
+                    .map(|case| case.no),
+                scan: Scan::clone(&part.scan),
+                equipment: part.equipment.clone(),
+            })
+        })
+    }
+
+    /// The placeholder of a container that an image shows and its record does not name, if the lane has to open a visit for it.
+    pub fn visit_to_open(&self, lane: LaneId) -> Option<&EquipmentId> {
+        Some(
+            &self
+                .next_parts(lane)
+                .find(|part| self.visit_of_part(part).is_none())?
+                .equipment,
+        )
+    }
+
+    /// The visit of a second container that the image of this revision shows, and that the record does not name.
+    pub fn unnamed_container_of(&self, id: Digest, revision: Digest) -> Option<(InspectionNo, &EquipmentId)> {
+        let slot = self.scans.slot(id, &placeholder(id, 1))?;
+        (slot.revision == revision).then_some((slot.inspection, &slot.equipment))
+    }
+
+    /// The first waiting part of each record, so that a record's parts and revisions are recorded in order. They follow their scanner
+    /// to another lane, because its former lane may be removed.
+    fn next_parts(&self, lane: LaneId) -> impl Iterator<Item = &Part> {
+        let mut seen = BTreeSet::new();
+        self.scans
+            .traffic
+            .inbox
+            .parts
+            .iter()
+            .filter(move |part| self.lane_of_part(part) == Some(lane) && seen.insert(part.scan.id))
+    }
+
+    /// The lane of each waiting part.
+    pub fn lanes_with_records(&self) -> impl Iterator<Item = LaneId> {
+        self.scans
+            .traffic
+            .inbox
+            .parts
+            .iter()
+            .filter_map(|part| self.lane_of_part(part))
+    }
+
+    fn lane_of_part(&self, part: &Part) -> Option<LaneId> {
+        self.scanner(part.scan.origin.scanner()?)?.lane()
+    }
+
+    fn visit_of_part(&self, part: &Part) -> Option<InspectionNo> {
+        part.inspection
+            .or_else(|| Some(self.open_inspection(&part.equipment)?.no))
+    }
+
+    pub(super) fn receive_record(
+        &self,
+        (no, equipment): (InspectionNo, EquipmentId),
+        scan: Arc<Scan>,
+        numbers: Vec<EquipmentId>,
+        same_plate: Vec<Digest>,
+    ) -> Result<Decision, Refusal> {
+        let (scanner, inbox) = (check_record(&scan)?, &self.scans.traffic.inbox);
+        self.known_scanner(scanner)?;
+        let is_consistent = numbers.len() == usize::from(scan.containers)
+            && numbers.get(usize::from(scan.position)) == Some(&scan.named);
+        if !is_consistent || numbers.len() > CONTAINERS_MAX || same_plate.len() > SAME_PLATE_MAX {
+            return refuse(
+                RefusalReason::InvalidArgument,
+                "record",
+                "its container numbers or related records do not fit it",
+            );
+        }
+        if self.scans.has(&scan, no)
+            || inbox
+                .parts
+                .iter()
+                .any(|part| part.is_of(scan.id, scan.revision, &scan.named))
+        {
+            return Decision::nothing_new(Answer::Done);
+        }
+        if inbox.of_scanner(scanner).count() >= PARTS_PER_SCANNER_MAX {
+            let why = format!(
+                "{PARTS_PER_SCANNER_MAX} records of {scanner} wait for their lane; see `lane ls`, and submit this one later"
+            );
+            return refuse(RefusalReason::LaneBusy, "scanner", why);
+        }
+        let case = self.visit_of(no, &equipment)?;
+        mutant!(LaterScanDropped, {
+            if case.is_some_and(|case| {
+                case.conclusion.is_some() || case.stage == crate::screening::inspection::Stage::Released
+            }) {
+                return Decision::nothing_new(Answer::Done);
+            }
+        });
+        let waiting = inbox.records_of(no).count();
+        if case.is_some_and(|case| case.scan(scan.id).is_none() && case.scans.len() + waiting >= SCANS_MAX) {
+            return Decision::event(overflow_alarm(scanner, no, &equipment));
+        }
+        Decision::event(Event::RecordReceived {
+            inspection: no,
+            equipment,
+            scan: self.with_lane(scan),
+            numbers,
+            same_plate,
+        })
+    }
+
+    /// Records what a lane has made of a part from its inbox, or of a join. A part is recorded even if its visit has ended since.
+    pub(in crate::ledger) fn record_pass(
+        &self,
+        lane: LaneId,
+        no: InspectionNo,
+        proposed: &Arc<Scan>,
+        analysis: &Analysis,
+    ) -> Result<Decision, Refusal> {
+        if !self.is_in_inbox(proposed.id) {
+            return self.join_record(lane, no, proposed, analysis);
+        }
+        let is_proposed = |part: &&Part| {
+            part.is_of(proposed.id, proposed.revision, &proposed.named) && self.visit_of_part(part) == Some(no)
+        };
+        let Some(part) = self.next_parts(lane).find(is_proposed) else {
+            return refuse(
+                RefusalReason::StalePlan,
+                "scan",
+                "another part of this record has to be interpreted first",
+            );
+        };
+        let (mut scan, mut analysis) = (part.decoded_as(proposed), analysis.clone());
+        if !analysis.evidence.is_empty()
+            && self
+                .cases
+                .get(no)
+                .is_some_and(|case| !has_room(case, scan.id, &analysis))
+        {
+            analysis.evidence.clear();
+            let why = format!("it was not weighed, because {no} has too many scans; look at its files");
+            scan.findings.truncate(part.scan.findings.len().max(FINDINGS_MAX - 1));
+            scan.findings
+                .push(Finding::new(FindingCode::ScanUnreadable, "record", why));
+            scan.findings.truncate(FINDINGS_MAX);
+        }
+        self.submitted_scan_event(no, part.equipment.clone(), Arc::new(scan), analysis)
+    }
+
+    /// Follows up a part that was just recorded as `scan`.
+    pub(super) fn finish_part(&mut self, mut part: Part, scan: &Scan) {
+        // A container in the image that the record does not name must not pass unnoticed.
+        if usize::from(scan.containers) > part.numbers.len() {
+            let named = placeholder(scan.id, 1);
+            part.numbers.push(named.clone());
+            let visit = match self.scan_target((scan.id, scan.revision), 1, &named, scan.captured_at) {
+                ScanTarget::Recorded(..) => None,
+                ScanTarget::Visit(no, equipment) => Some((Some(no), equipment)),
+                ScanTarget::Unannounced(equipment) => Some((None, equipment)),
+            };
+            if let Some((inspection, equipment)) = visit {
+                let scan = Arc::new(Scan {
+                    position: 1,
+                    named,
+                    ..scan.clone()
+                });
+                return self.scans.traffic.inbox.parts.push_front(Part {
+                    inspection,
+                    equipment,
+                    scan,
+                    ..part
+                });
+            }
+        } else if scan.position + 1 < scan.containers {
+            return;
+        }
+        // The revision is complete, and may have corrected a number.
+        let misattached = self.misattached(scan.id, &part.numbers).into_iter();
+        self.scans
+            .traffic
+            .inbox
+            .misattached
+            .extend(misattached.map(|(no, equipment)| (scan.id, no, equipment)));
+    }
+
+    /// The next entry that takes a record from a visit which its latest revision no longer names.
+    pub(in crate::ledger) fn correction_entry_due(&mut self) -> Option<Event> {
+        while let Some((id, no, equipment)) = self.scans.traffic.inbox.misattached.front() {
+            if let Ok(Decision {
+                event: due @ Some(_), ..
+            }) = self.detach_scan(*no, equipment.clone(), *id)
+            {
+                return due;
+            }
+            self.scans.traffic.inbox.misattached.pop_front();
+        }
+        None
+    }
+}

@@ -1,0 +1,72 @@
+//! Links between the records of a lane that have the same licence plate, from cluster version 6.
+//!
+//! Plates are personal data, so the ledger has only salted commitments to them. The node that receives a record compares its plates with
+//! those of [`Ledger::names_near`], and logs only which records agree.
+
+use super::traffic::{ENTRIES_MAX, LaneTraffic, around, insert_bounded};
+use crate::base::id::{Digest, Timestamp};
+use crate::ledger::Ledger;
+use crate::sensing::scan::Scan;
+
+/// The most records that one is compared with.
+pub(super) const SAME_PLATE_MAX: usize = 32;
+
+impl LaneTraffic {
+    /// The records that have the plate of a record at this lane time, whichever was received first.
+    pub(super) fn with_same_plate(&self, id: Digest, at: Timestamp, span_ms: u64) -> Vec<Digest> {
+        let mut linked = Vec::new();
+        for ((_, later), earlier) in around(&self.same_plate, at, span_ms) {
+            if *later == id {
+                linked.extend(earlier);
+            } else if earlier.contains(&id) {
+                linked.push(*later);
+            }
+        }
+        linked
+    }
+}
+
+impl Ledger {
+    /// The records that the other devices of a lane made at about the time of a new one, nearest first: their ids, with the commitments
+    /// to their plates and staff names. Those of ended visits are left out.
+    pub fn names_near(&self, scan: &Scan) -> Vec<(Digest, Vec<Digest>)> {
+        let Some(lane) = self.lane_of_scan(scan) else {
+            return Vec::new();
+        };
+        let lane_time = |scan: &Scan| self.timing_of(scan).lane_time(scan.captured_at);
+        let (at, span_ms) = (lane_time(scan), self.join_span_ms(lane));
+        let visits = self.scans.traffic.lanes.get(&lane).into_iter().flat_map(|traffic| {
+            let sighted = traffic.sightings_around(at, span_ms).map(|((_, no), _)| *no);
+            sighted.chain(around(&traffic.unnumbered, at, span_ms).map(|(_, record)| record.source))
+        });
+        let recorded = visits
+            .filter_map(|no| self.cases.get(no))
+            .flat_map(|case| &case.scans)
+            .map(|one| &*one.scan);
+        let apart_ms = |other: &Scan| lane_time(other).0.abs_diff(at.0);
+        let mut near = Vec::from_iter(recorded.chain(self.scans.traffic.inbox.records()).filter(|other| {
+            !other.names.is_empty()
+                && other.origin.lane() == Some(lane)
+                && other.origin.scanner() != scan.origin.scanner()
+                && apart_ms(other) <= span_ms
+        }));
+        near.sort_by_key(|other| (apart_ms(other), other.id));
+        near.dedup_by_key(|other| other.id);
+        near.into_iter()
+            .take(SAME_PLATE_MAX)
+            .map(|other| (other.id, other.names.clone()))
+            .collect()
+    }
+
+    /// Enters the links of a record that was just received. They replace those of its earlier revision.
+    pub(super) fn note_same_plate(&mut self, scan: &Scan, same_plate: &[Digest]) {
+        let Some(lane) = scan.origin.lane() else { return };
+        let key = (self.timing_of(scan).lane_time(scan.captured_at), scan.id);
+        let links = &mut self.scans.traffic.lanes.entry(lane).or_default().same_plate;
+        if same_plate.is_empty() {
+            links.remove(&key);
+        } else {
+            insert_bounded(links, key, same_plate.to_vec(), ENTRIES_MAX);
+        }
+    }
+}

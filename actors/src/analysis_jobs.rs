@@ -1,0 +1,100 @@
+//! Limits and retries an actor's background analyses of stored readings.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::panic::AssertUnwindSafe;
+use std::time::Duration;
+
+use futures::FutureExt as _;
+use tokio::time::{Instant, timeout};
+
+use crate::ports::BlobError;
+
+/// Two, so that one slow record does not delay the others.
+const CONCURRENT_MAX: usize = 2;
+/// Covers fetching the files from another node, a busy decoder, and external algorithms.
+const TIMEOUT: Duration = Duration::from_secs(120);
+/// The delay after a job's first attempt. It doubles with each further one.
+const RETRY_DELAY: Duration = Duration::from_millis(500);
+const RETRY_DELAY_MAX: Duration = Duration::from_secs(60);
+
+/// The running and the recently attempted jobs. A successful job is delayed too, because it stays due until the local replica has its
+/// result, or if the ledger refuses that.
+pub(crate) struct AnalysisJobs<K> {
+    running: BTreeSet<K>,
+    /// The number of attempts, and the earliest time for the next one.
+    attempted: BTreeMap<K, (u32, Instant)>,
+}
+
+impl<K: Ord> AnalysisJobs<K> {
+    pub(crate) fn new() -> Self {
+        Self {
+            running: BTreeSet::new(),
+            attempted: BTreeMap::new(),
+        }
+    }
+
+    pub(crate) fn has_room(&self) -> bool {
+        self.running.len() < CONCURRENT_MAX
+    }
+
+    /// Marks a job as running. Returns `false` if it cannot start yet.
+    pub(crate) fn try_start(&mut self, key: K) -> bool {
+        let is_due = self
+            .attempted
+            .get(&key)
+            .is_none_or(|(_, not_before)| *not_before <= Instant::now());
+        is_due && self.has_room() && self.running.insert(key)
+    }
+
+    /// Marks a job as ended, and returns the number of its attempts.
+    pub(crate) fn finish(&mut self, key: K) -> u32 {
+        self.running.remove(&key);
+        let earlier = self.attempted.get(&key).map_or(0, |(attempts, _)| *attempts);
+        self.attempted
+            .retain(|_, (_, not_before)| not_before.elapsed() < 2 * TIMEOUT);
+        let delay = RETRY_DELAY
+            .saturating_mul(2_u32.saturating_pow(earlier))
+            .min(RETRY_DELAY_MAX);
+        self.attempted.insert(key, (earlier + 1, Instant::now() + delay));
+        earlier + 1
+    }
+}
+
+/// Turns a timeout or a decoder's panic into an error, so that the job always ends.
+pub(crate) async fn guarded<T>(job: impl Future<Output = Result<T, BlobError>>) -> Result<T, BlobError> {
+    match timeout(TIMEOUT, AssertUnwindSafe(job).catch_unwind()).await {
+        Ok(Ok(result)) => result,
+        Ok(Err(_)) => Err(BlobError("the analysis crashed".to_owned())),
+        Err(_) => Err(BlobError("the analysis timed out".to_owned())),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_failing_job_waits_twice_as_long_each_time_and_lets_others_run() {
+        let mut jobs = AnalysisJobs::new();
+        assert_eq!([1, 1, 2, 3].map(|key| jobs.try_start(key)), [true, false, true, false]);
+        for (attempt, delay_ms) in [(1, 500), (2, 1000), (3, 2000)] {
+            assert_eq!(jobs.finish(1), attempt);
+            tokio::time::advance(Duration::from_millis(delay_ms - 1)).await;
+            assert!(jobs.has_room() && !jobs.try_start(1));
+            tokio::time::advance(Duration::from_millis(1)).await;
+            assert!(jobs.try_start(1));
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_job_that_panics_or_hangs_ends_with_an_error() {
+        assert_eq!(
+            guarded::<()>(async { panic!("a broken decoder") }).await.unwrap_err().0,
+            "the analysis crashed"
+        );
+        assert_eq!(
+            guarded::<()>(std::future::pending()).await.unwrap_err().0,
+            "the analysis timed out"
+        );
+    }
+}

@@ -1,0 +1,119 @@
+//! Interprets the records of the lane's installed devices: those in its inbox, and those without a number that it can join to a container.
+//!
+//! Both wait in the ledger, so a new owner of the lane continues where its predecessor stopped.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use portcullis_domain::command::ActorBody;
+use portcullis_domain::finding::{Finding, FindingCode};
+use portcullis_domain::id::{Digest, InspectionNo};
+use portcullis_domain::ledger::{Ledger, RecordTask};
+use portcullis_domain::scan::{Analysis, Scan};
+use tokio::time::Instant;
+use tracing::{debug, warn};
+
+use super::{LaneActor, LaneCommandTag, LaneMessage};
+use crate::analysis_jobs::{AnalysisJobs, guarded};
+use crate::ports::BlobError;
+
+/// Joins also become due by the passing of time, and finding them is not cheap.
+const JOIN_POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// After this many attempts, which take at least 15 minutes, a record from the inbox is recorded as unreadable. That raises an alarm.
+const ATTEMPTS_MAX: u32 = 22;
+
+/// The revision of a record, and the visit that it is interpreted for.
+pub(crate) type RecordKey = (Digest, InspectionNo);
+
+pub(super) struct RecordState {
+    jobs: AnalysisJobs<RecordKey>,
+    next_join_poll: Instant,
+}
+
+impl RecordState {
+    pub(super) fn new() -> Self {
+        Self {
+            jobs: AnalysisJobs::new(),
+            next_join_poll: Instant::now(),
+        }
+    }
+}
+
+/// The result of a [`RecordTask`].
+#[derive(Debug)]
+pub(crate) struct Interpreted {
+    task: RecordTask,
+    result: Result<(Scan, Analysis), BlobError>,
+}
+
+impl LaneActor {
+    /// Starts the interpretation of the oldest records that are due.
+    pub(super) fn reconcile_records(&mut self, ledger: &Ledger) {
+        if let Some(equipment) = ledger.visit_to_open(self.id) {
+            self.open_visit(equipment.clone());
+        }
+        let polls_joins = self.records.jobs.has_room() && self.records.next_join_poll <= Instant::now();
+        if polls_joins {
+            self.records.next_join_poll = Instant::now() + JOIN_POLL_INTERVAL;
+        }
+        let joins = polls_joins.then(|| ledger.joins_due(self.id, self.context.now()));
+        let mut tasks = ledger.records_due(self.id).chain(joins.into_iter().flatten());
+        while self.records.jobs.has_room()
+            && let Some(task) = tasks.next()
+        {
+            let key = (task.scan.revision, task.inspection);
+            if !self.is_pending(&[LaneCommandTag::RecordPass(key)]) && self.records.jobs.try_start(key) {
+                let blobs = Arc::clone(&self.context.ports.blobs);
+                self.context.spawn_task(async move {
+                    let result = guarded(blobs.interpret(task.clone())).await;
+                    LaneMessage::Interpreted(Box::new(Interpreted { task, result }))
+                });
+            }
+        }
+    }
+
+    pub(super) fn record_pass(&mut self, Interpreted { task, result }: Interpreted) {
+        let (inspection, key) = (task.inspection, (task.scan.revision, task.inspection));
+        let attempts = self.records.jobs.finish(key);
+        let ledger = self.context.ledger();
+        if task.scan.is_joined() {
+            self.records.next_join_poll = Instant::now();
+        }
+        let (scan, analysis) = match result {
+            // Also after a result, which the ledger has then refused each time.
+            _ if attempts > ATTEMPTS_MAX && ledger.is_in_inbox(task.scan.id) => unreadable(&ledger, task),
+            Ok(interpreted) => interpreted,
+            Err(BlobError(error)) => {
+                return warn!(%inspection, error, attempts, "a record could not be interpreted; retrying");
+            }
+        };
+        debug!(%inspection, joined = scan.is_joined(), "recording a scan");
+        let scan = Arc::new(scan);
+        self.context.submit(
+            ActorBody::RecordPass {
+                inspection,
+                scan,
+                analysis,
+            },
+            LaneCommandTag::RecordPass(key),
+        );
+    }
+}
+
+/// A record without evidence. Its vendor's alarms still count.
+fn unreadable(ledger: &Ledger, mut task: RecordTask) -> (Scan, Analysis) {
+    let why = "its files could not be interpreted; see the log of the node that runs its lane";
+    task.scan
+        .findings
+        .push(Finding::new(FindingCode::ScanUnreadable, "files", why));
+    let manifest = ledger
+        .inspection(task.inspection)
+        .map_or(Digest([0; 32]), |case| case.manifest_digest());
+    (
+        task.scan,
+        Analysis {
+            evidence: Vec::new(),
+            manifest,
+        },
+    )
+}

@@ -1,0 +1,123 @@
+//! Tests of a lane that has a controller, and whose sensors deliver files.
+
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use portcullis_domain::alarm::AlarmKey;
+use portcullis_domain::command::{ExternalBody, ScanCommand};
+use portcullis_domain::id::{Digest, InspectionNo};
+use portcullis_domain::inspection::Stage;
+use portcullis_domain::lane::{DeviceKind, LaneSpec};
+use portcullis_domain::message::ToDevice;
+use portcullis_domain::placement::ActorKey;
+use portcullis_domain::scan::{Origin, SCANNER_SENSORS, Scan, ScannerSpec, Setup};
+use tokio::time::sleep;
+
+use super::harness::*;
+
+const SCANNER: &str = "gantry";
+
+/// Installs the lane, and returns a container whose record is in its inbox. The store cannot be read yet.
+async fn receive_record(cluster: &TestCluster) -> InspectionNo {
+    let lane = LaneSpec {
+        devices: vec![device_spec("controller-1", DeviceKind::Controller)],
+        scheduled: false,
+        ..full_lane(LANE)
+    };
+    cluster.apply_external(ExternalBody::DefineLane(lane.clone()));
+    cluster.wait_until_running(&ActorKey::Lane(LANE)).await;
+    cluster.activate_newest_version();
+    cluster.apply_external(ExternalBody::Scan(ScanCommand::Install {
+        spec: ScannerSpec {
+            id: SCANNER.parse().unwrap(),
+            terminal: lane.terminal,
+            public_key: None,
+            quiet_ms: 0,
+        },
+        lane: Some(LANE),
+        sensors: SCANNER_SENSORS.to_vec(),
+        offset_ms: None,
+        window_ms: None,
+    }));
+    let inspection = cluster.announce(CONTAINER);
+    cluster
+        .wait_until("the queue", |_| cluster.case(inspection).stage == Stage::Queued)
+        .await;
+    let equipment = cluster.case(inspection).equipment.clone();
+    let scan = Scan {
+        id: Digest([1; 32]),
+        revision: Digest([2; 32]),
+        origin: Origin::Scanner {
+            id: SCANNER.parse().unwrap(),
+            signed: false,
+        },
+        limited_to: None,
+        captured_at: cluster.ledger().now(),
+        named: equipment.clone(),
+        position: 0,
+        containers: 1,
+        setup: Setup::default(),
+        fingerprint: None,
+        files: Vec::new(),
+        record: None,
+        names: Vec::new(),
+        findings: Vec::new(),
+    };
+    cluster.store_full.store(true, Ordering::SeqCst);
+    cluster.apply_external(ExternalBody::Scan(ScanCommand::Receive {
+        inspection,
+        numbers: vec![equipment.clone()],
+        equipment,
+        scan: scan.into(),
+        same_plate: Vec::new(),
+    }));
+    inspection
+}
+
+#[tokio::test(start_paused = true)]
+async fn next_owner_of_the_lane_interprets_a_stored_record_and_opens_the_barrier() {
+    let cluster = TestCluster::new();
+    let node = cluster.start_leader().await;
+    let inspection = receive_record(&cluster).await;
+    sleep(Duration::from_secs(5)).await;
+    cluster.place(ActorKey::Lane(LANE), &node);
+    cluster.wait_until_running(&ActorKey::Lane(LANE)).await;
+    let mut controller = TestDevice::attach(&cluster, LANE, "controller-1").await;
+    controller.arrive(&cluster.case(inspection).equipment).await;
+    sleep(Duration::from_secs(2)).await;
+    assert_eq!(cluster.event_kinds(inspection).last(), Some(&"record_received"));
+
+    cluster.store_full.store(false, Ordering::SeqCst);
+    let opened_by = |message: &ToDevice| match message {
+        ToDevice::Barrier { open: true, entry, .. } => Some(*entry),
+        _ => None,
+    };
+    let entry = controller.expect("an open barrier", opened_by).await;
+    assert_eq!(entry, cluster.case(inspection).conclusion.as_ref().unwrap().entry);
+    assert!(
+        cluster
+            .event_kinds(inspection)
+            .ends_with(&["record_received", "scan_recorded", "concluded"])
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn record_that_cannot_be_interpreted_is_retried_and_then_reported_as_unreadable() {
+    let cluster = TestCluster::new();
+    let _node = cluster.start_leader().await;
+    let inspection = receive_record(&cluster).await;
+    sleep(Duration::from_secs(15 * 60)).await;
+    assert!(cluster.ledger().has_record_in_inbox(inspection));
+    sleep(Duration::from_secs(2 * 60)).await;
+    let case = cluster.case(inspection);
+    assert_eq!(
+        (case.stage, case.scans[0].scan.unreadable().is_some()),
+        (Stage::Queued, true)
+    );
+    assert!(
+        cluster
+            .ledger()
+            .alarms()
+            .stands(&AlarmKey::Record(SCANNER.parse().unwrap()))
+    );
+}

@@ -1,0 +1,105 @@
+//! The actors' store of raw readings, which can also interpret the records and scans that it has.
+
+use std::sync::{Arc, PoisonError};
+
+use portcullis_actors::{BlobError, Blobs, BoxFuture};
+use portcullis_domain::finding::{Finding, FindingCode};
+use portcullis_domain::id::{Digest, InspectionNo};
+use portcullis_domain::inspection::Inspection;
+use portcullis_domain::ledger::RecordTask;
+use portcullis_domain::scan::{Analysis, Scan};
+use tonic::Status;
+
+use super::Scans;
+use super::analysis::{add_decoded, read_originals};
+use crate::actor_ports;
+use crate::closed::deletion;
+use crate::services::Gateway;
+
+impl Gateway {
+    /// The store that this node's actors use.
+    pub(crate) fn blobs(&self) -> Arc<dyn Blobs> {
+        self.scans.clone()
+    }
+}
+
+impl Blobs for Scans {
+    fn put(&self, inspection: InspectionNo, blobs: Vec<(Digest, Arc<[u8]>)>) -> BoxFuture<'_, Result<(), BlobError>> {
+        let store = actor_ports::Core(self.core.consensus.clone());
+        Box::pin(async move { store.put(inspection, blobs).await })
+    }
+
+    fn interpret(&self, task: RecordTask) -> BoxFuture<'_, Result<(Scan, Analysis), BlobError>> {
+        Box::pin(async move {
+            self.interpret_record(task)
+                .await
+                .map_err(|status| BlobError(status.message().to_owned()))
+        })
+    }
+
+    fn reanalyse(&self, inspection: InspectionNo, scan: Digest) -> BoxFuture<'_, Result<Analysis, BlobError>> {
+        Box::pin(async move {
+            self.reanalyse_scan(inspection, scan)
+                .await
+                .map_err(|error| BlobError(format!("{error:#}")))
+        })
+    }
+}
+
+impl Scans {
+    /// Fails if the files may be on a node that does not answer. If they are lost, the record has no evidence.
+    async fn interpret_record(&self, task: RecordTask) -> Result<(Scan, Analysis), Status> {
+        let (mut scan, _slot) = (task.scan, self.slots.acquire().await);
+        let files = self.originals(&scan, |kind| !kind.is_personal()).await?;
+        let last_trailer = || self.last_trailer.lock().unwrap_or_else(PoisonError::into_inner);
+        let decoded = files.map(|files| {
+            let cached = last_trailer().take_if(|(revision, _)| *revision == scan.revision);
+            (
+                cached.map_or_else(|| read_originals(&files, scan.setup), |(_, originals)| originals),
+                files,
+            )
+        });
+        // After the decoding, which takes long enough for the documents to change.
+        let case = self.visit(task.inspection).await?;
+        let (Some(case), Some((mut originals, files))) = (&case, decoded) else {
+            let why = "its files were lost or deleted before they were interpreted; look at the scanner's own copy";
+            scan.findings
+                .push(Finding::new(FindingCode::ScanUnreadable, "files", why));
+            let manifest = case.map_or(Digest([0; 32]), |case| case.manifest_digest());
+            return Ok((
+                scan,
+                Analysis {
+                    evidence: Vec::new(),
+                    manifest,
+                },
+            ));
+        };
+        let neighbour = match task.neighbour {
+            Some(no) => self.visit(no).await?,
+            None => None,
+        };
+        if !scan.is_joined() {
+            add_decoded(&mut scan, &mut originals);
+        }
+        let view = self.core.consensus.view();
+        let (scan, analysis) = self
+            .store_and_analyse(&view.ledger, (case, neighbour.as_deref()), scan, (&files, &originals))
+            .await?;
+        if scan.position + 1 < scan.containers {
+            *last_trailer() = Some((scan.revision, originals));
+        }
+        Ok((scan, analysis))
+    }
+
+    /// An open or ended visit; none if its readings were deleted, so that it cannot take new ones.
+    async fn visit(&self, no: InspectionNo) -> Result<Option<Arc<Inspection>>, Status> {
+        let view = self.core.consensus.view();
+        if let Some(case) = view.ledger.inspection(no) {
+            return Ok(Some(Arc::clone(case)));
+        }
+        let closed = self.core.closed(&view, no).await?;
+        Ok(closed
+            .filter(|(_, entries)| deletion(entries).is_none())
+            .map(|(case, _)| Arc::new(case)))
+    }
+}

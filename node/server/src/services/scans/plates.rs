@@ -1,0 +1,70 @@
+//! Finds the nearby records of a lane that have the licence plate of a new one. The plates stay in the personal data store.
+
+use portcullis_domain::id::Digest;
+use portcullis_domain::ledger::Ledger;
+use portcullis_domain::manifest::PartyRole;
+use portcullis_domain::scan::Scan;
+use portcullis_wire::scan::Submission;
+
+use super::Scans;
+use crate::personal::{Kind, Lookup};
+
+/// A shorter text is a partial reading.
+const CHARACTERS_MIN: usize = 4;
+
+impl Scans {
+    /// A plate that cannot be looked up matches nothing, so that its record is joined by time and order.
+    pub(super) async fn records_with_same_plate(
+        &self,
+        ledger: &Ledger,
+        submission: &Submission,
+        scan: &Scan,
+    ) -> Vec<Digest> {
+        let plates = submission.names.iter().filter(|(role, _)| *role == PartyRole::Vehicle);
+        let plates = Vec::from_iter(plates.filter_map(|(_, plate)| normalise(plate)));
+        let mut found = Vec::new();
+        if plates.is_empty() {
+            return found;
+        }
+        for (id, names) in ledger.names_near(scan) {
+            for name in names {
+                if let Ok(Lookup::Found(record)) = self.core.personal.record(name).await
+                    && matches!(record.kind(), Kind::Party(PartyRole::Vehicle))
+                    && normalise(&String::from_utf8_lossy(record.content()))
+                        .is_some_and(|plate| plates.contains(&plate))
+                {
+                    found.push(id);
+                    break;
+                }
+            }
+        }
+        found
+    }
+}
+
+/// The letters and digits of a plate; none for a partial reading, or for a stand-in such as `NOREAD` or `XXX-0000`.
+fn normalise(plate: &str) -> Option<Vec<char>> {
+    let characters = Vec::from_iter(
+        plate
+            .chars()
+            .filter(|one| one.is_alphanumeric())
+            .flat_map(char::to_uppercase),
+    );
+    let is_complete = characters.len() >= CHARACTERS_MIN && !plate.contains(['?', '*']);
+    let is_real = characters.iter().any(|one| one.is_numeric() && *one != '0')
+        && characters.iter().any(|one| *one != characters[0]);
+    (is_complete && is_real).then_some(characters)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn spelling_is_ignored_and_stand_ins_match_nothing() {
+        assert_eq!(normalise("hh-ab 123"), Some("HHAB123".chars().collect()));
+        for text in ["", "NOREAD", "XXX-0000", "999999", "A1", "HH-?B 123"] {
+            assert_eq!(normalise(text), None, "{text}");
+        }
+    }
+}

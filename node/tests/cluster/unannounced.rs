@@ -1,0 +1,97 @@
+//! A container that arrives at a lane with live devices before its documents.
+
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::evidence::Modality;
+use portcullis_domain::id::SampleNo;
+use portcullis_domain::lane::{DeviceKind, LaneSpec};
+use portcullis_domain::message::{FromDevice, ToDevice};
+use portcullis_domain::reading::{ReadingContent, Weighing};
+
+use crate::certified::run;
+use crate::support::{Attached, Cluster, announce, device, eventually, full_lane, sensor_of};
+
+const CONTAINER: &str = "MSKU1234565";
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: scanners"]
+async fn it_is_weighed_and_its_signed_readings_are_compared_with_the_manifest_that_follows() {
+    let lane = LaneSpec {
+        devices: vec![
+            device("lane-1-controller", DeviceKind::Controller),
+            sensor_of(1, Modality::Weighbridge),
+        ],
+        scheduled: false,
+        ..full_lane()
+    };
+    let cluster = Cluster::start(1, vec![lane]).await;
+    let channel = cluster.nodes[&1].channel.clone();
+    let mut scale = Attached::attach(&channel, 1, "lane-1-weighbridge", 5).await;
+    let mut controller = Attached::attach(&channel, 1, "lane-1-controller", 5).await;
+    let equipment = EquipmentId::new(CONTAINER).unwrap();
+    controller
+        .say(FromDevice::Arrived {
+            equipment: equipment.clone(),
+        })
+        .await;
+    let (inspection, pass) = scale.start_of_pass().await;
+    let weighing = Weighing {
+        gross_mass_kg: 43_000,
+        vehicle_mass_kg: Some(14_000),
+        sigma_kg: None,
+        speed_mm_s: 0,
+        axles_kg: Vec::new(),
+    };
+    let reading = scale.reading(
+        ReadingContent::Weighing(weighing),
+        Some(((inspection, pass), &equipment)),
+        SampleNo(1),
+    );
+    scale.say(FromDevice::Reading(reading)).await;
+    scale.say(FromDevice::PassEnded { inspection, pass }).await;
+    let opens = |message| match message {
+        ToDevice::Barrier { open, .. } => Some(open),
+        _ => None,
+    };
+    assert!(!controller.expect("a barrier order", opens).await);
+
+    assert_eq!(
+        cluster.announce(&announce("late", CONTAINER, "T1")).await.inspection,
+        inspection.0
+    );
+    let case = eventually("the pass is concluded on", async || {
+        let case = cluster.inspection(1, inspection.0).await.inspection.unwrap();
+        if case.conclusion.is_some() {
+            Ok(case)
+        } else {
+            Err(format!("{case:?}"))
+        }
+    })
+    .await;
+    let findings = &case.evidence.last().unwrap().findings;
+    assert!(format!("{findings:?}").contains("MASS_OVER_DECLARED"), "{case:?}");
+
+    let (directory, endpoint) = (tempfile::tempdir().unwrap(), cluster.endpoint(1));
+    let [key, log, pack] = ["key", "log", "case"].map(|name| format!("{}/{name}", directory.path().display()));
+    std::fs::write(&key, run(&["log", "key", "--endpoint", &endpoint]).await.stdout).unwrap();
+    run(&["audit", "export", "--to", &log, "--endpoint", &endpoint])
+        .await
+        .good();
+    run(&[
+        "audit",
+        "export",
+        "--case",
+        CONTAINER,
+        "--to",
+        &pack,
+        "--endpoint",
+        &endpoint,
+    ])
+    .await
+    .good();
+    for pack in [log, pack] {
+        assert_eq!(
+            run(&["audit", "verify", &pack, "--key", &key]).await.good()["verified"],
+            true
+        );
+    }
+}
