@@ -9,6 +9,7 @@ use crate::base::finding::is_exercise;
 use crate::base::id::{Digest, InspectionNo};
 use crate::log::event::{Actor, Event, Leaf};
 use crate::screening::image_review::{ImageReading, ImageSource, ImageVerdict, ReviewGround};
+use crate::screening::images::is_of_defective_file;
 use crate::screening::policy::CERTAIN_PPM;
 use crate::sensing::evidence::Modality;
 
@@ -28,8 +29,8 @@ struct Visit {
     disagreed: bool,
     /// The images that are read while the truck drives on. A later conclusion has to wait for them.
     unawaited: Vec<ImageSource>,
-    /// An officer has ordered a rescan since its last release.
-    rescan_ordered: bool,
+    /// Since its last release, an officer has ordered a rescan or an image file was defective.
+    image_replaceable: bool,
     cleared: bool,
 }
 
@@ -88,14 +89,15 @@ impl Visit {
                 completes_pass: true,
                 ..
             } if has_image => self.images.push(ImageSource::Pass(*pass)),
-            Event::ScanRecorded { scan, .. } => {
+            Event::ScanRecorded { scan, analysis, .. } => {
+                self.image_replaceable |= analysis.evidence.iter().any(is_of_defective_file);
                 self.images.retain(|one| *one != ImageSource::Scan(scan.id));
                 self.images.extend(has_image.then_some(ImageSource::Scan(scan.id)));
             }
             Event::ScanDetached { scan, .. } => self.images.retain(|one| *one != ImageSource::Scan(*scan)),
             Event::ExaminationRecorded { correction: None, .. } => self.unanswered = None,
             Event::Concluded { .. } => self.unawaited.clear(),
-            Event::RescanOrdered { .. } => self.rescan_ordered = true,
+            Event::RescanOrdered { .. } => self.image_replaceable = true,
             Event::RulingsDiffer { .. } => self.disagreed = true,
             Event::ImageReviewOpened { task, .. } => {
                 self.open.insert(entry, (task.source, task.inherited.clone()));
@@ -156,7 +158,7 @@ impl Visit {
         }
         let (stopped, unanswered) = (self.stopped.take(), self.unanswered.take());
         let is_rescanned = unanswered == Some(ImageVerdict::Unreadable) && self.read.len() > 1;
-        let is_replaced = std::mem::take(&mut self.rescan_ordered)
+        let is_replaced = std::mem::take(&mut self.image_replaceable)
             && stopped == Some(ImageVerdict::Unreadable)
             && self.read.len() > 1;
         let unread = self.images.iter().filter(|one| reads_all && !self.read.contains(one));

@@ -187,7 +187,7 @@ blockers! {
         "An officer has ordered another scan."
         "The terminal has to bring it to a lane again; otherwise have two officers release it.";
     MissingEvidence "missing_evidence" Officer Closes
-        "A required sensor has not reported."
+        "A required sensor has delivered no usable record."
         "Wait for its record, order a rescan (`inspection refer --scan`), or decide without it.";
 }
 

@@ -1,6 +1,7 @@
 //! The X-ray images of a visit, and what their reviews mean for its release.
 
 use crate::base::codec::to_bytes;
+use crate::base::finding::{Finding, FindingCode};
 use crate::base::id::{Digest, EntryNo, PassNo, Timestamp};
 use crate::screening::fusion::CLOCKS_APART_MS;
 use crate::screening::gate::Blocker;
@@ -8,7 +9,7 @@ use crate::screening::image_review::{ImageReview, ImageSource, ImageVerdict, Rev
 use crate::screening::inspection::{Inspection, RecordedEvidence, Stage};
 use crate::screening::scans::RecordedScan;
 use crate::sensing::evidence::{Evidence, Modality, Weights};
-use crate::sensing::scan::{FileKind, Scan};
+use crate::sensing::scan::{FileKind, Origin, Scan};
 
 /// The X-ray views of one scan or pass.
 pub(crate) struct Image {
@@ -28,6 +29,14 @@ fn is_view(evidence: &Evidence) -> bool {
     matches!(evidence.modality, Modality::Radiography | Modality::RadiographyAbove)
 }
 
+/// Whether it comes from an image file that could have failed to show a threat, such as a truncated or a pale one.
+pub(crate) fn is_of_defective_file(evidence: &Evidence) -> bool {
+    evidence
+        .findings
+        .iter()
+        .any(|noted| noted.finding.code == FindingCode::ImageUnusable && noted.finding.field == "file")
+}
+
 pub(crate) fn views_of<'a>(evidence: impl IntoIterator<Item = &'a Evidence>) -> Vec<(Modality, Digest)> {
     let views = evidence.into_iter().filter(|one| is_view(one));
     views.map(|one| (one.modality, one.digest)).collect()
@@ -38,7 +47,11 @@ pub(crate) fn image_key(scan: &Scan) -> Digest {
     let files = scan.files.iter().filter(|file| file.kind == FileKind::Image);
     let picture = (Vec::from_iter(files.map(|file| file.size)), scan.fingerprint);
     let place = ((scan.position, scan.containers), scan.setup.order);
-    Digest::of(&to_bytes(&(scan.id, (picture, place))))
+    let mut identity = to_bytes(&(scan.id, (picture, place)));
+    // A pale file can have the size and the fingerprint of the good one that replaces it.
+    let is_about_file = |one: &Finding| one.code == FindingCode::ScanUnreadable && one.field.starts_with("file ");
+    identity.extend((scan.origin.lane().is_some() && scan.findings.iter().any(is_about_file)).then_some(1));
+    Digest::of(&identity)
 }
 
 impl Inspection {
@@ -60,6 +73,26 @@ impl Inspection {
             of_pass.rfind(|one| (one.evidence.modality, one.evidence.digest) == *view)
         };
         views.iter().filter_map(latest).collect()
+    }
+
+    /// Whether these readings are of a defective image file, which a good one can replace from cluster version 6.
+    pub(crate) fn is_defective_image(&self, readings: Digest) -> bool {
+        let is_replaceable = |pass| {
+            self.scans
+                .iter()
+                .any(|one| one.pass == pass && matches!(one.scan.origin, Origin::LaneScanner { .. }))
+        };
+        self.evidence.iter().any(|one| {
+            one.evidence.digest == readings && is_of_defective_file(&one.evidence) && is_replaceable(one.pass)
+        })
+    }
+
+    pub(crate) fn shows_defective_image(&self, review: &ImageReview) -> bool {
+        review
+            .task
+            .views
+            .iter()
+            .any(|(_, readings)| self.is_defective_image(*readings))
     }
 
     /// Whether its release waits for the verdict on one of its images.

@@ -59,11 +59,17 @@ impl Inspection {
         (completion.rulings as usize == self.adjudications.len()).then_some(completion.tier)
     }
 
-    /// Whether its conclusion has nothing against it but missing evidence.
+    /// Whether its conclusion has nothing against it but missing evidence, or a defective image file.
     pub(crate) fn lacked_only_evidence(&self) -> bool {
         self.conclusion.as_ref().is_some_and(|conclusion| {
             let reasons = conclusion.verdict.without_outstanding().reasons;
-            reasons.iter().all(|reason| matches!(reason, Reason::Missing { .. }))
+            reasons.iter().all(|reason| match reason {
+                Reason::NotSeen { modality, .. } => {
+                    let mut weighed = self.evidence_at(&conclusion.evidence).into_iter();
+                    weighed.any(|one| one.modality == *modality && self.is_defective_image(one.digest))
+                }
+                other => matches!(other, Reason::Missing { .. }),
+            })
         })
     }
 

@@ -256,7 +256,9 @@ impl Ledger {
 
 fn is_rescan_of_read_image(case: &Inspection, image: &Image) -> bool {
     let order = case.visit.lane_work.rescan;
-    order.is_some_and(|(ordered, _)| image.entry > ordered) && !case.image_reviews.is_empty()
+    let replaces = |review: &ImageReview| image.entry > review.id && case.shows_defective_image(review);
+    (order.is_some_and(|(ordered, _)| image.entry > ordered) && !case.image_reviews.is_empty())
+        || (case.is_undecided() && case.image_reviews.iter().any(replaces))
 }
 
 fn is_cancelled(review: &ImageReview) -> bool {

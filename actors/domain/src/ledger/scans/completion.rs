@@ -1,4 +1,5 @@
-//! Evidence that completes a conclusion, from cluster version 6: a late record of a required sensor, or a rescan that an officer ordered.
+//! Evidence that completes a conclusion, from cluster version 6: a late record of a required sensor, a good image in place of a defective
+//! file, or a rescan that an officer ordered.
 //!
 //! The ledger weighs it in the command that records its last piece. It can supply what was missing, but never lifts a suspicion.
 
@@ -20,12 +21,16 @@ impl Inspection {
     pub(super) fn completed_evidence_set(&self, counts: impl Fn(&RecordedScan) -> bool) -> Vec<u32> {
         let mut set = Vec::from_iter(self.conclusion.iter().flat_map(|one| &one.evidence).copied());
         set.retain(|at| !self.awaits_rescan() || self.evidence[*at as usize].pass == PassNo(0));
-        self.supplemented(
+        let is_sound = |at: &u32| !self.is_defective_image(self.evidence[*at as usize].evidence.digest);
+        set.retain(is_sound);
+        let mut set = self.supplemented(
             set,
             self.scans
                 .iter()
                 .filter(|one| self.flaw_of(one).is_none() && counts(one)),
-        )
+        );
+        set.retain(is_sound);
+        set
     }
 }
 
@@ -95,7 +100,7 @@ impl Ledger {
             evidence.iter().any(|one| one.modality.is_measured()) && case.rescan_sensors(active).into_iter().all(has)
         } else {
             let mut reasons = case.conclusion.iter().flat_map(|one| &one.verdict.reasons);
-            reasons.all(|reason| !matches!(reason, Reason::Missing { modality, .. } if !has(*modality)))
+            reasons.all(|reason| !matches!(reason, Reason::Missing { modality, .. } | Reason::NotSeen { modality, .. } if !has(*modality)))
         };
         if !is_complete {
             return None;

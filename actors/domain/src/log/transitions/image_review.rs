@@ -35,6 +35,7 @@ impl Inspection {
                 if let Some(review) = self.image_reviews.iter_mut().find(|one| one.id == review) {
                     (review.settled, review.outcome) = (Some((spot.entry, spot.at)), outcome);
                 }
+                self.overrule_replaced_files();
                 if outcome > Some(ImageVerdict::Clear) {
                     self.cancel_unused_permit();
                 }

@@ -44,6 +44,23 @@ impl Inspection {
         self.visit.lane_work.needs_ruling |= self.awaits_rescan() || (is_record && self.awaits_late_evidence());
     }
 
+    /// The verdict "unreadable" on a defective file needs no officer once a good image, which analysts read too, has taken its place.
+    pub(super) fn overrule_replaced_files(&mut self) {
+        let is_replacement = |review: &ImageReview| {
+            let is_weighed = matches!(review.task.source, ImageSource::Scan(id) if self.scan(id).is_some_and(|scan| self.rests_on(scan)));
+            is_weighed && !self.shows_defective_image(review)
+        };
+        if !self.image_reviews.iter().any(is_replacement) {
+            return;
+        }
+        for at in 0..self.image_reviews.len() {
+            let review = &self.image_reviews[at];
+            if review.outcome == Some(ImageVerdict::Unreadable) && self.shows_defective_image(review) {
+                self.image_reviews[at].overruled = true;
+            }
+        }
+    }
+
     /// Ends the wait for late evidence or a rescan. An image of the rescan that analysts have to read replaces the unreadable ones.
     pub(crate) fn complete_evidence(&mut self, evidence: Vec<u32>, tier: Tier) {
         self.visit.lane_work.completion = Some(Arc::new(Completion {
@@ -51,6 +68,7 @@ impl Inspection {
             tier: self.completed_tier().map_or(tier, |earlier| earlier.max(tier)),
             rulings: self.adjudications.len() as u32,
         }));
+        self.overrule_replaced_files();
         let Some((ordered, _)) = self.visit.lane_work.rescan.take() else {
             return;
         };

@@ -57,6 +57,8 @@ struct Load {
     object: Option<i32>,
     has_source: bool,
     is_overweight: bool,
+    /// The X-ray scanner writes a defective file.
+    is_image_defective: bool,
     /// The sensor that records nothing.
     lost: Option<Modality>,
 }
@@ -207,14 +209,23 @@ impl Site {
             Weighbridge if load.is_overweight && is_declared => (Weights::ZERO, Some(FindingCode::MassOverDeclared)),
             _ => (Weights::ZERO, None),
         };
-        Evidence {
+        let mut evidence = Evidence {
             readings: Some(build::reading(LANE, sensor, self.sent())),
             findings: Vec::from_iter(code.map(|code| Noted {
                 sample: SampleNo(1),
                 finding: Finding::new(code, "load", ""),
             })),
             ..build::evidence(sensor, self.ledger.now(), weights)
+        };
+        if sensor == Radiography && load.is_image_defective {
+            let finding = Finding::new(FindingCode::ImageUnusable, "file", "it is truncated");
+            evidence.findings.push(Noted {
+                sample: SampleNo(1),
+                finding,
+            });
+            (evidence.steps[0].ability, evidence.digest) = (Ability::Shielded, Digest([0xde; 32]));
         }
+        evidence
     }
 
     fn analysis(&self, no: InspectionNo, scan: &Scan) -> Analysis {
@@ -228,7 +239,10 @@ impl Site {
                 readings: Some(build::reading(LANE, sensor, 1)),
                 ..self.evidence(sensor, *load, case.is_none_or(|case| !case.lacks_goods()))
             };
-            match known.iter().find(|one| one.modality == sensor) {
+            match known
+                .iter()
+                .find(|one| one.modality == sensor && scan.origin.scanner().is_none())
+            {
                 Some(known) => Evidence {
                     readings: known.readings.clone(),
                     digest: known.digest,
@@ -268,6 +282,10 @@ impl Site {
             captured_at,
             named: placeholder(id, 0),
             fingerprint: None,
+            findings: Vec::from_iter(
+                (sensor == Radiography && load.is_image_defective)
+                    .then(|| Finding::new(FindingCode::ScanUnreadable, "file 1", "it is truncated")),
+            ),
             ..record(self, 0, BOX)
         };
         self.submit(&scan, numbers);

@@ -6,6 +6,7 @@ const SUSPECT: Load = Load {
     object: Some(CONTRABAND),
     has_source: false,
     is_overweight: false,
+    is_image_defective: false,
     lost: None,
 };
 

@@ -221,6 +221,59 @@ fn a_missing_image_does_not_block_a_lane_with_a_live_portal() {
 }
 
 #[test]
+fn a_good_file_replaces_a_defective_one_without_an_officer_unless_that_was_suspicious() {
+    let findings = [
+        (None, Clear),
+        (None, Unreadable),
+        (None, Suspicious),
+        (Some(CONTRABAND), Clear),
+    ];
+    for (object, verdict) in findings {
+        for (is_revision, is_read_first) in [(false, false), (false, true), (true, false), (true, true)] {
+            over(&[Transport::Files, Transport::Mixed], |site| {
+                site.land(BOX);
+                site.drive_with(
+                    &[BOX],
+                    Load {
+                        object,
+                        is_image_defective: true,
+                        ..Load::default()
+                    },
+                );
+                if is_read_first {
+                    site.read(verdict);
+                }
+                assert_eq!(site.clearances(BOX), [false]);
+                let defective = Scan::clone(&site.case(BOX).scans[0].scan);
+                if is_revision {
+                    site.loads.insert(defective.id, (vec![Radiography], Load::default()));
+                    site.submit(
+                        &Scan {
+                            revision: Digest([2; 32]),
+                            findings: Vec::new(),
+                            ..defective
+                        },
+                        &[BOX],
+                    );
+                } else {
+                    site.write(Radiography, &[BOX], defective.captured_at, Load::default());
+                }
+                if !is_read_first {
+                    site.read(verdict);
+                }
+                assert!(!site.may_leave(BOX), "the good image is read too");
+                site.read(Clear);
+                assert_eq!(
+                    site.may_leave(BOX),
+                    object.is_none() && verdict != Suspicious,
+                    "{object:?} {verdict:?} {is_revision} {is_read_first}"
+                );
+            });
+        }
+    }
+}
+
+#[test]
 fn the_commands_and_events_of_a_rescan_keep_their_bytes() {
     let mut site = Site::unattended();
     overdue(&mut site);
