@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use portcullis_domain::evidence::{Score, ThreatFamily};
+use portcullis_domain::gas::Gas;
 use portcullis_domain::policy::GasRule;
 use serde::{Deserialize, Serialize};
 
@@ -13,23 +14,40 @@ use super::sensor_kind::{PointEntry, invalid, name, read_points, write_points};
 #[serde(deny_unknown_fields)]
 pub(super) struct GasEntry {
     limit_ppm: Option<f64>,
+    limit_percent_lel: Option<f64>,
     required: Option<bool>,
     marker_of: Option<String>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     calibration: Vec<PointEntry>,
 }
 
+impl GasEntry {
+    fn limit(&self, gas: Gas, path: &str) -> Result<Option<Score>, PolicyFileError> {
+        let refuse = |why: &str| Err(PolicyFileError::Contradiction(format!("{path}: {why}")));
+        let limit = match (gas.is_flammability(), self.limit_ppm, self.limit_percent_lel) {
+            (false, ppm, None) => ppm,
+            (true, None, percent) if percent.is_none_or(|percent| percent > 0.0 && percent < 100.0) => percent,
+            (true, ..) => return refuse("give limit_percent_lel, above 0 and below 100"),
+            (false, ..) => return refuse("give limit_ppm; limit_percent_lel is only for flammability"),
+        };
+        limit
+            .map(Score::from_f64)
+            .transpose()
+            .map_err(|error| invalid(&format!("{path}.limit_ppm"), &error))
+    }
+}
+
 pub(super) fn read(table: &BTreeMap<String, GasEntry>) -> Result<Vec<GasRule>, PolicyFileError> {
     let rule = |(key, entry): (&String, &GasEntry)| {
         let path = format!("gases.{key}");
-        let limit = entry.limit_ppm.map(Score::from_f64).transpose();
+        let gas = key.parse().map_err(|error| invalid(&path, &error))?;
         let family = entry
             .marker_of
             .as_ref()
             .map(|one| name(&format!("{path}.marker_of"), one));
         Ok(GasRule {
-            gas: key.parse().map_err(|error| invalid(&path, &error))?,
-            limit: limit.map_err(|error| invalid(&format!("{path}.limit_ppm"), &error))?,
+            gas,
+            limit: entry.limit(gas, &path)?,
             required: entry.required,
             marker_of: family.transpose()?.map(ThreatFamily::named),
             calibration: read_points(&path, &entry.calibration)?,
@@ -40,7 +58,8 @@ pub(super) fn read(table: &BTreeMap<String, GasEntry>) -> Result<Vec<GasRule>, P
 
 pub(super) fn write(rules: &[GasRule]) -> BTreeMap<String, GasEntry> {
     let entry = |rule: &GasRule| GasEntry {
-        limit_ppm: rule.limit.map(Score::to_f64),
+        limit_ppm: rule.limit.filter(|_| !rule.gas.is_flammability()).map(Score::to_f64),
+        limit_percent_lel: rule.limit.filter(|_| rule.gas.is_flammability()).map(Score::to_f64),
         required: rule.required,
         marker_of: rule.marker_of.map(|family| family.to_string()),
         calibration: write_points(&rule.calibration),
@@ -61,7 +80,9 @@ mod tests {
                 include_str!("../../policies/selective.toml")
             ))
         };
-        let policy = with("PH3 = { limit_ppm = 0.1 }\nbenzene = { required = false }").unwrap();
+        let policy =
+            with("PH3 = { limit_ppm = 0.1 }\nbenzene = { required = false }\nflammability = { limit_percent_lel = 5 }")
+                .unwrap();
         assert_eq!(
             policy.exposure_limit("phosphine".parse().unwrap()),
             Some(Score(100_000))
@@ -69,6 +90,8 @@ mod tests {
         assert_eq!(policy_from_toml(&policy_to_toml(&policy).unwrap()), Ok(policy));
         for (rows, expected) in [
             ("PH3 = { limit_ppm = 0 }", "gases.phosphine.limit_ppm"),
+            ("flammability = { limit_ppm = 5000 }", "give limit_percent_lel"),
+            ("PH3 = { limit_percent_lel = 5 }", "give limit_ppm"),
             ("O2 = { limit_ppm = 19.5 }", "195000"),
             ("PH3 = {}\nphosphine = {}", "named twice"),
             ("benzine = { required = false }", "correct its name"),

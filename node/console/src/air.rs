@@ -7,25 +7,62 @@ use crate::language::{of_code, say};
 use crate::typed::decimal_text;
 use crate::words::{capital, dated, decibels, family, person};
 
+/// The unit of flammability: percent of the lower explosive limit.
+pub(crate) const PERCENT_LEL: &str = "%LEL";
+
 pub(crate) fn gas_name(gas: &str) -> String {
     of_code("gas", gas, "").unwrap_or_else(|| capital(&gas.replace('_', " ")))
 }
 
-fn amount(ppm: f64) -> String {
-    let (value, unit) = match ppm {
-        100_000.0.. => (ppm / 1e4, "%"),
-        ..0.01 => (ppm * 1e3, "ppb"),
-        _ => (ppm, "ppm"),
-    };
+fn quantity(value: f64, unit: &str) -> String {
     format!("{}\u{a0}{unit}", decimal_text((value * 1e3).round() as u64, 3))
 }
 
-fn value(reading: &pb::GasReading) -> String {
-    match reading.concentration.filter(|ppm| *ppm >= reading.detection_limit) {
-        Some(ppm) if reading.over_range => format!(">\u{a0}{}", amount(ppm)),
-        Some(ppm) => amount(ppm),
-        None => format!("<\u{a0}{}", amount(reading.detection_limit)),
+fn amount(ppm: f64) -> String {
+    match ppm {
+        100_000.0.. => quantity(ppm / 1e4, "%"),
+        ..0.01 => quantity(ppm * 1e3, "ppb"),
+        _ => quantity(ppm, "ppm"),
     }
+}
+
+fn detected(reading: &pb::GasReading) -> Option<f64> {
+    reading.concentration.filter(|value| *value >= reading.detection_limit)
+}
+
+fn value(reading: &pb::GasReading) -> String {
+    let text = |value| {
+        if reading.unit == PERCENT_LEL {
+            quantity(value, PERCENT_LEL)
+        } else {
+            amount(value)
+        }
+    };
+    match detected(reading) {
+        Some(value) if reading.over_range => format!(">\u{a0}{}", text(value)),
+        Some(value) => text(value),
+        None => format!("<\u{a0}{}", text(reading.detection_limit)),
+    }
+}
+
+fn limit(gas: &pb::GasResult) -> Option<String> {
+    Some(match (gas.limit_ppm, gas.maximum_ppm) {
+        (Some(minimum), Some(maximum)) => format!("{} – {}", amount(minimum), amount(maximum)),
+        (Some(minimum), None) if gas.limit_is_minimum => format!("≥\u{a0}{}", amount(minimum)),
+        (Some(ppm), None) => amount(ppm),
+        (None, _) => quantity(gas.limit_percent_lel?, PERCENT_LEL),
+    })
+}
+
+/// The warnings that follow from the documents.
+fn declared_hazards(air: &pb::ContainerAir) -> Vec<String> {
+    let numbers = Vec::from_iter(air.gas_emitting_goods.iter().map(|number| format!("UN {number}"))).join(", ");
+    let emitting = (!numbers.is_empty()).then(|| say!("air-emitting", numbers = numbers));
+    air.fumigation_declared
+        .then(|| say!("air-fumigated"))
+        .into_iter()
+        .chain(emitting)
+        .collect()
 }
 
 fn status(exposure: Exposure) -> String {
@@ -60,7 +97,7 @@ pub(crate) fn tags(case: &pb::Inspection) -> Markup {
             @let doubtful = !hazardous && air.exposure() != Exposure::WithinLimit && !air.measurements.is_empty();
             @if air.people_suspected { b.tag.alert { (say!("air-tag-people")) } }
             b.tag.alert[hazardous].warn[doubtful] { (summary(air)) }
-            @if air.fumigation_declared { b.tag.warn { (say!("air-fumigated")) } }
+            @for hazard in declared_hazards(air) { b.tag.warn { (hazard) } }
         }
     }
 }
@@ -69,7 +106,7 @@ pub(crate) fn tags(case: &pb::Inspection) -> Markup {
 pub(crate) fn case_warning(case: &pb::Inspection) -> Markup {
     let held = case.stage() == pb::Stage::Held;
     let warns = |air: &pb::ContainerAir| {
-        is_urgent(air) || air.fumigation_declared || (held && air.exposure() != Exposure::WithinLimit)
+        is_urgent(air) || !declared_hazards(air).is_empty() || (held && air.exposure() != Exposure::WithinLimit)
     };
     html! { @if case.air.as_ref().is_some_and(warns) { (warning(case)) } }
 }
@@ -79,18 +116,26 @@ pub(crate) fn warning(case: &pb::Inspection) -> Markup {
     let Some(air) = &case.air else { return Markup::default() };
     let hazards = air.gases.iter().filter(|one| one.exposure() == Exposure::Hazardous);
     let hazards = Vec::from_iter(hazards.filter_map(|one| one.reading.as_ref()).map(named_value));
-    let calm = air.exposure() == Exposure::WithinLimit && !air.fumigation_declared;
+    let unassessed = air.gases.iter().filter(|one| one.exposure() == Exposure::NoLimit);
+    let unassessed = unassessed
+        .filter_map(|one| one.reading.as_ref())
+        .filter(|one| detected(one).is_some());
+    let unassessed = Vec::from_iter(unassessed.map(named_value)).join("; ");
+    let declared = declared_hazards(air);
+    let calm = air.exposure() == Exposure::WithinLimit && declared.is_empty();
     html! {
         p.air-warning.urgent[is_urgent(air)].calm[calm] #air-warning {
             @if air.people_suspected { b { (say!("air-people")) } br; }
-            @if air.fumigation_declared { b { (say!("air-fumigated")) ". " } }
+            @for hazard in &declared { b { (hazard) ". " } }
             b { (summary(air)) @if !hazards.is_empty() { ": " (hazards.join("; ")) } ". " }
             @match air.exposure() {
                 Exposure::Hazardous if air.people_suspected => (say!("air-step-rescue")),
                 Exposure::Hazardous => (say!("air-step-vent")),
                 Exposure::WithinLimit => (say!("air-step-monitor")),
+                Exposure::NoLimit => (say!("air-step-specialist")),
                 _ => (say!("air-step-measure")),
             }
+            @if !unassessed.is_empty() { " " (say!("air-unassessed", gases = unassessed)) }
             @if !air.measurements.is_empty() { " " a.noprint href="#air" { (say!("air-readings")) } }
         }
     }
@@ -106,10 +151,10 @@ fn row(gas: &pb::GasResult, reading: &pb::GasReading) -> Markup {
         tr {
             td { (gas_name(&gas.gas)) }
             td { (value(reading)) }
-            td { @if let Some(limit) = gas.limit_ppm { @if gas.limit_is_minimum { "≥\u{a0}" } (amount(limit)) } }
+            td { (limit(gas).unwrap_or_default()) }
             td {
                 @match exposure {
-                    Exposure::NoLimit if is_marker => {},
+                    Exposure::NoLimit if is_marker && detected(reading).is_none() => {},
                     Exposure::WithinLimit => (status(exposure)),
                     Exposure::Hazardous => { b.tag.alert { (status(exposure)) } },
                     _ => { b.tag.warn { (status(exposure)) } },
@@ -188,5 +233,39 @@ mod tests {
         let hazard = || shown(pb::Stage::Released, Exposure::Hazardous);
         assert!(hazard().contains("Phosphine 0.4\u{a0}ppm"));
         assert!(in_german(hazard).contains("Phosphin 0,4\u{a0}ppm"));
+    }
+
+    #[test]
+    fn the_warning_names_flammability_emitting_goods_and_detected_gases_without_a_limit() {
+        let gas = |gas: &str, value, unit: &str, exposure: Exposure| pb::GasResult {
+            exposure: exposure.into(),
+            reading: Some(pb::GasReading {
+                gas: gas.to_owned(),
+                concentration: Some(value),
+                detection_limit: 1.0,
+                unit: unit.to_owned(),
+                ..Default::default()
+            }),
+            ..Default::default()
+        };
+        let air = pb::ContainerAir {
+            exposure: Exposure::Hazardous.into(),
+            gases: vec![
+                gas("flammability", 60.0, PERCENT_LEL, Exposure::Hazardous),
+                gas("styrene", 80.0, "ppm", Exposure::NoLimit),
+                gas("xylene", 0.0, "ppm", Exposure::NoLimit),
+            ],
+            gas_emitting_goods: vec![2211],
+            ..Default::default()
+        };
+        let shown = warning(&pb::Inspection {
+            air: Some(air),
+            ..Default::default()
+        })
+        .into_string();
+        for part in ["Flammability 60\u{a0}%LEL", "UN 2211", "not assessed", "Styrene 80"] {
+            assert!(shown.contains(part), "{part}: {shown}");
+        }
+        assert!(!shown.contains("Xylene"), "{shown}");
     }
 }

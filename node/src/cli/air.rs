@@ -16,12 +16,35 @@ fn warning(air: &v1::ContainerAir) -> String {
             "HAZARDOUS AIR. Do not enter. Vent the container, then measure again (`inspection record-air --vented`)."
         }
         Exposure::WithinLimit => "The measured gases are within their limits. Cargo can release more during unloading.",
+        Exposure::NoLimit => {
+            "Toxic gas is not ruled out. Vent and measure again, or ask a gas specialist before entering."
+        }
         _ if air.measurements.is_empty() => {
             "Air not measured. Measure before opening the doors (`inspection record-air`)."
         }
         _ => "Toxic gas is not ruled out. Measure before opening the doors.",
     };
-    Vec::from_iter([people, fumigated, Some(exposure)].into_iter().flatten()).join(" ")
+    let numbers = Vec::from_iter(air.gas_emitting_goods.iter().map(|number| format!("UN {number}"))).join(", ");
+    let emitting = (!numbers.is_empty()).then(|| format!("THE GOODS CAN MAKE THE AIR HAZARDOUS: {numbers}."));
+    let unassessed = air
+        .gases
+        .iter()
+        .filter(|one| one.exposure() == Exposure::NoLimit && one.reading.as_ref().and_then(detected).is_some());
+    let names = Vec::from_iter(unassessed.map(|one| one.gas.as_str())).join(", ");
+    let unassessed =
+        (!names.is_empty()).then(|| format!("Detected but not assessed, because no limit is set: {names}."));
+    Vec::from_iter(
+        [
+            people,
+            fumigated,
+            emitting.as_deref(),
+            Some(exposure),
+            unassessed.as_deref(),
+        ]
+        .into_iter()
+        .flatten(),
+    )
+    .join(" ")
 }
 
 fn result(gas: &v1::GasResult) -> String {
@@ -30,7 +53,7 @@ fn result(gas: &v1::GasResult) -> String {
         Exposure::NotRuledOut => "not ruled out",
         Exposure::Expired => "reading expired",
         Exposure::NotMeasured | Exposure::Unspecified => "not measured",
-        Exposure::NoLimit => "no limit set",
+        Exposure::NoLimit => "not assessed: no limit set",
         Exposure::WithinLimit => "within limit",
     };
     if gas.marker_of() == v1::ThreatFamily::Unspecified {
@@ -46,12 +69,26 @@ fn result(gas: &v1::GasResult) -> String {
     )
 }
 
+fn detected(reading: &v1::GasReading) -> Option<f64> {
+    reading.concentration.filter(|value| *value >= reading.detection_limit)
+}
+
 fn value(reading: &v1::GasReading) -> String {
-    match reading.concentration.filter(|ppm| *ppm >= reading.detection_limit) {
-        Some(ppm) if reading.over_range => format!(">{ppm}"),
-        Some(ppm) => ppm.to_string(),
-        None => format!("<{}", reading.detection_limit),
+    let unit = if reading.unit == "%LEL" { " %LEL" } else { "" };
+    match detected(reading) {
+        Some(value) if reading.over_range => format!(">{value}{unit}"),
+        Some(value) => format!("{value}{unit}"),
+        None => format!("<{}{unit}", reading.detection_limit),
     }
+}
+
+fn limit(gas: &v1::GasResult) -> Option<String> {
+    Some(match (gas.limit_ppm, gas.maximum_ppm) {
+        (Some(minimum), Some(maximum)) => format!("{minimum}-{maximum}"),
+        (Some(minimum), None) if gas.limit_is_minimum => format!("min {minimum}"),
+        (Some(ppm), None) => ppm.to_string(),
+        (None, _) => format!("{} %LEL", gas.limit_percent_lel?),
+    })
 }
 
 /// Empty if nothing is known about the air and no examination is due.
@@ -66,17 +103,18 @@ pub(super) fn section(inspection: &v1::Inspection, layout: Layout) -> String {
     ];
     let due = inspection.stage() == v1::Stage::Held
         || inspection.release_gate.iter().any(|entry| entry.kind == "examination");
-    let matters = |air: &&v1::ContainerAir| due || air.fumigation_declared || !air.measurements.is_empty();
+    let matters = |air: &&v1::ContainerAir| {
+        due || air.fumigation_declared || !air.gas_emitting_goods.is_empty() || !air.measurements.is_empty()
+    };
     let Some(air) = inspection.air.as_ref().filter(matters) else {
         return String::new();
     };
     layout.section("Container air", |layout| {
         let row = |gas: &v1::GasResult| {
-            let bound = if gas.limit_is_minimum { "min " } else { "" };
             vec![
                 gas.gas.clone(),
                 or_dash(gas.reading.as_ref().map(value)),
-                or_dash(gas.limit_ppm.map(|ppm| format!("{bound}{ppm}"))),
+                or_dash(limit(gas)),
                 result(gas),
                 or_dash(gas.measured_at_ms.map(|at| layout.time(at))),
                 gas.by.clone(),

@@ -1,10 +1,12 @@
 //! Container air: readings in their units, officers' measurements, and the assessment.
 
-use portcullis_domain::air::{AirAssessment, AirCheck, CarbonDioxide, Exposure, GasResult, Measurement};
+use portcullis_domain::air::{AirCheck, CarbonDioxide, Exposure, GasResult, Measurement};
 use portcullis_domain::command::{ExternalBody, ExternalCommand, VisitCommand};
 use portcullis_domain::evidence::Score;
-use portcullis_domain::gas::{GASES_MAX, Gas, GasReading};
-use portcullis_domain::id::InspectionNo;
+use portcullis_domain::gas::{FLAMMABILITY, GASES_MAX, Gas, GasReading};
+use portcullis_domain::id::{InspectionNo, Timestamp};
+use portcullis_domain::inspection::Inspection;
+use portcullis_domain::policy::Policy;
 use portcullis_proto::v1 as pb;
 
 use crate::context::decode_context;
@@ -15,6 +17,27 @@ use crate::vocabulary::encode_family;
 const MOLAR_VOLUME: f64 = 24.45;
 /// A spectrometer's fit scatters around zero. It is faulty if it reads more than so many detection limits below.
 const NEGATIVE_NOISE: f64 = 3.0;
+/// Percent of the lower explosive limit, without the percent sign, as meters abbreviate it.
+const LEL_UNITS: [&str; 4] = ["lel", "lfl", "ueg", "lie"];
+/// Labels of a meter's flammability channel, including its calibration gases. Toxic gases are left out: 1 %LEL is far above
+/// their exposure limits.
+const FLAMMABLE_NAMES: &str = "flammability flammable flammables flammable_gas flammable_gases combustible combustibles \
+    combustible_gas comb ex methane ch4 propane c3h8 butane c4h10 pentane c5h12 hydrogen h2";
+
+/// Returns the gas that a reading is kept under, and the factor that converts it to the unit of that gas.
+fn resolve(gas: Gas, unit: &str) -> Result<(Gas, f64), InvalidField> {
+    let refuse = |why: &str| Err(InvalidField::new("unit", format!("{gas}: {why}")));
+    let is_named_lel = LEL_UNITS.contains(&gas.as_str());
+    let is_in_lel =
+        LEL_UNITS.contains(&unit.to_lowercase().trim_matches(['%', ' '])) || (is_named_lel && unit.trim() == "%");
+    let is_flammable = is_named_lel || FLAMMABLE_NAMES.split(' ').any(|name| name == gas.as_str());
+    match is_in_lel {
+        true if is_flammable => Ok((invalid::parse("gas", FLAMMABILITY)?, 1.0)),
+        true => refuse("use ppm for this gas, or record the %LEL reading as the gas \"flammability\""),
+        false if gas.is_flammability() => refuse("use %LEL, percent of the lower explosive limit"),
+        false => Ok((gas, ppm_per(unit, gas)?)),
+    }
+}
 
 fn ppm_per(unit: &str, gas: Gas) -> Result<f64, InvalidField> {
     let refuse = |why: String| InvalidField::new("unit", format!("{gas}: {why}"));
@@ -25,7 +48,11 @@ fn ppm_per(unit: &str, gas: Gas) -> Result<f64, InvalidField> {
         "g/m3" => 1e3,
         "mg/m3" => 1.0,
         "ug/m3" | "\u{b5}g/m3" | "\u{3bc}g/m3" => 1e-3,
-        _ => return Err(refuse("use ppm, ppb, %, g/m3, mg/m3 or ug/m3".to_owned())),
+        _ => {
+            return Err(refuse(
+                "use ppm, ppb, %, g/m3, mg/m3 or ug/m3, or %LEL for flammability".to_owned(),
+            ));
+        }
     };
     let mass = gas
         .molar_mass()
@@ -34,8 +61,7 @@ fn ppm_per(unit: &str, gas: Gas) -> Result<f64, InvalidField> {
 }
 
 fn decode_gas(reading: pb::GasReading) -> Result<GasReading, InvalidField> {
-    let gas = invalid::parse("gas", &reading.gas)?;
-    let factor = ppm_per(&reading.unit, gas)?;
+    let (gas, factor) = resolve(invalid::parse("gas", &reading.gas)?, &reading.unit)?;
     let ppm = |field: &str, value: f64| {
         Score::from_f64(value * factor)
             .map_err(|_| InvalidField::new(field, format!("{gas}: give a number between 0 and 100 %")))
@@ -86,7 +112,7 @@ fn encode_gas(reading: &GasReading) -> pb::GasReading {
         gas: reading.gas.to_string(),
         concentration: reading.concentration.map(Score::to_f64),
         detection_limit: reading.detection_limit.to_f64(),
-        unit: "ppm".to_owned(),
+        unit: reading.gas.unit().to_owned(),
         over_range: reading.over_range,
         not_detected: reading.concentration.is_none(),
     }
@@ -116,11 +142,14 @@ pub(crate) fn encode_measurement(one: &Measurement<'_>) -> pb::AirMeasurement {
     }
 }
 
-pub(crate) fn encode_air(air: &AirAssessment<'_>) -> pb::ContainerAir {
+pub(crate) fn encode_air(case: &Inspection, policy: &Policy, now: Timestamp) -> pb::ContainerAir {
+    let air = case.air(policy, now);
     let result = |one: &GasResult<'_>| pb::GasResult {
         gas: one.gas.to_string(),
         exposure: encode_exposure(one.exposure).into(),
-        limit_ppm: one.limit.map(Score::to_f64),
+        limit_ppm: one.limit.filter(|_| !one.gas.is_flammability()).map(Score::to_f64),
+        limit_percent_lel: one.limit.filter(|_| one.gas.is_flammability()).map(Score::to_f64),
+        maximum_ppm: one.gas.maximum().map(Score::to_f64),
         limit_is_minimum: one.gas.has_minimum(),
         reading: one.reading.map(|(reading, _)| encode_gas(&reading)),
         by: one.reading.map_or("", |(_, taken)| taken.by).to_owned(),
@@ -133,6 +162,7 @@ pub(crate) fn encode_air(air: &AirAssessment<'_>) -> pb::ContainerAir {
         gases: air.gases.iter().map(result).collect(),
         measurements: air.measurements.iter().map(encode_measurement).collect(),
         fumigation_declared: air.fumigation_declared,
+        gas_emitting_goods: case.gas_emitting_goods().into_iter().map(u32::from).collect(),
         people_suspected: air.carbon_dioxide.suggests_people(),
         carbon_dioxide_explained: air.carbon_dioxide == CarbonDioxide::Explained,
     }
@@ -184,10 +214,30 @@ mod tests {
             ("PH3", Some(f64::NAN), 0.1, "ppm", "between 0"),
             ("CO2", Some(400.0), 0.1, "%", "its unit"),
             ("PH3", Some(1.0), 0.1, "", "use ppm"),
+            ("benzene", Some(5.0), 1.0, "%LEL", "use ppm for this gas"),
+            ("flammability", Some(2.0), 0.1, "%", "use %LEL"),
             ("styrene", Some(1.0), 0.1, "mg/m3", "molar mass"),
         ] {
             let refused = read(gas, value, limit, unit).unwrap_err();
             assert!(refused.reason.contains(why), "{refused:?}");
+        }
+    }
+
+    #[test]
+    fn a_reading_in_percent_of_the_explosive_limit_is_flammability() {
+        for (gas, unit) in [
+            ("flammable gas", "%LEL"),
+            ("CH4", "% lel"),
+            ("LEL", "%"),
+            ("Ex", "%UEG"),
+        ] {
+            let gases = read(gas, Some(60.0), 1.0, unit).unwrap();
+            let shown = encode_gases(&gases);
+            assert_eq!(
+                (&*shown[0].gas, shown[0].concentration, &*shown[0].unit),
+                ("flammability", Some(60.0), "%LEL")
+            );
+            assert_eq!(decode_gases(shown), Ok(gases));
         }
     }
 }

@@ -80,7 +80,7 @@ pub fn encode_with_policy(
         .policy()
         .filter(|_| view == InspectionView::Full && audience == Audience::Customs);
     let mut shown = pb::Inspection {
-        air: limits.map(|(_, active)| encode_air(&case.air(active, now))),
+        air: limits.map(|(_, active)| encode_air(case, active, now)),
         release_gate: gate::encode_gate(audience, &ledger.release_gate(case)),
         may_leave: Some(ledger.may_leave(case)),
         instruction: ledger

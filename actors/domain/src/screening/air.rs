@@ -1,6 +1,7 @@
 //! Container air: what is known about toxic gases before officers open the doors.
 
 mod cargo;
+mod declared;
 
 use std::sync::Arc;
 
@@ -12,6 +13,7 @@ use crate::sensing::evidence::{Ability, Score, ThreatFamily};
 use crate::sensing::gas::{Gas, GasReading};
 
 pub use cargo::CarbonDioxide;
+pub use declared::{gas_hazards_in, keep_gas_remarks};
 
 /// The most measurements that officers can record for one inspection.
 pub const AIR_CHECKS_MAX: usize = 64;
@@ -80,7 +82,7 @@ pub struct Measurement<'a> {
 pub enum Exposure {
     /// It is within the limit.
     WithinLimit,
-    /// It was measured, and the policy has no limit for it.
+    /// It was measured, but not assessed, because the policy has no limit for it.
     NoLimit,
     /// It is required, and has no reading.
     NotMeasured,
@@ -88,7 +90,7 @@ pub enum Exposure {
     Expired,
     /// The instrument cannot tell.
     NotRuledOut,
-    /// It is above the limit, or oxygen is below its minimum.
+    /// It is above the limit, or oxygen is outside its range.
     Hazardous,
 }
 
@@ -97,7 +99,7 @@ pub enum Exposure {
 pub struct GasResult<'a> {
     /// The gas.
     pub gas: Gas,
-    /// Its exposure limit in ppm.
+    /// Its exposure limit in [its unit](Gas::unit).
     pub limit: Option<Score>,
     /// How it compares.
     pub exposure: Exposure,
@@ -105,7 +107,7 @@ pub struct GasResult<'a> {
     pub reading: Option<(GasReading, Measurement<'a>)>,
     /// The family that it is a marker of.
     pub marker_of: Option<ThreatFamily>,
-    /// The calibrated weight of that marker in milli-decibans.
+    /// The calibrated weight of that marker's highest reading in milli-decibans.
     pub weight: Option<i32>,
 }
 
@@ -118,7 +120,7 @@ pub struct AirAssessment<'a> {
     pub gases: Vec<GasResult<'a>>,
     /// All measurements, oldest first.
     pub measurements: Vec<Measurement<'a>>,
-    /// A document has UN 3359, or its goods description mentions fumigation.
+    /// A document has UN 3359, or a goods description or remark mentions fumigation.
     pub fumigation_declared: bool,
     /// The most telling measurement of carbon dioxide. Venting does not undo it.
     pub carbon_dioxide: CarbonDioxide,
@@ -128,7 +130,10 @@ impl Exposure {
     fn of(reading: &GasReading, limit: Option<Score>, unreliable: bool) -> Self {
         let Some(limit) = limit else { return Self::NoLimit };
         let (hazardous, undecided) = match reading.gas.has_minimum() {
-            true => (reading.detected() < Some(limit), false),
+            true => (
+                reading.detected() < Some(limit) || reading.exceeds_maximum(),
+                reading.over_range,
+            ),
             false => (
                 reading.detected() > Some(limit),
                 reading.over_range || reading.detection_limit > limit,
@@ -144,7 +149,8 @@ impl Exposure {
 
 impl<'a> GasResult<'a> {
     /// The latest reading counts, except that a hazard stands until a reading after venting is within the limit, and that an
-    /// instrument that sees nothing for lack of sensitivity does not overrule a better one.
+    /// instrument that sees nothing for lack of sensitivity does not overrule a better one. A detected gas without a limit
+    /// stands like a hazard, until it is no longer detected after venting.
     fn of(gas: Gas, measurements: &[Measurement<'a>], policy: &Policy, now: Timestamp) -> Self {
         let (limit, marker_of) = (policy.exposure_limit(gas), policy.marker_of(gas));
         let (mut exposure, mut counts) = (Exposure::NotMeasured, None::<(GasReading, Measurement<'a>)>);
@@ -156,16 +162,16 @@ impl<'a> GasResult<'a> {
                 continue;
             };
             let next = Exposure::of(reading, limit, measurement.unreliable);
+            // A mistyped time must not put a hazard behind a clean reading that was already known.
+            let may_clear =
+                vented_since && counts.is_some_and(|(_, hazard)| hazard.recorded_at <= measurement.recorded_at);
+            let known = counts.and_then(|(known, _)| known.detected());
             let replaces = match (exposure, next) {
-                // A mistyped time must not put a hazard behind a clean reading that was already known.
-                (Exposure::Hazardous, Exposure::WithinLimit) => {
-                    vented_since && counts.is_some_and(|(_, hazard)| hazard.recorded_at <= measurement.recorded_at)
-                }
+                (Exposure::Hazardous, Exposure::WithinLimit) => may_clear,
                 (Exposure::Hazardous, Exposure::NotRuledOut) => false,
                 (Exposure::WithinLimit, Exposure::NotRuledOut) => reading.over_range || reading.concentration > limit,
-                // Venting removes a marker, but not what it says about the load.
-                (Exposure::NoLimit, _) if marker_of.is_some() => {
-                    counts.is_none_or(|(known, _)| reading.detected() > known.detected())
+                (Exposure::NoLimit, _) if reading.detected() < known => {
+                    may_clear && !measurement.unreliable && Some(reading.detection_limit) <= known
                 }
                 _ => true,
             };
@@ -179,7 +185,14 @@ impl<'a> GasResult<'a> {
         if exposure == Exposure::WithinLimit && now > expires {
             exposure = Exposure::Expired;
         }
-        let weight = counts.and_then(|(reading, _)| policy.marker_weight(&reading));
+        // Venting removes a marker, but not what it says about the load.
+        let readings = measurements
+            .iter()
+            .flat_map(|one| one.gases)
+            .filter(|one| one.gas == gas);
+        let weight = readings
+            .max_by_key(|one| one.detected())
+            .and_then(|one| policy.marker_weight(one));
         Self {
             gas,
             limit,
@@ -190,10 +203,10 @@ impl<'a> GasResult<'a> {
         }
     }
 
-    /// A gas without a limit matters if it is present: its name may be that of a toxic gas, misspelt.
+    /// A gas without a limit matters if it is present: nothing shows that it is harmless.
     fn bears_on_safety(&self) -> bool {
         let present = self.reading.is_some_and(|(reading, _)| reading.detected().is_some());
-        self.limit.is_some() || (present && self.marker_of.is_none())
+        self.limit.is_some() || present
     }
 }
 
@@ -231,14 +244,13 @@ impl Inspection {
         let mut gases = Vec::from_iter(gases.map(|gas| GasResult::of(gas, &measurements, policy, now)));
         gases.sort_by_key(|one| std::cmp::Reverse((one.bears_on_safety(), one.exposure)));
         let worst = gases.first().filter(|one| one.bears_on_safety());
-        let mut goods = self.accepted_documents().flat_map(|document| &document.goods);
         let carbon_dioxide = measurements
             .iter()
             .map(|one| CarbonDioxide::of(one.gases, &self.manifest));
         let carbon_dioxide = carbon_dioxide.max_by_key(|one| (*one == CarbonDioxide::Explained, one.excess()));
         AirAssessment {
             exposure: worst.map_or(Exposure::NotMeasured, |one| one.exposure),
-            fumigation_declared: goods.any(cargo::declares_fumigation),
+            fumigation_declared: self.declares_fumigation(),
             carbon_dioxide: carbon_dioxide.unwrap_or(CarbonDioxide::Unknown),
             gases,
             measurements,

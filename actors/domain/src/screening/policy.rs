@@ -257,7 +257,9 @@ impl Policy {
     pub fn since(&self) -> Version {
         let modalities = self.named_modalities().map(|(_, modality)| modality);
         let newest = modalities.map(Modality::since).max().unwrap_or(Version::V1);
-        if self.image_review.as_ref().is_some_and(|section| section.drive_on) {
+        if self.image_review.as_ref().is_some_and(|section| section.drive_on)
+            || self.gases.iter().any(GasRule::needs_version_6)
+        {
             return Version::V6;
         } else if !self.differences.is_empty() || self.image_review.is_some() || !self.gases.is_empty() {
             return Version::V5;

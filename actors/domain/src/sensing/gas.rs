@@ -15,6 +15,10 @@ pub const GAS_INTERPRETER: &str = "gas-concentrations";
 pub(crate) const PPM: i64 = 1_000_000;
 /// The concentration of a pure gas.
 pub(crate) const PURE: Score = Score(1_000_000 * PPM);
+/// Richer air is a fire hazard: 23.5 % (29 CFR 1910.146).
+const OXYGEN_MAX: Score = Score(235_000 * PPM);
+/// The name for all flammable gases together. Its readings and limit are in percent of the lower explosive limit (%LEL), not ppm.
+pub const FLAMMABILITY: &str = "flammability";
 
 /// Name, molar mass in hundredths of g/mol, and the formulas and other names that instruments use.
 const KNOWN: [(&str, u32, &[&str]); 20] = [
@@ -23,22 +27,39 @@ const KNOWN: [(&str, u32, &[&str]); 20] = [
     ("benzene", 7811, &["c6h6"]),
     ("carbon_dioxide", 4401, &["co2"]),
     ("carbon_monoxide", 2801, &["co"]),
-    ("chloropicrin", 16438, &["ccl3no2"]),
-    ("dibromoethane", 18786, &["1_2_dibromoethane", "edb"]),
-    ("dichloroethane", 9896, &["1_2_dichloroethane", "edc"]),
-    ("ethylene_oxide", 4405, &["c2h4o", "eto"]),
+    ("chloropicrin", 16438, &["ccl3no2", "trichloronitromethane"]),
+    (
+        "dibromoethane",
+        18786,
+        &["1_2_dibromoethane", "edb", "ethylene_dibromide"],
+    ),
+    (
+        "dichloroethane",
+        9896,
+        &["1_2_dichloroethane", "edc", "ethylene_dichloride"],
+    ),
+    ("ethylene_oxide", 4405, &["c2h4o", "eto", "oxirane"]),
     ("formaldehyde", 3003, &["ch2o", "hcho"]),
-    ("hydrogen_cyanide", 2703, &["hcn"]),
+    ("hydrogen_cyanide", 2703, &["hcn", "hydrocyanic_acid", "prussic_acid"]),
     ("hydrogen_sulfide", 3408, &["h2s", "hydrogen_sulphide"]),
     ("limonene", 13624, &[]),
     ("methyl_benzoate", 13615, &[]),
     ("methyl_bromide", 9494, &["ch3br", "mebr", "bromomethane"]),
     ("oxygen", 3200, &["o2"]),
-    ("phosphine", 3400, &["ph3", "hydrogen_phosphide"]),
+    ("phosphine", 3400, &["ph3", "hydrogen_phosphide", "phosphane"]),
     ("piperonal", 15013, &[]),
-    ("sulfuryl_fluoride", 10206, &["so2f2", "sulphuryl_fluoride"]),
+    (
+        "sulfuryl_fluoride",
+        10206,
+        &["so2f2", "sulphuryl_fluoride", "profume", "vikane"],
+    ),
     ("toluene", 9214, &["c7h8"]),
 ];
+
+/// The formulas and other names of a known gas.
+pub(crate) fn aliases(name: &str) -> &'static [&'static str] {
+    KNOWN.iter().find(|one| one.0 == name).map_or(&[], |one| one.2)
+}
 
 /// A gas or vapour. Parsing ignores case and resolves common formulas, so `PH3` is `phosphine`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -46,7 +67,7 @@ pub struct Gas(CustomName);
 
 canonical!(newtype Gas);
 
-/// What an instrument reports for one gas, in ppm by volume.
+/// What an instrument reports for one gas, in [its unit](Gas::unit).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct GasReading {
     /// The gas.
@@ -76,6 +97,21 @@ impl Gas {
     pub fn has_minimum(self) -> bool {
         self.as_str() == "oxygen"
     }
+
+    /// The highest safe concentration of a gas whose limit is a minimum.
+    pub fn maximum(self) -> Option<Score> {
+        self.has_minimum().then_some(OXYGEN_MAX)
+    }
+
+    /// Whether it is [`FLAMMABILITY`].
+    pub fn is_flammability(self) -> bool {
+        self.as_str() == FLAMMABILITY
+    }
+
+    /// The unit of its readings and its limit: `ppm` by volume, or `%LEL`.
+    pub fn unit(self) -> &'static str {
+        if self.is_flammability() { "%LEL" } else { "ppm" }
+    }
 }
 
 impl FromStr for Gas {
@@ -103,14 +139,25 @@ impl GasReading {
         self.concentration.filter(|value| *value >= self.detection_limit)
     }
 
+    pub(crate) fn exceeds_maximum(&self) -> bool {
+        let both = self.detected().zip(self.gas.maximum());
+        both.is_some_and(|(value, maximum)| value > maximum || (self.over_range && value == maximum))
+    }
+
     /// The more hazardous of two readings of one gas; if neither detected it, the more sensitive.
     #[must_use]
     pub fn worse(self, other: Self) -> Self {
         let sign = if self.gas.has_minimum() { -1 } else { 1 };
         let mut worse = std::cmp::max_by_key(self, other, |one| {
-            (sign * one.detected().map_or(0, |value| value.0), -one.detection_limit.0)
+            let value = one.detected().map_or(0, |value| value.0);
+            // Too much oxygen ranks first, because only that is hazardous under every policy.
+            (
+                one.exceeds_maximum().then_some(value),
+                sign * value,
+                -one.detection_limit.0,
+            )
         });
-        worse.over_range |= sign > 0 && (self.over_range || other.over_range);
+        worse.over_range |= worse.detected().is_some() && (self.over_range || other.over_range);
         worse
     }
 

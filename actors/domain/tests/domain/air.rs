@@ -1,7 +1,7 @@
 //! Container air: exposure limits, venting, fumigation, carbon dioxide and marker vapours.
 
 use macro_rules_attribute::apply;
-use portcullis_domain::air::{AirCheck, CarbonDioxide, Exposure};
+use portcullis_domain::air::{AirCheck, CarbonDioxide, Exposure, keep_gas_remarks};
 use portcullis_domain::codec::{from_bytes, to_bytes};
 use portcullis_domain::command::{ExternalBody, Revision, VisitCommand};
 use portcullis_domain::evidence::{Evidence, Modality, Noted, Score, ThreatFamily};
@@ -10,7 +10,8 @@ use portcullis_domain::fusion::{Case, FusionRule};
 use portcullis_domain::gas::{GAS_INTERPRETER, GasReading};
 use portcullis_domain::id::{SampleNo, Timestamp};
 use portcullis_domain::inspection::Stage;
-use portcullis_domain::manifest::Manifest;
+use portcullis_domain::manifest::packed::PackedManifest;
+use portcullis_domain::manifest::{Manifest, Party, PartyRole, Personal};
 use portcullis_domain::outcome::RefusalReason;
 use portcullis_domain::policy::{Coefficient, GasRule, Policy, ScorePoint, SensorKind, Tier};
 use portcullis_domain::selection::SelectionPolicy;
@@ -33,6 +34,13 @@ fn gas(name: &str, value: f64, detection_limit: f64) -> GasReading {
         concentration: Some(ppm(value)),
         detection_limit: ppm(detection_limit),
         over_range: false,
+    }
+}
+
+fn saturated(name: &str, value: f64) -> GasReading {
+    GasReading {
+        over_range: true,
+        ..gas(name, value, 1.0)
     }
 }
 
@@ -83,19 +91,19 @@ fn exposure(port: &Port, hours_later: u64) -> Exposure {
 
 #[apply(from_v5!)]
 fn air_is_within_limits_only_if_every_required_gas_is_ruled_out(version: Version) {
-    let saturated = GasReading {
-        over_range: true,
-        ..gas("CO", 20.0, 1.0)
-    };
     for (reading, expected) in [
         (gas("PH3", 0.05, 0.01), Exposure::WithinLimit),
         (gas("PH3", 0.06, 0.01), Exposure::Hazardous),
         (gas("PH3", 0.0, 0.1), Exposure::NotRuledOut),
-        (saturated, Exposure::NotRuledOut),
+        (saturated("CO", 20.0), Exposure::NotRuledOut),
         (gas("O2", 170_000.0, 1000.0), Exposure::Hazardous),
         (gas("O2", 0.0, 1000.0), Exposure::Hazardous),
         (gas("fosfine", 5.0, 0.1), Exposure::NoLimit),
-        (gas("limonene", 5.0, 0.1), Exposure::WithinLimit),
+        (gas("limonene", 5.0, 0.1), Exposure::NoLimit),
+        (gas("limonene", 0.0, 0.1), Exposure::WithinLimit),
+        (saturated("O2", 235_000.0), Exposure::Hazardous),
+        (saturated("O2", 210_000.0), Exposure::NotRuledOut),
+        (saturated("flammability", 5.0), Exposure::NotRuledOut),
     ] {
         let (mut port, mut gases) = (pumps(version), clean_air());
         assert_eq!(exposure(&port, 0), Exposure::NotMeasured);
@@ -108,9 +116,121 @@ fn air_is_within_limits_only_if_every_required_gas_is_ruled_out(version: Version
             "{reading:?}"
         );
     }
-    let mut port = pumps(version);
-    measure(&mut port, &clean_air()[1..], false).unwrap();
-    assert_eq!(exposure(&port, 0), Exposure::NotMeasured);
+    for missing in ["phosphine", "oxygen", "flammability"] {
+        let (mut port, mut gases) = (pumps(version), clean_air());
+        gases.retain(|one| one.gas.as_str() != missing);
+        measure(&mut port, &gases, false).unwrap();
+        assert_eq!(exposure(&port, 0), Exposure::NotMeasured, "{missing}");
+    }
+}
+
+#[apply(from_v5!)]
+fn air_is_hazardous_just_above_each_published_limit(version: Version) {
+    for (name, limit) in [
+        ("ProFume", 1.0),
+        ("CO", 20.0),
+        ("H2S", 1.0),
+        ("benzene", 0.2),
+        ("acetic acid", 10.0),
+        ("EDB", 0.045),
+        ("O2", 235_000.0),
+        ("flammability", 10.0),
+    ] {
+        let mut port = pumps(version);
+        measure(&mut port, &clean_air(), false).unwrap();
+        for (value, expected) in [(limit, Exposure::WithinLimit), (limit * 1.001, Exposure::Hazardous)] {
+            measure(&mut port, &[gas(name, value, 0.01)], false).unwrap();
+            assert_eq!(exposure(&port, 0), expected, "{name} {value}");
+        }
+    }
+}
+
+#[test]
+fn normal_oxygen_in_a_pass_hides_neither_too_little_nor_too_much() {
+    let normal = gas("O2", 209_000.0, 1.0);
+    for odd in [
+        gas("O2", 150_000.0, 1.0),
+        gas("O2", 400_000.0, 1.0),
+        saturated("O2", 250_000.0),
+    ] {
+        assert_eq!([normal.worse(odd), odd.worse(normal)], [odd; 2]);
+    }
+    assert!(normal.worse(saturated("O2", 220_000.0)).over_range);
+}
+
+#[apply(from_v5!)]
+fn a_gas_without_a_limit_stands_until_it_is_gone_after_venting(version: Version) {
+    for name in ["styrene", "limonene"] {
+        let mut port = pumps(version);
+        measure(&mut port, &clean_air(), false).unwrap();
+        for (value, detection_limit, vented, expected) in [
+            (50.0, 1.0, false, Exposure::NoLimit),
+            (0.0, 1.0, false, Exposure::NoLimit),
+            (0.0, 100.0, true, Exposure::NoLimit),
+            (0.0, 1.0, true, Exposure::WithinLimit),
+        ] {
+            measure(&mut port, &[gas(name, value, detection_limit)], vented).unwrap();
+            assert_eq!(exposure(&port, 0), expected, "{name} {detection_limit} {vented}");
+        }
+    }
+}
+
+#[test]
+fn a_rule_that_relies_on_a_new_default_needs_version_6() {
+    for (name, since) in [
+        ("benzene", Version::V5),
+        ("flammability", Version::V6),
+        ("EDB", Version::V6),
+    ] {
+        let mut policy = Policy::first();
+        policy.gases.push(GasRule {
+            gas: name.parse().unwrap(),
+            limit: None,
+            required: Some(false),
+            marker_of: None,
+            calibration: Vec::new(),
+        });
+        policy.check().unwrap();
+        assert_eq!(policy.since(), since);
+    }
+}
+
+#[apply(from_v5!)]
+fn a_remark_in_a_later_document_warns_and_stops_nothing(version: Version) {
+    for (mut document, role, warns) in [
+        (goods("841370", "pumps"), PartyRole::Other, true),
+        (plan("P1", 12), PartyRole::Other, true),
+        (plan("P1", 12), PartyRole::Consignee, false),
+    ] {
+        let (salt, value) = ([1; 16], "Gassed by J. Doe; also UN 2211".to_owned());
+        document.parties.push(Party {
+            role,
+            identity: Personal::Open { salt, value },
+        });
+        let mut document = PackedManifest::from(document);
+        keep_gas_remarks(&mut document, []);
+        let mut port = pumps(version);
+        declare(&mut port, Manifest::clone(&document.sealed()), Revision::Replacement).unwrap();
+        port.settle(BOX);
+        let case = port.case(BOX);
+        assert_eq!(case.air(&Policy::first(), case.announced_at).fumigation_declared, warns);
+        assert_eq!(
+            (case.gas_emitting_goods().contains(&2211), case.stage),
+            (warns, Stage::Released)
+        );
+    }
+}
+
+#[apply(from_v5!)]
+fn only_dangerous_goods_that_emit_gas_are_named(version: Version) {
+    for (number, expected) in [(2211, vec![2211]), (3359, vec![]), (3480, vec![])] {
+        let mut manifest = goods("390311", "beads");
+        manifest.goods[0].dangerous_goods = Some(number);
+        assert_eq!(
+            Vec::from_iter(port_with(version, manifest).case(BOX).gas_emitting_goods()),
+            expected
+        );
+    }
 }
 
 #[apply(from_v5!)]
@@ -184,6 +304,21 @@ fn fumigation_is_read_from_the_un_number_or_the_description(version: Version) {
         "rice UN 3359",
         "treated with methyl-bromide",
         "hazardous: no, fumigated",
+        "DG: no / fumigated",
+        "treated with PH3",
+        "CH3BR 48 g/m3",
+        "SO₂F₂",
+        "ethylene oxide",
+        "ethyleneoxide",
+        "1,2-dibromoethane",
+        "EtO sterilised",
+        "ProFume",
+        "gassed",
+        "UN No. 3359",
+        "bromuro de metilo",
+        "米（燻蒸済み）",
+        "훈증처리",
+        "免熏蒸托盘货物已熏蒸",
     ] {
         assert!(declared(goods("100630", text)), "{text}");
     }
@@ -192,6 +327,13 @@ fn fumigation_is_read_from_the_un_number_or_the_description(version: Version) {
         "rice, not fumigated",
         "rice on non-fumigated pallets",
         "rice, fumigation-free",
+        "methyl bromide free",
+        "EDC pocket knives",
+        "urea formaldehyde resin",
+        "profumeria",
+        "degassed coffee",
+        "免熏蒸托盘",
+        "燻蒸不要",
     ] {
         assert!(!declared(goods("100630", text)), "{text}");
     }

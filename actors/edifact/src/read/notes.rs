@@ -5,6 +5,7 @@
 use std::collections::BTreeSet;
 
 use portcullis_documents::unread::{self, Account, Relevance};
+use portcullis_domain::air::gas_hazards_in;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::{PARTIES_MAX, PartyDetails, PartyRole};
 
@@ -95,7 +96,8 @@ impl Notes {
                 // Words that get no finding: a vehicle's name, a placeholder for a date, and what passes for the name of a code list.
                 let is_unreported = matches!((tag, place), ("TDT", (7, 0 | 3)) | ("DTM", _))
                     || (fields::is_code_word(segment, place, name) && !fields::is_smdg_code(segment, element));
-                if is_unreported && unread::is_prose(name) {
+                let is_gas_warning = tag == "HAN" && !gas_hazards_in(name).is_empty();
+                if is_gas_warning || (is_unreported && unread::is_prose(name)) {
                     self.set_aside(None, party, tag);
                 }
             }

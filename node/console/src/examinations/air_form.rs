@@ -5,7 +5,7 @@ use axum::response::Response;
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 
-use crate::air::gas_name;
+use crate::air::{PERCENT_LEL, gas_name};
 use crate::api_client::ApiClient;
 use crate::controls::{Draft, Problem, done, forbidden, form_page};
 use crate::frame::{Frame, View};
@@ -13,7 +13,7 @@ use crate::language::say;
 use crate::typed;
 
 const RECORD: &str = "ExaminationService/RecordAir";
-const UNITS: [&str; 4] = ["ppm", "ppb", "%", "mg/m³"];
+const UNITS: [&str; 5] = ["ppm", "ppb", "%", "mg/m³", PERCENT_LEL];
 /// Rows for gases that the officer names.
 const FREE_ROWS: usize = 2;
 const ROWS_MAX: usize = 128;
@@ -30,7 +30,11 @@ pub(super) fn section(frame: &Frame, case: &pb::Inspection) -> Markup {
     let mut gases = Vec::from_iter(air.gases.iter().take(ROWS_MAX));
     gases.sort_by_cached_key(|one| gas_name(&one.gas));
     let fields = gases.iter().enumerate().flat_map(|(row, one)| {
-        let unit = if one.limit_is_minimum { "%" } else { "ppm" };
+        let unit = match one.limit_percent_lel {
+            Some(_) => PERCENT_LEL,
+            None if one.limit_is_minimum => "%",
+            None => "ppm",
+        };
         [
             (format!("gas-{row}"), one.gas.clone()),
             (format!("unit-{row}"), unit.to_owned()),

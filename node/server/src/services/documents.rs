@@ -3,6 +3,7 @@
 mod apply;
 mod asides;
 mod foreign;
+mod gas_remarks;
 mod interchange;
 mod list;
 mod omitted;
@@ -209,6 +210,7 @@ async fn read_and_apply(
             return Err(status::invalid(&invalid));
         }
     };
+    block_in_place(|| core.keep_gas_remarks_of_document(&mut document));
     Box::pin(asides::screen(core, lists, &mut document)).await?;
     let names = block_in_place(|| Record::document_names(&original, document.names.iter().map(String::as_str)));
     let begun = core.write(begin, asked).await?;

@@ -64,6 +64,7 @@ impl Core {
         self.access.sign(&asked.caller, &mut command)?;
         let since = self.port_time.unix_ms();
         let started = tokio::time::Instant::now();
+        self.keep_gas_remarks_of_commands(std::slice::from_mut(&mut command));
         let mut sealed = self.personal.seal(&mut [&mut command], asked.within).await;
         sealed.refusal(0).map_or(Ok(()), Err)?;
         let (mut warning, other_form) = (sealed.warning(0), OtherForm::of(&mut command));

@@ -163,6 +163,7 @@ impl Core {
                 (batch.batch, kinds, permit)
             })
             .collect();
+        self.keep_gas_remarks_of_commands(&mut commands);
         let mut sealed = self
             .personal
             .seal(&mut Vec::from_iter(&mut commands), asked.within)

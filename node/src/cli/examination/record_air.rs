@@ -20,7 +20,7 @@ pub struct RecordAirArgs {
     #[command(flatten)]
     target: TargetArg,
     /// A reading as "GAS VALUE DETECTION_LIMIT UNIT"; repeat for each gas. VALUE is a number, nd for not detected, or >N for
-    /// over range. UNIT is ppm, ppb, %, g/m3, mg/m3 or ug/m3.
+    /// over range. UNIT is ppm, ppb, %, g/m3, mg/m3 or ug/m3, or %LEL for flammability.
     #[arg(long = "gas", value_name = "READING", required = true, value_parser = reading)]
     gases: Vec<v1::GasReading>,
     /// The container was vented before this measurement. Without venting, no reading clears a hazard.

@@ -156,7 +156,7 @@ fn gases(policy: &Policy, layout: Layout) -> String {
         let parts = [
             policy
                 .exposure_limit(rule.gas)
-                .map(|limit| format!("limit {limit} ppm")),
+                .map(|limit| format!("limit {limit} {}", rule.gas.unit())),
             policy
                 .required_gases()
                 .any(|gas| gas == rule.gas)

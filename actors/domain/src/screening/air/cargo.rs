@@ -1,21 +1,8 @@
-//! What the declared goods say about a container's air: fumigation, and sources of carbon dioxide.
+//! Whether the declared goods explain the carbon dioxide in a container.
 
 use crate::freight::manifest::{GoodsItem, Manifest};
 use crate::sensing::evidence::Score;
 use crate::sensing::gas::{GasReading, PPM};
-
-/// The UN number of a fumigated cargo transport unit.
-const FUMIGATED_UNIT: u16 = 3359;
-/// Beginnings of words that declare a fumigation or name a fumigant.
-const FUMIGATION: &str =
-    "fumig begas gegast phosphine phosphide phostoxin bromomethan methylbromid chloropicrin vikane un3359 фумиг";
-const FUMIGATION_PAIRS: [[&str; 2]; 4] = [
-    ["un", "3359"],
-    ["methyl", "bromide"],
-    ["sulfuryl", "fluoride"],
-    ["sulphuryl", "fluoride"],
-];
-const NEGATIONS: &str = "no non not without nicht keine ohne niet sans sin sem não";
 
 /// Carbon dioxide in outdoor air.
 const AMBIENT: i64 = 450 * PPM;
@@ -78,7 +65,7 @@ impl CarbonDioxide {
     }
 }
 
-fn words(text: &str) -> impl Iterator<Item = &str> {
+pub(super) fn words(text: &str) -> impl Iterator<Item = &str> {
     text.split(|letter: char| !letter.is_alphanumeric())
         .filter(|word| !word.is_empty())
 }
@@ -101,25 +88,4 @@ fn emits_carbon_dioxide(item: &GoodsItem) -> bool {
         |word: &str| words(EMITTING_WORDS).any(|one| matches!(word.strip_prefix(one), Some("" | "s" | "es")));
     words(EMITTING_CODES).any(|prefix| item.commodity_code.starts_with(prefix))
         || (item.commodity_code.is_empty() && words(&text).any(is_listed))
-}
-
-pub(super) fn declares_fumigation(item: &GoodsItem) -> bool {
-    let in_clause = |clause: &str| {
-        let all = Vec::from_iter(words(clause));
-        all.iter().enumerate().any(|(at, word)| {
-            let named = words(FUMIGATION).any(|stem| word.starts_with(stem))
-                || FUMIGATION_PAIRS.iter().any(|pair| all[at..].starts_with(pair))
-                || (word.contains("熏蒸") && !word.contains("免熏蒸"));
-            let negated = all[..at]
-                .last()
-                .is_some_and(|before| words(NEGATIONS).any(|one| one == *before));
-            named && !negated && !matches!(all[at + 1..], ["free"] | ["not", "required", ..])
-        })
-    };
-    item.dangerous_goods == Some(FUMIGATED_UNIT)
-        || item
-            .description
-            .to_lowercase()
-            .split([',', ';', '.', '\n'])
-            .any(in_clause)
 }

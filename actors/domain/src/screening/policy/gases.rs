@@ -5,26 +5,31 @@ use super::check::{Checked, bad};
 use super::sensor_kind::{ScorePoint, check_calibration, interpolate};
 use crate::base::codec::canonical;
 use crate::sensing::evidence::{Score, ThreatFamily};
-use crate::sensing::gas::{GASES_MAX, Gas, GasReading, PPM, PURE};
+use crate::sensing::gas::{FLAMMABILITY, GASES_MAX, Gas, GasReading, PPM, PURE};
 
-/// Gas, limit in ppb, and whether it must be measured. `docs/container-air.md` has the sources.
-const DEFAULT_LIMITS: [(&str, i64, bool); 15] = [
+/// Gas, limit in thousandths of its unit, and whether it must be measured. `docs/container-air.md` has the sources.
+const DEFAULT_LIMITS: [(&str, i64, bool); 18] = [
     ("phosphine", 50, true),
     ("methyl_bromide", 1_000, true),
-    ("sulfuryl_fluoride", 5_000, true),
+    ("sulfuryl_fluoride", 1_000, true),
     ("chloropicrin", 100, true),
     ("ethylene_oxide", 1_000, true),
     ("hydrogen_cyanide", 4_700, true),
     ("formaldehyde", 100, true),
-    ("benzene", 500, true),
-    ("carbon_monoxide", 35_000, true),
+    ("benzene", 200, true),
+    ("carbon_monoxide", 20_000, true),
     ("carbon_dioxide", 5_000_000, true),
     ("oxygen", 195_000_000, true),
+    (FLAMMABILITY, 10_000, true),
     ("toluene", 20_000, false),
     ("ammonia", 25_000, false),
-    ("hydrogen_sulfide", 10_000, false),
+    ("hydrogen_sulfide", 1_000, false),
     ("dichloroethane", 1_000, false),
+    ("dibromoethane", 45, false),
+    ("acetic_acid", 10_000, false),
 ];
+/// Nodes before cluster version 6 have no default for these, and refuse a rule that relies on one.
+const DEFAULTS_SINCE_V6: [&str; 3] = [FLAMMABILITY, "dibromoethane", "acetic_acid"];
 
 /// Vapours of cocaine, heroin, MDMA and cannabis. Ordinary goods emit them too.
 const MARKERS: [&str; 4] = ["methyl_benzoate", "acetic_acid", "piperonal", "limonene"];
@@ -34,7 +39,7 @@ const MARKERS: [&str; 4] = ["methyl_benzoate", "acetic_acid", "piperonal", "limo
 pub struct GasRule {
     /// The gas.
     pub gas: Gas,
-    /// The exposure limit in ppm; for oxygen, the minimum.
+    /// The exposure limit in [the unit of the gas](Gas::unit); for oxygen, the minimum.
     pub limit: Option<Score>,
     /// Whether it must be measured before an examination.
     pub required: Option<bool>,
@@ -46,6 +51,12 @@ pub struct GasRule {
 
 canonical!(struct GasRule { gas, limit, required, marker_of, calibration });
 
+impl GasRule {
+    pub(super) fn needs_version_6(&self) -> bool {
+        self.required.is_some() && self.limit.is_none() && DEFAULTS_SINCE_V6.contains(&self.gas.as_str())
+    }
+}
+
 fn default_limit(gas: Gas) -> Option<(Score, bool)> {
     let row = DEFAULT_LIMITS.iter().find(|row| row.0 == gas.as_str())?;
     Some((Score(row.1 * (PPM / 1000)), row.2))
@@ -56,7 +67,7 @@ impl Policy {
         self.gases.iter().find(|rule| rule.gas == gas)
     }
 
-    /// The exposure limit of a gas in ppm.
+    /// The exposure limit of a gas in [its unit](Gas::unit).
     pub fn exposure_limit(&self, gas: Gas) -> Option<Score> {
         let own = self.gas_rule(gas).and_then(|rule| rule.limit);
         own.or_else(|| Some(default_limit(gas)?.0))

@@ -1,0 +1,201 @@
+//! Gas hazards that documents declare: fumigation, and dangerous goods that emit gas. Each is identified by its UN number.
+
+use std::collections::BTreeSet;
+
+use super::cargo::words;
+use crate::base::text::Text;
+use crate::freight::manifest::packed::PackedManifest;
+use crate::freight::manifest::{Manifest, PartyRole, Personal};
+use crate::freight::routing::REFERENCES_MAX;
+use crate::screening::inspection::Inspection;
+use crate::sensing::gas::aliases;
+
+/// The UN number of a fumigated cargo transport unit.
+const FUMIGATED_UNIT: u16 = 3359;
+/// UN numbers of goods that can make the air in a closed container flammable, toxic or unbreathable.
+const GAS_EMITTING: [&[u16]; 6] = [
+    // Expandable polymer beads and moulding compound emit flammable vapour.
+    &[2211, 3314],
+    // Calcium carbide, ferrosilicon and aluminium dross react with moisture.
+    &[1402, 1408, 3170],
+    // Metal phosphides emit phosphine.
+    &[1360, 1397, 1714, 2011, 3048],
+    // Fumigants as cargo.
+    &[1040, 1051, 1062, 1580, 1581, 1605, 2191, 2199],
+    // Dry ice and refrigerated argon, nitrogen and carbon dioxide displace oxygen.
+    &[1845, 1951, 1977, 2187],
+    // Charcoal, fish meal and seed cake consume it.
+    &[1361, 1374, 1386, 2216, 2217],
+];
+
+/// The fumigants among the known gases. Their aliases count too.
+const FUMIGANTS: [&str; 9] = [
+    "chloropicrin",
+    "dibromoethane",
+    "dichloroethane",
+    "ethylene_oxide",
+    "formaldehyde",
+    "hydrogen_cyanide",
+    "methyl_bromide",
+    "phosphine",
+    "sulfuryl_fluoride",
+];
+/// Names that are common in ordinary goods descriptions. They count only in a text that mentions a treatment.
+const AMBIGUOUS_NAMES: [&str; 4] = ["edb", "edc", "eto", "formaldehyde"];
+const TREATMENT_STEMS: [&str; 6] = ["treat", "steril", "disinfe", "residu", "behandel", "applied"];
+/// Beginnings of words that declare a fumigation, or name a fumigant in another language or by a trade name.
+const FUMIGATION_STEMS: [&str; 25] = [
+    "fumig",
+    "fümig",
+    "фумиг",
+    "begas",
+    "gegast",
+    "gassed",
+    "gassing",
+    "phosphin",
+    "phosphid",
+    "phosphorwasserstoff",
+    "fosfin",
+    "fosfuro",
+    "фосфин",
+    "phostoxin",
+    "magtoxin",
+    "fumitoxin",
+    "quickphos",
+    "celphos",
+    "bromomethan",
+    "brommethan",
+    "methylbromid",
+    "chlorpikrin",
+    "sulfurylfluorid",
+    "ethylenoxid",
+    "blausäure",
+];
+const FUMIGATION_PHRASES: [&str; 4] = [
+    "under_gas",
+    "bromuro_de_metilo",
+    "brometo_de_metila",
+    "bromure_de_méthyle",
+];
+const NEGATIONS: &str = "no non not without nicht keine ohne niet sans sin sem não без";
+/// "Fumigation" in Chinese, Japanese and Korean, where it is part of a longer run of letters, and so are its negations.
+const CJK_TERMS: [&str; 5] = ["熏蒸", "燻蒸", "薰蒸", "くん蒸", "훈증"];
+const CJK_NEGATIONS_BEFORE: [&str; 7] = ["免", "未", "非", "无需", "無需", "未经", "미"];
+const CJK_NEGATIONS_AFTER: [&str; 3] = ["不要", "なし", "無し"];
+
+fn is_gas_hazard(number: u16) -> bool {
+    number == FUMIGATED_UNIT || GAS_EMITTING.iter().any(|group| group.contains(&number))
+}
+
+/// The UN numbers of the gas hazards that a text mentions. Any mention of fumigation yields UN 3359.
+pub fn gas_hazards_in(text: &str) -> BTreeSet<u16> {
+    let text = text.to_lowercase().replace('₂', "2").replace('₃', "3");
+    let all = Vec::from_iter(words(&text));
+    let numbers = (0..all.len()).filter_map(|at| match all[at..] {
+        ["un", "no" | "nr" | "number", number, ..] | ["un" | "unno" | "undg", number, ..] => number.parse().ok(),
+        _ => all[at].strip_prefix("un")?.parse().ok(),
+    });
+    let is_treated = all
+        .iter()
+        .any(|word| TREATMENT_STEMS.iter().any(|stem| word.starts_with(stem)));
+    let names = FUMIGANTS.iter().flat_map(|name| aliases(name).iter().chain([name]));
+    let names = names.chain(&FUMIGATION_PHRASES).copied();
+    let names = Vec::from_iter(names.filter(|name| is_treated || !AMBIGUOUS_NAMES.contains(name)));
+    let mut clauses = text
+        .split([',', ';', '.', '/', '(', '\n'])
+        .flat_map(|part| part.split(" - "));
+    let is_fumigated = has_cjk_term(&text) || clauses.any(|clause| mentions_fumigation(clause, &names));
+    numbers
+        .filter(|number| is_gas_hazard(*number))
+        .chain(is_fumigated.then_some(FUMIGATED_UNIT))
+        .collect()
+}
+
+fn has_cjk_term(text: &str) -> bool {
+    CJK_TERMS
+        .iter()
+        .flat_map(|term| text.match_indices(term))
+        .any(|(at, term)| {
+            let (before, after) = (&text[..at], &text[at + term.len()..]);
+            !CJK_NEGATIONS_BEFORE.iter().any(|one| before.ends_with(one))
+                && !CJK_NEGATIONS_AFTER.iter().any(|one| after.starts_with(one))
+        })
+}
+
+fn mentions_fumigation(clause: &str, names: &[&str]) -> bool {
+    let all = Vec::from_iter(words(clause));
+    all.iter().enumerate().any(|(at, word)| {
+        let is_stem = FUMIGATION_STEMS.iter().any(|stem| word.starts_with(stem));
+        let rest = names.iter().find_map(|name| strip_name(&all[at..], name));
+        rest.or(is_stem.then(|| &all[at + 1..])).is_some_and(|rest| {
+            let is_negated = all[..at]
+                .last()
+                .is_some_and(|before| words(NEGATIONS).any(|one| one == *before));
+            !is_negated && !matches!(rest, ["free"] | ["not", "required", ..])
+        })
+    })
+}
+
+/// Returns the words after `name`, if the text begins with it. Its parts may be written as one word.
+fn strip_name<'a>(text: &'a [&'a str], name: &str) -> Option<&'a [&'a str]> {
+    let (mut word, mut rest) = ("", text);
+    for part in name.split('_') {
+        if word.is_empty() {
+            (word, rest) = (rest.first()?, &rest[1..]);
+        }
+        word = word.strip_prefix(part)?;
+    }
+    word.is_empty().then_some(rest)
+}
+
+/// Adds the gas hazards in a document's remarks, and the `further` ones, to its references, as in `UN3359`.
+///
+/// Remarks travel as parties, which the ledger holds only sealed. Call this before sealing, so that the warning depends neither on
+/// the personal data store nor on an erasure.
+pub fn keep_gas_remarks(document: &mut PackedManifest, further: impl IntoIterator<Item = u16>) {
+    let mut numbers = BTreeSet::from_iter(further);
+    for party in &document.parties {
+        if let (PartyRole::Other, Personal::Open { value, .. }) = (party.role, &party.identity) {
+            numbers.extend(gas_hazards_in(value));
+        }
+    }
+    for number in numbers {
+        let (key, references) = (
+            Text::from(format!("UN{number}")),
+            &mut document.routing.details.references,
+        );
+        if let Err(at) = references.binary_search(&key)
+            && references.len() < REFERENCES_MAX
+        {
+            references.insert(at, key);
+        }
+    }
+}
+
+fn gas_hazards_of(document: &Manifest) -> impl Iterator<Item = u16> {
+    let references = document.routing.details.references.iter();
+    let referenced = references.filter_map(|key| key.strip_prefix("UN")?.parse().ok());
+    let of_goods = document.goods.iter().flat_map(|item| {
+        gas_hazards_in(&item.description)
+            .into_iter()
+            .chain(item.dangerous_goods)
+    });
+    referenced.chain(of_goods).filter(|number| is_gas_hazard(*number))
+}
+
+impl Inspection {
+    fn declared_gas_hazards(&self) -> impl Iterator<Item = u16> {
+        self.accepted_documents().flat_map(|document| gas_hazards_of(document))
+    }
+
+    pub(super) fn declares_fumigation(&self) -> bool {
+        self.declared_gas_hazards().any(|number| number == FUMIGATED_UNIT)
+    }
+
+    /// The UN numbers of its declared goods that can make the air flammable, toxic or unbreathable.
+    pub fn gas_emitting_goods(&self) -> BTreeSet<u16> {
+        self.declared_gas_hazards()
+            .filter(|number| *number != FUMIGATED_UNIT)
+            .collect()
+    }
+}

@@ -1,0 +1,56 @@
+//! Keeps the gas hazards that remarks and handling instructions mention, before that text is sealed or dropped.
+
+use std::collections::BTreeSet;
+
+use portcullis_domain::air::{gas_hazards_in, keep_gas_remarks};
+use portcullis_domain::command::{DocumentCommand, ExternalBody, ExternalCommand};
+use portcullis_domain::version::Rule;
+use portcullis_edifact::Aside;
+
+use super::read::Document;
+use crate::services::Core;
+
+fn hazards_in(asides: &[Aside]) -> BTreeSet<u16> {
+    asides.iter().flat_map(|aside| gas_hazards_in(&aside.value)).collect()
+}
+
+impl Core {
+    fn keeps_gas_remarks(&self) -> bool {
+        self.consensus.peek(|ledger| ledger.holds(Rule::GasRemarksAreKept))
+    }
+
+    /// Text in a message's header applies to all its containers.
+    pub(super) fn keep_gas_remarks_of_document(&self, document: &mut Document) {
+        if !self.keeps_gas_remarks() {
+            return;
+        }
+        for message in &mut document.messages {
+            let shared = hazards_in(&message.asides);
+            for item in &mut message.items {
+                let content = match &mut item.command {
+                    Some(DocumentCommand::Declare { announcement, .. }) => &mut announcement.manifest,
+                    Some(DocumentCommand::Report(command)) => &mut command.report.content,
+                    _ => continue,
+                };
+                keep_gas_remarks(content, &hazards_in(&item.asides) | &shared);
+            }
+        }
+    }
+
+    /// Covers the documents that a client has read itself.
+    pub(in crate::services) fn keep_gas_remarks_of_commands(&self, commands: &mut [ExternalCommand]) {
+        if !self.keeps_gas_remarks() {
+            return;
+        }
+        for command in commands {
+            match &mut command.body {
+                ExternalBody::Announce(announcement) => keep_gas_remarks(&mut announcement.manifest, []),
+                ExternalBody::Amend {
+                    declaration: Some(declaration),
+                    ..
+                } => keep_gas_remarks(declaration, []),
+                _ => {}
+            }
+        }
+    }
+}
