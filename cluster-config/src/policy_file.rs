@@ -113,7 +113,7 @@ const COMMODITY: &str = "hs:";
 /// The policy that ships for lanes with every detector; it was learned on simulated lanes.
 const ALL_DETECTORS: &str = include_str!("../policies/all-detectors.toml");
 
-/// The same with a scan budget of 5 %.
+/// The policy for a real port with a scan budget of 5 %.
 const SELECTIVE: &str = include_str!("../policies/selective.toml");
 
 /// Their models: what rates manifests for narcotics, and what weighs X-ray images.
@@ -379,12 +379,18 @@ pub fn all_detectors_policy() -> Result<Policy, PolicyFileError> {
     policy_from_toml(ALL_DETECTORS)
 }
 
-/// The shipped selective policy: it scans 5 % of containers, and decides those like [`all_detectors_policy`].
+/// The selective policy for a simulated port: it scans 5 % of containers, and decides those like [`all_detectors_policy`].
+/// Unlike `selective.toml`, it has the manifest models and drift baselines of simulated trade.
 ///
 /// # Errors
 /// Never in a build whose tests pass.
 pub fn selective_policy() -> Result<Policy, PolicyFileError> {
-    policy_from_toml(SELECTIVE)
+    let simulated = all_detectors_policy()?;
+    Ok(Policy {
+        manifest_models: simulated.manifest_models,
+        watch: simulated.watch,
+        ..policy_from_toml(SELECTIVE)?
+    })
 }
 
 /// The learned models that ship, which the shipped policy names by digest. They were learned from declarations and images of the

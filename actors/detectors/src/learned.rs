@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use portcullis_domain::codec::{CodecError, from_bytes, to_bytes};
 use portcullis_domain::id::Digest;
+use portcullis_domain::model::is_simulated_name;
 use portcullis_domain::policy::Policy;
 use portcullis_domain::version::Version;
 
@@ -79,6 +80,14 @@ impl LearnedModels {
         Self {
             manifests: ManifestModels::none(),
             images: ImageWeighing::Rules,
+        }
+    }
+
+    /// The digest of the image model, if that was trained on simulated scans.
+    pub fn simulated_image_model(&self) -> Option<Digest> {
+        match &self.images {
+            ImageWeighing::Learned(model) if is_simulated_name(&model.parts().name) => Some(model.digest()),
+            _ => None,
         }
     }
 

@@ -175,4 +175,15 @@ mod tests {
         assert_eq!(section.passive, [Modality::Radiation]);
         assert!(section.check_from.is_some());
     }
+
+    #[test]
+    fn policies_for_real_ports_know_nothing_of_simulated_trade() {
+        for text in [SELECTIVE, include_str!("../../policies/x-ray-only.toml")] {
+            let policy = policy_from_toml(text).unwrap();
+            assert!(policy.manifest_models.is_empty() && policy.watch.is_none() && policy.image_model.is_some());
+        }
+        for bytes in crate::shipped_models() {
+            assert!(portcullis_domain::model::Model::new(bytes).unwrap().is_simulated());
+        }
+    }
 }

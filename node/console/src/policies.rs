@@ -43,11 +43,8 @@ async fn content(api: &ApiClient, frame: &Frame) -> Result<Markup, Status> {
         )
     });
     let (first, more) = watched.split_at(watched.len().min(SHOWN));
-    let adrift = charts.charts.iter().filter(|chart| chart.alarm.is_some()).count();
     Ok(html! {
-        h1 {
-            (say!("things-adrift", count = adrift))
-        }
+        h1 { (drift_heading(&charts)) }
         section.rule {
             header { h2 { (say!("drift")) } span.s.m { (say!("drift-means")) } }
             @if charts.charts.is_empty() { p.m { (say!("nothing-watched")) } } @else {
@@ -80,6 +77,14 @@ async fn content(api: &ApiClient, frame: &Frame) -> Result<Markup, Status> {
             }
         }
     })
+}
+
+fn drift_heading(drift: &pb::ListChartsResponse) -> String {
+    match drift.charts.iter().filter(|chart| chart.alarm.is_some()).count() {
+        0 if drift.limit_micro_nats == 0 => say!("drift-not-monitored"),
+        0 if drift.charts.iter().all(|chart| chart.seen == 0) => say!("drift-not-measured"),
+        alarms => say!("things-adrift", count = alarms),
+    }
 }
 
 fn table(frame: &Frame, charts: &[pb::DriftChart], limit: u32) -> Markup {
@@ -203,5 +208,29 @@ pub(crate) async fn reset(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(St
     match api.policies().reset_chart(request).await {
         Ok(_) => Redirect::to("/policies").into_response(),
         Err(status) => refused(&status, "/policies"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn drift_is_denied_only_with_statistics() {
+        for (limit_micro_nats, seen, expected) in [
+            (0, 0, "Drift is not monitored"),
+            (9, 0, "Drift is not measured yet"),
+            (9, 500, "No drift detected"),
+        ] {
+            let drift = pb::ListChartsResponse {
+                charts: vec![pb::DriftChart {
+                    seen,
+                    ..Default::default()
+                }],
+                limit_micro_nats,
+                read_point: None,
+            };
+            assert_eq!(drift_heading(&drift), expected);
+        }
     }
 }

@@ -15,6 +15,7 @@ use portcullis_domain::id::Timestamp;
 use portcullis_learning::screening::{self, Given};
 use portcullis_proto::v1;
 use portcullis_wire::inspection::encode_verdict;
+use portcullis_wire::model::simulated_sources;
 use portcullis_wire::reading::encode_content;
 use portcullis_wire::vocabulary::{encode_finding, encode_modality};
 use serde_json::json;
@@ -96,7 +97,7 @@ pub(super) fn run(output: &mut Output, args: &ScreenArgs) -> Result<Exit, Failur
     let screened = screening::screen_with(&policy, &models, scorer, &given, Timestamp(now));
     let pair = screened.pair.map(|tiers| tiers.map(|tier| tier.as_str()));
     facts.extend(pair.map(|[left, right]| ("two containers", format!("left: {left}, right: {right}"))));
-    let case = v1::Inspection {
+    let mut case = v1::Inspection {
         equipment_id: given.equipment.as_ref().map(ToString::to_string).unwrap_or_default(),
         findings: findings.iter().map(encode_finding).collect(),
         ..encode_verdict(
@@ -107,6 +108,7 @@ pub(super) fn run(output: &mut Output, args: &ScreenArgs) -> Result<Exit, Failur
             &screened.verdict,
         )
     };
+    case.simulated_models = simulated_sources(&case.evidence, None, models.simulated_image_model().as_slice());
     if let Some(file) = &args.report {
         let readings = given.sensors.iter().flat_map(|(_, readings)| readings);
         let report = Report {

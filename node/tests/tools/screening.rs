@@ -43,11 +43,23 @@ async fn the_text_fits_one_screen_and_leaves_out_what_contributed_nothing() {
     let short = run(&line).await.stdout;
     assert!(short.lines().count() <= 24 && short.contains("Cs-137"), "{short}");
     assert!(
-        short.contains("; radiation +") && !short.contains("past finds"),
+        short.contains("; radiation +") && !short.contains("simulated risk"),
         "{short}"
     );
     let full = run(&[&line[..], &["--full"]].concat()).await.stdout;
-    assert!(full.contains("past finds"), "{full}");
+    assert!(
+        full.contains("simulated risk") && !full.contains("past finds"),
+        "{full}"
+    );
+    assert!(short.contains("trained on simulated trade"), "{short}");
+}
+
+#[tokio::test]
+async fn a_case_says_that_the_image_model_was_trained_on_simulated_scans() {
+    let shown = run(&["screen", "--image", &sample("honest.png"), "-o", "table"])
+        .await
+        .stdout;
+    assert!(shown.contains("image model was trained on simulated scans"), "{shown}");
 }
 
 #[tokio::test]

@@ -25,6 +25,7 @@ use portcullis_proto::v1 as pb;
 use crate::air::{encode_air, encode_gases};
 use crate::announcement::{encode_digest, encode_exercise, encode_manifest};
 use crate::audience::Audience;
+use crate::model::simulated_sources;
 use crate::selection::{encode_channel, encode_examination_result, encode_sensors};
 use crate::visit::encode_visit;
 use crate::vocabulary::{
@@ -88,6 +89,11 @@ pub fn encode_with_policy(
             .map(crate::instruction::encode_instruction),
         ..encode_inspection_for(audience, &ledger.shown(case), policy.map(AsRef::as_ref), view, now)
     };
+    if !shown.evidence.is_empty() {
+        let simulated = ledger.models().filter(|(_, model)| model.is_simulated());
+        let simulated = Vec::from_iter(simulated.map(|(digest, _)| *digest));
+        shown.simulated_models = simulated_sources(&shown.evidence, policy.map(AsRef::as_ref), &simulated);
+    }
     if let Some(headline) = shown.headline.as_mut().filter(|_| ledger.freezes(case.stage)) {
         let why = Blocker::Frozen.description().to_owned();
         *headline = pb::Headline {
@@ -187,6 +193,7 @@ pub fn encode_inspection_for(
         examination: encode_examination_result(inspection, audience).into(),
         release_gate: Vec::new(),
         air: None,
+        simulated_models: Vec::new(),
         instruction: None,
         // Only the ledger knows whether a release stands.
         may_leave: (inspection.stage != Stage::Released).then_some(false),

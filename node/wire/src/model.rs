@@ -1,10 +1,14 @@
 //! Learned models: bringing one in, and what the ledger knows about each.
 
+use std::collections::BTreeSet;
+
 use portcullis_domain::command::{ExternalBody, ExternalCommand};
 use portcullis_domain::evidence::ThreatFamily;
+use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::Digest;
 use portcullis_domain::ledger::Ledger;
-use portcullis_domain::model::Model;
+use portcullis_domain::model::{Model, SIMULATED_TRADE};
+use portcullis_domain::policy::Policy;
 use portcullis_proto::v1 as pb;
 
 use crate::announcement::encode_digest;
@@ -52,9 +56,35 @@ pub fn encode_model_record(ledger: &Ledger, digest: &Digest, model: &Model, name
     }
 }
 
+/// The modalities of the evidence that one of the `simulated` models has scored, for `Inspection.simulated_models`.
+pub fn simulated_sources(evidence: &[pb::Evidence], policy: Option<&Policy>, simulated: &[Digest]) -> Vec<i32> {
+    let mut manifest_models = policy.into_iter().flat_map(|policy| &policy.manifest_models);
+    let is_in_policy = manifest_models.any(|one| simulated.contains(&one.model));
+    let is_simulated = |one: &&pb::Evidence| match one.modality() {
+        // Findings of 0.5.0 lack the mark, so the policy has to tell.
+        pb::Modality::Manifest => one
+            .findings
+            .iter()
+            .filter_map(|noted| noted.finding.as_ref())
+            .any(|finding| {
+                finding.code == FindingCode::DeclarationWeighed.as_str()
+                    && (is_in_policy || finding.detail.contains(SIMULATED_TRADE))
+            }),
+        // The interpreter's name ends with the beginning of its model's digest.
+        pb::Modality::Radiography | pb::Modality::RadiographyAbove => one
+            .interpreter
+            .split_once(':')
+            .is_some_and(|(_, prefix)| simulated.iter().any(|digest| digest.to_string().starts_with(prefix))),
+        _ => false,
+    };
+    Vec::from_iter(BTreeSet::from_iter(
+        evidence.iter().filter(is_simulated).map(|one| one.modality),
+    ))
+}
+
 #[cfg(test)]
 mod tests {
-    use portcullis_domain::policy::{ManifestModel, Policy};
+    use portcullis_domain::policy::ManifestModel;
     use portcullis_driver::{LedgerDriver, Version};
 
     use super::*;
@@ -94,5 +124,23 @@ mod tests {
         let used = encode_model_record(&driver.ledger, &model.digest(), &model, "by hand".to_owned());
         assert_eq!(used.weighs, [i32::from(encode_family(ThreatFamily::People))]);
         assert_eq!(used.sha256, model.digest().0.to_vec());
+    }
+
+    #[test]
+    fn an_image_is_attributed_to_the_model_that_scored_it() {
+        let (simulated, modality) = (Digest::of(b"simulated"), pb::Modality::Radiography.into());
+        let by = |model: Digest| format!("radiography-learned/4:{:.16}", model.to_string());
+        for (interpreter, expected) in [
+            (by(simulated), vec![modality]),
+            (by(Digest::of(b"site")), vec![]),
+            ("radiography-areal/5".to_owned(), vec![]),
+        ] {
+            let evidence = pb::Evidence {
+                modality,
+                interpreter,
+                ..Default::default()
+            };
+            assert_eq!(simulated_sources(&[evidence], None, &[simulated]), expected);
+        }
     }
 }

@@ -117,6 +117,7 @@ impl Reader {
         };
         pb::Inspection {
             evidence: Vec::new(),
+            simulated_models: Vec::new(),
             scans: Vec::new(),
             proposed_tier: shown.conclusion.as_ref().map_or(0, |one| one.tier),
             explanation: None,

@@ -3,6 +3,7 @@
 use portcullis_domain::evidence::ThreatFamily;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::manifest::Manifest;
+use portcullis_domain::model::SIMULATED_TRADE;
 
 use super::inputs::Screening;
 use crate::risk::RiskModel;
@@ -53,8 +54,9 @@ pub(super) fn weigh(
     } else {
         format!(", capped at {} dB", decibans(i64::from(weight)))
     };
+    let basis = if model.is_simulated() { SIMULATED_TRADE } else { "" };
     let detail = format!(
-        "{family}, goods item {}: {} dB{capped} = {}",
+        "{family}, goods item {}: {} dB{basis}{capped} = {}",
         item.sequence,
         decibans(ratio),
         terms.join(", ")
@@ -215,5 +217,23 @@ mod tests {
         assert_ne!(version, narcotics(5_001).version());
         let other = ManifestModels::none().with(ThreatFamily::People, Some(Arc::new(model(5_000))));
         assert_ne!(version, other.version());
+    }
+
+    #[test]
+    fn a_model_of_simulated_trade_cites_no_finds_and_can_be_removed() {
+        let parts = ModelParts {
+            name: "9 declarations from simulation to simulation, seed 7".to_owned(),
+            ..model(5_000).parts().clone()
+        };
+        let mut models =
+            narcotics(5_000).with(ThreatFamily::Undeclared, Some(Arc::new(RiskModel::new(parts).unwrap())));
+        let known = interpret(&manifest(&["CO"]), &number(), &models);
+        let detail = &known.findings.last().unwrap().detail;
+        assert!(
+            detail.contains("+5.500 dB by simulated trade = origin: simulated risk +5.000"),
+            "{detail}"
+        );
+        assert_eq!(models.remove_simulated(), [ThreatFamily::Undeclared]);
+        assert_eq!(models.version(), narcotics(5_000).version());
     }
 }

@@ -73,6 +73,14 @@ impl ManifestModels {
         self
     }
 
+    /// Removes the models that were trained on simulated data, and returns their families.
+    pub fn remove_simulated(&mut self) -> Vec<ThreatFamily> {
+        let removed = self.models.extract_if(.., |(_, model)| model.is_simulated());
+        let families = removed.map(|(family, _)| family).collect();
+        self.version = version_of(&self.models);
+        families
+    }
+
     /// Has prices converted into the currency of each model by these rates.
     #[must_use]
     pub fn with_rates(mut self, rates: Option<ExchangeRates>) -> Self {

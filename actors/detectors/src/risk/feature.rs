@@ -66,9 +66,11 @@ impl Feature {
     }
 
     /// In words, for explanations; the same for the same model.
-    pub(super) fn words(self, categories: &[CategoryTable], prices: &[PriceTable]) -> String {
+    pub(super) fn words(self, categories: &[CategoryTable], prices: &[PriceTable], is_simulated: bool) -> String {
         let of = join(self.fields(categories, prices));
         match self {
+            Self::Odds(_) if is_simulated => format!("{of}: simulated risk"),
+            Self::CriticalOdds(_) if is_simulated => format!("{of}: simulated critical risk"),
             Self::Odds(_) => format!("{of}: past finds"),
             Self::CriticalOdds(_) => format!("{of}: past critical finds"),
             Self::Count(_) => format!("{of}: how often seen"),

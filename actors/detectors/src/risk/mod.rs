@@ -24,6 +24,7 @@ mod tests;
 
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::id::Digest;
+use portcullis_domain::model::is_simulated_name;
 use thiserror::Error;
 
 pub use crate::tree::{NODE_LIMIT, Node, Split, Tree};
@@ -108,7 +109,7 @@ impl RiskModel {
         let names = parts
             .features
             .iter()
-            .map(|feature| feature.words(&parts.categories, &parts.prices))
+            .map(|feature| feature.words(&parts.categories, &parts.prices, is_simulated_name(&parts.name)))
             .collect();
         Ok(Self {
             coverage: Coverage::of_features(&parts),
@@ -142,6 +143,10 @@ impl RiskModel {
     /// Whether it records what it was trained on, which models of 0.2.0 do not.
     pub(crate) fn records_training(&self) -> bool {
         self.training_data.is_some()
+    }
+
+    pub(crate) fn is_simulated(&self) -> bool {
+        is_simulated_name(&self.parts.name)
     }
 
     /// What it is made of.

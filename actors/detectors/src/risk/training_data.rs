@@ -7,8 +7,6 @@ use super::{Feature, InvalidModel, ModelParts, RiskModel, Score};
 
 /// The currency of the simulator's prices.
 pub const SIMULATED_CURRENCY: &str = "EUR";
-/// How the name of a model of algorithm 1, which records no currency, says that its declarations were simulated.
-const SIMULATED_NAME: &str = " declarations from simulation to simulation,";
 
 /// A model of algorithm 1 records no ranges. Its training data are taken to reach this far beyond the outermost thresholds of its
 /// trees, in milli-decibans: a factor of ten.
@@ -95,7 +93,7 @@ impl RiskModel {
     pub fn currency(&self) -> Option<&str> {
         match &self.training_data {
             Some(data) => data.currency.as_deref(),
-            None => self.parts.name.contains(SIMULATED_NAME).then_some(SIMULATED_CURRENCY),
+            None => self.is_simulated().then_some(SIMULATED_CURRENCY),
         }
     }
 

@@ -5,6 +5,7 @@ use super::decisive::Observed;
 use crate::evidence::{Ability, Modality};
 use crate::finding::FindingCode;
 use crate::manifest::{GoodsItem, Manifest};
+use crate::model::SIMULATED_TRADE;
 
 pub(super) fn is_image(modality: Modality) -> bool {
     matches!(modality, Modality::Radiography | Modality::RadiographyAbove)
@@ -26,8 +27,11 @@ pub(super) fn opaque_percent(views: &[View]) -> Option<u32> {
 }
 
 /// The largest factor that raised a model's score: `undeclared, goods item 1: +7.378 dB = unit price +4.224, mass -0.329`.
+/// The factors of a model that was trained on simulated data are no facts about this port.
 pub(super) fn of_declaration(detail: &str, manifest: &Manifest) -> Option<Observed> {
-    let (head, terms) = detail.split_once(" = ")?;
+    let (head, terms) = detail
+        .split_once(" = ")
+        .filter(|(head, _)| !head.contains(SIMULATED_TRADE))?;
     let mut terms = terms.split(", ").filter_map(|term| term.rsplit_once(' '));
     let (factor, _) = terms.find(|(_, adds)| adds.starts_with('+'))?;
     if factor.ends_with(" finds") {
@@ -52,4 +56,37 @@ fn unit_price(item: &GoodsItem) -> Option<Observed> {
         per_kg,
         currency: amount.currency.to_string(),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::manifest::Amount;
+
+    #[test]
+    fn a_model_of_simulated_trade_supplies_no_fact() {
+        let item = GoodsItem {
+            sequence: 1,
+            gross_mass_g: Some(1_000),
+            amount: Some(Amount {
+                hundredths: 14,
+                currency: "EUR".into(),
+            }),
+            ..GoodsItem::default()
+        };
+        let manifest = Manifest {
+            goods: vec![item],
+            ..Manifest::default()
+        };
+        for factor in ["origin: past finds", "unit price"] {
+            let fact = |mark| {
+                of_declaration(
+                    &format!("undeclared, goods item 1: +4.000 dB{mark} = {factor} +4.000"),
+                    &manifest,
+                )
+            };
+            assert!(fact("").is_some());
+            assert_eq!(fact(SIMULATED_TRADE), None);
+        }
+    }
 }

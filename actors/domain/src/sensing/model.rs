@@ -10,6 +10,21 @@ use crate::base::id::{Digest, InvalidId};
 pub const MODEL_BYTES_MAX: usize = 2 << 20;
 /// The most models that one cluster keeps.
 pub const MODELS_MAX: usize = 64;
+/// A model's bytes begin with its kind and algorithm, which its name follows.
+const NAME_OFFSET: usize = 8;
+/// Training puts one of these into the name of a model whose data came from the simulator.
+const SIMULATED_NAMES: [&str; 3] = [
+    " declarations from simulation to simulation,",
+    " images of simulated lanes,",
+    " simulated exports",
+];
+/// Marks the detail of `DECLARATION_WEIGHED` if the model was trained on simulated data. It is part of the log format.
+pub const SIMULATED_TRADE: &str = " by simulated trade";
+
+/// Whether a model of this name was trained on simulated data.
+pub fn is_simulated_name(name: &str) -> bool {
+    SIMULATED_NAMES.iter().any(|part| name.contains(part))
+}
 
 /// A learned model. Immutable; known by the SHA-256 of its bytes. Cloning is O(1).
 #[derive(Clone, PartialEq, Eq)]
@@ -33,6 +48,12 @@ impl Model {
     /// Its bytes.
     pub fn bytes(&self) -> &[u8] {
         &self.0
+    }
+
+    /// Whether it was trained on simulated data. Only its name is decoded.
+    pub fn is_simulated(&self) -> bool {
+        let mut from = Reader::new(self.0.get(NAME_OFFSET..).unwrap_or_default());
+        String::take(&mut from).is_ok_and(|name| is_simulated_name(&name))
     }
 
     /// What policies name it by.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use portcullis_detectors::learned::LearnedModels;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::policy::{Coefficient, Policy, Requirement, Scope, Tier};
 
@@ -26,6 +27,24 @@ pub(super) fn draft(containers: &[Container], options: &Options) -> (Policy, Vec
         changes.push(change.to_owned());
     }
     (policy, changes)
+}
+
+/// Removes the manifest models that know only simulated trade, and returns the remaining models.
+pub(super) fn drop_simulated_manifest_models(
+    policy: &mut Policy,
+    models: &LearnedModels,
+    changes: &mut Vec<String>,
+) -> LearnedModels {
+    let (mut models, count) = (models.clone(), policy.manifest_models.len());
+    let families = models.manifests.remove_simulated();
+    policy.manifest_models.retain(|one| !families.contains(&one.family));
+    if policy.manifest_models.len() < count {
+        if let Some(watch) = &mut policy.watch {
+            watch.weights.retain(|one| one.modality != Modality::Manifest);
+        }
+        changes.push("Built-in rules replace the declaration models that were trained on simulated trade.".to_owned());
+    }
+    models
 }
 
 /// The sources that any container has.

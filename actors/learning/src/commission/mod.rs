@@ -184,7 +184,8 @@ pub fn commission(
     scorer: Option<&dyn Scorer>,
     progress: Progress<'_>,
 ) -> Result<Commissioned, CommissionError> {
-    let (draft, mut changes) = draft::draft(source.containers(), options);
+    let (mut draft, mut changes) = draft::draft(source.containers(), options);
+    let models = &draft::drop_simulated_manifest_models(&mut draft, models, &mut changes);
     draft.check()?;
     let guarded = scorer.map(Guarded::new);
     let run = Run {

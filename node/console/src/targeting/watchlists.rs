@@ -66,7 +66,11 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &Draft, checked: Option<pb:
             div {
                 section.rule #hits {
                     header { h2 { (say!("hits-title")) } }
-                    p.m { @if open.inspections.is_empty() { (say!("hits-none")) } @else { (say!("hits-means")) } }
+                    p.m {
+                        @if !open.inspections.is_empty() { (say!("hits-means")) }
+                        @else if lists.is_empty() { (say!("hits-no-lists")) }
+                        @else { (say!("hits-none")) }
+                    }
                     ul.entries {
                         @for case in &open.inspections {
                             @for hit in case.hits.iter().filter(|hit| !hit.dismissed) { (entry(frame, case, hit, &requests, false)) }

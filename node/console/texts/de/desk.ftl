@@ -304,6 +304,7 @@ backtest-means = Freigegebene Container wurden nicht geöffnet; die Beschlagnahm
 backtest-examples = Neueste Treffer
 hits-tab = Beobachtungslisten
 hits-title = Offene Listentreffer
+hits-no-lists = Es ist keine Liste importiert; daher wird kein Container abgeglichen.
 hits-none = Kein Container im Hafen hat einen offenen Treffer.
 hits-of-case = Listentreffer: beide Seiten vergleichen
 hits-true-match = Es ist die gelistete Partei:

@@ -560,6 +560,8 @@ things-adrift = { $count ->
    *[other] { $count } Driftalarme
 }
 drift = Drift gegenüber den Trainingsdaten
+drift-not-monitored = Drift wird nicht überwacht
+drift-not-measured = Drift ist noch nicht gemessen
 drift-means = ein voller Balken löst einen Alarm aus
 nothing-watched = Noch keine Driftstatistik.
 policies-how = Trainieren, testen und aktivieren mit { $command }

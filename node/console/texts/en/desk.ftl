@@ -304,6 +304,7 @@ backtest-means = Released containers were not opened, so the seizures are a lowe
 backtest-examples = Newest matches
 hits-tab = Watch lists
 hits-title = Open watch-list hits
+hits-no-lists = No watch list is imported, so no container is checked against one.
 hits-none = No container in the port has an open hit.
 hits-of-case = Watch-list hit: compare both sides
 hits-true-match = It is the listed party:

@@ -498,6 +498,8 @@ things-adrift = { $count ->
    *[other] { $count } drift alarms
 }
 drift = Drift from the training data
+drift-not-monitored = Drift is not monitored
+drift-not-measured = Drift is not measured yet
 drift-means = a full bar raises an alarm
 nothing-watched = No drift statistics yet.
 policies-how = Train, test and activate with { $command }

@@ -50,9 +50,19 @@ pub(super) fn lead(inspection: &v1::Inspection, layout: Layout) -> String {
             .flat_map(|one| &one.key_facts)
             .map(|fact| fact.sentence.clone()),
     );
-    match facts.len() {
-        0 | 1 => sentence,
-        _ => format!("{sentence}\n{}", layout.bullets(&facts)),
+    let facts = (facts.len() > 1).then(|| layout.bullets(&facts));
+    let caveat = simulation_caveat(inspection).map(|text| layout.paragraph(text));
+    Vec::from_iter([Some(sentence), facts, caveat].into_iter().flatten()).join("\n")
+}
+
+fn simulation_caveat(inspection: &v1::Inspection) -> Option<&'static str> {
+    let of_images = inspection.simulated_models().any(|one| one != v1::Modality::Manifest);
+    let of_manifests = inspection.simulated_models().any(|one| one == v1::Modality::Manifest);
+    match (of_images, of_manifests) {
+        (true, true) => Some("The models were trained on simulated scans and trade, not on this port's."),
+        (true, false) => Some("The image model was trained on simulated scans, not on this port's."),
+        (false, true) => Some("The declaration model was trained on simulated trade, not on this port's."),
+        (false, false) => None,
     }
 }
 

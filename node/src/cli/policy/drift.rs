@@ -66,7 +66,7 @@ fn text(charts: &v1::ListChartsResponse, layout: Layout) -> String {
         vec![
             chart.chart.clone(),
             alarm.map_or_else(
-                || "steady".to_owned(),
+                || if chart.seen == 0 { "no data" } else { "steady" }.to_owned(),
                 |alarm| format!("ADRIFT: {}", words::trend(alarm.trend)),
             ),
             share(chart.rises_micro_nats),
