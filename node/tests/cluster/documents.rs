@@ -227,6 +227,30 @@ async fn loading_ends_a_visit_and_discharge_or_arrival_begins_one(port: &Port) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: privacy"]
+async fn fumigation_is_read_from_remarks_and_handling_instructions() {
+    let port = Port::found_with("[cluster]\nlocodes = [\"NLRTM\"]\n").await;
+    port.grant("system/tos-1", "system", &["--terminal", "T1"]).await;
+    port.grant("person/ben", "officer", &[]).await;
+    let remarks = [
+        ("AAI+++TREATED WITH PH3", true),
+        ("HAN+++GASSED", true),
+        ("AAI+++NOT FUMIGATED", false),
+    ];
+    for (id, (remark, warns)) in BOXES.into_iter().zip(remarks) {
+        let body = format!("EQD+CN+{id}++++5'CNI+1'LOC+11+NLRTM'FTX+{remark}'GID+1'FTX+AAA+++TEA'SGP+{id}'");
+        send(
+            &port,
+            &interchange("CUSCAR", &format!("85+{}", &id[..4]), 9, &body),
+            &[],
+        )
+        .await
+        .good();
+        assert_eq!(shown(&port, id).await["air"]["fumigation_declared"], warns, "{remark}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: privacy"]
 async fn documents_combine_apply_once_and_are_erased_with_a_trader() {
     // Announcing a whole vessel keeps every core busy.
     portcullis_test_support::take_all_cluster_slots();

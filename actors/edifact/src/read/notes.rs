@@ -85,6 +85,11 @@ impl Notes {
                 name,
                 ..PartyDetails::default()
             };
+            // Nothing else keeps a handling label, or a remark as short as "PH3".
+            let is_label = tag == "HAN" || (tag == "FTX" && element == 3 && !unread::is_prose(name));
+            if is_label && !gas_hazards_in(name).is_empty() {
+                self.set_aside(None, party, tag);
+            }
             if fields::may_identify(segment, place, name, how) {
                 // The name of a carrier is a party's.
                 if !segment.personal && (tag, place) != ("TDT", (4, 3)) {
@@ -96,8 +101,7 @@ impl Notes {
                 // Words that get no finding: a vehicle's name, a placeholder for a date, and what passes for the name of a code list.
                 let is_unreported = matches!((tag, place), ("TDT", (7, 0 | 3)) | ("DTM", _))
                     || (fields::is_code_word(segment, place, name) && !fields::is_smdg_code(segment, element));
-                let is_gas_warning = tag == "HAN" && !gas_hazards_in(name).is_empty();
-                if is_gas_warning || (is_unreported && unread::is_prose(name)) {
+                if is_unreported && unread::is_prose(name) {
                     self.set_aside(None, party, tag);
                 }
             }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use portcullis_detectors::learned::LearnedModels;
+use portcullis_detectors::LearnedModels;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::policy::{Coefficient, Policy, Requirement, Scope, Tier};
 

@@ -178,6 +178,25 @@ fn routine_parties_instructions_and_labels_are_set_aside_for_their_containers() 
 }
 
 #[test]
+fn a_handling_instruction_about_gas_is_set_aside() {
+    for (segment, text) in [
+        ("HAN+FUM:::", "FUMIGATED"),
+        ("HAN+:::", "PH3 TREATED"),
+        ("FTX+HAN+++", "PH3"),
+    ] {
+        let plan = message(
+            BAPLIE,
+            &format!("BGM++P+9'LOC+147+1'EQD+CN+A1'{segment}{text}'LOC+147+2'EQD+CN+B2'"),
+        );
+        assert!(
+            plan.items[0].asides.iter().any(|one| one.value == text),
+            "{segment}{text}"
+        );
+        assert!(plan.asides.is_empty() && plan.items[1].asides.is_empty());
+    }
+}
+
+#[test]
 fn the_parties_of_a_master_bill_apply_to_each_of_its_house_bills() {
     let read = message(
         CUSCAR,
