@@ -73,6 +73,7 @@ pub(crate) fn subject(event: &pb::Event) -> Option<String> {
         Details::CauseRemoved(one) => Some(match one.cause.as_ref()?.cause.as_ref()? {
             Cause::Find(number) => format!("insp-{number}"),
             Cause::List(name) => name.clone(),
+            Cause::Scan(_) => return None,
         }),
         _ => None,
     }

@@ -146,7 +146,7 @@ pub(crate) async fn section(api: &ApiClient, frame: &Frame, case: &pb::Inspectio
                     (viewer::figure(api, case, image, &[], viewer::Tools::None).await)
                 }
                 @if !shown.contains(&scan.pass) { @for one in viewer::of_scan(case, scan) { (evidence::findings(&one.findings)) } }
-                @if may_identify && scan.lane.is_none() && !matches!(scan.flaw.as_str(), "detached" | "nearby") {
+                @if may_identify && scan.lane.is_none() && !matches!(scan.flaw.as_str(), "detached" | "nearby" | "candidate") {
                     details.more.noprint open[crate::gate::has(case, "identity")] {
                         summary { (say!("scan-identify")) } (form(frame, case.number, &hex(&scan.id), &Draft::new(Vec::new())))
                     }
@@ -176,7 +176,7 @@ fn candidates(all: &[pb::get_scan_records_response::Candidate]) -> Markup {
                 @for one in all {
                     li {
                         a href=(format!("/case/{}", one.inspection)) { (container(&one.equipment_id)) } " "
-                        span.m { @match one.differences { _ if one.nearby => (say!("scan-nearby")), Some(count) => (say!("scan-differs", count = count)), None => (say!("scan-awaited")) } }
+                        span.m { @match one.differences { _ if one.nearby => (say!("scan-nearby")), Some(0) => (say!("scan-mentioned")), Some(count) => (say!("scan-differs", count = count)), None => (say!("scan-awaited")) } }
                     }
                 }
             }
@@ -217,7 +217,7 @@ fn facts(case: &pb::Inspection, scan: &pb::Scan, record: Option<&pb::ScanRecord>
                 dt { (say!("scan-vendor-failed")) } dd.typed { (Vec::from_iter(failed.iter().map(|one| one.detail.as_str())).join(", ")) }
             }
             @if !scan.flaw.is_empty() {
-                dt { @if scan.flaw == "nearby" { (say!("scan-attribution")) } @else { (say!("scan-does-not-count")) } }
+                dt { @if matches!(scan.flaw.as_str(), "nearby" | "candidate") { (say!("scan-attribution")) } @else { (say!("scan-does-not-count")) } }
                 dd {
                     span.hazard { (of_code("scan-flaw", &scan.flaw, "").unwrap_or_else(|| scan.flaw.clone())) }
                     @if let Some(original) = scan.copy_of { " " a href=(format!("/case/{original}")) { (say!("inspection")) " " (original) } }

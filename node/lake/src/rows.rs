@@ -11,7 +11,7 @@ use portcullis_domain::image_review::{ImageReading, ImageReview, ImageVerdict};
 use portcullis_domain::inspection::{Inspection, RecordedEvidence, Ruling, Stage};
 use portcullis_domain::routing::{Routing, VesselCall, search_key};
 use portcullis_domain::selection::{Ground, Selection};
-use portcullis_domain::visit::Closure;
+use portcullis_domain::visit::{Cause, Closure};
 use portcullis_reports::facts::{Country, Due, Facts, Tracked};
 
 use crate::table::{Row, Table, Value, table};
@@ -319,6 +319,9 @@ impl Decision {
                 (decision.ruling, decision.four_eyes) = (Some(*ruling), first.is_some())
             }
             Event::Approved { action, .. } => (decision.kind, decision.four_eyes) = (action.kind(), true),
+            Event::CauseRemoved {
+                cause: Cause::Scan(_), ..
+            } => decision.automatic = true,
             Event::CauseRemoved { .. } => (decision.automatic, decision.four_eyes) = (false, true),
             Event::ImageReviewSettled { outcome, .. } => decision.automatic = outcome.is_none(),
             Event::RelatedFindNoted { .. } | Event::ImageReviewOpened { revokes: true, .. } => {

@@ -399,6 +399,7 @@ async fn show(cluster: &Cluster, output: &mut Output, inspection: &str, to: Opti
         let candidate = |one: &v1::get_scan_records_response::Candidate| {
             let why = match one.differences {
                 _ if one.nearby => "passed the lane at that time, and is stopped".to_owned(),
+                Some(0) => "is mentioned in the record or its path".to_owned(),
                 Some(count) => format!("differs in {count} of its characters"),
                 None => "waits for a scan".to_owned(),
             };

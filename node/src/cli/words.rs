@@ -134,6 +134,7 @@ pub(super) fn cause(cause: Option<&v1::StopCause>) -> String {
     match cause.and_then(|one| one.cause.as_ref()) {
         Some(v1::stop_cause::Cause::Find(number)) => format!("find in insp-{number}"),
         Some(v1::stop_cause::Cause::List(name)) => format!("watch list {name}"),
+        Some(v1::stop_cause::Cause::Scan(_)) => "unassigned scan".to_owned(),
         None => "unknown cause".to_owned(),
     }
 }

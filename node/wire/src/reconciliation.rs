@@ -120,6 +120,12 @@ pub fn decode_cause(cause: Option<pb::StopCause>) -> Result<Cause, InvalidField>
     Ok(match invalid::required("cause", cause.and_then(|one| one.cause))? {
         pb::stop_cause::Cause::Find(no) => Cause::Find(InspectionNo(invalid::positive("cause.find", no)?)),
         pb::stop_cause::Cause::List(name) => Cause::List(invalid::parse("cause.list", &name)?),
+        pb::stop_cause::Cause::Scan(_) => {
+            return Err(InvalidField::new(
+                "cause.scan",
+                "a scan cannot be withdrawn; assign it with `scanner identify`",
+            ));
+        }
     })
 }
 

@@ -8,6 +8,7 @@ use crate::base::id::{Digest, InspectionNo, LaneId};
 use crate::log::event::{Event, Leaf};
 use crate::screening::inspection::{Ruling, Stage};
 use crate::screening::policy::Tier;
+use crate::screening::visit::Cause;
 use crate::sensing::scan::Origin;
 
 #[derive(Debug, Default)]
@@ -48,7 +49,12 @@ impl Exits {
                     self.scans.entry(*inspection).or_default().insert(scan.id, lane);
                 }
             }
-            Event::ScanDetached { inspection, scan, .. } => {
+            Event::ScanDetached { inspection, scan, .. }
+            | Event::CauseRemoved {
+                inspection,
+                cause: Cause::Scan(scan),
+                ..
+            } => {
                 self.scans.get_mut(inspection).map(|scans| scans.remove(scan));
             }
             Event::Observed { inspection, .. } => {

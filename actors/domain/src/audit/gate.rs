@@ -150,6 +150,7 @@ impl Visit {
             Event::CauseRemoved { cause, stage, .. } => {
                 match cause {
                     Cause::Find(_) => self.related_find = false,
+                    Cause::Scan(notice) => drop(self.scans.remove(notice)),
                     Cause::List(name) => self
                         .dismissed
                         .extend(self.hits.iter().filter(|(_, list)| *list == name).map(|(hit, _)| *hit)),

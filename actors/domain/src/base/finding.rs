@@ -137,6 +137,9 @@ finding_codes! {
     146 DepartureUnreported "DEPARTURE_UNREPORTED" "The container arrived again, and the end of its earlier visit was never reported.",
     147 Unannounced "UNANNOUNCED" "A scanner saw the container, and no document has named it.",
     148 ScanUnreadable "SCAN_UNREADABLE" "A scanner's record, or one of its files, is missing or cannot be read.",
+    155 RecordDamaged "RECORD_DAMAGED" "A scanner's record could be read only in part, so it may have lost an alarm.",
+    156 NumberMentioned "NUMBER_MENTIONED" "The text or path of a record mentions this container number.",
+    157 ScanUnassigned "SCAN_UNASSIGNED" "A suspicious or damaged scan without a valid number may be of this container.",
     // About quadrupole resonance.
     160 NqrUnusable "NQR_UNUSABLE" "A quadrupole resonance (NQR) reading is unusable.",
     161 NqrMetalLoad "NQR_METAL_LOAD" "Metal in the coil lowered its quality factor, so goods may be shielded.",
@@ -241,6 +244,7 @@ impl FindingCode {
             | Self::OnHold => Version::V3,
             Self::ReleaseBlocked | Self::TextUnread | Self::GoodsVague | Self::DepartureUnreported => Version::V4,
             Self::Unannounced | Self::ScanUnreadable | Self::ImageCopied | Self::SharedImage => Version::V5,
+            Self::RecordDamaged | Self::NumberMentioned | Self::ScanUnassigned => Version::V6,
             Self::SealChanged | Self::MassChanged | Self::GoodsCorrected | Self::RouteChanged => Version::V5,
             Self::DocumentRefused | Self::SameLoad => Version::V5,
             Self::TraceUncalibrated | Self::CarbonDioxideHigh => Version::V5,
@@ -315,6 +319,7 @@ impl FindingCode {
                 | Self::ImageWeighed
                 | Self::RecognitionAlarm
                 | Self::AlarmNearby
+                | Self::ScanUnassigned
                 | Self::ImageCopied
                 | Self::SharedImage
                 | Self::LoadInEmpty
@@ -495,6 +500,10 @@ mod tests {
             F::ScanUnreadable,
             F::ImageCopied,
             F::SharedImage,
+            // A scan with one of these needs version 6.
+            F::RecordDamaged,
+            F::NumberMentioned,
+            F::ScanUnassigned,
             // Only the ledger of version 5 finds these.
             F::SealChanged,
             F::MassChanged,

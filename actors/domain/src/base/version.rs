@@ -117,6 +117,7 @@ rules! {
     V6 LanesInterpretRecords "A submitted record waits in an inbox until its lane has interpreted it, and fusion shards compare scans with later documents.",
     V6 AllPassesCount "Any lane scans an unannounced container, a live repeat pass can satisfy a selection, and a second look can follow any pass.",
     V6 GasRemarksAreKept "A remark about fumigation or gas-emitting goods adds their UN number to the references of its document.",
+    V6 CandidatesAreStopped "A suspicious scan or damaged record without a valid number stops its likely containers until it is assigned.",
     V6 EvidenceIsAwaited "Missing evidence has a deadline, a late record can supply it, and an officer can order a rescan.",
     V6 ExportsAwaitDeclaration "An export that was scanned before its goods were declared is not concluded until they are.",
     V6 ExaminationsStand "After an examination and a release, a further scan revokes the release only for a new reason.",

@@ -154,7 +154,11 @@ impl Ledger {
         if let Some(case) = stopped.filter(|case| self.holds(Rule::RadiationRaisesAlarm) && !case.is_simulated())
             && let Some(alarm) = case.radiation_alarm()
         {
-            let detail = match case.scans.iter().any(|one| one.scan.is_nearby_alarm()) {
+            let detail = match case
+                .scans
+                .iter()
+                .any(|one| one.scan.is_nearby_alarm() && !one.scan.is_candidate_notice())
+            {
                 true => format!("the radiation portal detected {alarm} as {} passed", case.equipment),
                 false => format!("the radiation portal detected {alarm} in {}", case.equipment),
             };

@@ -33,6 +33,7 @@ impl Ledger {
             event,
         } = leaf;
         let spot = Spot { entry, number, at };
+        let candidate_check = super::scans::CandidateCheck::of(&event);
         match event {
             events_in!(Cluster) => self.evolve_cluster(spot, actor, event),
             events_in!(Lane) => self.evolve_lane(spot, event),
@@ -64,6 +65,7 @@ impl Ledger {
             Event::WebhookChanged { name, change } => self.evolve_webhook(spot, name, change),
             Event::WebhooksAdvanced { cursors } => self.evolve_webhook_cursors(cursors),
         }
+        self.check_candidates(candidate_check);
         Vec::new()
     }
 

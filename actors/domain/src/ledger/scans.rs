@@ -1,5 +1,6 @@
 //! Scans as records of their own (P22): the visit that each belongs to, its verdict, and its effect on the release.
 
+mod candidates;
 mod completion;
 mod deadlines;
 mod evolve;
@@ -15,6 +16,7 @@ mod visits;
 
 use std::sync::Arc;
 
+pub(super) use self::candidates::CandidateCheck;
 pub use self::health::ScannerState;
 pub use self::inbox::RecordTask;
 pub(super) use self::registry::Registry;
@@ -128,8 +130,8 @@ impl Ledger {
         let is_same_scan = |other: &Inspection| {
             let is_bare = |first: &Scan| first.files.len() == 1 && scan.files.len() > 1;
             let mut scans = other.scans.iter().map(|one| &*one.scan);
-            other.is_unidentified()
-                && scans.all(|first| first.origin.scanner() == scan.origin.scanner() && is_bare(first))
+            let precedes = |first: &Scan| is_bare(first) || first.is_damaged();
+            other.is_unidentified() && scans.all(|first| first.origin.scanner() == scan.origin.scanner() && precedes(first))
         };
         let copy_of = self.scans.copy_of(&scan, no);
         let copy_of = copy_of.filter(|other| self.cases.get(*other).is_none_or(|other| !is_same_scan(other)));

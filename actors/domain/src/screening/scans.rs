@@ -23,7 +23,8 @@ const EXPORT_EARLY_MAX_MS: u64 = 6 * 3600 * 1000;
 /// A score that has risen by at most this much, in milli-decibans, is taken to show the same load: twice the odds.
 const SCORE_NOISE: i32 = 3_000;
 /// These findings need an officer under every policy.
-const ALWAYS_SUSPICIOUS: [FindingCode; 4] = [
+const ALWAYS_SUSPICIOUS: [FindingCode; 5] = [
+    FindingCode::ScanUnassigned,
     FindingCode::AlarmNearby,
     FindingCode::RecognitionAlarm,
     FindingCode::NeutronAlarm,
@@ -105,6 +106,10 @@ pub enum Flaw {
     BeforeReferral,
     /// It stands for a portal alarm that was matched by time alone.
     Nearby,
+    /// It stands for an unidentified scan that may be of this container.
+    Candidate,
+    /// Its record could be read only in part.
+    Damaged,
 }
 
 impl Flaw {
@@ -119,6 +124,8 @@ impl Flaw {
             Self::OtherTerminal => "other_terminal",
             Self::BeforeReferral => "before_referral",
             Self::Nearby => "nearby",
+            Self::Candidate => "candidate",
+            Self::Damaged => "damaged",
         }
     }
 
@@ -133,6 +140,8 @@ impl Flaw {
             Self::OtherTerminal => "Its sender may submit scans only for another terminal.",
             Self::BeforeReferral => "An officer has asked for a scan since.",
             Self::Nearby => "It was matched by time alone, so it may be of another container.",
+            Self::Candidate => "It has no valid number, so it may be of another container.",
+            Self::Damaged => "Its record is damaged, and may have lost an alarm.",
         }
     }
 }
@@ -214,7 +223,10 @@ impl Inspection {
 
     /// Whether it was stopped by the alarm of an unidentified inspection.
     pub fn has_nearby_alarm_of(&self, unidentified: &Self) -> bool {
-        let mut nearby = self.scans.iter().filter(|one| one.scan.is_nearby_alarm());
+        let mut nearby = self
+            .scans
+            .iter()
+            .filter(|one| one.scan.has_finding(FindingCode::AlarmNearby));
         nearby.any(|one| unidentified.scan(one.scan.revision).is_some())
     }
 
@@ -336,10 +348,12 @@ impl Inspection {
             .is_some_and(|own| places.all(|place| place != own));
         let flaws = [
             (one.detached, Flaw::Detached),
+            (one.scan.is_candidate_notice(), Flaw::Candidate),
             (one.scan.is_nearby_alarm(), Flaw::Nearby),
             (one.copy_of.is_some(), Flaw::Copy),
             (self.scan_evidence(one).is_empty(), Flaw::Unreadable),
             (is_foreign, Flaw::OtherTerminal),
+            (one.scan.is_damaged(), Flaw::Damaged),
             (is_early, Flaw::TooOld),
             (first.before_referral, Flaw::BeforeReferral),
             (

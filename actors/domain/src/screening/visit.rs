@@ -130,15 +130,18 @@ pub enum Cause {
     Find(InspectionNo),
     /// A watch list.
     List(ListName),
+    /// The notice of an unidentified scan, by its id. Only the ledger removes it, from cluster version 6.
+    Scan(Digest),
 }
 
-canonical!(enum Cause { 1 => Find(inspection), 2 => List(name) });
+canonical!(enum Cause { 1 => Find(inspection), 2 => List(name), 3 => Scan(notice) });
 
 impl fmt::Display for Cause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Find(no) => write!(f, "the find in {no}"),
             Self::List(name) => write!(f, "the watch list {name}"),
+            Self::Scan(_) => f.write_str("an unassigned scan"),
         }
     }
 }

@@ -304,6 +304,8 @@ impl Scan {
         matches!(self.origin, Origin::LaneScanner { .. })
             || self.has_file(FileKind::Weighing)
             || self.has_file(FileKind::Recognition)
+            || self.is_damaged()
+            || self.has_finding(FindingCode::NumberMentioned)
     }
 
     /// False only for a live repeat pass from before cluster version 6, which could revoke a release but not earn one.
@@ -332,10 +334,41 @@ impl Scan {
             .is_some_and(|(own, other)| own.matches(&other))
     }
 
-    /// Whether it only stands for a portal alarm without a container number, which another inspection has with its files. Its
-    /// `revision` is then the id of that record.
+    /// Whether it is a notice: it only stands for a portal alarm or scan without a valid number, which another inspection has with its
+    /// files. Its `revision` is then the id of that record.
     pub fn is_nearby_alarm(&self) -> bool {
-        self.findings.iter().any(|one| one.code == FindingCode::AlarmNearby)
+        self.has_finding(FindingCode::AlarmNearby) || self.is_candidate_notice()
+    }
+
+    /// Whether it is a notice that was matched by number, not by time.
+    pub(crate) fn is_candidate_notice(&self) -> bool {
+        self.has_finding(FindingCode::ScanUnassigned)
+    }
+
+    pub(crate) fn is_damaged(&self) -> bool {
+        self.has_finding(FindingCode::RecordDamaged)
+    }
+
+    pub(crate) fn has_finding(&self, code: FindingCode) -> bool {
+        self.findings.iter().any(|one| one.code == code)
+    }
+
+    /// The numbers in the free text or the path of its record.
+    pub(crate) fn mentioned(&self) -> impl Iterator<Item = EquipmentId> {
+        let mentions = self
+            .findings
+            .iter()
+            .filter(|one| one.code == FindingCode::NumberMentioned);
+        mentions.filter_map(|one| EquipmentId::new(&one.detail).ok())
+    }
+
+    /// The least edit distance of a number from the one that was read and those that are mentioned. A mention with a correct check
+    /// digit stands only for itself.
+    pub(crate) fn distance_to(&self, other: &EquipmentId) -> usize {
+        self.mentioned()
+            .filter(|number| number == other || !number.findings().is_empty())
+            .map(|number| differences(&number, other))
+            .fold(differences(&self.named, other), usize::min)
     }
 
     /// Whether it had no container number, and its lane joined it to a container by time and order.

@@ -1,5 +1,6 @@
 //! Scans as records of their own (P22): selections, revocations, unannounced and misread containers, and the order of arrival.
 
+mod candidates;
 mod four_lanes;
 mod image_review;
 mod lanes;

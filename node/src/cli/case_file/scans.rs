@@ -38,6 +38,8 @@ pub(in crate::cli) fn text(case: &v1::Inspection, records: &[v1::ScanRecord], la
             "future" => "its capture time is in the future".to_owned(),
             "other_terminal" => "its sender may submit scans only for another terminal".to_owned(),
             "before_referral" => "an officer has asked for a scan since".to_owned(),
+            "candidate" => "it has no valid number, so it may be of another container".to_owned(),
+            "damaged" => "its record is damaged, and may have lost an alarm".to_owned(),
             "nearby" => "it was matched by time alone, so it may be of another container".to_owned(),
             other => other.to_owned(),
         };
@@ -72,7 +74,7 @@ pub(in crate::cli) fn text(case: &v1::Inspection, records: &[v1::ScanRecord], la
             ),
             ("result", result),
             (
-                if scan.flaw == "nearby" {
+                if matches!(scan.flaw.as_str(), "nearby" | "candidate") {
                     "attribution"
                 } else {
                     "does not count"

@@ -108,6 +108,22 @@ pub fn decode_record(record: pb::ScanRecord) -> Result<Submission, InvalidField>
         let remarks = texts(field, remarks, REMARKS_MAX)?.into_iter();
         findings.extend(remarks.map(|remark| Finding::new(code, "record", remark)));
     }
+    let advice = "export the record again, or scan the container again";
+    findings.extend(
+        record
+            .damaged
+            .then(|| Finding::new(FindingCode::RecordDamaged, "record", advice)),
+    );
+    let mentioned = invalid::list(
+        "mentioned_containers",
+        record.mentioned_containers,
+        CONTAINERS_MAX,
+        |text| {
+            let number: EquipmentId = invalid::parse("", &text)?;
+            Ok(Finding::new(FindingCode::NumberMentioned, "record", number.as_str()))
+        },
+    )?;
+    findings.extend(mentioned);
     let files = invalid::list("files", record.files, FILES_MAX, decode_file)?;
     for (kind, _) in KINDS.into_iter().filter(|(kind, _)| kind.is_interpreted()) {
         if files.iter().filter(|file| file.kind == kind).count() > INTERPRETED_MAX {

@@ -58,6 +58,7 @@ impl Ledger {
                 return refuse(RefusalReason::WrongStage, "inspection", why);
             }
             Cause::Find(no) => self.stops.has_find_of(*no),
+            Cause::Scan(_) => false,
         };
         let stopped = self.stopped_by(&cause).count() as u64;
         if !is_in_force && stopped == 0 {
@@ -110,6 +111,7 @@ impl Ledger {
         match &cause {
             Cause::Find(no) => self.stops.forget_find(*no),
             Cause::List(name) => self.forget_list(name),
+            Cause::Scan(_) => {}
         }
         self.recheck_agency_holds_where(|case| is_stopped_by(case, &cause));
         self.reconciliation.withdrawals.requests.remove(&cause);
@@ -213,6 +215,7 @@ fn is_stopped_by(case: &Inspection, cause: &Cause) -> bool {
                     .as_ref()
                     .is_some_and(|one| one.inspection == *no)
         }
+        Cause::Scan(_) => false,
         Cause::List(name) => case.open_hits().any(|hit| hit.list == *name),
     }
 }

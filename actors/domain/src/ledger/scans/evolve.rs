@@ -92,7 +92,7 @@ impl Ledger {
                     .map(|scanner| (scanner.clone(), scan.id));
                 let rises = result.suspicion > known.map_or(Tier::Release, |known| known.suspicion);
                 let has_portal = analysis.evidence.iter().any(|one| one.modality == Modality::Radiation);
-                let radiates = rises && (has_portal || scan.is_nearby_alarm());
+                let radiates = rises && (has_portal || scan.is_nearby_alarm()) && !scan.is_candidate_notice();
                 // A joined record was placed by the sightings, so it must not count as one.
                 let is_traffic = !scan.is_nearby_alarm() && !scan.is_joined();
                 let to_match = is_traffic.then(|| (equipment.clone(), Arc::clone(scan)));

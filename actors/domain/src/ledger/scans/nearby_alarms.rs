@@ -129,7 +129,7 @@ impl Ledger {
             .is_some_and(|one| !one.detached && !one.scan.is_joined());
         let is_full_and_stopped =
             case.scans.len() >= SCANS_MAX && case.radiation_alarm().is_some() && !self.is_revocable(case);
-        if case.scan(notice.id).is_some() || has_record || is_full_and_stopped {
+        if has_record || is_full_and_stopped {
             return None;
         }
         let (source, seconds) = (found.alarm.source, found.apart_ms / 1000);
@@ -137,11 +137,17 @@ impl Ledger {
         let mut scan = Scan::clone(notice);
         scan.findings
             .insert(0, Finding::new(FindingCode::AlarmNearby, "record", detail));
+        self.notice_entry(case.no, Arc::new(scan))
+    }
+
+    /// The entry that gives an open inspection a notice; none if it has it already.
+    pub(super) fn notice_entry(&self, no: InspectionNo, notice: Arc<Scan>) -> Option<Event> {
+        let case = self.cases.get(no).filter(|case| case.scan(notice.id).is_none())?;
         let analysis = Analysis {
             evidence: Vec::new(),
             manifest: case.manifest_digest(),
         };
-        self.scan_event(case.no, case.equipment.clone(), Arc::new(scan), analysis, None)
+        self.scan_event(case.no, case.equipment.clone(), notice, analysis, None)
             .ok()?
             .event
     }
@@ -180,23 +186,27 @@ impl Alarm {
             .map(|noted| &noted.finding);
         findings.extend(measured.filter(|one| one.code == FindingCode::NuclideFound).cloned());
         findings.truncate(FINDINGS_MAX - 1);
-        let notice = Scan {
-            id,
-            revision: scan.id,
-            limited_to: None,
-            position: 0,
-            containers: 1,
-            fingerprint: None,
-            files: Vec::new(),
-            record: None,
-            names: Vec::new(),
-            findings,
-            ..scan.clone()
-        };
         Some(Self {
             source: case.no,
             window_ms,
-            notice: Arc::new(notice),
+            notice: Arc::new(notice_of(scan, id, findings)),
         })
+    }
+}
+
+/// A scan without files or personal data that refers to the record of `scan`.
+pub(super) fn notice_of(scan: &Scan, id: Digest, findings: Vec<Finding>) -> Scan {
+    Scan {
+        id,
+        revision: scan.id,
+        limited_to: None,
+        position: 0,
+        containers: 1,
+        fingerprint: None,
+        files: Vec::new(),
+        record: None,
+        names: Vec::new(),
+        findings,
+        ..scan.clone()
     }
 }

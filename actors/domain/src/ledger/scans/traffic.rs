@@ -5,6 +5,7 @@ use imbl::{OrdMap, OrdSet, Vector};
 
 use super::Scanner;
 use super::inbox::Inbox;
+use super::candidates::{NoticeChange, UnassignedKey, UnassignedScan};
 use super::joining::JoinCheck;
 use super::nearby_alarms::{Alarm, Match};
 use crate::base::codec::canonical;
@@ -28,13 +29,15 @@ pub(in crate::ledger) struct Traffic {
     pub(super) lanes: OrdMap<LaneId, LaneTraffic>,
     /// The container of the last pass of each lane with a barrier, and the entry that has last changed its clearance since.
     pub(in crate::ledger) at_barrier: OrdMap<LaneId, (InspectionNo, Option<EntryNo>)>,
+    pub(super) unassigned: OrdMap<UnassignedKey, UnassignedScan>,
+    pub(super) notice_changes: Vector<NoticeChange>,
     pub(super) alarms_due: Vector<Match>,
     pub(super) join_checks: Vector<JoinCheck>,
     /// The inspections whose evidence a new scan may have completed.
     pub(super) completion_checks: OrdSet<InspectionNo>,
 }
 
-canonical!(struct Traffic { inbox, lanes, at_barrier } besides { alarms_due, join_checks, completion_checks });
+canonical!(struct Traffic { inbox, lanes, at_barrier, unassigned } besides { notice_changes, alarms_due, join_checks, completion_checks });
 
 /// The lane time and id of a record.
 pub(super) type RecordKey = (Timestamp, Digest);

@@ -20,7 +20,7 @@ use crate::screening::fusion::CLOCKS_APART_MS;
 use crate::screening::inspection::Inspection;
 use crate::screening::policy::Tier;
 use crate::screening::visit::Closure;
-use crate::sensing::scan::{differences, is_number, placeholder};
+use crate::sensing::scan::{is_number, placeholder};
 
 /// A scanner may stand beyond the gate that reports the departure: 1 hour, in milliseconds.
 const AFTER_DEPARTURE_MS: u64 = 3600 * 1000;
@@ -116,14 +116,14 @@ impl Ledger {
     }
 
     /// The announced containers that the scans of an unannounced one may show, each with the number of characters that differ:
-    /// those that its alarm has stopped first, then similar numbers, also of those that have left since, then those that wait for a scan at its terminal.
+    /// those that its alarm has stopped first, then mentioned and similar numbers, also of those that have left since, then those that wait for a scan at its terminal.
     pub fn scan_candidates(&self, case: &Inspection) -> Vec<(InspectionNo, EquipmentId, Option<usize>)> {
         let captured_at = case.scans.iter().map(|one| one.scan.captured_at).min();
         let Some(captured_at) = captured_at.filter(|_| case.is_unannounced()) else {
             return Vec::new();
         };
         let distance = |other: &EquipmentId| {
-            let each = case.scans.iter().map(|one| differences(&one.scan.named, other));
+            let each = case.scans.iter().map(|one| one.scan.distance_to(other));
             each.min().filter(|count| *count <= MISREAD_MAX)
         };
         let waits = |other: &Inspection| {

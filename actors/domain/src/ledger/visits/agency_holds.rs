@@ -336,6 +336,7 @@ impl Ledger {
             .or_else(|| self.nearby_alarm_entry_due())
             .or_else(|| self.correction_entry_due())
             .or_else(|| self.join_entry_due())
+            .or_else(|| self.candidate_entry_due())
             .or_else(|| self.completion_entry_due())
     }
 

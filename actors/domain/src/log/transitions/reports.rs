@@ -44,6 +44,7 @@ impl Inspection {
     pub(crate) fn remove_cause(&mut self, cause: &Cause, controls: Option<Controls>) {
         match cause {
             Cause::Find(_) => self.visit.related_find = None,
+            Cause::Scan(id) => self.scans.retain(|one| one.scan.id != *id),
             Cause::List(name) => {
                 let hits = Vec::from_iter(self.open_hits().filter(|hit| hit.list == *name).map(|hit| hit.record));
                 self.targeting.dismissed.extend(hits);

@@ -100,6 +100,10 @@ fn a_suspicious_scan_with_a_misread_number_raises_an_alarm_and_offers_a_containe
     let right = port.case(BOX).no;
     scan(&mut port, 2, MISREAD, CONTRABAND);
     assert_eq!(alarms(&mut port), [format!("scan:{MISREAD}")]);
+    assert_eq!(port.stage(BOX) == Stage::Released, version < Version::V6);
+    if version >= Version::V6 {
+        port.rule(BOX, Ruling::Release).unwrap();
+    }
     port.depart(BOX).unwrap();
     assert_eq!(
         port.ledger.scan_candidates(&port.case(MISREAD)),

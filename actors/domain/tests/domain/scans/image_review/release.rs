@@ -300,6 +300,18 @@ fn a_late_suspicion_names_both_containers_of_a_trailer_that_has_left(version: Ve
 }
 
 #[apply(from_v5!)]
+fn an_analysts_suspicion_stops_a_similar_number_and_closing_its_case_frees_nothing(version: Version) {
+    let mut port = waiting(version);
+    read(&mut port, Clear);
+    scan(&mut port, 2, MISREAD, CLEAN);
+    assert!(may_leave(&port, BOX));
+    read(&mut port, Suspicious);
+    close(&mut port, MISREAD).unwrap();
+    assert_eq!(may_leave(&port, BOX), version < Version::V6);
+    port.check();
+}
+
+#[apply(from_v5!)]
 fn a_scan_that_is_reassigned_from_an_ended_visit_is_read_again(version: Version) {
     let mut port = room(version, None);
     declare(&mut port, BOX, "M");

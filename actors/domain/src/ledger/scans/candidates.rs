@@ -1,0 +1,263 @@
+//! Stops the likely containers of an unidentified scan until it is assigned, from cluster version 6.
+//!
+//! A suspicious scan stops the containers that its record mentions, and those with a similar number. A damaged record may have lost an
+//! alarm, so it stops those that it mentions even if its image is clean. As in `nearby_alarms`, each candidate gets a notice: a scan
+//! without evidence, which can never satisfy a selection.
+//!
+//! Assigning the scan removes its notices. If its case ends in any other way, each candidate needs an officer's release (P15).
+
+use std::sync::Arc;
+
+use super::nearby_alarms::notice_of;
+use super::traffic::insert_bounded;
+use super::visits::{MISREAD_MAX, ScanTarget};
+use crate::base::codec::{canonical, to_bytes};
+use crate::base::finding::{Finding, FindingCode};
+use crate::base::id::{Digest, InspectionNo};
+use crate::base::version::Rule;
+use crate::ledger::Ledger;
+use crate::log::event::Event;
+use crate::screening::gate::Blocker;
+use crate::screening::image_review::{ImageSource, ImageVerdict};
+use crate::screening::inspection::{Inspection, Stage};
+use crate::screening::policy::Tier;
+use crate::screening::scans::RecordedScan;
+use crate::screening::visit::{Cause, Closure};
+use crate::sensing::scan::Scan;
+
+/// Similar numbers are stopped until a scan has this many candidates. Mentioned containers are always stopped.
+const STOPPED_MAX: usize = 5;
+/// Beyond this, the oldest scan is no longer tracked, and its candidates need an officer's release.
+const UNASSIGNED_MAX: usize = 1_000;
+
+/// The unidentified inspection, and the id of the notice.
+pub(super) type UnassignedKey = (InspectionNo, Digest);
+
+/// A scan that stops its candidates, including those that are announced later.
+#[derive(Debug, Clone, PartialEq)]
+pub(super) struct UnassignedScan {
+    scan: Arc<Scan>,
+    /// Otherwise its record is only damaged.
+    is_suspicious: bool,
+    stopped: Vec<InspectionNo>,
+}
+
+canonical!(struct UnassignedScan { scan, is_suspicious, stopped });
+
+/// A consequence of the current command that may need an entry.
+#[derive(Debug, Clone, PartialEq)]
+pub(super) enum NoticeChange {
+    Add(InspectionNo, Arc<Scan>),
+    Remove(InspectionNo, Digest),
+}
+
+/// The work that an event requires once it is applied.
+#[derive(Debug, Clone, Copy)]
+pub(in crate::ledger) enum CandidateCheck {
+    Scanned(InspectionNo),
+    Announced(InspectionNo),
+    Detached(InspectionNo, Digest),
+    Identified(InspectionNo),
+    Closed(InspectionNo),
+}
+
+impl CandidateCheck {
+    pub(in crate::ledger) fn of(event: &Event) -> Option<Self> {
+        Some(match *event {
+            Event::ScanRecorded { inspection, .. } | Event::ImageReviewSettled { inspection, .. } => {
+                Self::Scanned(inspection)
+            }
+            Event::Announced { inspection, .. } | Event::Amended { inspection, .. } => Self::Announced(inspection),
+            Event::ScanDetached { inspection, scan, .. } => Self::Detached(inspection, scan),
+            Event::VisitClosed {
+                inspection,
+                closure: Closure::Identified,
+                ..
+            } => Self::Identified(inspection),
+            _ => Self::Closed(event.closes()?),
+        })
+    }
+}
+
+impl UnassignedScan {
+    /// None if the scan gives no reason to stop a container.
+    fn of(case: &Inspection, recorded: &RecordedScan) -> Option<Self> {
+        let scan = &recorded.scan;
+        let is_read_suspicious = case.image_reviews.iter().any(|review| {
+            review.task.source == ImageSource::Scan(scan.id) && review.outcome == Some(ImageVerdict::Suspicious)
+        });
+        let is_suspicious = recorded.suspicion > Tier::Release || is_read_suspicious;
+        let stops = (is_suspicious || scan.is_damaged()) && !recorded.detached && !scan.is_nearby_alarm();
+        stops.then(|| Self {
+            scan: Arc::clone(scan),
+            is_suspicious,
+            stopped: Vec::new(),
+        })
+    }
+
+    fn notice(&self, (source, id): UnassignedKey, distance: usize) -> Arc<Scan> {
+        let what = if self.is_suspicious {
+            "a suspicious scan"
+        } else {
+            "a damaged record"
+        };
+        let link = if distance == 0 {
+            "that mentions this container"
+        } else {
+            "with a similar number"
+        };
+        let detail = format!("{source} has {what} {link}; assign it there");
+        let finding = Finding::new(FindingCode::ScanUnassigned, "record", detail);
+        Arc::new(notice_of(&self.scan, id, vec![finding]))
+    }
+}
+
+impl Ledger {
+    /// Queues the notices that an event adds or removes.
+    pub(in crate::ledger) fn check_candidates(&mut self, check: Option<CandidateCheck>) {
+        match check.filter(|_| self.holds(Rule::CandidatesAreStopped)) {
+            Some(CandidateCheck::Scanned(no)) => self.track_unassigned(no),
+            Some(CandidateCheck::Announced(no)) => {
+                for (key, unassigned) in &self.scans.traffic.unassigned.clone() {
+                    // A document may have confirmed the number that looked misread.
+                    if let Some(distance) = self
+                        .cases
+                        .get(no)
+                        .and_then(|case| self.candidate_distance(unassigned, case))
+                        && self.cases.get(key.0).is_some_and(|source| source.is_unidentified())
+                    {
+                        self.stop_candidate(*key, no, distance);
+                    }
+                }
+            }
+            Some(CandidateCheck::Detached(no, id)) => {
+                for (key, unassigned) in self.unassigned_of(no) {
+                    // The record may have been rewritten with another image.
+                    let has_moved = self.scans.slots_of(id).any(|(_, slot)| slot.shows(&unassigned.scan));
+                    if unassigned.scan.id == id && (has_moved || !unassigned.is_suspicious) {
+                        self.free_candidates(key, &unassigned);
+                    }
+                }
+            }
+            Some(CandidateCheck::Identified(no)) => {
+                for (key, unassigned) in self.unassigned_of(no) {
+                    self.free_candidates(key, &unassigned);
+                }
+            }
+            Some(CandidateCheck::Closed(no)) => {
+                for (key, _) in self.unassigned_of(no) {
+                    self.scans.traffic.unassigned.remove(&key);
+                }
+            }
+            None => {}
+        }
+    }
+
+    fn unassigned_of(&self, source: InspectionNo) -> Vec<(UnassignedKey, UnassignedScan)> {
+        let keys = (source, Digest([0; 32]))..=(source, Digest([u8::MAX; 32]));
+        let entries = self.scans.traffic.unassigned.range(keys);
+        entries.map(|(key, unassigned)| (*key, unassigned.clone())).collect()
+    }
+
+    fn track_unassigned(&mut self, no: InspectionNo) {
+        let Some(source) = self.cases.get(no).filter(|case| case.is_unidentified()).cloned() else {
+            return;
+        };
+        for unassigned in source.scans.iter().filter_map(|one| UnassignedScan::of(&source, one)) {
+            // A new suspicion or number makes a new notice, which also stops a candidate that was released meanwhile.
+            let mentioned = Vec::from_iter(unassigned.scan.mentioned());
+            let id = Digest::of(&to_bytes(&(
+                (no, unassigned.scan.id),
+                (unassigned.is_suspicious, mentioned),
+            )));
+            if self.scans.traffic.unassigned.contains_key(&(no, id)) {
+                continue;
+            }
+            let mut ranked = Vec::from_iter(self.cases.from(InspectionNo(0)).filter_map(|case| {
+                Some((
+                    self.candidate_distance(&unassigned, case)?,
+                    case.terminal != source.terminal,
+                    case.no,
+                ))
+            }));
+            ranked.sort_unstable();
+            insert_bounded(&mut self.scans.traffic.unassigned, (no, id), unassigned, UNASSIGNED_MAX);
+            for (distance, _, candidate) in ranked {
+                self.stop_candidate((no, id), candidate, distance);
+            }
+        }
+    }
+
+    /// The [`Scan::distance_to`] a container; none if it is no candidate.
+    fn candidate_distance(&self, unassigned: &UnassignedScan, case: &Inspection) -> Option<usize> {
+        let scan = &unassigned.scan;
+        let distance = scan.distance_to(&case.equipment);
+        let is_candidate = distance <= if unassigned.is_suspicious { MISREAD_MAX } else { 0 }
+            && !case.is_unannounced()
+            && case.scan(scan.id).is_none_or(|own| own.detached)
+            && matches!(self.visit_at(&case.equipment, scan.captured_at), Some(ScanTarget::Visit(no, _)) if no == case.no);
+        is_candidate.then_some(distance)
+    }
+
+    fn stop_candidate(&mut self, key: UnassignedKey, candidate: InspectionNo, distance: usize) {
+        let traffic = &mut self.scans.traffic;
+        if let Some(unassigned) = traffic.unassigned.get_mut(&key)
+            && !unassigned.stopped.contains(&candidate)
+            && (distance == 0 || unassigned.stopped.len() < STOPPED_MAX)
+        {
+            unassigned.stopped.push(candidate);
+            traffic
+                .notice_changes
+                .push_back(NoticeChange::Add(candidate, unassigned.notice(key, distance)));
+        }
+    }
+
+    fn free_candidates(&mut self, key: UnassignedKey, unassigned: &UnassignedScan) {
+        let stopped = &unassigned.stopped;
+        // A join that contradicts the number is not reliable enough to free any of them.
+        let is_contradicted = self
+            .scans
+            .joined_slots(unassigned.scan.id)
+            .any(|slot| !stopped.contains(&slot.inspection));
+        let traffic = &mut self.scans.traffic;
+        traffic.unassigned.remove(&key);
+        if !is_contradicted {
+            traffic
+                .notice_changes
+                .extend(stopped.iter().map(|no| NoticeChange::Remove(*no, key.1)));
+        }
+    }
+
+    /// The next entry that stops or frees a candidate.
+    pub(in crate::ledger) fn candidate_entry_due(&mut self) -> Option<Event> {
+        while let Some(change) = self.scans.traffic.notice_changes.front() {
+            let due = match change {
+                NoticeChange::Add(no, notice) => self.notice_entry(*no, Arc::clone(notice)),
+                NoticeChange::Remove(no, id) => self.notice_removal(*no, *id),
+            };
+            if due.is_some() {
+                return due;
+            }
+            self.scans.traffic.notice_changes.pop_front();
+        }
+        None
+    }
+
+    /// None if the notice is gone, or an officer has already released the container.
+    fn notice_removal(&self, no: InspectionNo, id: Digest) -> Option<Event> {
+        let case = self.cases.get(no)?;
+        case.scan(id).filter(|notice| notice.suspicion > Tier::Release)?;
+        let (cause, mut after) = (Cause::Scan(id), Inspection::clone(case));
+        after.remove_cause(&cause, None);
+        let is_released = case.stage == Stage::UnderReview
+            && self.release_gate(&after) == [Blocker::Decision]
+            && self.was_approved(case);
+        Some(Event::CauseRemoved {
+            inspection: no,
+            equipment: case.equipment.clone(),
+            cause,
+            controls: None,
+            stage: is_released.then_some(Stage::Released),
+        })
+    }
+}
