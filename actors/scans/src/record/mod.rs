@@ -1,10 +1,12 @@
 //! A scanner's record in XML or JSON. A mapping says where each value is; two layouts are built in.
 //! [`LogReader`] reads the files that hold many records.
 
+mod coverage;
 mod log;
 mod measurement;
 mod names;
 mod path;
+mod salvage;
 mod tree;
 
 use std::collections::BTreeSet;
@@ -13,12 +15,13 @@ use std::sync::LazyLock;
 use encoding_rs::Encoding;
 use jiff::tz::TimeZone;
 use portcullis_detectors::file_type;
-use portcullis_domain::scan::FileKind;
+use portcullis_domain::scan::{CONTAINERS_MAX, FileKind};
 use serde::Deserialize;
 
 pub use self::log::{LOG_HEAD_BYTES, LogReader, LogRecord};
 use self::measurement::{MassUnit, WrittenMark};
-pub use self::names::{end_of_date_in, kind_of, matches, numbers_in};
+pub use self::names::{end_of_date_in, kind_of, matches, numbers_in, numbers_in_path};
+use self::names::{is_valid_number, numbers_of_field};
 use self::path::Path;
 use self::tree::Node;
 
@@ -116,6 +119,12 @@ pub struct Record {
     pub problems: Vec<String>,
     /// A weighbridge's masses and a camera's numbers, as normalised JSON.
     pub measurements: Vec<GeneratedFile>,
+    /// Numbers from free text or a path. They may stop a container, but never release one.
+    pub mentioned: Vec<String>,
+    /// It could be read only in part, so it may have lost an alarm.
+    pub is_damaged: bool,
+    /// The entries of [`Mapping::paths`] that match nothing in it; none unless it was read with a mapping.
+    pub unmatched_paths: Option<Vec<String>>,
 }
 
 impl Mapping {
@@ -159,9 +168,46 @@ impl Mapping {
         })
     }
 
+    fn accepts_root(&self, root: &Node) -> bool {
+        self.root.as_ref().is_none_or(|name| matches(name, &root.name))
+    }
+
+    /// This mapping on top of a built-in layout: its lists are added, and its id and time win if the record has them.
+    fn added_to(&self, layout: &Self, root: &Node) -> Self {
+        if self.apply(root).is_none() {
+            return Self {
+                time_zone: self.time_zone.clone(),
+                ..layout.clone()
+            };
+        }
+        let both = |list: fn(&Self) -> &Vec<Path>| list(self).iter().chain(list(layout)).cloned().collect();
+        let clock = if self.time_text(root).is_some() { self } else { layout };
+        Self {
+            id: self
+                .id
+                .iter()
+                .chain(&layout.id)
+                .find(|path| path.first_text(root).is_some())
+                .cloned(),
+            date: clock.date.clone(),
+            time: clock.time.clone(),
+            time_format: clock.time_format.clone(),
+            containers: both(|one| &one.containers),
+            plates: both(|one| &one.plates),
+            staff: both(|one| &one.staff),
+            images: both(|one| &one.images),
+            low_energy_images: both(|one| &one.low_energy_images),
+            backgrounds: both(|one| &one.backgrounds),
+            files: both(|one| &one.files),
+            alarms: both(|one| &one.alarms),
+            failures: both(|one| &one.failures),
+            ..self.clone()
+        }
+    }
+
     /// None if the record has another layout.
     fn apply(&self, root: &Node) -> Option<Record> {
-        if self.root.as_ref().is_some_and(|name| !matches(name, &root.name)) {
+        if !self.accepts_root(root) {
             return None;
         }
         let values = |paths: &[Path], text: fn(&Node) -> String| -> Vec<String> {
@@ -217,6 +263,9 @@ impl Mapping {
         if self.has_measurements() {
             self.add_measurements(root, &mut record);
         }
+        if record.lacks_number() {
+            record.mention(root.numbers());
+        }
         Some(record)
     }
 
@@ -245,14 +294,8 @@ impl Mapping {
     }
 }
 
-/// Operators type both numbers of a trailer into one field.
-fn numbers_of_field(text: String) -> Vec<String> {
-    let numbers = numbers_in(&text);
-    if numbers.len() > 1 { numbers } else { vec![text] }
-}
-
 impl Record {
-    /// Reads a record through a mapping, or else as one of the built-in layouts.
+    /// Reads a record through the built-in layout that fits it, and a mapping.
     ///
     /// # Errors
     /// When it is too large, malformed, or of an unknown layout.
@@ -260,11 +303,37 @@ impl Record {
         if file_type::name_of(bytes) == Some(file_type::N42_RECORD) {
             return Err(RecordError::N42);
         }
-        let root = Node::read(bytes)?;
-        let mut mappings = mapping.into_iter().chain(&*BUILT_IN);
-        mappings
-            .find_map(|one| one.apply(&root))
-            .ok_or(RecordError::UnknownLayout)
+        let root = Node::read(bytes).or_else(|error| match error {
+            RecordError::Malformed(_) => Node::read(&salvage::transcode(bytes, mapping).ok_or(error)?),
+            other => Err(other),
+        })?;
+        Self::of_tree(&root, mapping).ok_or(RecordError::UnknownLayout)
+    }
+
+    fn of_tree(root: &Node, mapping: Option<&Mapping>) -> Option<Self> {
+        let layout = BUILT_IN.iter().find(|layout| layout.accepts_root(root));
+        let record = match mapping.zip(layout) {
+            Some((mapping, layout)) => mapping.added_to(layout, root).apply(root),
+            None => mapping.or(layout)?.apply(root),
+        };
+        Some(Self {
+            unmatched_paths: mapping.map(|mapping| mapping.unmatched_paths(root)),
+            ..record?
+        })
+    }
+
+    /// Whether it has no container number, or an invalid one.
+    pub fn lacks_number(&self) -> bool {
+        self.containers.is_empty() || !self.containers.iter().all(|text| is_valid_number(text))
+    }
+
+    /// Adds to the mentioned numbers. Beyond the limit, valid ones are preferred, and then earlier ones.
+    pub fn mention(&mut self, numbers: Vec<String>) {
+        let mut seen = BTreeSet::from_iter(self.containers.iter().cloned());
+        self.mentioned.extend(numbers);
+        self.mentioned.retain(|number| seen.insert(number.clone()));
+        self.mentioned.sort_by_cached_key(|number| !is_valid_number(number));
+        self.mentioned.truncate(CONTAINERS_MAX);
     }
 }
 

@@ -1,11 +1,14 @@
-//! What the name of a file says: its kind, its containers and its date.
+//! Finds kinds of files, container numbers and dates in names, paths and fields.
 
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
+use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::scan::FileKind;
 
 /// A day has ended in every time zone this long after its start in UTC, in milliseconds.
 const DAY_OVER_MS: u64 = 36 * 3600 * 1000;
+/// A number with two characters missing.
+const MISREAD_LENGTH_MIN: usize = 9;
 
 /// What a file holds, by its extension. Every picture counts as [`FileKind::Image`].
 pub fn kind_of(name: &str) -> FileKind {
@@ -18,27 +21,65 @@ pub fn kind_of(name: &str) -> FileKind {
     }
 }
 
-/// The container numbers in a file name: three letters, U, and seven digits, which separators may divide. Check digits may be wrong.
+/// The container numbers in a text: three letters, U, and seven digits, which separators may divide. Check digits may be wrong.
 pub fn numbers_in(name: &str) -> Vec<String> {
     let bytes = name.to_ascii_uppercase().into_bytes();
     let number_at = |start: usize| {
         let (owner, rest) = bytes[start..].split_first_chunk::<4>()?;
         let serial = rest
             .iter()
-            .take(9)
+            .take(10)
             .enumerate()
-            .filter(|(_, byte)| !b" -_".contains(byte));
+            .filter(|(_, byte)| !b" -_.".contains(byte));
         let serial = Vec::from_iter(serial.take(7));
         let is_number = owner.iter().all(u8::is_ascii_alphabetic)
             && owner[3] == b'U'
             && serial.len() == 7
-            && serial.iter().all(|(_, byte)| byte.is_ascii_digit())
-            && !rest.get(serial[6].0 + 1).is_some_and(u8::is_ascii_digit);
+            && serial.iter().all(|(_, byte)| byte.is_ascii_digit());
         let characters = owner.iter().chain(serial.iter().map(|(_, byte)| *byte));
-        is_number.then(|| characters.map(|byte| char::from(*byte)).collect::<String>())
+        let number = is_number.then(|| characters.map(|byte| char::from(*byte)).collect::<String>())?;
+        match rest[serial[6].0 + 1..] {
+            // A size and type code, such as 45G1.
+            [b'2' | b'4', b'0'..=b'9', b'A'..=b'Z', ..] if is_valid_number(&number) => Some(number),
+            [b'0'..=b'9', ..] => None,
+            _ => Some(number),
+        }
     };
     let mut numbers = Vec::from_iter((0..bytes.len()).filter_map(number_at));
     numbers.dedup();
+    numbers
+}
+
+/// The container numbers in a file's name, or else in the name of the nearest directory that has any.
+pub fn numbers_in_path(path: &str) -> Vec<String> {
+    path.rsplit('/')
+        .map(numbers_in)
+        .find(|numbers| !numbers.is_empty())
+        .unwrap_or_default()
+}
+
+pub(super) fn is_valid_number(text: &str) -> bool {
+    EquipmentId::new(text).is_ok_and(|number| number.findings().is_empty())
+}
+
+/// The containers in a record's field for them. Operators type both numbers of a trailer into one field, or add a size code or remark.
+pub(super) fn numbers_of_field(text: String) -> Vec<String> {
+    let mut numbers = numbers_in(&text);
+    if numbers.is_empty() || is_valid_number(&text) {
+        return vec![text];
+    }
+    // A further number that is misread must not pass for a remark.
+    let is_misread = |word: &&str| {
+        word.len() >= MISREAD_LENGTH_MIN
+            && matches!(word.as_bytes(), [b'A'..=b'Z', _, _, b'U', serial @ ..] if serial.iter().any(u8::is_ascii_digit))
+            && numbers
+                .iter()
+                .all(|number| !number.starts_with(word) && !word.contains(number))
+    };
+    let text = text.to_ascii_uppercase();
+    let words = text.split(|c: char| !c.is_ascii_alphanumeric() && !"?*".contains(c));
+    let misread = Vec::from_iter(words.filter(is_misread).map(str::to_owned));
+    numbers.extend(misread);
     numbers
 }
 
@@ -56,10 +97,55 @@ pub fn matches(pattern: &str, text: &str) -> bool {
     inner.is_some_and(|inner| middle.split('*').try_fold(inner, after).is_some())
 }
 
-/// The latest moment of the date in a file name, such as 20260301 or 2026-03-01, in milliseconds since 1970.
-pub fn end_of_date_in(name: &str) -> Option<u64> {
-    let start = TimeZone::UTC.to_timestamp(date_in(name)?.into()).ok()?;
+/// The latest moment of the date in a file's name, or else in its directories, in milliseconds since 1970.
+pub fn end_of_date_in(path: &str) -> Option<u64> {
+    let (directories, name) = path.rsplit_once('/').unwrap_or(("", path));
+    let date = date_in(name)
+        .or_else(|| separated_date_in(name))
+        .or_else(|| date_in(directories).max(separated_date_in(directories)))
+        .or_else(|| end_of_month_in(directories))?;
+    let start = TimeZone::UTC.to_timestamp(date.into()).ok()?;
     Some(u64::try_from(start.as_millisecond()).ok()? + DAY_OVER_MS)
+}
+
+fn date_of(year: &str, month: &str, day: &str) -> Option<Date> {
+    let is_plausible = year.len() == 4 && year.starts_with("20") && month.len() <= 2 && day.len() <= 2;
+    Date::new(year.parse().ok()?, month.parse().ok()?, day.parse().ok()?)
+        .ok()
+        .filter(|_| is_plausible)
+}
+
+/// Reads 2026/3/1, 2026/0301, 202603/01 and 01.03.2026. Of several readings it returns the latest, so that no new scan looks old.
+fn separated_date_in(text: &str) -> Option<Date> {
+    let mut dates = Vec::new();
+    // Other separators also divide counters and times of day.
+    for run in text.split(|c: char| !c.is_ascii_alphanumeric() && !"/-.".contains(c)) {
+        let parts = Vec::from_iter(run.split(['/', '-', '.']));
+        for three in parts.windows(3) {
+            let (first, second, third) = (three[0], three[1], three[2]);
+            dates.extend([
+                date_of(first, second, third),
+                date_of(third, second, first),
+                date_of(third, first, second),
+            ]);
+        }
+        for two in Vec::from_iter(run.split('/')).windows(2) {
+            if matches!((two[0].len(), two[1].len()), (4, 4) | (6, 2)) {
+                dates.push(date_in(&two.concat()));
+            }
+        }
+    }
+    dates.into_iter().flatten().max()
+}
+
+/// The last day of a month that is written as 2026/03 or 2026-03.
+fn end_of_month_in(directories: &str) -> Option<Date> {
+    let parts = Vec::from_iter(directories.split(['/', '-']));
+    let months = parts.windows(2).filter(|two| two[1].len() == 2);
+    months
+        .filter_map(|two| date_of(two[0], two[1], "1"))
+        .max()
+        .map(Date::last_of_month)
 }
 
 pub(super) fn date_in(name: &str) -> Option<Date> {

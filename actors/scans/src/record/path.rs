@@ -8,7 +8,11 @@ use super::tree::Node;
 /// Selects nodes below the root of a record.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(try_from = "String")]
-pub(super) struct Path(Vec<Step>);
+pub(super) struct Path {
+    /// As written in the mapping.
+    pub(super) text: String,
+    steps: Vec<Step>,
+}
 
 #[derive(Debug, Clone)]
 struct Step {
@@ -22,7 +26,8 @@ struct Step {
 struct Predicate {
     child: String,
     equal: bool,
-    value: String,
+    /// None if the child only has to exist.
+    value: Option<String>,
 }
 
 impl TryFrom<String> for Path {
@@ -48,7 +53,7 @@ impl TryFrom<String> for Path {
                 predicates.push(Predicate {
                     child: child.trim_end_matches('!').trim().to_owned(),
                     equal: !child.ends_with('!'),
-                    value: value.trim().trim_matches(['\'', '"']).to_owned(),
+                    value: Some(value.trim().trim_matches(['\'', '"']).to_owned()),
                 });
             }
             // A column may be named "Gross (kg)", but XPath's functions are not supported.
@@ -61,7 +66,7 @@ impl TryFrom<String> for Path {
                 predicates,
             });
         }
-        Ok(Self(steps))
+        Ok(Self { text, steps })
     }
 }
 
@@ -74,7 +79,10 @@ impl Step {
                 "." => &node.text,
                 _ => child.map_or("", |child| &child.text),
             };
-            matches(&predicate.value, text) == predicate.equal
+            match &predicate.value {
+                Some(value) => matches(value, text) == predicate.equal,
+                None => predicate.child == "." || child.is_some(),
+            }
         };
         let is_attribute = node.name.starts_with('@');
         is_attribute == self.name.starts_with('@')
@@ -86,8 +94,32 @@ impl Step {
 impl Path {
     /// The selected nodes that have a text, in document order.
     pub(super) fn select<'a>(&self, root: &'a Node) -> Vec<&'a Node> {
+        let mut found = self.nodes(root);
+        found.retain(|node| !node.text.is_empty());
+        found
+    }
+
+    /// Whether it leads to a value, even an empty one. An element that only holds other elements has none.
+    pub(super) fn exists(&self, root: &Node) -> bool {
+        let is_value =
+            |node: &Node| !node.text.is_empty() || node.children.iter().all(|child| child.name.starts_with('@'));
+        self.nodes(root).into_iter().any(is_value)
+    }
+
+    /// The same path, whose conditions only require that the child which they test exists.
+    pub(super) fn for_any_value(&self) -> Self {
+        let mut path = self.clone();
+        for predicate in path.steps.iter_mut().flat_map(|step| &mut step.predicates) {
+            predicate.value = None;
+        }
+        path
+    }
+
+    fn nodes<'a>(&self, root: &'a Node) -> Vec<&'a Node> {
+        // Authors often start a path with the root's name.
+        let names_root = matches!(&self.steps[..], [first, _, ..] if first.name.eq_ignore_ascii_case(&root.name) && first.takes(root));
         let mut found = Vec::new();
-        self.walk(root, &[0], &mut found);
+        self.walk(root, if names_root { &[0, 1] } else { &[0] }, &mut found);
         found
     }
 
@@ -98,11 +130,11 @@ impl Path {
     /// Visits each node once. `open` has the steps that a child of `node` may take.
     fn walk<'a>(&self, node: &'a Node, open: &[usize], found: &mut Vec<&'a Node>) {
         for child in &node.children {
-            let taken = open.iter().filter(|at| self.0[**at].takes(child)).map(|at| at + 1);
-            let mut next = Vec::from_iter(taken.chain(open.iter().copied().filter(|at| self.0[*at].at_any_depth)));
+            let taken = open.iter().filter(|at| self.steps[**at].takes(child)).map(|at| at + 1);
+            let mut next = Vec::from_iter(taken.chain(open.iter().copied().filter(|at| self.steps[*at].at_any_depth)));
             next.sort_unstable();
             next.dedup();
-            if next.pop_if(|at| *at == self.0.len()).is_some() && !child.text.is_empty() {
+            if next.pop_if(|at| *at == self.steps.len()).is_some() {
                 found.push(child);
             }
             if !next.is_empty() {

@@ -33,8 +33,7 @@ fn a_failed_algorithm_is_neither_clear_nor_an_alarm_and_a_preview_is_no_scan() {
         ],
         alarms: strings(&["ATRType B"]),
         failures: strings(&["ATRType A"]),
-        problems: Vec::new(),
-        measurements: Vec::new(),
+        ..Record::default()
     };
     let utf16 = [0xfeff].into_iter().chain(DATA_FORM.encode_utf16());
     for bytes in [DATA_FORM.into(), Vec::from_iter(utf16.flat_map(u16::to_be_bytes))] {
@@ -55,6 +54,12 @@ fn the_real_records_give_their_times_containers_and_images() {
         };
         let record = Record::read(&std::fs::read(folder.join(file)).unwrap(), None).unwrap();
         let time = time.parse::<jiff::Timestamp>().unwrap().as_millisecond() as u64;
+        let bytes = std::fs::read(folder.join(file)).unwrap();
+        let salvaged = Record::salvage(&bytes[..bytes.len() - 6], None, &RecordError::UnknownLayout);
+        assert_eq!(
+            (&salvaged.id, &salvaged.files, &salvaged.alarms, &salvaged.plates),
+            (&record.id, &record.files, &record.alarms, &record.plates)
+        );
         let images = record.files.iter().filter(|(_, kind)| *kind == FileKind::Image);
         assert_eq!(Vec::from_iter(images.map(|(name, _)| name.as_str())), [image]);
         assert_eq!(
@@ -159,6 +164,8 @@ proptest! {
             bytes.splice(at..(at + removed).min(bytes.len()), inserted.bytes());
         }
         let mapping = Mapping::parse("containers = ['//*//ContainerId']\ntime = '//Date'").unwrap();
+        let salvaged = Record::salvage(&bytes, Some(&mapping), &RecordError::UnknownLayout);
+        prop_assert!(salvaged.containers.is_empty());
         if let Ok(record) = Record::read(&bytes, json.then_some(&mapping)) {
             prop_assert!(record.containers.iter().all(|number| !number.is_empty() && number.len() < bytes.len()));
             prop_assert_eq!(record.captured_at_ms.is_some(), record.problems.is_empty());
@@ -203,4 +210,111 @@ fn two_numbers_in_one_field_are_two_containers() {
         Record::read(text.as_bytes(), None).unwrap().containers,
         ["MSKU1234565", "CSQU3054383"]
     );
+}
+
+fn mapped(text: &str, mapping: &str) -> Record {
+    Record::read(text.as_bytes(), Some(&Mapping::parse(mapping).unwrap())).unwrap()
+}
+
+#[test]
+fn a_mapping_keeps_every_value_of_the_layout_that_fits() {
+    let local = DATA_FORM.replace("12:00:00Z", "13:00:00");
+    for keys in [
+        "",
+        "time = 'Date'\ncontainers = ['//ContainerId']",
+        "time = 'At'\ntime_format = '%s'\nstaff = ['//Login']",
+    ] {
+        let record = mapped(&local, &format!("time_zone = 'Europe/Berlin'\n{keys}"));
+        assert_eq!(
+            Ok(Record {
+                unmatched_paths: None,
+                ..record
+            }),
+            Record::read(DATA_FORM.as_bytes(), None)
+        );
+    }
+    assert_eq!(
+        mapped(DATA_FORM, "alarms = ['TruckId']").alarms,
+        ["TruckId 7", "ATRType B"]
+    );
+}
+
+#[test]
+fn a_path_may_start_with_the_root_and_is_unmatched_only_without_its_elements() {
+    let record = mapped(
+        "<Scan><Result>ALERT</Result><Plate/><Tests><One>1</One></Tests><File type='x'>a.jpg</File></Scan>",
+        "alarms = ['Scan/Result[.=ALERT]', 'Result[.=HIGH]', 'Reslt', 'Result[@level=1]', 'Tests']
+         plates = ['Plate']
+         images = ['File[@type=y]']",
+    );
+    assert_eq!(record.alarms, ["Result ALERT"]);
+    assert_eq!(
+        record.unmatched_paths.unwrap(),
+        [
+            "images: File[@type=y]",
+            "alarms: Reslt",
+            "alarms: Result[@level=1]",
+            "alarms: Tests"
+        ]
+    );
+}
+
+#[test]
+fn a_number_is_picked_from_its_field_and_elsewhere_only_mentioned() {
+    for field in [
+        "MSKU1234565 45G1",
+        "MSKU123456545G1",
+        "40HC msku 123.456-5",
+        "No: MSKU123456-5 (empty)",
+    ] {
+        assert_eq!(numbers_of_field(field.to_owned()), ["MSKU1234565"], "{field}");
+    }
+    assert_eq!(
+        numbers_of_field("MSKU1234565/CSQU30?4383".to_owned()),
+        ["MSKU1234565", "CSQU30?4383"]
+    );
+    let record = mapped(
+        "<a><No>ERRO</No><Note>after MSKU1234565</Note></a>",
+        "containers = ['No']",
+    );
+    assert_eq!(
+        (record.containers, record.mentioned),
+        (strings(&["ERRO"]), strings(&["MSKU1234565"]))
+    );
+}
+
+#[test]
+fn a_date_is_found_in_directories_unless_the_name_has_one() {
+    for path in [
+        "2025/11/30/a.jpg",
+        "lane 1/2025/1130/7/a.jpg",
+        "202511/30/a.jpg",
+        "2025-11/30/a.jpg",
+        "20251130/a.jpg",
+        "30.11.2025/a.jpg",
+        "a_11-30-2025.jpg",
+        "2025/11/a.jpg",
+        "2024/1/2/a_20251130.jpg",
+    ] {
+        assert_eq!(end_of_date_in(path), end_of_date_in("20251130"), "{path}");
+    }
+    assert_eq!(end_of_date_in("01-02-2026/a.jpg"), end_of_date_in("20260201"));
+    for path in ["2025/1/a.jpg", "2025/11.jpg", "MSKU2010011/1/a.jpg", "a_2011_1_2.jpg"] {
+        assert_eq!(end_of_date_in(path), None, "{path}");
+    }
+}
+
+#[test]
+fn weighbridges_and_cameras_report_plates_and_a_broken_row_mentions_its_number() {
+    let table = b"At,Unit,Plate,Mass,Result\n2026-03-01T12:00:00Z,,HH-A 1,21000,ALERT\nx,MSKU1234565\n";
+    for device in ["camera = true", "gross_mass = 'Mass'\nmass_unit = 'kg'"] {
+        let keys = "time = 'At'\ncontainers = ['Unit']\nplates = ['Plate']\nalarms = ['Result[.=ALERT]']";
+        let mapping = Mapping::parse(&format!("{keys}\n{device}")).unwrap();
+        let mut reader = LogReader::recognise(table, "a.csv", Some(&mapping)).unwrap();
+        reader.push(table);
+        let rows = reader.take(NOON_MS);
+        assert_eq!(rows[0].record.plates, ["HH-A 1"]);
+        assert_eq!(rows[0].record.alarms, ["Result ALERT"]);
+        assert_eq!(rows[1].record.mentioned, ["MSKU1234565"]);
+    }
 }

@@ -4,10 +4,10 @@ use portcullis_documents::xml::{Element, Limits, Source};
 use portcullis_domain::text_file;
 use serde_json::Value;
 
-use super::{RECORD_BYTES_MAX, RecordError};
+use super::{RECORD_BYTES_MAX, RecordError, numbers_in};
 
 /// A real record has 9 kB and 250 elements.
-const LIMITS: Limits = Limits {
+pub(super) const LIMITS: Limits = Limits {
     bytes: RECORD_BYTES_MAX,
     depth: 48,
     elements: 50_000,
@@ -39,7 +39,14 @@ impl Node {
         Ok(Self::of_xml(&document.root))
     }
 
-    fn new(name: &str, text: &str, children: Vec<Self>) -> Self {
+    /// The container numbers in all of its texts.
+    pub(super) fn numbers(&self) -> Vec<String> {
+        let mut numbers = numbers_in(&self.text);
+        numbers.extend(self.children.iter().flat_map(Self::numbers));
+        numbers
+    }
+
+    pub(super) fn new(name: &str, text: &str, children: Vec<Self>) -> Self {
         Self {
             name: name.to_owned(),
             text: text.trim().to_owned(),

@@ -5,7 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use portcullis_domain::scan::FileKind;
-use portcullis_scans::record::{LogRecord, RECORD_BYTES_MAX, Record, RecordError, kind_of, matches, numbers_in};
+use portcullis_scans::record::{
+    LogRecord, RECORD_BYTES_MAX, Record, RecordError, end_of_date_in, kind_of, matches, numbers_in, numbers_in_path,
+};
 
 use super::listing::{Entry, Listing, Stamp};
 use super::settings::Scanner;
@@ -34,6 +36,8 @@ pub(super) struct Group {
     pub(super) files: Vec<(String, FileKind, Option<Entry>)>,
     /// For a portal record that has no background of its own. It is not among `files`, because it serves many scans.
     pub(super) background: Option<Entry>,
+    /// The end of the date in the path of `lead`, in milliseconds since 1970.
+    pub(super) path_date_ms: Option<u64>,
     /// Set if the scan is only a part of `lead`. It then has no `files`.
     pub(super) part: Option<Arc<LogPart>>,
 }
@@ -63,7 +67,10 @@ struct Sorter<'a> {
 
 /// Records that were parsed, so that each state of a file is read once.
 #[derive(Debug, Default)]
-pub(super) struct Parsed(BTreeMap<Stamp, Result<Record, RecordError>>);
+pub(super) struct Parsed(BTreeMap<Stamp, ParsedRecord>);
+
+/// With an error, the record has only what could be salvaged.
+type ParsedRecord = (Record, Option<RecordError>);
 
 impl Group {
     pub(super) fn entries(&self) -> impl Iterator<Item = &Entry> {
@@ -99,6 +106,27 @@ impl Group {
         }
     }
 
+    /// Adds the date and the numbers in its files' paths. These identify the container only if no record says anything else.
+    fn read_paths(&mut self, enclosing: &str) {
+        let path = |entry: &Entry| format!("{enclosing}{}", entry.name);
+        self.path_date_ms = end_of_date_in(&path(&self.lead));
+        let in_paths = Vec::from_iter(self.entries().flat_map(|entry| numbers_in_path(&path(entry))));
+        let in_directory = numbers_in_path(&format!("{enclosing}{}", self.lead.split().0));
+        let record = &mut self.record;
+        if record.is_damaged && record.mentioned.iter().any(|one| !record.containers.contains(one)) {
+            record.containers.clear();
+        } else if !record.is_damaged && !self.has_record {
+            record.containers = numbers_in_path(&path(&self.lead));
+        }
+        // The path is the better hint, so it comes first.
+        let in_text = std::mem::take(&mut record.mentioned);
+        if record.lacks_number() {
+            record.mention([in_paths, in_directory, in_text].concat());
+        }
+        // A well-formed file without a scan may be a list of containers, which it must not stop.
+        record.is_damaged &= self.files.len() > 1 || record.problems != [RecordError::UnknownLayout.to_string()];
+    }
+
     /// Whether more is to be expected: the rest of a record, its image, or the record of an image.
     pub(super) fn is_incomplete(&self, expects_records: bool) -> bool {
         if let Some(part) = &self.part {
@@ -117,6 +145,14 @@ impl Group {
         let is_bare = self.record.problems.is_empty() && !expects_records && needs_no_record;
         !is_whole || !(self.has_record || is_bare)
     }
+}
+
+/// The id of a record, if it is specific enough to claim the files that have it in their names.
+fn claiming_id(record: &Record) -> Option<String> {
+    record
+        .id
+        .clone()
+        .filter(|id| id.len() >= ID_LENGTH_MIN && numbers_in(id).is_empty())
 }
 
 fn is_record(entry: &Entry) -> bool {
@@ -145,13 +181,20 @@ fn word_runs(name: &str) -> impl Iterator<Item = &str> {
 
 impl Parsed {
     /// None while the file changes.
-    fn get(&mut self, entry: &Entry, scanner: &Scanner) -> Option<Result<Record, RecordError>> {
+    fn get(&mut self, entry: &Entry, scanner: &Scanner) -> Option<ParsedRecord> {
         if let Some(known) = self.0.get(&entry.stamp) {
             return Some(known.clone());
         }
-        let record = match entry.read_up_to(RECORD_BYTES_MAX as u64 + 1) {
-            Ok(bytes) => Record::read(&bytes?, scanner.mapping.as_ref()),
-            Err(error) => return Some(Err(RecordError::Io(error.to_string()))),
+        let mapping = scanner.mapping.as_ref();
+        let salvage = |bytes: &[u8], error| (Record::salvage(bytes, mapping, &error), Some(error));
+        let bytes = match entry.read_up_to(RECORD_BYTES_MAX as u64 + 1) {
+            Ok(bytes) => bytes?,
+            Err(error) => return Some(salvage(&[], RecordError::Io(error.to_string()))),
+        };
+        let record = match Record::read(&bytes, mapping) {
+            Ok(record) => (record, None),
+            Err(RecordError::N42) => (Record::default(), Some(RecordError::N42)),
+            Err(error) => salvage(&bytes, error),
         };
         self.0.insert(entry.stamp, record.clone());
         Some(record)
@@ -186,15 +229,15 @@ impl Parsed {
         let (mut unreadable, mut others) = (Vec::new(), Vec::new());
         for entry in near {
             match is_record(entry).then(|| self.get(entry, scanner)) {
-                Some(Some(Ok(record))) => sorter.add_record(entry, record, listing),
-                Some(Some(Err(RecordError::N42))) => others.push((entry, FileKind::Portal)),
-                Some(Some(Err(why))) => unreadable.push((entry, why)),
+                Some(Some((record, None))) => sorter.add_record(entry, record, listing),
+                Some(Some((_, Some(RecordError::N42)))) => others.push((entry, FileKind::Portal)),
+                Some(Some((record, Some(why)))) => unreadable.push((entry, record, why)),
                 None if is_related(entry) => others.push((entry, kind_of(&entry.name))),
                 Some(None) | None => {}
             }
         }
-        for (entry, why) in unreadable {
-            sorter.add_unreadable(entry, &why);
+        for (entry, record, why) in unreadable {
+            sorter.add_unreadable(entry, record, &why, listing);
         }
         // An image takes its low energy first.
         let suffix = scanner.low_energy_suffix.as_deref();
@@ -205,22 +248,24 @@ impl Parsed {
         }
         let live = BTreeSet::from_iter(listing.values().map(|entry| entry.stamp));
         self.0.retain(|stamp, _| live.contains(stamp));
-        sorter.finish(is_new)
+        sorter.finish(is_new, &scanner.enclosing)
     }
 
     /// Whether the folder has had a record.
     pub(super) fn has_any(&self) -> bool {
-        self.0.values().any(Result::is_ok)
+        self.0.values().any(|(_, error)| error.is_none())
     }
 }
 
 impl<'a> Sorter<'a> {
-    fn add(&mut self, lead: &'a Entry, id: Option<String>, group: Group) {
+    fn add(&mut self, lead: &'a Entry, own_ids: impl IntoIterator<Item = String>, group: Group) {
         self.claimed.extend(group.entries().map(|entry| entry.stamp));
         let ids = self.by_id.entry(lead.split().0).or_default();
         // A word such as "scan" may be in the name of every file.
-        let id = id.filter(|id| id.bytes().filter(u8::is_ascii_digit).count() >= ID_DIGITS_MIN);
-        ids.extend(id.map(|id| (id, self.groups.len())));
+        let own_ids = own_ids
+            .into_iter()
+            .filter(|id| id.bytes().filter(u8::is_ascii_digit).count() >= ID_DIGITS_MIN);
+        ids.extend(own_ids.map(|id| (id, self.groups.len())));
         self.groups.push(group);
     }
 
@@ -230,10 +275,16 @@ impl<'a> Sorter<'a> {
         let Some(&at) = word_runs(own).find_map(|run| self.by_id.get(directory)?.get(run)) else {
             return false;
         };
-        // Only a record says which picture is the X-ray image. One with a container number may be a further scan.
+        // `request` finds the X-ray images among the photos. A picture with a container number may be a further scan.
         let (group, numbers) = (&self.groups[at], numbers_in(own));
+        let record = &group.record;
+        // Only a recognised record has an id. Any other file may be the list of a whole day.
+        let is_own = |number| {
+            record.containers.contains(number)
+                || (record.is_damaged && record.id.is_some() && record.mentioned.contains(number))
+        };
         let kind = match kind {
-            _ if kind.is_interpreted() && numbers.iter().any(|one| !group.record.containers.contains(one)) => {
+            _ if kind.is_interpreted() && !numbers.iter().all(is_own) => {
                 return false;
             }
             FileKind::Image if group.has_record && group.record.measurements.is_empty() && !numbers.is_empty() => {
@@ -247,21 +298,26 @@ impl<'a> Sorter<'a> {
     }
 
     fn add_record(&mut self, entry: &'a Entry, record: Record, listing: &Listing) {
-        let id = record
-            .id
-            .clone()
-            .filter(|id| id.len() >= ID_LENGTH_MIN && numbers_in(id).is_empty());
+        let id = claiming_id(&record);
         self.add(entry, id, with_record(entry, record, listing, &self.by_name));
     }
 
-    fn add_unreadable(&mut self, entry: &'a Entry, why: &RecordError) {
+    fn add_unreadable(&mut self, entry: &'a Entry, mut record: Record, why: &RecordError, listing: &Listing) {
         if self.claimed.contains(&entry.stamp)
             || (*why == RecordError::UnknownLayout && self.attach(entry, FileKind::Record))
         {
             return;
         }
-        let group = alone((entry, FileKind::Record), Some(why.to_string()), None, &self.by_name);
-        self.add(entry, Some(stem(entry.split().1).to_owned()), group);
+        let own = entry.split().1;
+        record.containers = numbers_in(own);
+        let ids = claiming_id(&record).into_iter().chain([stem(own).to_owned()]);
+        let mut group = with_record(entry, record, listing, &self.by_name);
+        group.has_record = false;
+        // The name of a missing file may be garbled.
+        group
+            .files
+            .retain(|(_, _, file)| file.as_ref().is_some_and(|file| !self.claimed.contains(&file.stamp)));
+        self.add(entry, ids, group);
     }
 
     fn add_other(&mut self, entry: &'a Entry, kind: FileKind, low_suffix: Option<&str>) {
@@ -273,7 +329,7 @@ impl<'a> Sorter<'a> {
         }
         self.portals.extend((kind == FileKind::Portal).then_some(entry.stamp));
         if !self.claimed.contains(&entry.stamp) && !self.attach(entry, kind) {
-            self.add(entry, None, alone((entry, kind), None, low_suffix, &self.by_name));
+            self.add(entry, None, alone((entry, kind), low_suffix, &self.by_name));
         }
     }
 
@@ -293,10 +349,11 @@ impl<'a> Sorter<'a> {
     }
 
     /// The scans that have a new file, oldest first.
-    fn finish(mut self, is_new: &dyn Fn(&Entry) -> bool) -> Vec<Group> {
+    fn finish(mut self, is_new: &dyn Fn(&Entry) -> bool, enclosing: &str) -> Vec<Group> {
         let mut groups = std::mem::take(&mut self.groups);
         groups.retain(|group| group.entries().any(is_new));
         for group in &mut groups {
+            group.read_paths(enclosing);
             for (_, kind, entry) in group
                 .files
                 .iter_mut()
@@ -351,19 +408,15 @@ fn with_record(lead: &Entry, mut record: Record, listing: &Listing, by_name: &BT
         lead: lead.clone(),
         record,
         has_record: true,
+        path_date_ms: None,
         background: None,
         part: None,
         files,
     }
 }
 
-/// A bare image or portal record, or a file that nothing explains. `problem` is why it is no record.
-fn alone(
-    (lead, kind): (&Entry, FileKind),
-    problem: Option<String>,
-    low_suffix: Option<&str>,
-    by_name: &BTreeMap<String, &Entry>,
-) -> Group {
+/// A bare image or portal record, or a file that nothing explains.
+fn alone((lead, kind): (&Entry, FileKind), low_suffix: Option<&str>, by_name: &BTreeMap<String, &Entry>) -> Group {
     let own = lead.split().1;
     let mut files = vec![(own.to_owned(), kind, Some(lead.clone()))];
     if let Some(suffix) = low_suffix.filter(|_| kind == FileKind::Image) {
@@ -374,14 +427,14 @@ fn alone(
     }
     let unexplained = || "no record names this file, and it is no image or N42 record".to_owned();
     let record = Record {
-        containers: numbers_in(own),
-        problems: Vec::from_iter(problem.or_else(|| (!kind.is_interpreted()).then(unexplained))),
+        problems: Vec::from_iter((!kind.is_interpreted()).then(unexplained)),
         ..Record::default()
     };
     Group {
         lead: lead.clone(),
         record,
         has_record: false,
+        path_date_ms: None,
         background: None,
         part: None,
         files,

@@ -86,6 +86,7 @@ fn to_group(log: &Entry, source: LogRecord, is_finished: bool) -> (Stamp, Group)
         lead: log.clone(),
         record,
         has_record: true,
+        path_date_ms: None,
         files: Vec::new(),
         background: None,
         part: Some(Arc::new(LogPart {

@@ -4,7 +4,6 @@ use portcullis_domain::id::Digest;
 use portcullis_domain::scan::{CONTAINERS_MAX, FILES_MAX, FileKind, NAMES_MAX};
 use portcullis_proto::v1;
 use portcullis_scans::originals::{is_incomplete, portal_start_ms};
-use portcullis_scans::record::end_of_date_in;
 use portcullis_scans::recording::Recording;
 use portcullis_wire::scan::{
     FILE_BYTES_MAX, INTERPRETED_MAX, NAME_BYTES_MAX, REMARKS_MAX, REQUEST_BYTES_MAX, encode_file_kind, encode_setup,
@@ -84,7 +83,7 @@ pub(super) fn captured_at_ms(group: &Group) -> u64 {
         .or_else(|| portal_start_ms(&portal_record(group)?));
     // Rewriting a record must not make its image newer.
     let written = group.entries().map(|entry| entry.modified_ms);
-    let at = stated.or_else(|| written.chain(end_of_date_in(group.lead.split().1)).min());
+    let at = stated.or_else(|| written.chain(group.path_date_ms).min());
     // The API takes an earlier time for seconds.
     at.unwrap_or(0).max(100_000_000_000)
 }
@@ -193,6 +192,8 @@ pub(super) fn prepare(group: &Group, scanner: &Scanner, extent: Extent) -> Optio
         alarms: some(&record.alarms, REMARKS_MAX),
         failures: some(&record.failures, REMARKS_MAX),
         problems: some(&problems, REMARKS_MAX),
+        mentioned_containers: record.mentioned.clone(),
+        damaged: record.is_damaged,
     };
     Some(Prepared {
         record,

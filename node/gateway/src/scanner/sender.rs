@@ -27,6 +27,8 @@ pub(super) struct Sender {
 #[derive(Debug)]
 pub(super) struct Registration {
     pub(super) needs_signature: bool,
+    /// Every scanner has one from cluster version 6.
+    pub(super) has_lane: bool,
     pub(super) cluster_id: String,
     /// When its latest scan was recorded, by the cluster's clock.
     pub(super) last_scan_at_ms: Option<u64>,
@@ -50,6 +52,15 @@ pub(super) fn key(state_dir: &Path) -> Result<SigningKey, Failure> {
         |_| files::failure(&path, "the key is damaged").next("delete it, and register the new one with `scanner add`");
     hex::decode_to_slice(text.trim(), &mut secret).map_err(damaged)?;
     Ok(SigningKey::from_bytes(&secret))
+}
+
+/// Removes the fields that older nodes would drop, which would break the signature. An alarm then keeps a damaged record from
+/// releasing its container.
+pub(super) fn downgrade_to_version_5(record: &mut v1::ScanRecord) {
+    record.mentioned_containers.clear();
+    if std::mem::take(&mut record.damaged) && !record.containers.is_empty() && record.alarms.is_empty() {
+        record.alarms.push("unknown, because the record is damaged".to_owned());
+    }
 }
 
 impl Sender {
@@ -87,8 +98,10 @@ impl Sender {
         let found = scanners
             .find(|one| one.definition.as_ref().is_some_and(|known| known.name == name))
             .unwrap_or_default();
+        let has_lane = found.definition.as_ref().is_some_and(|known| known.lane.is_some());
         let registration = |needs_signature| Registration {
             needs_signature,
+            has_lane,
             cluster_id: listed.cluster_id,
             last_scan_at_ms: found.last_scan_at_ms,
             restored_until_ms: found.restored_until_ms,
@@ -115,12 +128,19 @@ impl Sender {
         self.fence.site()?.cluster.ask(request).await.map(drop)
     }
 
-    pub(super) async fn submit(&self, record: v1::ScanRecord, sign: bool) -> Result<v1::SubmitScanResponse, Failure> {
+    pub(super) async fn submit(
+        &self,
+        mut record: v1::ScanRecord,
+        registration: &Registration,
+    ) -> Result<v1::SubmitScanResponse, Failure> {
+        if !registration.has_lane {
+            downgrade_to_version_5(&mut record);
+        }
         let submission = decode_record(record.clone()).map_err(|error| Failure::new(Exit::Error, error.to_string()))?;
         let signature = self
             .key
             .as_ref()
-            .filter(|_| sign)
+            .filter(|_| registration.needs_signature)
             .map(|key| key.sign(&submission.signed_bytes()).to_vec());
         let request = v1::SubmitScanRequest {
             context: Some(v1::RequestContext {

@@ -27,6 +27,8 @@ pub(super) struct Settings {
 pub(super) struct Scanner {
     pub(super) name: String,
     pub(super) folder: PathBuf,
+    /// The directories above the listed files whose names may hold a date or number, each followed by a slash.
+    pub(super) enclosing: String,
     pub(super) mapping: Option<Mapping>,
     pub(super) setup: Setup,
     /// Ends the name of a bare image of the low energy, before its extension. In lower case.
@@ -76,6 +78,7 @@ impl Scanner {
         Self {
             name: name.to_owned(),
             folder,
+            enclosing: String::new(),
             mapping: None,
             setup: Setup::default(),
             low_energy_suffix: None,

@@ -13,6 +13,7 @@ use portcullis_command::time;
 use portcullis_domain::finding::FindingCode;
 use portcullis_proto::v1;
 use portcullis_scans::originals::Originals;
+use portcullis_scans::record::Mapping;
 use portcullis_wire::scan::decode_record;
 use serde_json::{Value, json};
 
@@ -26,6 +27,9 @@ use super::watcher::DEPTH_MAX;
 use super::{FOLLOW, report, unread};
 use crate::fence::Fence;
 use crate::state::at;
+
+/// Enough for YEAR/MONTH/DAY/NUMBER.
+const ENCLOSING_MAX: usize = 4;
 
 /// `portcullis scanner submit`.
 #[derive(Debug, Clone, Args)]
@@ -67,14 +71,41 @@ fn only<T>(all: Vec<T>, name: fn(&T) -> &str, wanted: Option<&str>, source: &str
         })
 }
 
+/// The part of a folder's path that the gateway would read, or else its last few directories.
+fn enclosing_directories(folder: &Path, scanner: &Scanner) -> String {
+    let watched = scanner
+        .folder
+        .canonicalize()
+        .ok()
+        .filter(|watched| folder.starts_with(watched));
+    let skipped = watched.map_or(folder.iter().count().saturating_sub(ENCLOSING_MAX), |watched| {
+        watched.iter().count()
+    });
+    folder
+        .iter()
+        .skip(skipped)
+        .map(|name| name.to_string_lossy().into_owned() + "/")
+        .collect()
+}
+
+/// The paths of the mapping that match nothing in any of the records.
+pub(super) fn unmatched_paths(scanner: &Scanner, groups: &[Group]) -> Vec<String> {
+    let mut paths = scanner.mapping.as_ref().map(Mapping::paths).unwrap_or_default();
+    for unmatched in groups.iter().filter_map(|group| group.record.unmatched_paths.as_ref()) {
+        paths.retain(|path| unmatched.contains(path));
+    }
+    paths
+}
+
 /// The scans in a folder, or the one that a file belongs to.
-fn find(path: &Path, scanner: &Scanner) -> Result<Vec<Group>, Failure> {
+pub(super) fn find(path: &Path, scanner: &mut Scanner) -> Result<Vec<Group>, Failure> {
     let real = at(path, "open it", path.canonicalize())?;
     let (folder, depth) = match (real.is_dir(), real.parent()) {
         // A record may name files in a directory beside it.
         (false, Some(parent)) => (parent, 1),
         _ => (&*real, DEPTH_MAX),
     };
+    scanner.enclosing = enclosing_directories(folder, scanner);
     let (listing, unlisted) = list(folder, depth, &scanner.ignore)?;
     if let Some(failure) = unlisted.filter(|_| real.is_dir()) {
         return Err(failure);
@@ -110,7 +141,12 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Subm
     if let Some(file) = &args.mapping {
         scanner.mapping = Some(read_mapping(file)?);
     }
-    let groups = find(&args.path, &scanner)?;
+    let groups = find(&args.path, &mut scanner)?;
+    for path in unmatched_paths(&scanner, &groups) {
+        remark(plain(&format!(
+            "This path of the mapping matches nothing in these records; correct it, or try a record that has the value. {path}"
+        )));
+    }
     let mut sender = None;
     if !args.dry_run {
         let fence = Fence::open(&global.cluster()?, state_dir.as_deref(), FOLLOW).await?;
@@ -118,7 +154,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Subm
         if wanted.is_none() && args.config.is_none() {
             scanner.name = only(connected.scanners().await?, |one| &one.name, None, "the cluster")?.name;
         }
-        sender = Some((connected.check(&scanner.name).await?.needs_signature, connected));
+        sender = Some((connected.check(&scanner.name).await?, connected));
     }
     let mut unreadable = 0;
     for group in &groups {
@@ -128,8 +164,8 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Subm
         let (problems, shown) = check(&record)?;
         unreadable += usize::from(!problems.is_empty());
         let record = match &sender {
-            Some((sign, sender)) => {
-                let response = sender.submit(record.clone(), *sign).await?;
+            Some((registration, sender)) => {
+                let response = sender.submit(record.clone(), registration).await?;
                 report(output, &group.name(), &v1::ScanRecord { problems, ..record }, &response)?;
                 continue;
             }
@@ -192,6 +228,7 @@ fn describe(output: &mut Output, name: &str, mut record: v1::ScanRecord, shown: 
                     record.containers.join(", ")
                 },
             ),
+            ("mentioned", record.mentioned_containers.join(", ")),
             (
                 "in the image",
                 if shown > 0 { shown.to_string() } else { String::new() },

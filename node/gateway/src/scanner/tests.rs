@@ -1,3 +1,5 @@
+mod broken_records;
+
 use std::fs;
 
 use portcullis_domain::scan::FileKind;
@@ -176,6 +178,7 @@ fn a_truncated_image_is_recognised_and_one_past_the_limit_is_reported_unread() {
 fn registration(cluster: &str, last_scan_at_ms: Option<u64>) -> sender::Registration {
     sender::Registration {
         needs_signature: false,
+        has_lane: true,
         cluster_id: cluster.to_owned(),
         last_scan_at_ms,
         restored_until_ms: None,

@@ -288,11 +288,7 @@ impl<'a> Watcher<'a> {
             pending.not_before = Instant::now() + RECHECK;
             return Ok(());
         }
-        let response = match self
-            .sender
-            .submit(prepared.record.clone(), registration.needs_signature)
-            .await
-        {
+        let response = match self.sender.submit(prepared.record.clone(), &registration).await {
             Ok(response) => response,
             Err(mut failure) => {
                 self.counts.errors.update(|count| count + 1);

@@ -5,7 +5,7 @@
 use super::{LogRecord, record_id};
 use crate::record::path::Path;
 use crate::record::tree::Node;
-use crate::record::{Mapping, Record};
+use crate::record::{Mapping, Record, numbers_in};
 
 const SEPARATORS: [char; 4] = [',', ';', '\t', '|'];
 /// A row whose quotes are still open at this length is given up.
@@ -64,7 +64,7 @@ impl Header {
             .flatten()
             .chain(&mapping.containers)
             .chain(&mapping.alarms);
-        let is_header = names.len() > 1 && required.all(|path: &Path| path.first_text(&row).is_some());
+        let is_header = names.len() > 1 && required.all(|path: &Path| path.for_any_value().first_text(&row).is_some());
         is_header.then(|| Self {
             text: text.to_owned(),
             separator,
@@ -169,14 +169,21 @@ impl Rows {
             0
         };
         let no_values = || "the mapped columns of the row are empty; check the device's export".to_owned();
+        let unmatched_paths = row.as_ref().ok().map(|row| mapping.unmatched_paths(row));
         let record = row.and_then(|row| mapping.apply(&row).ok_or_else(no_values));
-        let record = Record {
+        let mut record = Record {
+            unmatched_paths,
             id: Some(record_id("row", &format!("{identity}#{repeats}"))),
             ..record.unwrap_or_else(|why| Record {
                 problems: vec![why],
+                // A table without alarms cannot have lost one.
+                is_damaged: !mapping.alarms.is_empty(),
                 ..Record::default()
             })
         };
+        if record.lacks_number() {
+            record.mention(numbers_in(text));
+        }
         self.previous = (identity, repeats);
         self.finished.push(LogRecord {
             line,

@@ -29,6 +29,7 @@ impl Site {
         let mut folder = Folder::new(Journal::open(root.path(), "north", since_ms).unwrap());
         let cluster = Registration {
             needs_signature: false,
+            has_lane: true,
             cluster_id: "first".to_owned(),
             last_scan_at_ms: Some(10),
             restored_until_ms: None,

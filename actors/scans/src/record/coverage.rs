@@ -1,0 +1,48 @@
+//! Finds the paths of a mapping that match nothing. A wrong path would otherwise look like a record without an alarm.
+
+use super::Mapping;
+use super::path::Path;
+use super::tree::Node;
+
+impl Mapping {
+    fn keyed_paths(&self) -> impl Iterator<Item = (&'static str, &Path)> {
+        let keys = [
+            ("id", self.id.as_slice()),
+            ("date", self.date.as_slice()),
+            ("time", self.time.as_slice()),
+            ("containers", self.containers.as_slice()),
+            ("plates", self.plates.as_slice()),
+            ("staff", self.staff.as_slice()),
+            ("images", self.images.as_slice()),
+            ("low_energy_images", self.low_energy_images.as_slice()),
+            ("backgrounds", self.backgrounds.as_slice()),
+            ("files", self.files.as_slice()),
+            ("alarms", self.alarms.as_slice()),
+            ("failures", self.failures.as_slice()),
+            ("gross_mass", self.gross_mass.as_slice()),
+            ("vehicle_mass", self.vehicle_mass.as_slice()),
+        ];
+        keys.into_iter()
+            .flat_map(|(key, paths)| paths.iter().map(move |path| (key, path)))
+    }
+
+    /// Every path after its key, such as `alarms: Result[.=ALERT]`.
+    pub fn paths(&self) -> Vec<String> {
+        self.keyed_paths().map(label).collect()
+    }
+
+    pub(super) fn unmatched_paths(&self, root: &Node) -> Vec<String> {
+        let is_matched = |key: &str, path: &Path| {
+            // An ordinary record does not meet the condition for an alarm.
+            path.exists(root) || (matches!(key, "alarms" | "failures") && path.for_any_value().exists(root))
+        };
+        self.keyed_paths()
+            .filter(|(key, path)| !self.accepts_root(root) || !is_matched(key, path))
+            .map(label)
+            .collect()
+    }
+}
+
+fn label((key, path): (&str, &Path)) -> String {
+    format!("{key}: {}", path.text)
+}

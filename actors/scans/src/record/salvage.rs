@@ -1,0 +1,164 @@
+//! Recovers what is left of a record that cannot be parsed. The result can stop a container, but never release one.
+
+use encoding_rs::{UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
+use portcullis_domain::text_file::{Marked, UnicodeForm};
+
+use super::tree::{LIMITS, Node};
+use super::{Mapping, RECORD_BYTES_MAX, Record, RecordError, numbers_in};
+
+/// The items of a JSON array repeat its name, so a long one would multiply the size.
+const NAME_BYTES_MAX: usize = 128;
+
+impl Record {
+    /// Reads the values that are still whole in a file that [`Self::read`] has refused. All its numbers count as only mentioned.
+    pub fn salvage(bytes: &[u8], mapping: Option<&Mapping>, error: &RecordError) -> Self {
+        let text = decode_lossy(&bytes[..bytes.len().min(RECORD_BYTES_MAX)], mapping);
+        let is_json = text.trim_start().starts_with(['{', '[']);
+        let root = if is_json { json_tree(&text) } else { xml_tree(&text) };
+        let mut record = root.and_then(|root| Self::of_tree(&root, mapping)).unwrap_or_default();
+        let named = std::mem::take(&mut record.containers).join("\n");
+        record.mention([numbers_in(&named), numbers_in(&text)].concat());
+        Self {
+            problems: vec![error.to_string()],
+            is_damaged: true,
+            ..record
+        }
+    }
+}
+
+/// Converts a record in an undeclared code page to UTF-8. Its byte-order mark overrides a wrong XML declaration.
+pub(super) fn transcode(bytes: &[u8], mapping: Option<&Mapping>) -> Option<Vec<u8>> {
+    is_legacy(bytes).then(|| format!("\u{feff}{}", decode_lossy(bytes, mapping)).into_bytes())
+}
+
+fn is_legacy(bytes: &[u8]) -> bool {
+    Marked::of(bytes).form == UnicodeForm::Utf8
+        && std::str::from_utf8(bytes).is_err_and(|error| error.error_len().is_some())
+}
+
+fn decode_lossy(bytes: &[u8], mapping: Option<&Mapping>) -> String {
+    let encoding = match Marked::of(bytes).form {
+        UnicodeForm::Utf16Little => UTF_16LE,
+        UnicodeForm::Utf16Big => UTF_16BE,
+        UnicodeForm::Utf8 if is_legacy(bytes) => mapping.and_then(Mapping::legacy_encoding).unwrap_or(WINDOWS_1252),
+        UnicodeForm::Utf8 => UTF_8,
+    };
+    encoding.decode(bytes).0.into_owned()
+}
+
+/// The nodes that have not ended yet, outermost first. The root stays open to the end.
+#[derive(Default)]
+struct OpenNodes(Vec<Node>);
+
+impl OpenNodes {
+    fn open(&mut self, name: &str) {
+        self.close_to(LIMITS.depth);
+        self.0.push(Node::new(name, "", Vec::new()));
+    }
+
+    fn add_value(&mut self, name: &str, text: &str) {
+        if let Some(parent) = self.0.last_mut().filter(|_| is_intact(text)) {
+            parent.children.push(Node::new(name, text, Vec::new()));
+        }
+    }
+
+    fn close_to(&mut self, depth: usize) {
+        while self.0.len() > depth.max(1)
+            && let Some(node) = self.0.pop()
+            && let Some(parent) = self.0.last_mut()
+        {
+            parent.children.push(node);
+        }
+    }
+
+    fn close(&mut self) {
+        self.close_to(self.0.len().saturating_sub(1));
+    }
+
+    fn into_root(mut self) -> Option<Node> {
+        self.close_to(1);
+        self.0.pop()
+    }
+}
+
+/// A zeroed verdict must not become an alarm, which would outlast the repaired record.
+fn is_intact(text: &str) -> bool {
+    !text.contains(['\0', char::REPLACEMENT_CHARACTER])
+}
+
+fn local_name(name: &str) -> &str {
+    name.rsplit(':').next().unwrap_or(name)
+}
+
+/// A text counts only between the start and the end tag of one element.
+fn xml_tree(text: &str) -> Option<Node> {
+    let text = text.replace("<![CDATA[", "").replace("]]>", "");
+    let (mut nodes, mut content) = (OpenNodes::default(), "");
+    for piece in text.split('<').skip(1).take(2 * LIMITS.elements) {
+        let before = std::mem::take(&mut content);
+        let Some((tag, after)) = piece.split_once('>').filter(|_| !piece.starts_with(['?', '!'])) else {
+            continue;
+        };
+        if let Some(name) = tag.strip_prefix('/').map(|name| local_name(name.trim())) {
+            if let Some(node) = nodes.0.last_mut().filter(|node| node.name == name && is_intact(before)) {
+                before.trim().clone_into(&mut node.text);
+            }
+            if let Some(depth) = nodes.0.iter().rposition(|node| node.name == name) {
+                nodes.close_to(depth);
+            }
+            continue;
+        }
+        let (name, attributes) = tag.split_once(char::is_whitespace).unwrap_or((tag, ""));
+        nodes.open(local_name(name.trim_end_matches('/')));
+        let mut parts = attributes.split(['"', '\'']);
+        while let Some((name, value)) = parts.next().zip(parts.next()) {
+            nodes.add_value(
+                &format!("@{}", local_name(name.trim().trim_end_matches(['=', ' ']))),
+                value,
+            );
+        }
+        if tag.ends_with('/') {
+            nodes.close();
+        } else {
+            content = after;
+        }
+    }
+    nodes.into_root()
+}
+
+/// A value counts only if a comma or a closing bracket follows it.
+fn json_tree(text: &str) -> Option<Node> {
+    let (mut nodes, mut name, mut value) = (OpenNodes::default(), String::new(), String::new());
+    let (mut characters, mut is_quoted, mut count) = (text.chars(), false, 0);
+    while let Some(character) = characters.next().filter(|_| count < LIMITS.elements) {
+        match character {
+            '"' => is_quoted = !is_quoted,
+            '\\' => value.extend(characters.next()),
+            _ if is_quoted => value.push(character),
+            ':' => {
+                name = Some(std::mem::take(&mut value))
+                    .filter(|name| name.len() <= NAME_BYTES_MAX)
+                    .unwrap_or_default()
+            }
+            '{' => {
+                count += 1;
+                nodes.open(&name);
+            }
+            ',' | ']' | '}' => {
+                count += 1;
+                if !value.is_empty() && value != "null" {
+                    nodes.add_value(&name, &value);
+                }
+                value.clear();
+                if character == '}' {
+                    // The next item of an array has the same name.
+                    name = nodes.0.last().map(|node| node.name.clone()).unwrap_or_default();
+                    nodes.close();
+                }
+            }
+            _ if character == '[' || character.is_whitespace() => {}
+            _ => value.push(character),
+        }
+    }
+    nodes.into_root()
+}
