@@ -70,6 +70,7 @@ impl Consignment {
 
     /// Gives its total to its only goods item. A total that the items do not repeat within 1 % is reported.
     fn settle_total(&mut self) {
+        self.notes.extend(std::mem::take(&mut self.total.notes).finish());
         let total = &self.total.item;
         let mass = |goods: &Goods| {
             let placed = goods.placements.iter().filter_map(|one| one.gross_mass_g);
@@ -282,11 +283,11 @@ impl Cuscar {
                     self.consignment().origin = country_of(&segment.place()).unwrap_or_default();
                 }
                 Group::Consignment if tag == "LOC" => self.consignment().route.take(segment, header.ports),
-                Group::Consignment if tag == "MEA" => self.consignment().total.take(segment, &mut header.notes),
+                Group::Consignment if tag == "MEA" => self.consignment().total.take(segment),
                 Group::Consignment => take_bill(segment, &mut self.consignment().bills),
                 Group::Goods => {
                     if let Some(goods) = self.consignment().goods.last_mut() {
-                        goods.take(segment, &mut header.notes);
+                        goods.take(segment);
                     }
                 }
             },

@@ -70,14 +70,14 @@ impl Goods {
         self.placements.push(placement);
     }
 
-    pub(super) fn take(&mut self, segment: &Segment<'_>, notes: &mut Notes) {
+    pub(super) fn take(&mut self, segment: &Segment<'_>) {
         match (segment.tag(), segment.qualifier()) {
             ("FTX", _) if describes_goods(segment) => {
                 describe(&mut self.item.description, &segment.free_text(), &mut self.notes)
             }
             // The quantity of the dangerous goods.
             ("MEA", _) if self.in_dangerous => _ = segment.get(2, 1),
-            ("MEA", _) => self.take_mass(segment, notes),
+            ("MEA", _) => self.take_mass(segment),
             // Invoice amounts, customs value, declared values.
             ("MOA", "38" | "39" | "40" | "43" | "44" | "77") => {
                 let currency = segment.get(0, 2);
@@ -87,7 +87,7 @@ impl Goods {
                         let currency = currency.to_ascii_uppercase().into();
                         segment.keep(&mut self.item.amount, Some(Amount { hundredths, currency }));
                     }
-                    None => notes.add(
+                    None => self.notes.add(
                         FindingCode::ValueUnreadable,
                         "MOA",
                         "a value lacks its amount or currency",
@@ -96,25 +96,25 @@ impl Goods {
             }
             ("DGS", _) => {
                 self.in_dangerous = true;
-                for number in segment.un_numbers(notes) {
+                for number in segment.un_numbers(&mut self.notes) {
                     if *self.item.dangerous_goods.get_or_insert(number) != number {
                         self.more_dangerous.insert(number);
                     }
                 }
             }
             ("CST", _) => {
-                self.classify(segment.get(1, 0), notes);
+                self.classify(segment.get(1, 0));
                 // Shorter codes in the further elements are procedures and additional codes.
                 for element in (2..=5).filter(|element| segment.peek(*element, 0).len() >= SUBHEADING_DIGITS) {
-                    self.classify(segment.get(element, 0), notes);
+                    self.classify(segment.get(element, 0));
                 }
             }
             ("PIA", _) => {
                 for element in (1..=5).filter(|element| segment.get(*element, 1) == "HS") {
-                    self.classify(segment.get(element, 0), notes);
+                    self.classify(segment.get(element, 0));
                 }
             }
-            ("RFF", "HS") => self.classify(segment.get(0, 1), notes),
+            ("RFF", "HS") => self.classify(segment.get(0, 1)),
             ("LOC", "27") => {
                 if let Some(country) = country_of(&segment.place())
                     && *self.own_origin.get_or_insert_with(|| country.clone()) != country
@@ -128,20 +128,20 @@ impl Goods {
     }
 
     /// Takes one code or several. Spaces separate whole subheadings, and otherwise group the digits of one code.
-    fn classify(&mut self, written: &str, notes: &mut Notes) {
+    fn classify(&mut self, written: &str) {
         for part in written.split([',', ';', '/', '*']).map(str::trim) {
             if part.split_whitespace().map(str::len).min() >= Some(SUBHEADING_DIGITS) {
-                part.split_whitespace().for_each(|code| self.add_code(code, notes));
+                part.split_whitespace().for_each(|code| self.add_code(code));
             } else {
-                self.add_code(part, notes);
+                self.add_code(part);
             }
         }
     }
 
-    fn add_code(&mut self, written: &str, notes: &mut Notes) {
+    fn add_code(&mut self, written: &str) {
         let code = written.replace(['.', ' '], "");
         if !(2..=22).contains(&code.len()) || !code.bytes().all(|digit| digit.is_ascii_digit()) {
-            notes.add(
+            self.notes.add(
                 FindingCode::CommodityCodeOdd,
                 "CST",
                 "a commodity code is not 2 to 22 digits and was ignored",
@@ -154,7 +154,7 @@ impl Goods {
     }
 
     /// A mass after SGP is that of the goods in that container.
-    fn take_mass(&mut self, mea: &Segment<'_>, notes: &mut Notes) {
+    fn take_mass(&mut self, mea: &Segment<'_>) {
         let (gross, net) = match self.placements.last_mut() {
             Some(placement) => (&mut placement.gross_mass_g, &mut placement.net_mass_g),
             None => (&mut self.item.gross_mass_g, &mut self.item.net_mass_g),
@@ -164,7 +164,7 @@ impl Goods {
             "N" | "AAA" | "AAC" | "AAL" => net,
             _ => return mea.skip_measure(),
         };
-        mea.keep(mass, mea.grams(notes));
+        mea.keep(mass, mea.grams(&mut self.notes));
     }
 
     /// An item has one UN number, commodity code and origin, so each further one is an item. Quantities count with the first.

@@ -245,3 +245,28 @@ fn a_gate_report_has_a_direction_or_is_refused() {
         Err(ReadError::Ambiguous { segment: 3, .. })
     ));
 }
+
+#[test]
+fn a_fault_in_a_consignment_is_a_finding_of_its_containers_only() {
+    for (goods, expected) in [
+        ("GID+1'MEA+AAE+G+KGM:0'", "MASS_ZERO MEA"),
+        ("MEA+AAE+G+KGM:0'GID+1'", "MASS_ZERO MEA"),
+        ("GID+1'MOA+40:12'", "VALUE_UNREADABLE MOA"),
+        ("GID+1'CST+1+7'", "COMMODITY_CODE_ODD CST"),
+    ] {
+        let body = format!(
+            "BGM+85+M+9'EQD+CN+MSKU1234565'EQD+CN+CSQU3054383'CNI+1'{goods}SGP+MSKU1234565'CNI+2'GID+1'SGP+CSQU3054383'"
+        );
+        let message = message(CUSCAR, &body);
+        let each = [
+            &message.items[0].findings,
+            &message.items[1].findings,
+            &message.findings,
+        ];
+        assert_eq!(
+            each.map(|all| codes(all).iter().any(|code| code == expected)),
+            [true, false, false],
+            "{goods}"
+        );
+    }
+}
