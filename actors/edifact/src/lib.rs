@@ -17,7 +17,7 @@ pub use interchange::{
 };
 pub use limits::{BYTES_MAX, CONTAINERS_MAX};
 pub use read::{Receipt, envelope, is_interchange, is_test, read, receipt};
-pub use rejected::mark_rejected;
+pub use rejected::{GatewayFault, mark_rejected};
 pub use write::{
     Acknowledgement, CodeTable, ContainerError, CusresProfile, Outgoing, Status, StatusCode, StatusReport, Syntax,
     SyntaxFault, Verdict, aperak, contrl, cusres, cusres_with_instructions,

@@ -8,6 +8,40 @@ use crate::limits::BYTES_MAX;
 const MARK: &str = "UNB+UNOC:3'REJ+";
 const REASON_BYTES_MAX: usize = 300;
 
+/// A fault that only a gateway sees. It is submitted as a rejected file, so nodes of 0.5.0 raise an alarm too.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum GatewayFault {
+    /// A partner's APERAK or CONTRL reports an error.
+    PartnerRejected,
+    /// An inbox, or a file in it, cannot be read.
+    InboxBlocked,
+}
+
+impl GatewayFault {
+    /// The reason code in the alarm. Gateways and nodes of different releases have to agree on it.
+    pub fn code(self) -> &'static str {
+        match self {
+            Self::PartnerRejected => "PARTNER_REJECTED",
+            Self::InboxBlocked => "INBOX_BLOCKED",
+        }
+    }
+
+    /// The file to submit. The cluster raises one alarm for each `occurrence`, and names the containers in `content`.
+    pub fn mark(self, occurrence: u64, content: &[u8]) -> Vec<u8> {
+        mark_rejected(content, &format!("{}: #{occurrence}", self.code()))
+    }
+
+    /// The fault in a file that [`Self::mark`] wrote.
+    pub fn of(bytes: &[u8]) -> Option<Self> {
+        let reason = reason(bytes)?;
+        let (code, _) = reason.split_once(':')?;
+        [Self::PartnerRejected, Self::InboxBlocked]
+            .into_iter()
+            .find(|fault| fault.code() == code)
+    }
+}
+
 /// The file, cut to [`BYTES_MAX`], behind a line that makes [`read`](crate::read()) refuse it for this reason.
 pub fn mark_rejected(bytes: &[u8], reason: &str) -> Vec<u8> {
     let text = text_file::decode(bytes);
@@ -37,6 +71,20 @@ fn printable(reason: &[u8]) -> String {
 mod tests {
     use super::*;
     use crate::{ReadError, ReadOptions, is_interchange, is_test, read};
+
+    #[test]
+    fn a_gateways_fault_is_recognised_and_names_only_the_containers_of_its_content() {
+        for fault in [GatewayFault::PartnerRejected, GatewayFault::InboxBlocked] {
+            let marked = fault.mark(1_234_567, b"RFF+EQ:MSKU1234565'");
+            assert_eq!(GatewayFault::of(&marked), Some(fault));
+            assert_eq!(
+                portcullis_documents::container_numbers(&marked),
+                ["MSKU1234565".parse().unwrap()]
+            );
+            // A partner's file with this mark gets another one in front.
+            assert_eq!(GatewayFault::of(&mark_rejected(&marked, "rejected: no")), None);
+        }
+    }
 
     #[test]
     fn a_marked_file_keeps_its_content_and_is_never_applied() {

@@ -100,6 +100,38 @@ async fn files_are_answered_once_and_holds_follow_releases_across_restarts_and_a
     assert!(files(&inbox).is_empty() && files(Path::new(&port.path("state/north-quay/processed"))).is_empty());
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: integrations"]
+async fn a_partners_rejection_and_a_blocked_inbox_raise_an_alarm() {
+    let port = selective_port().await;
+    let (partners, inbox) = (port.path("partners.toml"), PathBuf::from(port.path("north-quay/inbox")));
+    fs::write(&partners, format!("settle_ms = 100\n{PARTNERS}")).unwrap();
+    fs::create_dir_all(&inbox).unwrap();
+    let once = ["edi", "run", "--partners", &partners, "--once"];
+    let alarms = async || port.by("person-ben", &["alarm", "ls"]).await.stdout;
+    for (function, is_rejected) in [(29, false), (27, true)] {
+        let aperak = format!("UNH+1+APERAK:D:00B:UN'BGM+7+A1+{function}'RFF+EQ:{COFFEE}'UNT+4+1'");
+        fs::write(inbox.join("1.edi"), aperak).unwrap();
+        assert_eq!(port.by("system-tos-1", &once).await.code, Some(0));
+        let alarms = alarms().await;
+        assert_eq!(
+            alarms.contains(&format!("PARTNER_REJECTED for {COFFEE}")),
+            is_rejected,
+            "{alarms}"
+        );
+    }
+
+    // Unlike a missing permission, this also stops root.
+    fs::remove_dir(&inbox).unwrap();
+    fs::write(&inbox, "").unwrap();
+    assert_ne!(port.by("system-tos-1", &once).await.code, Some(0));
+    let alarms = alarms().await;
+    assert!(
+        alarms.contains("refused:T1") && alarms.contains("INBOX_BLOCKED"),
+        "{alarms}"
+    );
+}
+
 /// A cluster that releases on documents unless an officer objects.
 async fn selective_port() -> Port {
     let port = Port::found_with_short_timeouts().await;

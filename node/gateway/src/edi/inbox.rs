@@ -12,7 +12,7 @@ use portcullis_command::json::to_json;
 use portcullis_command::time;
 use portcullis_domain::id::Digest;
 use portcullis_edifact::{
-    self as edifact, BYTES_MAX, Envelope, Outgoing, ReadError, ReadOptions, SyntaxFault, Verdict,
+    self as edifact, BYTES_MAX, Envelope, GatewayFault, Outgoing, ReadError, ReadOptions, SyntaxFault, Verdict,
 };
 use portcullis_proto::v1;
 use rustix::fs::OFlags;
@@ -29,6 +29,9 @@ use crate::state::{at, create_private, sync, write_durably};
 
 /// Endings under which gateways and SFTP clients upload a file before they rename it.
 const UPLOADING: [&str; 5] = [".tmp", ".temp", ".part", ".partial", ".filepart"];
+
+/// A blocked inbox raises its alarm again this often.
+const BLOCKED_ALARM_INTERVAL_MS: u64 = 3_600_000;
 
 /// A file in an inbox, as it was when the directory was listed.
 struct Arrival {
@@ -140,7 +143,7 @@ pub(super) async fn round(gateway: &Gateway<'_>, outbox: &RefCell<Outbox>) -> Re
     let Some(inbox) = &partner.inbox else {
         return Ok(Left::default());
     };
-    at(inbox, "create the directory", fs::create_dir_all(inbox))?;
+    let created = at(inbox, "create the directory", fs::create_dir_all(inbox));
     // The loop of the statuses reports why there is no cluster.
     let current = || {
         gateway
@@ -150,14 +153,18 @@ pub(super) async fn round(gateway: &Gateway<'_>, outbox: &RefCell<Outbox>) -> Re
             .filter(|site| site.id == *gateway.reported_to.borrow())
     };
     let Some(site) = current() else {
-        return Ok(Left::default());
+        return created.map(|()| Left::default());
     };
     if outbox.borrow().resubmitted_to != site.id {
         let home = outbox.borrow().home.clone();
         Box::pin(resubmit_lost(gateway, &site, &partner, &home)).await?;
         outbox.borrow_mut().resubmitted_to.clone_from(&site.id);
     }
-    for file in list(inbox)? {
+    let files = match created.and_then(|()| list(inbox)) {
+        Ok(files) => files,
+        Err(failure) => return Err(Box::pin(report_blocked(&site, &partner, failure)).await),
+    };
+    for file in files {
         if current().is_none_or(|now| now.id != site.id) {
             break;
         }
@@ -176,7 +183,10 @@ pub(super) async fn round(gateway: &Gateway<'_>, outbox: &RefCell<Outbox>) -> Re
         if !file.is_unchanged() {
             return Ok(Left { unsettled: true });
         }
-        let bytes = at(&file.path, "read the file", bytes)?;
+        let bytes = match at(&file.path, "read the file", bytes) {
+            Ok(bytes) => bytes,
+            Err(failure) => return Err(Box::pin(report_blocked(&site, &partner, failure)).await),
+        };
         outbox.borrow_mut().recover()?;
         let answered = outbox.borrow().has_answered(&file.identity());
         if !answered && !take(gateway, &site, outbox, &partner, &file, &bytes, may_grow).await? {
@@ -184,12 +194,24 @@ pub(super) async fn round(gateway: &Gateway<'_>, outbox: &RefCell<Outbox>) -> Re
         }
         // A new file of the same name waits for the next round.
         if file.is_unchanged() {
-            at(&file.path, "remove the file", fs::remove_file(&file.path))?;
+            if let Err(failure) = at(&file.path, "remove the file", fs::remove_file(&file.path)) {
+                return Err(Box::pin(report_blocked(&site, &partner, failure)).await);
+            }
             sync(inbox)?;
         }
         gateway.incomplete.borrow_mut().remove(&file.identity());
     }
     Ok(Left::default())
+}
+
+/// Raises an alarm about the failure that blocks an inbox, and returns that failure.
+async fn report_blocked(site: &Site, partner: &Partner, mut failure: Failure) -> Failure {
+    let marked = GatewayFault::InboxBlocked.mark(time::now() / BLOCKED_ALARM_INTERVAL_MS, failure.what.as_bytes());
+    let request_id = format!("edi-{:.40}", Digest::of(&marked).to_string());
+    if let Err(unsent) = submit(site, partner, request_id, &marked).await {
+        failure.what = format!("{}; customs was not told: {}", failure.what, unsent.what);
+    }
+    failure
 }
 
 fn check(partner: &Partner, bytes: &[u8], may_grow: bool) -> Check {
@@ -251,8 +273,16 @@ async fn take(
     may_grow: bool,
 ) -> Result<bool, Failure> {
     let (name, home) = (file.name(), outbox.borrow().home.clone());
+    let stays = |mut failure: Failure| {
+        failure.what = format!("{} stays in the inbox: {}", file.path.display(), failure.what);
+        failure
+    };
     // Acknowledging an acknowledgement would never end.
     if let Some(receipt) = edifact::receipt(bytes) {
+        if receipt.rejected && !(partner.test && edifact::is_test(bytes)) {
+            let marked = GatewayFault::PartnerRejected.mark(file.metadata.ctime().cast_unsigned(), bytes);
+            submit(site, partner, file.identity(), &marked).await.map_err(stays)?;
+        }
         let (result, detail) = match receipt.rejected {
             true => (
                 "partner_error",
@@ -267,10 +297,6 @@ async fn take(
     }
     let envelope = edifact::envelope(bytes);
     let reference = envelope.as_ref().map_or("", |envelope| envelope.reference.as_str());
-    let stays = |mut failure: Failure| {
-        failure.what = format!("{} stays in the inbox: {}", file.path.display(), failure.what);
-        failure
-    };
     let answer = match check(partner, bytes, may_grow) {
         Check::Wait(error) => {
             gateway.incomplete.borrow_mut().insert(file.identity());

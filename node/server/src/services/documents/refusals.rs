@@ -7,6 +7,7 @@ use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::packed::PackedManifest;
 use portcullis_domain::report::{Report, ReportKind};
 use portcullis_domain::visit::Collector;
+use portcullis_edifact::GatewayFault;
 use portcullis_proto::v1 as pb;
 use portcullis_wire::document::Submission;
 
@@ -23,6 +24,8 @@ pub(super) struct Refusals {
     /// A report for each one with a valid number.
     pub(super) items: Vec<Item>,
     reasons: BTreeSet<String>,
+    /// The text of the alarm if the file only reports a fault of the EDI gateway. No container has a refused document then.
+    gateway_fault: Option<String>,
 }
 
 impl Refusals {
@@ -64,7 +67,9 @@ impl Refusals {
     /// Those of a file that cannot be read: whatever looks like a container number in it.
     pub(super) fn of_unreadable(submission: &Submission) -> Self {
         let mut all = Self::default();
-        if !portcullis_edifact::is_test(&submission.content) {
+        if let Some(fault) = GatewayFault::of(&submission.content) {
+            all.gateway_fault = Some(describe_fault(fault, &submission.content));
+        } else if !portcullis_edifact::is_test(&submission.content) {
             for equipment in portcullis_documents::container_numbers(&submission.content) {
                 all.add(submission, &equipment, "UNREADABLE", None);
             }
@@ -85,19 +90,33 @@ impl Refusals {
     /// The text for the alarm; none if nothing was refused.
     pub(super) fn summary(&self) -> Option<String> {
         let reasons = Vec::from_iter(self.reasons.iter().map(String::as_str)).join(", ");
-        let named = Vec::from_iter(
-            self.items
-                .iter()
-                .take(NAMED_MAX)
-                .map(|item| item.result.equipment_id.as_str()),
-        )
-        .join(", ");
-        self.reasons.first().map(|_| match self.items.len() {
-            0 => format!("{reasons}, without a valid container number"),
-            1..=NAMED_MAX => format!("{reasons} for {named}"),
-            all => format!("{reasons} for {named} and {} more", all - NAMED_MAX),
-        })
+        let containers = Vec::from_iter(self.items.iter().map(|item| item.result.equipment_id.as_str()));
+        let refused = self.reasons.first().map(|_| with_containers(&reasons, &containers));
+        refused.or_else(|| self.gateway_fault.clone())
     }
+}
+
+fn with_containers(reasons: &str, containers: &[&str]) -> String {
+    let named = containers[..containers.len().min(NAMED_MAX)].join(", ");
+    match containers.len() {
+        0 => format!("{reasons}, without a valid container number"),
+        1..=NAMED_MAX => format!("{reasons} for {named}"),
+        all => format!("{reasons} for {named} and {} more", all - NAMED_MAX),
+    }
+}
+
+fn describe_fault(fault: GatewayFault, content: &[u8]) -> String {
+    let code = fault.code();
+    if fault == GatewayFault::InboxBlocked {
+        return format!(
+            "{code}. The EDI gateway cannot open or remove a file in an inbox, so later files wait; see its output"
+        );
+    }
+    let containers = portcullis_documents::container_numbers(content);
+    let what = with_containers(code, &Vec::from_iter(containers.iter().map(EquipmentId::as_str)));
+    format!(
+        "{what}. The partner's APERAK or CONTRL rejects a message, so a hold may not have arrived; call the partner"
+    )
 }
 
 /// A report that says nothing about the load.
