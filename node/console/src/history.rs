@@ -29,7 +29,7 @@ pub(crate) fn act(event: &pb::Event) -> Option<&str> {
         Details::VisitClosed(one) => one
             .closure
             .as_ref()
-            .filter(|one| !one.later_visit)
+            .filter(|one| !one.later_visit && !one.left_early)
             .map(|one| one.reason.as_str()),
         _ => None,
     }

@@ -276,7 +276,7 @@ fn facts(case: &pb::Inspection, linked: bool) -> Markup {
             @for one in &visit.collectors { dt { (say!("collector")) } dd { (collector(one)) } }
             @if let Some(closure) = &visit.closure {
                 dt { @if case.stage() == pb::Stage::Closed { (say!("status-closed")) } @else { (say!("visit-closed")) } }
-                dd { @if closure.later_visit { (say!("visit-closed-later")) } @else if closure.unannounced { (say!("visit-closed-unannounced")) } @else if closure.identified { (say!("visit-closed-identified")) } @else { (say!("visit-closed-by-officer")) " " span.typed { (closure.reason) } } }
+                dd { @if closure.later_visit { (say!("visit-closed-later")) } @else if closure.unannounced { (say!("visit-closed-unannounced")) } @else if closure.left_early { (say!("visit-closed-left-early")) } @else if closure.identified { (say!("visit-closed-identified")) } @else { (say!("visit-closed-by-officer")) " " span.typed { (closure.reason) } } }
             }
         }
     }

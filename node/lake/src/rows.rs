@@ -279,6 +279,7 @@ fn closure(closure: &Closure) -> &'static str {
         Closure::LaterVisit => "later_visit",
         Closure::Unannounced => "unannounced",
         Closure::Identified => "identified",
+        Closure::LeftEarly => "left_early",
     }
 }
 

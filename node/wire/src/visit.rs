@@ -207,6 +207,7 @@ pub(crate) fn encode_closure(audience: Audience, closure: &Closure) -> pb::Closu
         later_visit: *closure == Closure::LaterVisit,
         unannounced: *closure == Closure::Unannounced,
         identified: *closure == Closure::Identified,
+        left_early: *closure == Closure::LeftEarly,
         reason: match closure {
             Closure::Officer(reason) if audience == Audience::Customs => reason.clone(),
             _ => String::new(),

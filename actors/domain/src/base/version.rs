@@ -120,6 +120,10 @@ rules! {
     V6 CandidatesAreStopped "A suspicious scan or damaged record without a valid number stops its likely containers until it is assigned.",
     V6 EvidenceIsAwaited "Missing evidence has a deadline, a late record can supply it, and an officer can order a rescan.",
     V6 ExportsAwaitDeclaration "An export that was scanned before its goods were declared is not concluded until they are.",
+    V6 ReleasesCoverOneLoad "Documents are compared with the load that was released, and a new seal with another mass is a difference of its own.",
+    V6 ExitsSpendReleases "The release of a container that has left ends its visit.",
+    V6 ScansCancelPermits "A permit that a scan or an analyst's verdict ends is cancelled by an entry of its own.",
+    V6 DischargesMoveVisits "A container that nobody has seen yet moves to the terminal that discharges it.",
     V6 ExaminationsStand "After an examination and a release, a further scan revokes the release only for a new reason.",
     V6 BarriersFollowClearance "A lane's barrier gets a new order when the clearance of its last container changes.",
 }

@@ -173,14 +173,19 @@ impl Ledger {
         terminals.into_iter().flatten().cloned().map(Scope::Terminal).collect()
     }
 
-    /// Whether a container is on its way to the announcing terminal: rolled, on a later visit, or under a permit.
+    /// Whether a container is on its way to the announcing terminal: rolled, on a later visit, under a permit, or with its vessel.
     fn comes_to(&self, open: &Inspection, announcement: &Announcement) -> bool {
         let manifest = &announcement.manifest;
         let reports_arrival = manifest.routing().arrived.is_some() && DocumentKind::of(manifest) == DocumentKind::Plan;
+        // A mistyped number must not take another terminal's container, so the call has to match.
+        let is_discharged = || {
+            self.is_first_discharge(open, manifest.routing.arrived)
+                && open.routing().same_call(&manifest.routing) == Some(true)
+        };
         match self.journey(open, announcement) {
             Journey::Later => true,
             Journey::Rolled => !open.was_seen(),
-            Journey::Same => reports_arrival && self.is_destination(open, &announcement.terminal),
+            Journey::Same => reports_arrival && (self.is_destination(open, &announcement.terminal) || is_discharged()),
         }
     }
 

@@ -352,9 +352,9 @@ impl Ledger {
                 let new = declaration
                     .as_ref()
                     .filter(|_| !case.is_simulated() && !findings.iter().any(is_contradiction));
-                findings.extend(
-                    new.and_then(|new| self.contradicts_retracted(&case.equipment, new, case.each_declaration())),
-                );
+                let superseded = replaces.filter(|_| self.holds(Rule::ReleasesCoverOneLoad) && !known.judged);
+                let in_force = revised(case.each_declaration(), None, superseded);
+                findings.extend(new.and_then(|new| self.contradicts_retracted(&case.equipment, new, &in_force)));
                 // Whatever the table says, these open an entry of the gate.
                 let undeclared =
                     !all.empty && !declarations.iter().any(|one| declares_goods(one)) && !case.lacks_goods();

@@ -80,6 +80,9 @@ impl Ledger {
         self.note_clearance(spot, no, &event);
         self.note_late(spot, no, &event);
         self.recheck_reviews(no);
+        self.track_load(no, &event);
+        self.track_exit(no, &event);
+        let may_void_permit = self.track_permit(no, &event);
         let may_add_bills = matches!(event, Event::Amended { .. } | Event::Moved { .. });
         let (mut find, mut revoked, mut overtaken, reconciles) = (None, None, false, self.reconciles());
         let is_hold = matches!(event, Event::HoldPlaced { .. } | Event::StopApplied { .. });
@@ -104,6 +107,9 @@ impl Ledger {
         }
         if overtaken {
             self.overtake_permit(no);
+        }
+        if may_void_permit {
+            self.note_voided_permit(no);
         }
         if ruled {
             self.accept_causes(no);

@@ -23,6 +23,9 @@ use crate::screening::visit::Agency;
 /// has been in the port again.
 pub(super) const SEEN_AGAIN_MS: u64 = 3600 * 1000;
 
+/// The beginning of the gate's name for an exit that is only inferred from the container's return.
+pub(super) const UNREPORTED_GATE: &str = "(not reported;";
+
 /// The containers that left within the last day of log time, so that a second report of the same departure is known for one.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(super) struct Departures {
@@ -281,7 +284,10 @@ impl Ledger {
                     free: false,
                 };
                 // Every camera and every guard reports it: once is enough, until somebody has seen to it.
-                let noted = |case: &Arc<Inspection>| case.left_unreleased();
+                let noted = |case: &Arc<Inspection>| match self.holds(Rule::ExitsSpendReleases) {
+                    true => self.is_outside(case.no),
+                    false => case.left_unreleased(),
+                };
                 // The alarm may be about another visit or another terminal's report, and the release gate reads the finding.
                 let unnoted = self.holds(Rule::ReleasesAreGated) && case.is_some_and(|case| !noted(case));
                 let cause = if case.is_some() {

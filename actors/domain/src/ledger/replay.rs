@@ -215,6 +215,17 @@ impl Ledger {
                     false => Err("it ends a visit that has more than clean scans".to_owned()),
                 };
             }
+            Event::VisitClosed {
+                inspection,
+                closure: Closure::LeftEarly,
+                ..
+            } => {
+                let case = self.known_inspection(*inspection).map_err(refused)?;
+                return match self.end_if_spent(case).as_ref() == Some(&leaf.event) {
+                    true => Ok(()),
+                    false => Err("it ends the visit of a container that is not released, or has not left".to_owned()),
+                };
+            }
             Event::Moved {
                 inspection, released, ..
             } => {

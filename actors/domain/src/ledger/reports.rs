@@ -8,6 +8,7 @@ mod deliveries;
 mod ended;
 mod exits;
 mod permits;
+mod releases;
 mod screening;
 mod withdrawals;
 
@@ -29,7 +30,7 @@ use crate::log::command::{DocumentCommand, ExternalBody, VisitCommand};
 use crate::log::event::{Actor, Event, events_outside};
 use crate::log::outcome::Outcome;
 use crate::log::transitions::Spot;
-use crate::screening::comparison::{Found, Known};
+use crate::screening::comparison::{Baseline, Found, Known};
 use crate::screening::gate::needs_review;
 use crate::screening::inspection::Inspection;
 use crate::screening::policy::{Difference, Response};
@@ -49,9 +50,11 @@ pub(super) struct Reconciliation {
     permits: permits::Permits,
     withdrawals: withdrawals::Withdrawals,
     deliveries: deliveries::Deliveries,
+    /// Snapshots have it from cluster version 6 on.
+    pub(super) releases: releases::Releases,
 }
 
-canonical!(struct Reconciliation { accepted, discharged, permits, withdrawals, deliveries });
+canonical!(struct Reconciliation { accepted, discharged, permits, withdrawals, deliveries } besides { releases });
 
 /// A request that is being applied.
 pub(super) struct Request<'a> {
@@ -135,7 +138,7 @@ impl Ledger {
         }
     }
 
-    pub(super) fn known<'a>(&self, case: &'a Inspection) -> Known<'a> {
+    pub(super) fn known<'a>(&'a self, case: &'a Inspection) -> Known<'a> {
         let examinations = case.targeting.examinations.iter();
         Known {
             declarations: case.each_declaration(),
@@ -143,6 +146,7 @@ impl Ledger {
             customs_seals: examinations.map(|one| one.examination.new_seal.as_str()).collect(),
             judged: !is_changeable(case),
             selective: self.policy().is_some_and(|(_, policy)| policy.selection.is_some()),
+            baseline: self.baseline(case.no),
         }
     }
 
@@ -178,6 +182,7 @@ impl Ledger {
         let known = Known {
             declarations: std::slice::from_ref(old),
             selective: true,
+            baseline: self.holds(Rule::ReleasesCoverOneLoad).then_some(Baseline::UNCHANGED),
             ..Known::default()
         };
         self.reconciles()

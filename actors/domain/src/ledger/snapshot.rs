@@ -148,6 +148,9 @@ impl Canonical for Ledger {
             self.cases.put_image_reviews(out);
             self.room.put(out);
         }
+        if self.holds(Rule::ReleasesCoverOneLoad) {
+            self.reconciliation.releases.put(out);
+        }
         if self.holds(Rule::ScannersBelongToLanes) {
             self.scans.put_installations(out);
             self.cases.put_lane_work(out);
@@ -317,6 +320,9 @@ impl Canonical for Ledger {
             ledger.cases.take_image_reviews(from)?;
             ledger.room = Canonical::take(from)?;
             ledger.room.reindex();
+        }
+        if ledger.holds(Rule::ReleasesCoverOneLoad) {
+            ledger.reconciliation.releases = Canonical::take(from)?;
         }
         if ledger.holds(Rule::ScannersBelongToLanes) {
             ledger.scans.take_installations(from)?;

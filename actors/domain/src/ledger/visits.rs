@@ -152,6 +152,8 @@ impl Ledger {
             let routing = announcement.manifest.routing();
             let exit = self.unreported_exit(open, &announcement.terminal, routing.arrived);
             return exit.or_else(|| self.announced_long_after(open, &routing, announcement.manifest.is_documented()));
+        } else if self.early_exit_at(open.no).is_some() {
+            return Some(self.superseded(open));
         }
         let detail = "no loading or gate-out was reported for its previous visit, which is now closed";
         // A list that is too long stays so, and is refused.

@@ -1,12 +1,14 @@
 //! Compares a new document with what a visit knows. The [policy](crate::policy::Difference) says what follows from each difference.
 //!
 //! A *conflict* is between documents in force, and is found whichever of them comes last (P19). A *change* is between a document and
-//! the one that it replaces. Each is reported once, so that a report which repeats what an officer has accepted stops nothing.
+//! the [`Baseline`]. Each is reported once, so that a report which repeats what an officer has accepted stops nothing.
 
+mod baseline;
 mod goods;
 
 use std::collections::BTreeSet;
 
+pub(crate) use self::baseline::Baseline;
 use self::goods::Wording;
 use crate::freight::consignments::as_one_load;
 use crate::freight::declarations::{TARE_G, declares_goods, revised, says_nothing};
@@ -80,6 +82,8 @@ pub(crate) struct Known<'a> {
     pub(crate) judged: bool,
     /// The declared goods decide whether anybody looks at it.
     pub(crate) selective: bool,
+    /// None before cluster version 6, which compared with the current declarations.
+    pub(crate) baseline: Option<&'a Baseline>,
 }
 
 impl Known<'_> {
@@ -99,7 +103,13 @@ impl Known<'_> {
             } else {
                 Wording::Related
             };
-            found.extend(changes(&now, &then, wording, "a later document declares"));
+            found.extend(changes_since(
+                &now,
+                &self.released_load(),
+                &then,
+                wording,
+                "a later document declares",
+            ));
             if has_goods(&after) != has_goods(self.declarations) && !now.empty && !then.empty {
                 let what = if has_goods(&after) {
                     "goods where none were declared"
@@ -126,7 +136,13 @@ impl Known<'_> {
                         "an amendment declares no goods any more",
                     ));
                 }
-                Some(new) => found.extend(changes(new, old, Wording::Same, "an amendment declares")),
+                Some(new) => found.extend(changes_since(
+                    new,
+                    self.first_version(old),
+                    old,
+                    Wording::Same,
+                    "an amendment declares",
+                )),
                 // To send other goods and then cancel the first document is to replace it.
                 None if has_goods(&after) && !has_goods(&self.declarations[..at.unwrap_or(0) as usize]) => {
                     let changed = goods::changed(&as_one_load(&after), old, Wording::Related);
@@ -138,6 +154,8 @@ impl Known<'_> {
             }
         }
         found.extend(new.into_iter().flat_map(|new| self.new_identifiers(new)));
+        let brings_seal = found.iter().any(|one| one.kind == Difference::Seal);
+        found.extend(self.reloaded_by(new, at, brings_seal));
         distinct(found)
     }
 
@@ -148,14 +166,17 @@ impl Known<'_> {
             false if says_nothing(new) || self.declarations.iter().any(|one| one.same_cargo(new)) => Vec::new(),
             false => {
                 let known = version.cloned().unwrap_or_else(|| as_one_load(self.declarations));
+                let released = version.map_or_else(|| self.released_load(), |one| self.first_version(one).clone());
                 let wording = if self.selective { Wording::Same } else { Wording::Any };
                 match says_nothing(&known) {
                     true => Vec::new(),
-                    false => changes(new, &known, wording, &format!("{sender} declares")),
+                    false => changes_since(new, &released, &known, wording, &format!("{sender} declares")),
                 }
             }
         };
         found.extend(self.new_identifiers(new));
+        found.extend(self.other_load(new));
+        found.extend(self.reloaded(Some(new)));
         distinct(found)
     }
 
@@ -302,6 +323,17 @@ impl Known<'_> {
     }
 }
 
+/// How a statement of the load differs from the released one. Its goods are also compared with the `previous` statement, which may
+/// have more precise codes.
+fn changes_since(new: &Manifest, released: &Manifest, previous: &Manifest, wording: Wording, who: &str) -> Vec<Found> {
+    let mut found = changes(new, released, wording, who);
+    if released != previous {
+        let recent = changes(new, previous, wording, who).into_iter();
+        found.extend(recent.filter(|one| matches!(one.kind, Difference::Goods | Difference::Empty)));
+    }
+    found
+}
+
 /// How one statement of the load differs from an earlier one.
 fn changes(new: &Manifest, old: &Manifest, wording: Wording, who: &str) -> Vec<Found> {
     let mut found = Vec::new();
@@ -355,7 +387,7 @@ fn mass_difference(mass: u64, stated: u64) -> Option<Difference> {
 fn distinct(mut found: Vec<Found>) -> Vec<Found> {
     let mut seen = BTreeSet::new();
     if found.iter().any(|one| one.kind == Difference::Empty) {
-        seen.extend([Difference::Mass, Difference::Load]);
+        seen.extend([Difference::Mass, Difference::Load, Difference::Reloaded]);
     }
     found.retain(|one| seen.insert(one.kind));
     found

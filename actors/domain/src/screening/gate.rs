@@ -143,7 +143,7 @@ blockers! {
         "Examine it, or decide that it is not involved.";
     UnreleasedExit "unreleased_exit" Officer Closes
         "The container was reported leaving without a release."
-        "Find out where it is, then decide.";
+        "Find out where it is, then decide; a release ends its visit, unless it is back and was scanned or examined since.";
     Contradiction "contradiction" Officer Closes
         "Its documents contradict each other."
         "Compare the documents, then decide.";

@@ -255,6 +255,9 @@ impl Policy {
 
     /// The first cluster version whose programs can read it.
     pub fn since(&self) -> Version {
+        if self.differences.iter().any(|(kind, _)| *kind == Difference::Reloaded) {
+            return Version::V6;
+        }
         let modalities = self.named_modalities().map(|(_, modality)| modality);
         let newest = modalities.map(Modality::since).max().unwrap_or(Version::V1);
         if self.image_review.as_ref().is_some_and(|section| section.drive_on)

@@ -242,7 +242,7 @@ pub struct Arrival {
 
 canonical!(struct Arrival { mode, at });
 
-/// Why a visit ended without a reported departure.
+/// Why a visit ended other than by the reported departure of a released container.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Closure {
     /// An officer closed it, for this reason.
@@ -253,9 +253,11 @@ pub enum Closure {
     Unannounced,
     /// Only a scan had opened it, and that scan now belongs to another container.
     Identified,
+    /// The container had left before its release, so that exit has spent the release. It needs cluster version 6.
+    LeftEarly,
 }
 
-canonical!(enum Closure { 1 => Officer(reason), 2 => LaterVisit, 3 => Unannounced, 4 => Identified });
+canonical!(enum Closure { 1 => Officer(reason), 2 => LaterVisit, 3 => Unannounced, 4 => Identified, 5 => LeftEarly });
 
 /// Empty before cluster version 4.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]

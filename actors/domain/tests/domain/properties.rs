@@ -148,9 +148,8 @@ proptest! {
         let mut closed: BTreeMap<InspectionNo, u64> = BTreeMap::new();
         for turn in &history.turns {
             let now = turn.after.now().0;
-            if let Some(Event::Departed { inspection, .. } | Event::Withdrawn { inspection, .. }) = turn.application.entry.as_ref().map(|e| e.leaf().event) {
-                closed.insert(inspection, now);
-            }
+            let entries = turn.application.clone().into_entries();
+            closed.extend(entries.filter_map(|entry| Some((entry.leaf().event.closes()?, now))));
             let CommandBody::External(command) = &turn.command.body else { continue };
             let key = (command.source.clone(), command.request.clone());
             let body = to_bytes(&command.body);
@@ -302,6 +301,11 @@ proptest! {
                 for no in entry.leaf().event.subjects().inspections {
                     about.entry(no).or_default().push((entry.no, entry.leaf()));
                 }
+                if let Event::VisitClosed { inspection, .. } = entry.leaf().event {
+                    prop_assert_eq!(rebuild(about[&inspection].clone()).unwrap().stage, Stage::Departed);
+                    prop_assert!(turn.after.inspection(inspection).is_none());
+                    closed += 1;
+                }
             }
         }
         prop_assert_eq!(history.end().closed_count(), closed);
@@ -329,21 +333,23 @@ proptest! {
     fn numbers_count_every_command_and_time_never_goes_back(history in histories(160)) {
         let mut last: Option<Leaf> = None;
         for turn in &history.turns {
-            // A kept report follows its command under a number of its own.
+            // A kept report, and the end of a visit whose release is spent, follow their command under numbers of their own.
             let mut entries = Vec::from_iter(turn.application.clone().into_entries());
-            let report = entries.pop_if(|last| last.leaf().event.kind() == "reported");
-            let reports = u64::from(report.is_some());
-            prop_assert!(report.is_none_or(|one| one.leaf().number == turn.after.number()));
-            prop_assert_eq!(turn.after.number().0, turn.before.number().0 + 1 + reports);
+            let mut further = 0;
+            while let Some(one) = entries.pop_if(|last| matches!(last.leaf().event.kind(), "reported" | "visit_closed")) {
+                prop_assert_eq!(one.leaf().number.0 + further, turn.after.number().0);
+                further += 1;
+            }
+            prop_assert_eq!(turn.after.number().0, turn.before.number().0 + 1 + further);
             prop_assert_eq!(turn.after.now(), turn.before.now().max(turn.command.at));
             let Some((entry, alarms)) = entries.split_first() else {
-                prop_assert_eq!(turn.after.log() == turn.before.log(), reports == 0);
+                prop_assert_eq!(turn.after.log() == turn.before.log(), further == 0);
                 continue;
             };
             prop_assert_eq!(entry.no.0, turn.before.log().size());
             prop_assert_eq!(turn.after.log().size(), entry.no.0 + 1 + turn.application.alarms.len() as u64);
             let leaf = entry.leaf();
-            prop_assert_eq!(leaf.number.0 + reports, turn.after.number().0);
+            prop_assert_eq!(leaf.number.0 + further, turn.after.number().0);
             prop_assert_eq!(leaf.at, turn.after.now());
             if let Some(last) = &last {
                 prop_assert!(last.number < leaf.number && last.at <= leaf.at);

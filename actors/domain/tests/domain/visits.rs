@@ -5,6 +5,7 @@ mod month;
 mod ordinary_work;
 mod recovery;
 mod rejections;
+mod releases;
 mod reports;
 
 use std::collections::BTreeSet;

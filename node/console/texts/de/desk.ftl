@@ -568,6 +568,7 @@ visit-done-closed = Der Aufenthalt ist abgeschlossen. Das ist keine Freigabe.
 visit-closed = Abgeschlossen
 visit-closed-later = Der Container kam erneut an; seine Abfahrt wurde nie gemeldet.
 visit-closed-unannounced = Nur ein Scan hatte ihn eröffnet; der Container ist abgefahren, oder es kam kein Dokument.
+visit-closed-left-early = Er war vor seiner Freigabe ausgefahren; sie gilt für keine weitere Ausfahrt.
 visit-closed-identified = Sein Scan gehört jetzt zu einem anderen Container.
 visit-closed-by-officer = Von Hand.
 permit = Umfuhrgenehmigung

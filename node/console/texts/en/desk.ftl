@@ -568,6 +568,7 @@ visit-done-closed = The visit is closed. This is not a release.
 visit-closed = Closed
 visit-closed-later = The container arrived again; its departure was never reported.
 visit-closed-unannounced = Only a scan had opened it, and the container left or no document came.
+visit-closed-left-early = It had left before its release, which covers no further exit.
 visit-closed-identified = Its scan now belongs to another container.
 visit-closed-by-officer = By an officer.
 permit = Permit to move

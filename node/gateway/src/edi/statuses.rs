@@ -353,11 +353,11 @@ fn status_of(inspection: &v1::Inspection) -> Status {
         .last()
         .is_some_and(|last| last.ruling() == v1::Ruling::Seize);
     let closure = inspection.visit.as_ref().and_then(|visit| visit.closure.as_ref());
-    let superseded = closure.is_some_and(|closure| closure.later_visit);
+    let superseded = closure.is_some_and(|closure| closure.later_visit || closure.left_early);
     match (inspection.stage(), inspection.channel()) {
         (Stage::Closed, _) if seized || inspection.on_hold => Status::Detained,
         (Stage::Withdrawn | Stage::Closed, _) => Status::Withdrawn,
-        // Nobody saw it leave, so the terminal could apply its release to the next load.
+        // No exit has followed its release, so the terminal could apply its release to the next load.
         (Stage::Departed, _) if superseded && !seized && !inspection.on_hold => Status::Withdrawn,
         (Stage::Departed, _) if !seized && !inspection.on_hold => Status::Released,
         (Stage::Seized | Stage::Departed, _) => Status::Detained,
@@ -699,6 +699,21 @@ mod tests {
             })
         });
         assert_eq!(codes(Scope::Terminal, states.to_vec()), ["4", "5", "4"]);
+    }
+
+    #[test]
+    fn no_release_is_sent_for_a_container_that_left_before_it() {
+        let mut ended = at(1, Stage::Departed);
+        ended
+            .visit
+            .get_or_insert_default()
+            .closure
+            .get_or_insert_default()
+            .left_early = true;
+        assert_eq!(
+            codes(Scope::Terminal, vec![Some(at(1, Stage::UnderReview)), Some(ended)]),
+            ["5", ""]
+        );
     }
 
     #[test]

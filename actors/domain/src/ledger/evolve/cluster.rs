@@ -73,12 +73,16 @@ impl Ledger {
             }
             Event::VersionActivated { version } => {
                 let reconciled = self.reconciles();
+                let tracked_releases = self.holds(Rule::ReleasesCoverOneLoad);
                 self.version = version;
                 self.note_scanner_change(None);
                 if self.reconciles() && !reconciled {
                     for no in Vec::from_iter(self.cases.from(crate::base::id::InspectionNo(0)).map(|case| case.no)) {
                         self.accept_causes(no);
                     }
+                }
+                if self.holds(Rule::ReleasesCoverOneLoad) && !tracked_releases {
+                    self.start_tracking_releases();
                 }
                 if self.holds(Rule::VersionOnRecord) {
                     self.version_active = Some(Activation::at(spot, actor, String::new()));

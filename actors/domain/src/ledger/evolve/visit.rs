@@ -115,6 +115,7 @@ impl Ledger {
         self.sealed.remove(&no);
         self.removals.remove(&no);
         self.reconciliation.accepted.remove(&no);
+        self.reconciliation.releases.end_visit(no);
         self.closed += u64::from(counts);
         self.expiring.extend(requests.iter().map(|key| (self.now, *key)));
     }

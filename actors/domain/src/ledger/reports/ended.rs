@@ -139,6 +139,7 @@ impl Ledger {
             reports: &visit.reports,
             judged: true,
             selective: true,
+            baseline: visit.baseline.as_ref(),
             ..Known::default()
         };
         let peers = || {

@@ -6,6 +6,7 @@ use super::declarations::is_stale_arrival;
 use crate::base::codec::canonical;
 use crate::base::id::{InspectionNo, Principal, TerminalId, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
+use crate::base::version::Rule;
 use crate::freight::routing::{ArrivalMode, Direction};
 use crate::ledger::validation::{check_reason, refuse};
 use crate::ledger::{Decision, Ledger};
@@ -39,9 +40,11 @@ pub(super) struct Permits {
     standing: OrdMap<(TerminalId, TerminalId), StandingPermit>,
     /// The inspections whose unused permit has to be cancelled. Empty between commands.
     overtaken: OrdSet<InspectionNo>,
+    /// The inspections whose permit a scan has ended, until an entry says so. Empty between commands.
+    voided: OrdSet<InspectionNo>,
 }
 
-canonical!(struct Permits { standing } besides { overtaken });
+canonical!(struct Permits { standing } besides { overtaken, voided });
 
 impl Ledger {
     /// The standing permits, by origin and destination.
@@ -181,12 +184,31 @@ impl Ledger {
         self.reconciliation.permits.overtaken.insert(no);
     }
 
+    /// Returns whether an event, which is not applied yet, may end a permit in a way that terminals cannot see.
+    pub(in crate::ledger) fn track_permit(&mut self, no: InspectionNo, event: &Event) -> bool {
+        if let Event::PermitCancelled { .. } = event {
+            self.reconciliation.permits.voided.remove(&no);
+        }
+        matches!(event, Event::ScanRecorded { .. } | Event::ImageReviewSettled { .. })
+            && self.holds(Rule::ScansCancelPermits)
+            && self.cases.get(no).is_some_and(|case| case.visit.permit.is_some())
+    }
+
+    /// Queues the cancellation for both terminals if such an event has ended the permit.
+    pub(in crate::ledger) fn note_voided_permit(&mut self, no: InspectionNo) {
+        if self.cases.get(no).is_some_and(|case| case.visit.permit.is_none()) {
+            self.reconciliation.permits.voided.insert(no);
+            self.overtake_permit(no);
+        }
+    }
+
     pub(in crate::ledger) fn permit_entry_due(&mut self) -> Option<Event> {
         while let Some(no) = self.reconciliation.permits.overtaken.get_min().copied() {
+            let is_voided = self.reconciliation.permits.voided.contains(&no);
             if let Some(case) = self
                 .cases
                 .get(no)
-                .filter(|case| case.visit.permit.is_some() && !case.visit.is_in_transit())
+                .filter(|case| is_voided || (case.visit.permit.is_some() && !case.visit.is_in_transit()))
             {
                 let reason = "there is a new reason to stop the container".to_owned();
                 return Some(Event::PermitCancelled {

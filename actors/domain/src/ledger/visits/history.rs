@@ -6,7 +6,9 @@ use crate::base::codec::{Canonical, CodecError, Reader, canonical, from_bytes, p
 use crate::base::finding::{Finding, FindingCode, is_exercise};
 use crate::base::id::{InspectionNo, TerminalId, Timestamp};
 use crate::base::version::Rule;
-use crate::freight::declarations::{change_of_goods, contradiction, declares_goods, plan_differences, together};
+use crate::freight::declarations::{
+    are_other_consignments, change_of_goods, contradiction, declares_goods, plan_differences, together,
+};
 use crate::freight::document::DocumentKind;
 use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::Announcement;
@@ -16,6 +18,7 @@ use crate::ledger::Ledger;
 use crate::ledger::announcements::reference;
 use crate::ledger::documents::is_revision_of;
 use crate::log::transitions::Spot;
+use crate::screening::comparison::Baseline;
 use crate::screening::report::RecordedReport;
 
 /// How long a record is kept, in milliseconds: 30 days.
@@ -54,15 +57,19 @@ struct Documents {
     declarations: Vec<PackedManifest>,
     /// Its terminal and reports, from cluster version 5 on.
     reported: (Option<TerminalId>, Vec<RecordedReport>),
+    /// From cluster version 6 on.
+    baseline: Option<Baseline>,
 }
 
 const REPORTED: u8 = 1;
+const BASELINE: u8 = 2;
 
 impl Canonical for Documents {
     fn put(&self, out: &mut Vec<u8>) {
         self.routing.put(out);
         self.declarations.put(out);
         put_tagged(REPORTED, &self.reported, out);
+        put_tagged(BASELINE, &self.baseline, out);
     }
 
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
@@ -70,6 +77,7 @@ impl Canonical for Documents {
             routing: Canonical::take(from)?,
             declarations: Canonical::take(from)?,
             reported: take_tagged(REPORTED, "reports", from)?,
+            baseline: take_tagged(BASELINE, "baseline", from)?,
         })
     }
 }
@@ -85,6 +93,7 @@ pub(in crate::ledger) struct Ended {
     pub(in crate::ledger) routing: Routing,
     pub(in crate::ledger) declarations: Vec<PackedManifest>,
     pub(in crate::ledger) reports: Vec<RecordedReport>,
+    pub(in crate::ledger) baseline: Option<Baseline>,
     terminal: Option<TerminalId>,
 }
 
@@ -155,8 +164,7 @@ impl History {
         }
     }
 
-    fn add(&mut self, equipment: &EquipmentId, record: Record) {
-        let now = record.at;
+    fn add(&mut self, equipment: &EquipmentId, record: Record, now: Timestamp) {
         let records = self.records.entry(equipment.clone()).or_default();
         if matches!(record.end, End::Left | End::PresumedLeft) {
             records.retain(|one| one.end != End::Retracted);
@@ -192,7 +200,17 @@ impl Ledger {
         else {
             return;
         };
-        let each = (0..).zip(case.each_declaration());
+        // The successor of a retracted declaration is compared with its first version, as an amendment would be.
+        let (declarations, baseline) = match self.baseline(no) {
+            Some(baseline) if end == End::Retracted => (baseline.originals(case.each_declaration()), None),
+            baseline => (case.each_declaration(), baseline.cloned()),
+        };
+        // Later moves belong to the next visit, however long this one stayed open.
+        let (at, end) = match self.early_exit_at(no) {
+            Some(left_at) if end == End::PresumedLeft => (left_at, End::Left),
+            _ => (self.now, end),
+        };
+        let each = (0..).zip(declarations);
         let kept = each.filter(|(at, _)| only.is_none_or(|only| only == *at));
         let mut documents = to_bytes(&Documents {
             routing: case.routing(),
@@ -201,15 +219,16 @@ impl Ledger {
                 true => (Some(case.terminal.clone()), case.reports.clone()),
                 false => Default::default(),
             },
+            baseline,
         });
         documents.shrink_to_fit();
         let record = Record {
             inspection: no,
-            at: self.now,
+            at,
             end,
             documents,
         };
-        self.history.add(&case.equipment, record);
+        self.history.add(&case.equipment, record, self.now);
     }
 
     fn records(&self, equipment: &EquipmentId, ends: &[End]) -> impl Iterator<Item = &Record> {
@@ -230,6 +249,7 @@ impl Ledger {
                     routing,
                     declarations,
                     reported: (terminal, reports),
+                    baseline,
                 } = record.documents()?;
                 Some(Ended {
                     inspection: record.inspection,
@@ -239,6 +259,7 @@ impl Ledger {
                     routing,
                     declarations,
                     reports,
+                    baseline,
                     terminal,
                 })
             })
@@ -304,11 +325,22 @@ impl Ledger {
             self.changed_goods(new, old).is_none() || self.only_corrects(new, old)
         };
         let retracted = self.records(equipment, &[End::Retracted]).filter_map(Record::documents);
-        let missing: Vec<PackedManifest> = retracted
-            .filter(|old| old.routing.same_call(&new.routing) != Some(false) || old.routing.shares_bill(&new.routing))
-            .flat_map(|old| old.declarations)
-            .filter(|old| declares_goods(old) && !in_force.iter().any(|one| repeats(one, old)))
-            .collect();
+        let retracted = retracted
+            .filter(|old| old.routing.same_call(&new.routing) != Some(false) || old.routing.shares_bill(&new.routing));
+        let mut missing: Vec<PackedManifest> = Vec::new();
+        for Documents { mut declarations, .. } in retracted {
+            // A series of cancellations is compared with its first document.
+            let is_successor = |old: &PackedManifest| {
+                self.holds(Rule::ReleasesCoverOneLoad)
+                    && missing
+                        .iter()
+                        .any(|first| repeats(old, first) && !are_other_consignments(old, first))
+            };
+            declarations.retain(|old| {
+                declares_goods(old) && !is_successor(old) && !in_force.iter().any(|one| repeats(one, old))
+            });
+            missing.extend(declarations);
+        }
         let differs =
             !missing.is_empty() && (declares_goods(new) || new.empty) && !missing.iter().any(|old| repeats(new, old));
         let detail = "it declares other goods than a cancelled or withdrawn document did";

@@ -6,7 +6,7 @@ use crate::freight::declarations::declares_goods;
 use crate::freight::document::{DocumentKind, MessageReference};
 use crate::freight::manifest::Announcement;
 use crate::freight::manifest::packed::PackedManifest;
-use crate::freight::routing::{ArrivalMode, Direction, Routing, VesselCall};
+use crate::freight::routing::{ArrivalMode, Direction, Routing, VesselCall, search_key};
 use crate::ledger::Ledger;
 use crate::ledger::announcements::reference;
 use crate::ledger::documents::{is_of_another_voyage, rolled};
@@ -36,7 +36,9 @@ impl Ledger {
     pub(in crate::ledger) fn journey(&self, open: &Inspection, announcement: &Announcement) -> Journey {
         let (manifest, new) = (&announcement.manifest, announcement.manifest.routing());
         let exercise = open.is_simulated() || is_exercise(&announcement.findings);
-        if !self.holds(Rule::VisitsAreTracked) || exercise || new.is_empty() {
+        if !exercise && self.follows_early_exit(open, announcement) && self.may_be_superseded(open) {
+            Journey::Later
+        } else if !self.holds(Rule::VisitsAreTracked) || exercise || new.is_empty() {
             Journey::Same
         } else if self.may_be_superseded(open) && self.comes_again(open, announcement, &new) {
             Journey::Later
@@ -45,6 +47,28 @@ impl Ledger {
         } else {
             Journey::Same
         }
+    }
+
+    /// Whether a document declares the next load of a container that left without a release: it has other seals, and nothing ties it
+    /// to the open visit.
+    fn follows_early_exit(&self, open: &Inspection, announcement: &Announcement) -> bool {
+        if self.early_exit_at(open.no).is_none() || announcement.terminal != open.terminal {
+            return false;
+        }
+        let (new, known) = (&announcement.manifest, open.routing());
+        let seals = Vec::from_iter(
+            open.each_declaration()
+                .iter()
+                .flat_map(|one| &one.seals)
+                .map(|seal| search_key(seal)),
+        );
+        let is_resealed = !seals.is_empty()
+            && !new.seals.is_empty()
+            && new.seals.iter().all(|seal| !seals.contains(&search_key(seal)));
+        is_resealed
+            && declares_goods(new)
+            && !known.shares_bill(&new.routing)
+            && known.same_call(&new.routing) != Some(true)
     }
 
     /// Revokes the release of a container that arrives a second time. A bare arrival has no document to open a visit with.

@@ -4,12 +4,13 @@ use std::sync::Arc;
 
 use crate::base::id::{InspectionNo, Principal, TerminalId, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
+use crate::base::version::Rule;
 use crate::freight::amendment::Amendment;
 use crate::freight::document::DocumentKind;
 use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::Party;
 use crate::freight::routing::{ArrivalMode, BILLS_MAX, Direction, Routing};
-use crate::ledger::exits::is_free;
+use crate::ledger::exits::{UNREPORTED_GATE, is_free};
 use crate::ledger::validation::{check_reason, refuse};
 use crate::ledger::{Decision, Ledger};
 use crate::log::event::Event;
@@ -46,7 +47,10 @@ impl Ledger {
         mode: ArrivalMode,
     ) -> Result<Decision, Refusal> {
         let case = self.announced(equipment)?;
-        if terminal != case.terminal && !self.is_destination(case, &terminal) {
+        if terminal != case.terminal
+            && !self.is_destination(case, &terminal)
+            && !self.is_first_discharge(case, Some(mode))
+        {
             let why = format!(
                 "{equipment} is announced for another terminal and has no permit to move to {terminal}; amend its announcement, or \
                  ask customs for a permit"
@@ -72,6 +76,14 @@ impl Ledger {
                 known: true,
             },
         })
+    }
+
+    /// Whether an arrival moves a visit without a permit, because the vessel has called at another terminal than was announced.
+    pub(in crate::ledger) fn is_first_discharge(&self, case: &Inspection, mode: Option<ArrivalMode>) -> bool {
+        self.holds(Rule::DischargesMoveVisits)
+            && mode == Some(ArrivalMode::Discharge)
+            && !case.was_seen()
+            && !is_export(case)
     }
 
     pub(super) fn note_gate_in(&mut self, no: InspectionNo) {
@@ -122,6 +134,7 @@ impl Ledger {
                 (Some(_), _) => transferred,
                 (None, _) if in_transit => *mode == ArrivalMode::GateIn && !report.may_be_late,
                 (None, None) => true,
+                (None, _) if *mode == ArrivalMode::GateIn && !report.may_be_late && self.is_outside(case.no) => true,
                 // A late discharge report says nothing about a container that has been through a gate since.
                 (None, Some(earlier)) => *mode == ArrivalMode::GateIn && earlier.mode != *mode,
             });
@@ -165,7 +178,7 @@ impl Ledger {
         (left && !excused && !case.is_simulated()).then(|| Event::LeftUnreleased {
             inspection: Some(case.no),
             equipment: case.equipment.clone(),
-            gate: format!("(not reported; it came back at {terminal})"),
+            gate: format!("{UNREPORTED_GATE} it came back at {terminal})"),
         })
     }
 

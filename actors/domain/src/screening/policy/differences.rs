@@ -87,6 +87,7 @@ differences! {
     11 Diversion "diversion" Stop RouteChanged "A transhipment that leaves by land.";
     12 Visit "visit" Stop RouteChanged "A move or voyage that does not fit this visit.";
     13 MissingGateIn "missing_gate_in" Stop RouteChanged "A manifested export has no gate-in yet. It waits for one, not for an officer.";
+    14 Reloaded "reloaded" Stop MassChanged "A new seal, and a mass that differs by more than 10 %. It needs cluster version 6.";
 }
 
 impl FromStr for Difference {

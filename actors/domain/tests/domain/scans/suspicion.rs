@@ -198,3 +198,51 @@ fn a_restored_cluster_remembers_how_far_each_scanner_had_come(version: Version) 
     scan(&mut port, 2, BOX, CLEAN);
     assert_eq!(scanner(&port).restored_until, Some(last));
 }
+
+#[apply(from_v5!)]
+fn a_suspicious_scan_cancels_a_permit_in_an_entry_that_terminals_get(version: Version) {
+    let mut port = released(version, BOX);
+    let permit = VisitCommand::PermitMove {
+        inspection: port.case(BOX).no,
+        destination: "south".parse().unwrap(),
+        within_ms: 3_600_000,
+        returns: false,
+        reason: "transfer".to_owned(),
+    };
+    port.external("ana", ExternalBody::Visit(permit)).unwrap();
+    scan(&mut port, 2, BOX, CLEAN);
+    assert!(port.case(BOX).visit.permit.is_some());
+    let suspicious = with_alarm(record(&port, 3, BOX));
+    submit(&mut port, &suspicious, CLEAN);
+    let cancellations = port
+        .leaves
+        .iter()
+        .filter(|leaf| leaf.event.kind() == "permit_cancelled");
+    assert_eq!(cancellations.count(), usize::from(version >= Version::V6));
+    port.check();
+}
+
+#[apply(from_v5!)]
+fn a_container_that_is_brought_back_keeps_its_visit_only_with_a_new_scan(version: Version) {
+    for is_scanned in [false, true] {
+        let mut port = released(version, BOX);
+        let suspicious = with_alarm(record(&port, 2, BOX));
+        submit(&mut port, &suspicious, CLEAN);
+        let (equipment, gate) = (id(BOX), "road".to_owned());
+        port.external("gate", ExternalBody::RecordExit { equipment, gate })
+            .unwrap();
+        port.wait(3_600_000);
+        let arrival = VisitCommand::RecordArrival {
+            equipment: id(BOX),
+            terminal: port.case(BOX).terminal.clone(),
+            mode: portcullis_domain::routing::ArrivalMode::GateIn,
+        };
+        port.external("gate", ExternalBody::Visit(arrival)).unwrap();
+        if is_scanned {
+            scan(&mut port, 3, BOX, CLEAN);
+        }
+        port.rule(BOX, Ruling::Release).unwrap();
+        assert_eq!(port.depart(BOX).is_ok(), is_scanned || version < Version::V6);
+        port.check();
+    }
+}

@@ -1,5 +1,7 @@
 //! A seeded month of a port, with late, repeated, lost and respelled reports. The generator knows what is in each container.
 
+use std::ops::Range;
+
 use portcullis_domain::id::{Digest, Timestamp};
 use portcullis_domain::report::ReportKind::{self, GateOut, Loading};
 use portcullis_driver::from_v5;
@@ -27,6 +29,12 @@ enum Fraud {
     Cloned,
     /// The true goods are declared after it has left.
     Misdeclared,
+    /// Its mass is amended in steps that are each too small to stop it. This and the following need cluster version 6.
+    AmendedInSteps,
+    /// It leaves with another seal and a few tonnes more.
+    Reloaded,
+    /// It leaves before its release, is released, comes back unreported, and leaves again.
+    Returned,
 }
 
 /// The reports about one container, each with the hour of its delivery.
@@ -35,6 +43,10 @@ struct Story {
     start: Timestamp,
     random: Digest,
     reports: Vec<(u64, ExternalBody)>,
+    /// The hour from which terminals see another seal on this trip.
+    resealed_at: u64,
+    /// The hours from an exit without a release until an officer releases the container.
+    early_exit: Option<Range<u64>>,
 }
 
 impl Story {
@@ -65,9 +77,10 @@ impl Story {
 
     /// What a terminal makes of a move: its own scale, and its own spelling of seal and vessel.
     fn observed(&mut self, hour: u64, tonnes: u64, report: Manifest) -> Manifest {
+        let seal = if hour < self.resealed_at { "s-1" } else { "s-2" };
         let mut report = at(
             self.start.plus_millis(hour * HOUR_MS),
-            weighed(tonnes, sealed("s-1", report)),
+            weighed(tonnes, sealed(seal, report)),
         );
         report.gross_mass_g = report.gross_mass_g.map(|mass| mass / 100 * (95 + self.below(11)));
         for call in report.routing.inbound.iter_mut().chain(&mut report.routing.outbound) {
@@ -83,12 +96,54 @@ impl Story {
         self.deliver(hour + delay, reporting(&self.container, "north", kind, report));
     }
 
+    /// An import leaves before its manifest has come. An officer releases it on the next day.
+    fn early_trip(&mut self, hour: u64) {
+        let voyage = (hour + 1).to_string();
+        let discharge = self.observed(hour, 12, discharge(&voyage));
+        self.document(hour, discharge);
+        let exit = self.observed(hour + 5, 12, a_move());
+        self.deliver(hour + 5, reporting(&self.container, "north", GateOut, exit));
+        self.document(hour + 10, sealed("S1", manifest(&voyage)));
+        self.early_exit = Some(hour + 5..hour + 30);
+    }
+
+    /// Corrects the mass three times, to these percentages of the first.
+    fn amend(&mut self, hour: u64, declared: &Manifest, percentages: [u64; 3]) {
+        for (hour, percent) in (hour..).zip(percentages) {
+            let gross_mass_g = declared.declared_mass_g().map(|mass| mass / 100 * percent);
+            self.document(
+                hour,
+                Manifest {
+                    gross_mass_g,
+                    ..declared.clone()
+                },
+            );
+        }
+    }
+
+    /// A trip on which nobody weighs the container, so that only the amendments or the second exit give it away.
+    fn unweighed_trip(&mut self, hour: u64, fraud: Fraud) {
+        self.resealed_at = u64::MAX;
+        if fraud == Fraud::Returned {
+            self.early_trip(hour);
+        } else {
+            let declared = manifest(&(hour + 1).to_string());
+            self.document(hour, declared.clone());
+            self.amend(hour + 1, &declared, [140, 180, 220]);
+        }
+        let hour = hour + 31 + self.below(60);
+        let exit = at(self.start.plus_millis(hour * HOUR_MS), a_move());
+        self.deliver(hour, reporting(&self.container, "north", GateOut, exit));
+    }
+
     /// Five days from `hour` on.
     fn trip(&mut self, hour: u64, trip: Trip, fraud: Option<Fraud>) {
         let [inward, onward] = [hour + 1, hour + 2].map(|number| number.to_string());
         let tonnes = if trip == Trip::Empty { 0 } else { 8 + 2 * self.below(5) };
         let cargo = |voyage: &str| sealed("S1", with_goods(COFFEE, tonnes, manifest(voyage)));
         let mut declared = cargo(&inward);
+        let is_resealed = fraud == Some(Fraud::Reloaded) || self.below(4) == 0;
+        self.resealed_at = if is_resealed { hour + self.below(90) } else { u64::MAX };
         if trip == Trip::Export {
             declared = outbound(&onward, cargo(&onward));
             self.leaves(hour, 0, (GateOut, a_move()));
@@ -110,8 +165,10 @@ impl Story {
             }
             if trip != Trip::Empty {
                 self.document(manifested, declared.clone());
-                if self.below(4) == 0 {
-                    self.document(late + 30, with_goods("090112", tonnes + 1, declared.clone()));
+                match self.below(4) {
+                    0 if !is_resealed => self.document(late + 30, with_goods("090112", tonnes + 1, declared.clone())),
+                    1 => self.amend(late + 30, &declared, [103, 106, 109]),
+                    _ => {}
                 }
             }
             if self.below(5) > 0 {
@@ -130,11 +187,12 @@ impl Story {
             Trip::Export | Trip::Transhipment => (Loading, outbound(&onward, a_move())),
             _ => (GateOut, a_move()),
         };
-        self.leaves(
-            hour + 90,
-            tonnes + if fraud == Some(Fraud::Stuffed) { 11 } else { 0 },
-            exit.clone(),
-        );
+        let added = match fraud {
+            Some(Fraud::Stuffed) => 11,
+            Some(Fraud::Reloaded) => 4,
+            _ => 0,
+        };
+        self.leaves(hour + 90, tonnes + added, exit.clone());
         match fraud {
             Some(Fraud::Undeclared) => {
                 let gate_in = self.observed(hour + 150, tonnes.max(8), gate_in());
@@ -152,19 +210,33 @@ impl Story {
     }
 }
 
+/// Also acknowledges the alarm, so that only a further exit leaves one at the end of the month.
+fn release_after_exit(port: &mut Port, container: &str) {
+    port.rule(container, Ruling::Release).unwrap();
+    let (alarm, reason) = (AlarmKey::Exit(id(container)), "released since".to_owned());
+    port.external("ben", ExternalBody::AcknowledgeAlarm { alarm, reason })
+        .unwrap();
+}
+
 fn month(version: Version, seed: u32) {
     let mut port = port(version);
     let (mut reports, mut truths) = (Vec::new(), Vec::new());
-    for number in 0..60 {
+    for number in 0..75 {
         let container = format!("TSTU{seed:03}{number:03}");
         let mut story = Story {
             random: Digest::of(container.as_bytes()),
             container,
             start: port.ledger.now(),
             reports: Vec::new(),
+            resealed_at: u64::MAX,
+            early_exit: None,
         };
-        let frauds = [Fraud::Stuffed, Fraud::Undeclared, Fraud::Cloned, Fraud::Misdeclared];
-        let (fraud, mut trips) = (frauds.get(number % 12).copied(), Vec::new());
+        let mut frauds = vec![Fraud::Stuffed, Fraud::Undeclared, Fraud::Cloned, Fraud::Misdeclared];
+        if version >= Version::V6 {
+            frauds.extend([Fraud::AmendedInSteps, Fraud::Reloaded, Fraud::Returned]);
+        }
+        let leaves_early = version >= Version::V6 && number % 15 >= 13;
+        let (fraud, mut trips) = (frauds.get(number % 15).copied(), Vec::new());
         for (earliest, fraud) in [(0, None), (12 * 24, fraud)] {
             let all = [
                 Trip::Import,
@@ -177,28 +249,40 @@ fn month(version: Version, seed: u32) {
                 all[usize::try_from(story.below(5)).unwrap()],
                 earliest + story.below(100),
             );
-            story.trip(hour, trip, fraud);
+            match fraud {
+                None if leaves_early && earliest == 0 => story.early_trip(hour),
+                Some(fraud @ (Fraud::AmendedInSteps | Fraud::Returned)) => story.unweighed_trip(hour, fraud),
+                _ => story.trip(hour, trip, fraud),
+            }
             trips.push(trip);
         }
-        reports.extend(story.reports.into_iter().map(|(hour, body)| (hour, number, body)));
-        truths.push((story.container, trips, fraud));
+        reports.extend(story.reports.into_iter().map(|(hour, body)| (hour, number, Some(body))));
+        reports.extend(story.early_exit.as_ref().map(|hours| (hours.end, number, None)));
+        truths.push((story.container, trips, fraud, story.early_exit));
     }
     reports.sort_by_key(|(hour, ..)| *hour);
     let mut now = 0;
     for (hour, number, body) in reports {
         port.wait((hour - std::mem::replace(&mut now, hour)) * HOUR_MS);
-        let (container, trips, fraud) = &truths[number];
+        let (container, trips, fraud, early_exit) = &truths[number];
+        let Some(body) = body else {
+            release_after_exit(&mut port, container);
+            continue;
+        };
+        let awaits_officer = early_exit
+            .as_ref()
+            .is_some_and(|hours| (hours.start..=hours.end).contains(&hour));
         port.external("tos", body).unwrap();
         if port.ledger.open_inspection(&id(container)).is_some() {
             let is_stopped = matches!(port.settle(container), Stage::UnderReview | Stage::Held | Stage::Queued);
             assert!(
-                !is_stopped || fraud.is_some(),
+                !is_stopped || awaits_officer || fraud.is_some(),
                 "{container} {trips:?}, hour {hour}: {:?}",
                 port.case(container).findings
             );
         }
     }
-    for (container, trips, fraud) in truths {
+    for (container, trips, fraud, _) in truths {
         let own = [AlarmKey::Exit(id(&container)), AlarmKey::Late(id(&container))];
         let alarm = own.iter().find_map(|key| port.ledger.alarms().get(key));
         assert_eq!(

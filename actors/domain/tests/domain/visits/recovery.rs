@@ -326,3 +326,14 @@ fn the_entries_of_a_recovery_keep_their_bytes(version: Version) {
         damage::<Leaf>(name, &leaf.bytes());
     }
 }
+
+#[apply(from_v5!)]
+fn the_confirmation_resumes_no_release_that_an_exit_has_spent(version: Version) {
+    let mut port = super::releases::left_early(version);
+    restore(&mut port);
+    report_lost(&mut port, &[]);
+    port.rule(BOX, Ruling::Release).unwrap();
+    confirm_twice(&mut port, &[]);
+    assert_eq!(port.depart(BOX).is_ok(), version < Version::V6);
+    port.check();
+}

@@ -99,7 +99,7 @@ pub(super) fn moves(port: &mut Port, kind: ReportKind, content: Manifest) -> Ans
     port.external("tos", reporting(BOX, "north", kind, content)).unwrap()
 }
 
-fn revise(port: &mut Port, manifest: Manifest, revision: Revision) -> Stage {
+pub(super) fn revise(port: &mut Port, manifest: Manifest, revision: Revision) -> Stage {
     declare(port, manifest, revision).unwrap();
     port.settle(BOX)
 }

@@ -1,0 +1,196 @@
+//! A release covers one load and one exit. Tracks both for each open visit, from cluster version 6 on.
+
+use std::sync::Arc;
+
+use imbl::{OrdMap, OrdSet};
+
+use crate::base::codec::canonical;
+use crate::base::finding::{Finding, FindingCode};
+use crate::base::id::{InspectionNo, Timestamp};
+use crate::base::version::Rule;
+use crate::freight::routing::ArrivalMode;
+use crate::ledger::Ledger;
+use crate::ledger::exits::{UNREPORTED_GATE, is_cleared};
+use crate::log::event::Event;
+use crate::screening::comparison::Baseline;
+use crate::screening::inspection::{Inspection, Ruling, Stage};
+use crate::screening::scans::RecordedScan;
+use crate::screening::visit::Closure;
+use crate::sensing::evidence::Modality;
+
+/// Cloning is O(1).
+#[derive(Debug, Clone, PartialEq, Default)]
+pub(in crate::ledger) struct Releases {
+    /// Omits those that are [`Baseline::UNCHANGED`].
+    baselines: OrdMap<InspectionNo, Arc<Baseline>>,
+    early_exits: OrdMap<InspectionNo, EarlyExit>,
+    /// The inspections with an early exit that may have been released. Empty between commands.
+    changed: OrdSet<InspectionNo>,
+}
+
+canonical!(struct Releases { baselines, early_exits } besides { changed });
+
+/// A reported exit without a release. It counts until the container is back, and has been scanned or examined again.
+#[derive(Debug, Clone, Copy, PartialEq)]
+struct EarlyExit {
+    at: Timestamp,
+    is_back: bool,
+}
+
+canonical!(struct EarlyExit { at, is_back });
+
+impl Releases {
+    pub(in crate::ledger) fn end_visit(&mut self, no: InspectionNo) {
+        self.baselines.remove(&no);
+        self.early_exits.remove(&no);
+    }
+
+    fn set_baseline(&mut self, no: InspectionNo, baseline: Baseline) {
+        match baseline == *Baseline::UNCHANGED {
+            true => self.baselines.remove(&no),
+            false => self.baselines.insert(no, Arc::new(baseline)),
+        };
+    }
+}
+
+impl Ledger {
+    /// None before cluster version 6.
+    pub(in crate::ledger) fn baseline(&self, no: InspectionNo) -> Option<&Baseline> {
+        let own = self.reconciliation.releases.baselines.get(&no);
+        self.holds(Rule::ReleasesCoverOneLoad)
+            .then(|| own.map_or(Baseline::UNCHANGED, Arc::as_ref))
+    }
+
+    /// When the exit was reported that spends any release of an open visit.
+    pub(in crate::ledger) fn early_exit_at(&self, no: InspectionNo) -> Option<Timestamp> {
+        self.reconciliation.releases.early_exits.get(&no).map(|exit| exit.at)
+    }
+
+    /// Whether a container has left without a release, and has not been reported back.
+    pub(in crate::ledger) fn is_outside(&self, no: InspectionNo) -> bool {
+        self.reconciliation
+            .releases
+            .early_exits
+            .get(&no)
+            .is_some_and(|exit| !exit.is_back)
+    }
+
+    /// Starts from the current state of the visits that are open when cluster version 6 is activated.
+    pub(in crate::ledger) fn start_tracking_releases(&mut self) {
+        let is_exit = |one: &Finding| one.code == FindingCode::LeftUnreleased && !one.detail.contains(UNREPORTED_GATE);
+        for case in Vec::from_iter(self.cases.from(InspectionNo(0)).cloned()) {
+            let baseline = self.known(&case).accept_all();
+            let releases = &mut self.reconciliation.releases;
+            releases.set_baseline(case.no, baseline);
+            if case.findings.iter().any(is_exit) {
+                releases.early_exits.insert(
+                    case.no,
+                    EarlyExit {
+                        at: self.now,
+                        is_back: false,
+                    },
+                );
+                releases.changed.insert(case.no);
+            }
+        }
+    }
+
+    /// Updates the baseline for an event that is not applied yet.
+    pub(in crate::ledger) fn track_load(&mut self, no: InspectionNo, event: &Event) {
+        let known = || Some(self.known(self.cases.get(no)?));
+        let baseline = match event {
+            _ if !self.holds(Rule::ReleasesCoverOneLoad) => None,
+            Event::Amended {
+                declaration, replaces, ..
+            } if declaration.is_some() || replaces.is_some() => {
+                known().and_then(|known| known.baseline_after(declaration.as_ref(), *replaces))
+            }
+            Event::Concluded { .. }
+            | Event::Observed { .. }
+            | Event::Adjudicated {
+                ruling: Ruling::Release,
+                ..
+            }
+            | Event::Ruled {
+                ruling: Ruling::Release,
+                ..
+            } => known().map(|known| known.accept_all()),
+            _ => None,
+        };
+        if let Some(baseline) = baseline {
+            self.reconciliation.releases.set_baseline(no, baseline);
+        }
+    }
+
+    /// Updates the early exit for an event that is not applied yet.
+    pub(in crate::ledger) fn track_exit(&mut self, no: InspectionNo, event: &Event) {
+        let is_tracked = self.holds(Rule::ExitsSpendReleases);
+        let Releases {
+            early_exits, changed, ..
+        } = &mut self.reconciliation.releases;
+        if is_tracked && matches!(event, Event::LeftUnreleased { gate, .. } if !gate.starts_with(UNREPORTED_GATE)) {
+            early_exits.insert(
+                no,
+                EarlyExit {
+                    at: self.now,
+                    is_back: false,
+                },
+            );
+        }
+        let Some(exit) = early_exits.get(&no).copied() else {
+            return;
+        };
+        changed.insert(no);
+        match event {
+            Event::PassStarted { .. }
+            | Event::Moved {
+                arrived: Some(ArrivalMode::GateIn),
+                ..
+            } => {
+                early_exits.insert(no, EarlyExit { is_back: true, ..exit });
+            }
+            Event::EvidenceRecorded {
+                completes_pass: true, ..
+            }
+            | Event::ExaminationRecorded { .. }
+                if exit.is_back =>
+            {
+                early_exits.remove(&no);
+            }
+            _ => {}
+        }
+    }
+
+    pub(in crate::ledger) fn spent_release_entry_due(&mut self) -> Option<Event> {
+        while let Some(no) = self.reconciliation.releases.changed.get_min().copied() {
+            if let due @ Some(_) = self.cases.get(no).and_then(|case| self.end_if_spent(case)) {
+                return due;
+            }
+            self.reconciliation.releases.changed.remove(&no);
+        }
+        None
+    }
+
+    /// The event that ends a visit whose container is free to leave, and has left already.
+    pub(in crate::ledger) fn end_if_spent(&self, case: &Inspection) -> Option<Event> {
+        let exit = self.reconciliation.releases.early_exits.get(&case.no)?;
+        let is_free =
+            matches!(case.stage, Stage::Released | Stage::Observed) && is_cleared(self, case) && !self.is_frozen();
+        let is_checked = exit.is_back && has_image_since(case, exit.at);
+        (is_free && !is_checked).then(|| Event::VisitClosed {
+            inspection: case.no,
+            equipment: case.equipment.clone(),
+            closure: Closure::LeftEarly,
+            cleared: true,
+        })
+    }
+}
+
+fn has_image_since(case: &Inspection, since: Timestamp) -> bool {
+    let is_image = |scan: &RecordedScan| {
+        let mut own = case.evidence.iter().filter(|one| one.pass == scan.pass);
+        own.any(|one| one.evidence.modality == Modality::Radiography)
+    };
+    case.usable_scans()
+        .any(|one| one.at > since && one.scan.captured_at > since && is_image(one))
+}

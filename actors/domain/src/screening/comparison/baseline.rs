@@ -1,0 +1,234 @@
+//! The facts on which a release rests. Comparing with them, and not with the previous document, keeps small changes from adding up.
+
+use std::collections::BTreeSet;
+
+use super::{Found, Known, SCALES_G, is_plan, mass_difference};
+use crate::base::codec::canonical;
+use crate::freight::consignments::as_one_load;
+use crate::freight::declarations::{declares_goods, revised};
+use crate::freight::manifest::packed::PackedManifest;
+use crate::freight::routing::search_key;
+use crate::screening::policy::Difference;
+use crate::screening::report::ReportKind;
+
+/// A weighed load is its gross mass minus a tare that is often estimated. For a light load, that error exceeds 10 %.
+const TARE_ERROR_G: u64 = 1_000_000;
+
+/// The load as it was at the conclusion or at the last release by an officer, or else as it was first declared.
+///
+/// It holds only what the current declarations do not show, so most visits have the default.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub(crate) struct Baseline {
+    /// Each current declaration with its cargo as it was then. Empty if none has changed.
+    originals: Vec<PackedManifest>,
+    /// The mass of the whole load, once a further declaration can no longer lead to a new selection.
+    judged_mass_g: Option<u64>,
+    /// The seals of the plans, reports and examinations that the conclusion or the officer knew, as search keys.
+    accepted_seals: Vec<String>,
+    /// The masses in those plans and reports.
+    accepted_masses_g: Vec<u64>,
+}
+
+canonical!(struct Baseline { originals, judged_mass_g, accepted_seals, accepted_masses_g });
+
+impl Baseline {
+    pub(crate) const UNCHANGED: &'static Self = &Self {
+        originals: Vec::new(),
+        judged_mass_g: None,
+        accepted_seals: Vec::new(),
+        accepted_masses_g: Vec::new(),
+    };
+
+    /// The `current` declarations without their amendments, in the same order.
+    pub(crate) fn originals<'a>(&'a self, current: &'a [PackedManifest]) -> &'a [PackedManifest] {
+        if self.originals.is_empty() {
+            current
+        } else {
+            &self.originals
+        }
+    }
+}
+
+impl Known<'_> {
+    /// The baseline after a decision that knew all documents so far.
+    pub(crate) fn accept_all(&self) -> Baseline {
+        let seals = self.observations().flat_map(seal_keys);
+        let seals = BTreeSet::from_iter(seals.chain(self.customs_seals.iter().map(|seal| search_key(seal))));
+        let masses = BTreeSet::from_iter(self.observations().filter_map(|one| self.whole_mass_g(one)));
+        Baseline {
+            accepted_seals: seals.into_iter().filter(|seal| !seal.is_empty()).collect(),
+            accepted_masses_g: masses.into_iter().collect(),
+            ..Baseline::default()
+        }
+    }
+
+    /// The baseline after the change that [`Self::revise`] compares.
+    pub(crate) fn baseline_after(&self, new: Option<&PackedManifest>, at: Option<u32>) -> Option<Baseline> {
+        let mut next = self.baseline?.clone();
+        next.judged_mass_g = self.judged.then(|| self.released_load().declared_mass_g()).flatten();
+        next.originals.clear();
+        // Otherwise every container is scanned, and the scan is compared with the latest declarations.
+        if self.judged || self.selective {
+            let originals = revised(self.originals(), new.map(|new| self.original_of(new, at)), at);
+            if originals != revised(self.declarations, new.cloned(), at) {
+                next.originals = originals;
+            }
+        }
+        Some(next)
+    }
+
+    /// A new declaration with the cargo of its first version. A mass or seal that was missing so far counts from now on.
+    fn original_of(&self, new: &PackedManifest, at: Option<u32>) -> PackedManifest {
+        let mut original = new.clone();
+        if is_plan(new) {
+            return original;
+        }
+        let first = at.and_then(|at| self.originals().get(at as usize));
+        if let Some(first) = first.filter(|first| !is_plan(first) && (declares_goods(first) || first.empty)) {
+            (original.goods, original.empty) = (first.goods.clone(), first.empty);
+            original.gross_mass_g = match first.declared_mass_g() {
+                Some(_) => first.gross_mass_g,
+                None => new.declared_mass_g(),
+            };
+        }
+        let declared = self.declared_seals();
+        if let Some(first) = first.filter(|first| !is_plan(first) && !first.seals.is_empty()) {
+            original.seals.clone_from(&first.seals);
+        } else if !declared.is_empty() {
+            original.seals.retain(|seal| declared.contains(&search_key(seal)));
+        }
+        original
+    }
+
+    pub(super) fn originals(&self) -> &[PackedManifest] {
+        self.baseline
+            .map_or(self.declarations, |one| one.originals(self.declarations))
+    }
+
+    /// The first version of one of the current declarations.
+    pub(super) fn first_version<'a>(&'a self, current: &'a PackedManifest) -> &'a PackedManifest {
+        let mut pairs = self.declarations.iter().zip(self.originals());
+        pairs
+            .find(|(one, _)| *one == current)
+            .map_or(current, |(_, first)| first)
+    }
+
+    pub(super) fn released_load(&self) -> PackedManifest {
+        let mut load = as_one_load(self.originals());
+        if let mass @ Some(_) = self.baseline.and_then(|one| one.judged_mass_g) {
+            load.gross_mass_g = mass;
+        }
+        load
+    }
+
+    /// The difference if a plan or report has another load than the released one, however close it is to the previous report.
+    pub(super) fn other_load(&self, new: &PackedManifest) -> Option<Found> {
+        let accepted = &self.baseline?.accepted_masses_g;
+        let mass = self.whole_mass_g(new).filter(|_| is_plan(new))?;
+        let found = Found::of_mass(mass, self.released_mass_g()?)?;
+        let is_accepted = accepted.iter().any(|one| one.abs_diff(mass) <= SCALES_G);
+        (found.kind == Difference::Load && !is_accepted).then_some(found)
+    }
+
+    /// The difference if there is a new seal, and the declared or the last reported mass is not the released one.
+    ///
+    /// The seal and the mass may come in different documents. `further` is a report that is not among the known ones yet.
+    pub(super) fn reloaded(&self, further: Option<&PackedManifest>) -> Option<Found> {
+        let baseline = self.baseline?;
+        let seal = self.new_seal(baseline, further)?;
+        let released = self.released_mass_g()?;
+        let reported = self
+            .observations()
+            .chain(further)
+            .filter_map(|one| self.whole_mass_g(one));
+        let reported = reported.last().filter(|mass| mass.abs_diff(released) > TARE_ERROR_G);
+        let declared = as_one_load(self.declarations).declared_mass_g();
+        let is_new = |mass: &u64| {
+            let mut known = baseline.accepted_masses_g.iter().chain([&released]);
+            *mass > 0 && known.all(|known| mass_difference(*mass, *known).is_some())
+        };
+        let mass = declared.into_iter().chain(reported).find(is_new)?;
+        let detail = format!(
+            "it has the new seal {seal}, and {} kg instead of {} kg",
+            mass / 1000,
+            released / 1000
+        );
+        Some(match Some(mass) == declared {
+            true => Found::declared(Difference::Reloaded, detail),
+            false => Found::observed(Difference::Reloaded, detail),
+        })
+    }
+
+    /// [`Self::reloaded`] after a change of the declarations. A further consignment adds to the load, unless it `brings_seal`.
+    pub(super) fn reloaded_by(
+        &self,
+        new: Option<&PackedManifest>,
+        at: Option<u32>,
+        brings_seal: bool,
+    ) -> Option<Found> {
+        let mut baseline = self.baseline_after(new, at)?;
+        if brings_seal && self.selective {
+            baseline.judged_mass_g = self.released_mass_g();
+        }
+        let after = Known {
+            declarations: &revised(self.declarations, new.cloned(), at),
+            baseline: Some(&baseline),
+            customs_seals: self.customs_seals.clone(),
+            ..*self
+        };
+        after.reloaded(None)
+    }
+
+    /// None for an empty container, and while there are only plans.
+    fn released_mass_g(&self) -> Option<u64> {
+        let load = self.released_load();
+        let is_stated = self.judged || self.declarations.iter().any(|one| declares_goods(one));
+        load.declared_mass_g().filter(|_| is_stated && !load.empty)
+    }
+
+    fn new_seal(&self, baseline: &Baseline, further: Option<&PackedManifest>) -> Option<String> {
+        let documents = || {
+            self.declarations
+                .iter()
+                .chain(self.reported(ReportKind::is_accepted))
+                .chain(further)
+        };
+        let mut known = self.declared_seals();
+        known.extend(baseline.accepted_seals.iter().cloned());
+        if known.is_empty() {
+            known.extend(seal_keys(documents().find(|one| !one.seals.is_empty())?));
+        }
+        known.extend(self.customs_seals.iter().map(|seal| search_key(seal)));
+        documents()
+            .flat_map(seal_keys)
+            .filter(|seal| !known.contains(seal))
+            .last()
+    }
+
+    fn declared_seals(&self) -> BTreeSet<String> {
+        self.originals()
+            .iter()
+            .filter(|one| !is_plan(one))
+            .flat_map(seal_keys)
+            .collect()
+    }
+
+    /// Plans and accepted reports, oldest first.
+    fn observations(&self) -> impl Iterator<Item = &PackedManifest> {
+        let plans = self.declarations.iter().filter(|one| is_plan(one));
+        let later = self.reported(|kind| kind.is_accepted() && kind != ReportKind::Displaced);
+        self.reported(|kind| kind == ReportKind::Displaced)
+            .chain(plans)
+            .chain(later)
+    }
+
+    /// The mass in a document, unless it may be that of one consignment among several.
+    fn whole_mass_g(&self, document: &PackedManifest) -> Option<u64> {
+        let is_whole = is_plan(document) || self.declarations.iter().filter(|one| !is_plan(one)).count() <= 1;
+        document.declared_mass_g().filter(|_| is_whole && !document.empty)
+    }
+}
+
+fn seal_keys(document: &PackedManifest) -> impl Iterator<Item = String> {
+    document.seals.iter().map(|seal| search_key(seal))
+}
