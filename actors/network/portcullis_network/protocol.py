@@ -9,10 +9,14 @@ FIELDS = {
     "Empty": {},
     "Ready": {1: "bool ready"},
     "ModelRequest": {1: "string name", 2: "string version"},
-    "Tensor": {1: "string name", 2: "string datatype", 3: "repeated int64 shape"},
+    "ServerMetadata": {1: "string name", 2: "string version"},
+    "Contents": {4: "repeated uint32 uint_contents", 6: "repeated float fp32_contents"},
+    "Tensor": {1: "string name", 2: "string datatype", 3: "repeated int64 shape", 5: "Contents contents"},
+    "RequestedOutput": {1: "string name"},
     "ModelMetadata": {
         1: "string name",
         2: "repeated string versions",
+        3: "string platform",
         4: "repeated Tensor inputs",
         5: "repeated Tensor outputs",
     },
@@ -21,6 +25,7 @@ FIELDS = {
         2: "string model_version",
         3: "string id",
         5: "repeated Tensor inputs",
+        6: "repeated RequestedOutput outputs",
         7: "repeated bytes raw_input_contents",
     },
     "InferResponse": {

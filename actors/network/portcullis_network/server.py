@@ -14,18 +14,20 @@ import grpc
 import numpy as np
 from numpy.typing import NDArray
 
+from . import __version__
 from .detector import Detector
 from .errors import InputError, first_line
 from .protocol import MESSAGES, SERVICE
 from .scan import Scan
 
-REQUEST_BYTES_MAX = 65 << 20
-"""The largest image of Portcullis has 32 Mi pixels."""
+REQUEST_BYTES_MAX = 97 << 20
+"""The largest image of Portcullis has 32 Mi pixels, and a pixel in typed contents takes up to three bytes."""
 WORKERS = 32
 """More than several nodes have in flight, so that health checks do not wait behind scans."""
 INPUTS = {"image": ("UINT16", [1, -1, -1, -1]), "pixel_mm": ("FP32", [1, 2]), "containers": ("FP32", [1, -1, 4])}
 OUTPUTS = {"score": ("FP32", [1]), "regions": ("FP32", [-1, 5])}
 DTYPES = {"UINT16": "<u2", "FP32": "<f4"}
+SERVER_METADATA = {"name": "portcullis-network", "version": __version__}
 Fields = dict[str, Any]
 
 
@@ -61,18 +63,25 @@ class Service:
     def metadata(self, request: Any) -> Fields:
         name = self.find(request.name, request.version).name
         versions = [one.version for one in self.detectors if one.name == name]
-        return {"name": name, "versions": versions, "inputs": described(INPUTS), "outputs": described(OUTPUTS)}
+        tensors = {"inputs": described(INPUTS), "outputs": described(OUTPUTS)}
+        return {"name": name, "versions": versions, "platform": "onnx_onnxv1", **tensors}
 
     def infer(self, request: Any) -> Fields:
         detector = self.find(request.model_name, request.model_version)
+        wanted = dict.fromkeys(one.name for one in request.outputs) or OUTPUTS
+        if any(name not in OUTPUTS for name in wanted):
+            raise InputError("the request names an unknown output; the model has " + " and ".join(OUTPUTS))
         score, regions = detector.score(Scan(**{name: decoded(request, name) for name in INPUTS}))
-        return {
-            "model_name": detector.name,
-            "model_version": detector.version,
-            "id": request.id,
-            "outputs": described(OUTPUTS | {"regions": ("FP32", list(regions.shape))}),
-            "raw_output_contents": [np.asarray(one, "<f4").tobytes() for one in (score, regions)],
-        }
+        results = {"score": np.array([score], "<f4"), "regions": np.asarray(regions, "<f4")}
+        outputs = described({name: ("FP32", list(results[name].shape)) for name in wanted})
+        response = {"model_name": detector.name, "model_version": detector.version, "id": request.id, "outputs": outputs}
+        # A client that sends typed contents may not read raw ones.
+        if request.raw_input_contents:
+            response["raw_output_contents"] = [results[name].tobytes() for name in wanted]
+        else:
+            for output in outputs:
+                output["contents"] = {"fp32_contents": results[output["name"]].ravel().tolist()}
+        return response
 
     def handler(self, method: Callable[[Any], Fields], takes: str, returns: str) -> "grpc.RpcMethodHandler[Any, Any]":
         def handle(request: Any, context: grpc.ServicerContext) -> Any:
@@ -98,6 +107,7 @@ class Service:
         return {
             "ServerLive": alive,
             "ServerReady": alive,
+            "ServerMetadata": self.handler(lambda _: SERVER_METADATA, "Empty", "ServerMetadata"),
             "ModelReady": self.handler(self.ready, "ModelRequest", "Ready"),
             "ModelMetadata": self.handler(self.metadata, "ModelRequest", "ModelMetadata"),
             "ModelInfer": self.handler(self.infer, "InferRequest", "InferResponse"),
@@ -109,14 +119,27 @@ def described(tensors: dict[str, tuple[str, list[int]]]) -> list[Fields]:
 
 
 def decoded(request: Any, name: str) -> NDArray[Any]:
-    datatype = INPUTS[name][0]
-    for tensor, raw in zip(request.inputs, request.raw_input_contents, strict=False):
+    datatype, raw = INPUTS[name][0], request.raw_input_contents
+    if raw and (len(raw) != len(request.inputs) or any(one.contents.ByteSize() for one in request.inputs)):
+        raise InputError("send either raw_input_contents for every input, or typed contents for every input")
+    for at, tensor in enumerate(request.inputs):
         if (tensor.name, tensor.datatype) == (name, datatype):
             dtype, shape = np.dtype(DTYPES[datatype]), list(tensor.shape)
-            if len(shape) > 4 or min(shape, default=0) < 1 or math.prod(shape) * dtype.itemsize != len(raw):
-                raise InputError(f"the {len(raw)} bytes of {name} do not match its shape {shape[:5]}")
-            return np.frombuffer(raw, dtype).reshape(shape)
-    raise InputError(f"the request lacks {name} as a raw {datatype} tensor")
+            data = raw[at] if raw else typed_bytes(tensor)
+            if len(shape) > 4 or min(shape, default=0) < 1 or math.prod(shape) * dtype.itemsize != len(data):
+                raise InputError(f"the {len(data)} bytes of {name} do not match its shape {shape[:5]}")
+            return np.frombuffer(data, dtype).reshape(shape)
+    raise InputError(f"the request lacks {name} as a {datatype} tensor")
+
+
+def typed_bytes(tensor: Any) -> bytes:
+    """A tensor's typed contents in their raw form."""
+    if tensor.datatype == "FP32":
+        return np.fromiter(tensor.contents.fp32_contents, "<f4").tobytes()
+    values = np.fromiter(tensor.contents.uint_contents, np.uint32)
+    if values.max(initial=0) > 0xFFFF:
+        raise InputError(f"{tensor.name} has a value above 65535, the maximum of UINT16")
+    return values.astype("<u2").tobytes()
 
 
 def read_token(path: Path) -> bytes:
