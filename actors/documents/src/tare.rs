@@ -18,6 +18,13 @@ pub fn is_plausible(grams: u64) -> bool {
     (500_000..=15_000_000).contains(&grams)
 }
 
+/// Whether a gross mass is the sum of a container's tare and a net mass, apart from rounding. All are in grams.
+pub fn is_included(gross: u64, tare: u64, net: u64) -> bool {
+    let in_tenths_of_tonnes = [gross, tare, net].iter().all(|grams| grams % 100_000 == 0);
+    let rounding = if in_tenths_of_tonnes { 100_000 } else { 20_000 };
+    is_plausible(tare) && net > 0 && gross.abs_diff(tare.saturating_add(net)) <= rounding
+}
+
 /// The declared tare if it is plausible, else the typical one for the length (the first character of the ISO 6346 size code).
 pub fn estimate(manifest: &Manifest) -> Estimate {
     let declared = manifest.tare_mass_g.filter(|grams| is_plausible(*grams));

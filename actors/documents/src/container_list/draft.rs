@@ -12,6 +12,7 @@ use portcullis_domain::manifest::{
 use portcullis_domain::routing::{BILLS_MAX, Direction, NAME_MAX, VesselCall, search_key};
 
 use super::columns::{Column, Meaning, among, unit, words};
+use super::mass_columns::MassColumns;
 use super::masses::Masses;
 use super::values::{self, cut, long_words, one_line};
 use super::{ListError, dates, references};
@@ -74,6 +75,7 @@ pub(super) struct Draft {
     /// The cells of the present row that were read as an amount, a date or a code.
     parsed: Vec<At>,
     masses: Masses,
+    mass_columns: MassColumns,
     /// The items for a row's further commodity codes and UN numbers.
     further: Vec<GoodsItem>,
     parties: Vec<(PartyRole, String)>,
@@ -342,6 +344,7 @@ impl Draft {
         once(&mut self.account, &mut self.manifest.tare_mass_g, tare);
         let with_tare = self.grams(fields, Column::WithTare, notation)?;
         once(&mut self.account, &mut self.masses.with_tare, with_tare);
+        self.mass_columns.add(gross, net, vgm.or(with_tare));
         let cargo = vgm.filter(|_| gross.is_none());
         let cargo = cargo.and_then(|(total, at)| Some((total.checked_sub(self.manifest.tare_mass_g?)?, at)));
         if let Some((_, at)) = vgm.filter(|_| cargo.is_none()) {
@@ -682,6 +685,20 @@ impl Draft {
         let is_empty = self.empty && !self.manifest.routing.full;
         if self.masses.settle(&mut self.manifest, is_empty) {
             self.note(FindingCode::CountedOnce, "gross mass", "several rows repeat it");
+        }
+        if !is_empty && self.mass_columns.remove_tare(&mut self.manifest) {
+            self.mass_columns
+                .net_cells
+                .iter()
+                .for_each(|at| self.account.mark_used(at));
+            self.note(
+                FindingCode::ValueSpelling,
+                "gross mass",
+                "it includes the tare, which was subtracted",
+            );
+        }
+        if self.mass_columns.has_net_above_gross() {
+            self.note(FindingCode::MassInconsistent, "net mass", "it exceeds the gross mass");
         }
         if is_empty && self.masses.is_laden(&self.manifest) {
             self.doubt(

@@ -8,6 +8,7 @@ mod dates;
 mod draft;
 mod layout;
 mod mapping;
+mod mass_columns;
 mod masses;
 mod notes;
 mod reader;

@@ -58,6 +58,8 @@ pub(super) struct Equipment {
     verified_g: Option<u64>,
     with_tare_g: Option<u64>,
     cargo_g: Option<u64>,
+    /// Serves only to check `cargo_g`.
+    net_g: Option<u64>,
     tare_g: Option<u64>,
     seals: Vec<Text>,
     pub(super) route: Route,
@@ -193,6 +195,10 @@ impl Equipment {
                 return;
             }
             (_, "T") => &mut self.tare_g,
+            (_, "N" | "AAA" | "AAC" | "AAL") if message_type == MessageType::Cuscar => {
+                self.net_g = self.net_g.or(mea.grams(&mut self.notes));
+                return mea.leave_unused();
+            }
             (_, "AET" | "EGW") => &mut self.with_tare_g,
             _ if mea.is_gross_mass() => match message_type {
                 MessageType::Cuscar => &mut self.cargo_g,
@@ -302,7 +308,7 @@ impl Equipment {
             );
         }
         if manifest.declared_mass_g().is_none() && !manifest.empty {
-            manifest.gross_mass_g = self.cargo_g.or_else(|| self.without_tare(&manifest));
+            manifest.gross_mass_g = self.checked_cargo(&manifest).or_else(|| self.without_tare(&manifest));
         }
         if manifest.empty {
             let tare = tare::estimate(&manifest).mass_g.saturating_mul(1 + self.attached);
@@ -317,6 +323,22 @@ impl Equipment {
         let checked = manifest.check();
         checked.map_err(|error| SkipReason::Invalid(format!("{}; combine them", error.why)))?;
         Ok(manifest)
+    }
+
+    /// The stated mass of the cargo, less the tare if the net mass proves that the sender has included it.
+    fn checked_cargo(&mut self, manifest: &Manifest) -> Option<u64> {
+        let gross = self.cargo_g?;
+        let of_goods = manifest.goods.iter().filter_map(|item| item.net_mass_g);
+        let net = self.net_g.unwrap_or_else(|| of_goods.fold(0, u64::saturating_add));
+        if !self.tare_g.is_some_and(|tare| tare::is_included(gross, tare, net)) {
+            return Some(gross);
+        }
+        self.notes.add(
+            FindingCode::ValueSpelling,
+            "MEA",
+            "the gross weight includes the tare, which was subtracted",
+        );
+        Some(net)
     }
 
     /// The weighbridge adds the same tare again, so an assumed one does not distort the comparison.

@@ -94,6 +94,38 @@ fn lots_add_up_and_a_repeated_mass_does_not() {
 }
 
 #[test]
+fn gross_tare_and_net_are_checked_against_each_other() {
+    let (corrected, inconsistent) = (Some(FindingCode::ValueSpelling), Some(FindingCode::MassInconsistent));
+    for (rows, wanted, finding) in [
+        ("Tea|21900|3900|18000", 18_000, corrected),
+        ("|21900|3900|18000", 18_000, corrected),
+        ("Tea|22.0 t|3.9 t|18.0 t", 18_000, corrected),
+        ("Tea|11900|3900|5000\n#|Rice|11900|3900|3000", 8_000, corrected),
+        ("Tea|11900|3900|5000\n#|Rice|||3000", 8_000, corrected),
+        ("Tea|11900|3900|8000\n#|Rice|11900|3900|8000", 8_000, corrected),
+        ("Tea|8900|3900|5000\n#|Rice|6900|3900|3000", 8_000, corrected),
+        ("Tea|8900|3900|5000\n#|Rice|3000||3000", 8_000, corrected),
+        ("Tea|21900|3900|17000|21900", 18_000, corrected),
+        ("Tea|21900|3900|18000|25800", 21_900, None),
+        ("Tea|18600|3900|18000", 18_600, None),
+        ("Tea|18300|300|18000", 18_300, None),
+        ("Tea|21900||18000", 21_900, None),
+        ("Tea|9000|3900|18000", 9_000, inconsistent),
+    ] {
+        let vgm = if rows.split('|').count() == 5 { "|VGM" } else { "" };
+        let read = one(&format!("Container|Goods|Gross|Tare|Net{vgm}\n#|{rows}"));
+        let found = read.findings.iter().find(|finding| finding.field.ends_with(" mass"));
+        assert_eq!(
+            (kilograms(&read), found.map(|finding| finding.code), is_unread(&read)),
+            (Some(wanted), finding, false),
+            "{rows}"
+        );
+        let items = read.manifest.goods.iter().filter_map(|item| item.gross_mass_g);
+        assert!(items.sum::<u64>() <= wanted * 1_000, "{rows}");
+    }
+}
+
+#[test]
 fn a_terminals_weight_includes_the_tare() {
     let bytes = book(
         &format!(

@@ -28,6 +28,18 @@ fn goods(item: &Item) -> Vec<(&str, Option<u64>)> {
 }
 
 #[test]
+fn a_gross_weight_that_is_the_sum_of_tare_and_net_includes_the_container() {
+    for (gross, wanted) in [(21_900, 18_000_000), (18_600, 18_600_000)] {
+        let text = format!(
+            "UNH+1+{CUSCAR}'BGM+85+M1+9'EQD+CN+MSKU1234565'MEA+AAE+G+KGM:{gross}'MEA+AAE+T+KGM:3900'MEA+AAE+N+KGM:18000'\
+             CNI+1'GID+1'FTX+AAA+++Tea'SGP+MSKU1234565'UNT+11+1'"
+        );
+        let message = try_read(text.as_str()).unwrap().messages.remove(0);
+        assert_eq!(manifest(&message.items[0]).declared_mass_g(), Some(wanted));
+    }
+}
+
+#[test]
 fn a_manifest_gives_each_container_its_goods_and_parties() {
     let message = try_read(SAMPLE).unwrap().messages.remove(0);
     assert_eq!(

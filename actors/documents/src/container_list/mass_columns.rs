@@ -1,0 +1,92 @@
+//! Checks a container's gross, tare and net masses against each other. Some senders' "gross" includes the container.
+
+use std::collections::BTreeMap;
+
+use portcullis_domain::manifest::Manifest;
+
+use super::draft::At;
+use crate::tare;
+
+/// The masses of one row, in grams.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct RowMasses {
+    gross: Option<u64>,
+    net: Option<u64>,
+}
+
+#[derive(Default)]
+pub(super) struct MassColumns {
+    rows: Vec<RowMasses>,
+    /// The first sheet with each pair of masses. Another sheet only repeats them.
+    sheets: BTreeMap<RowMasses, usize>,
+    /// The VGM or the container's gross mass, in grams.
+    total: Option<u64>,
+    pub(super) net_cells: Vec<At>,
+}
+
+/// The one value of all rows that have any.
+fn uniform(mut values: impl Iterator<Item = u64>) -> Option<u64> {
+    let first = values.next()?;
+    values.all(|value| value == first).then_some(first)
+}
+
+impl MassColumns {
+    pub(super) fn add(&mut self, gross: Option<(u64, At)>, net: Option<(u64, At)>, total: Option<(u64, At)>) {
+        self.total = self.total.or(total.map(|(grams, _)| grams));
+        self.net_cells.extend(net.map(|(_, at)| at));
+        let Some((_, (sheet, ..))) = gross.or(net) else { return };
+        let [gross, net] = [gross, net].map(|cell| cell.map(|(grams, _)| grams));
+        let row = RowMasses { gross, net };
+        if *self.sheets.entry(row).or_insert(sheet) == sheet {
+            self.rows.push(row);
+        }
+    }
+
+    pub(super) fn has_net_above_gross(&self) -> bool {
+        self.rows
+            .iter()
+            .any(|row| row.gross.is_some_and(|gross| gross > 0) && row.net > row.gross)
+    }
+
+    /// Corrects the masses if the other columns prove that the gross mass includes the tare. Returns whether they do.
+    pub(super) fn remove_tare(&self, manifest: &mut Manifest) -> bool {
+        let Some(cargo) = manifest.tare_mass_g.and_then(|tare| self.cargo_g(tare)) else {
+            return false;
+        };
+        manifest.gross_mass_g = Some(cargo);
+        let nets_add_up = manifest.goods.iter().filter_map(|item| item.net_mass_g).sum::<u64>() == cargo;
+        let of_only_item = (manifest.goods.len() == 1).then_some(cargo);
+        for item in &mut manifest.goods {
+            item.gross_mass_g = item.net_mass_g.filter(|_| nets_add_up).or(of_only_item);
+        }
+        true
+    }
+
+    fn cargo_g(&self, tare: u64) -> Option<u64> {
+        let grosses = || self.rows.iter().filter_map(|row| row.gross);
+        let nets = || self.rows.iter().filter_map(|row| row.net);
+        let net_sum: u64 = nets().sum();
+        let fits = |gross: Option<u64>, net: Option<u64>| {
+            net.filter(|net| gross.is_some_and(|gross| tare::is_included(gross, tare, *net)))
+        };
+        // Each column either repeats the container's mass in every row, or adds up.
+        let repeated = uniform(grosses());
+        let by_net = fits(repeated, Some(net_sum))
+            .or_else(|| fits(repeated, uniform(nets())))
+            .or_else(|| fits(Some(grosses().sum()), Some(net_sum)));
+        let in_every_row = || {
+            self.rows
+                .iter()
+                .map(|row| fits(row.gross, row.net))
+                .sum::<Option<u64>>()
+                .filter(|cargo| *cargo > 0)
+        };
+        let by_total = || fits(repeated, self.total?.checked_sub(tare)).filter(|cargo| *cargo >= net_sum);
+        // The packaging may happen to weigh as much as the container.
+        let excludes_tare = fits(self.total, Some(grosses().sum())).is_some();
+        by_net
+            .or_else(in_every_row)
+            .or_else(by_total)
+            .filter(|_| !excludes_tare)
+    }
+}
