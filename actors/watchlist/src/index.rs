@@ -11,17 +11,20 @@ use serde::Serialize;
 use self::details::Details;
 use self::names::Names;
 use crate::error::QueryError;
-use crate::list::{Entry, Format, IdentifierKind, MAX_NAME_CHARS, Watchlist, normalize_identifier};
+use crate::list::{Entry, EntryKind, Format, IdentifierKind, MAX_NAME_CHARS, Watchlist, normalize_identifier};
 use crate::matching::MATCHER_VERSION;
 use crate::matching::name::Name;
 use crate::matching::query::{Query, Support};
 use crate::matching::spelling::hash;
+use crate::matching::vessel::{is_same_name, vessel_names};
 use crate::read::cell_numbers::numbers;
 
 /// A local list with fewer entries has few chance matches, so they keep their scores.
 const LONG_LIST: usize = 1_000;
 /// A shorter number inside a text may be a postcode, a quantity or a tax office's code.
 const LEAST_IN_TEXT: usize = 10;
+/// Low enough to find a listed vessel whose prefix counts as an extra word.
+const VESSEL_CANDIDATE_SCORE: u8 = 50;
 
 /// The part of an entry that matched.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -178,6 +181,42 @@ impl Index {
     /// The text is empty or too long.
     pub fn check_prose(&self, text: &str, threshold: u8) -> Result<Vec<Hit<'_>>, QueryError> {
         Ok(self.search(&parse_query(text)?.into_prose(), &[text], threshold))
+    }
+
+    /// The vessels with exactly one of the [`vessel_names`] of a text. Similar names are no hits, because fleets are named in series.
+    ///
+    /// # Errors
+    /// The text is empty or too long.
+    pub fn check_vessel(&self, text: &str) -> Result<Vec<Hit<'_>>, QueryError> {
+        check_query(text)?;
+        let mut hits: Vec<Hit<'_>> = Vec::new();
+        for name in vessel_names(text) {
+            let query = Query::parse(name);
+            let passages = query.passages.iter();
+            let mut candidates =
+                Vec::from_iter(passages.flat_map(|passage| self.names.candidates(passage, VESSEL_CANDIDATE_SCORE)));
+            candidates.sort_unstable();
+            for location in candidates.into_iter().map(|candidate| self.locations[candidate]) {
+                let entry = self.entry(location);
+                let listed = &entry.names[location.item as usize];
+                let is_new = hits.iter().all(|hit| !std::ptr::eq(hit.entry, entry));
+                if entry.kind == EntryKind::Vessel && !listed.weak && is_new && is_same_name(name, &listed.text) {
+                    let matched_on = if location.item == 0 {
+                        MatchedOn::Name
+                    } else {
+                        MatchedOn::Alias
+                    };
+                    hits.push(self.hit(
+                        location,
+                        matched_on,
+                        &listed.text,
+                        100,
+                        format!("same vessel name: {name}"),
+                    ));
+                }
+            }
+        }
+        Ok(hits)
     }
 
     fn search(&self, query: &Query, details: &[&str], threshold: u8) -> Vec<Hit<'_>> {

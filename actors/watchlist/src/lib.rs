@@ -33,6 +33,7 @@ pub use list::{
     MAX_IMPORT_BYTES, MAX_NAME_CHARS, MAX_SHRINK_PERCENT, Shrinkage, Watchlist, normalize_identifier,
     suspicious_shrinkage,
 };
+pub use matching::vessel::vessel_names;
 pub use matching::{DEFAULT_THRESHOLD, MATCHER_VERSION, MAX_SCORE_IN_TEXT, NameMatch, compare_names};
 pub use memory::{memory_to_index, memory_to_read};
 pub use read::{read_list, read_lists, read_stored_lists};

@@ -294,6 +294,16 @@ impl Names {
         let (text, signature) = (word.text.as_str(), word.signature);
         let [first, rest @ ..] = text.as_bytes() else { return };
         let edits = |listed: &str| spelling::edits((text, signature), (listed, Signature::of(listed)));
+        let mut short_forms = word.short_forms().to_vec();
+        short_forms.dedup();
+        short_forms.retain(|form| form.len() >= LEAST_ABBREVIATION);
+        // The letters and the length that all short forms have.
+        let shortest = short_forms.iter().map(|form| Signature::of(form));
+        let shortest = shortest.fold(signature, |all, form| Signature {
+            letters: all.letters & form.letters,
+            length: all.length.min(form.length),
+            ..all
+        });
         let start = self.groups.partition_point(|group| group.signature.first < *first);
         let groups = self.groups[start..]
             .iter()
@@ -315,12 +325,17 @@ impl Names {
                 let close = close.filter(|(_, term)| edits(self.text(*term)).is_some_and(|edits| edits <= most));
                 close.for_each(|(_, term)| found(term, false));
             }
-            if length > signature.length && (word.shortened && !rest.is_empty() || text.len() >= LEAST_ABBREVIATION) {
-                let is_full =
-                    |listed: &str| word.shortened && listed.starts_with(text) || spelling::abbreviates(text, listed);
-                let full = terms.filter(|(other, term)| signature.may_shorten(*other) && is_full(self.text(*term)));
+            if length > shortest.length && (word.shortened && !rest.is_empty() || !short_forms.is_empty()) {
+                let is_full = |listed: &str| {
+                    word.shortened && listed.starts_with(text)
+                        || short_forms.iter().any(|form| spelling::abbreviates(form, listed))
+                };
+                let full = terms.clone().filter(|(other, term)| {
+                    shortest.may_shorten(*other) && self.text(*term) != text && is_full(self.text(*term))
+                });
                 full.for_each(|(_, term)| found(term, true));
-            } else if length < signature.length && shortened {
+            }
+            if length < signature.length && shortened {
                 let short =
                     terms.filter(|(other, term)| other.may_shorten(signature) && text.starts_with(self.text(*term)));
                 short.for_each(|(_, term)| found(term, true));

@@ -2,7 +2,7 @@
 
 use super::name::{Name, Role};
 use super::query::{INSIDE, LEAST_LETTERS, Passage};
-use super::{CUT_OFF, WEAK_ALIAS, evidence_cost, extra_word_cost, is_personal};
+use super::{CUT_OFF, OTHER_WORDS, WEAK_ALIAS, evidence_cost, extra_word_cost, is_personal, may_be_company};
 use crate::list::EntryKind;
 
 /// What the bound needs to know of a listed name.
@@ -125,6 +125,13 @@ impl<'p> Bound<'p> {
             sets[0].count_ones().min(sets[1].count_ones()) as usize
         };
         let may_match = |&(part, cost): &(u32, u8)| {
+            if is_allowed(OTHER_WORDS + u32::from(cost))
+                && may_be_company(listed.kind)
+                && (listed.distinctive & in_list).count_ones() >= 2
+                && part & self.distinctive & in_query != 0
+            {
+                return true;
+            }
             let only_declared = part & query.required & !in_query;
             let may_be_cut = part & self.fragment != 0 && only_declared & !self.fragment == 0;
             let conflict = only_declared != 0 && only_listed != 0;

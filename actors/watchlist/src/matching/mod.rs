@@ -1,8 +1,8 @@
 //! Compares two names word by word.
 //!
 //! Words are paired, best pairs first. The score starts at 100 and loses points for each difference. The index relies on
-//! two rules: at least one name has a partner for each of its required words, and at least one pair of required words
-//! is not merely a shortened form. It also relies on [`bound`], which has to follow any change that lowers a cost.
+//! two rules: at least one name has a partner for each of its required words unless two rare words agree, and at least one pair
+//! of required words is not merely a shortened form. It also relies on [`bound`], which has to follow any change that lowers a cost.
 
 pub(crate) mod bound;
 mod chance;
@@ -10,6 +10,7 @@ pub(crate) mod name;
 pub(crate) mod query;
 mod scripts;
 pub(crate) mod spelling;
+pub(crate) mod vessel;
 mod vocabulary;
 
 use serde::Serialize;
@@ -20,7 +21,7 @@ use self::spelling::Signature;
 use crate::list::{EntryKind, MAX_NAME_CHARS};
 
 /// Increases whenever a change can alter a score. Record it with every hit.
-pub const MATCHER_VERSION: u32 = 3;
+pub const MATCHER_VERSION: u32 = 4;
 /// The lowest score that counts as a hit by default.
 pub const DEFAULT_THRESHOLD: u8 = 70;
 /// The highest score of a name in a text with nothing to set it off.
@@ -29,6 +30,11 @@ pub const MAX_SCORE_IN_TEXT: u8 = 100 - query::INSIDE;
 /// The cost of listed words that the end of a field has cut off.
 const CUT_OFF: u32 = 10;
 const WEAK_ALIAS: u32 = 20;
+/// The least cost of the other words of two names that share two rare ones. Such a match stays below the default threshold,
+/// because the two words may be a place, such as "Buenos Aires".
+const OTHER_WORDS: u32 = 32;
+/// Shorter words are often syllables or initials, which unrelated names share.
+const MIN_RARE_LETTERS: usize = 4;
 
 /// The similarity of two names.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -61,6 +67,7 @@ enum Kind {
     Acronym,
     OnlyInQuery,
     OnlyInList,
+    OtherWords,
     Numbers,
     LegalForms,
     Order,
@@ -103,8 +110,11 @@ fn compare(query: &Name, listed: &Name, kind: EntryKind, weak: bool) -> Option<C
     let main = Vec::from_iter(pairs.iter().filter(is_required).copied());
     let lost_end = cut_off(query, listed, in_query, in_list);
     let (in_query, in_list) = lost_end.map_or((in_query, in_list), |end| (in_query | query.last(), in_list | end));
-    let conflict = query.required & !in_query != 0 && listed.required & !in_list != 0;
-    if conflict || (main.iter()).all(|pair| matches!(pair.kind, Kind::Shortened | Kind::Abbreviated)) {
+    let (only_declared, only_listed) = (query.required & !in_query, listed.required & !in_list);
+    let conflict = only_declared != 0 && only_listed != 0;
+    let has_rare_words = || may_be_company(kind) && share_two_rare_words(query, listed, &main);
+    let only_short_forms = (main.iter()).all(|pair| matches!(pair.kind, Kind::Shortened | Kind::Abbreviated));
+    if only_short_forms || conflict && !has_rare_words() {
         return None;
     }
 
@@ -124,24 +134,15 @@ fn compare(query: &Name, listed: &Name, kind: EntryKind, weak: bool) -> Option<C
     if let Some(end) = lost_end {
         add(Kind::CutOff, 0, end, CUT_OFF);
     }
-    let mut extra_words = 0;
-    for (name, paired, kind) in [
-        (query, in_query, Kind::OnlyInQuery),
-        (listed, in_list, Kind::OnlyInList),
-    ] {
-        let extra = name.required & !paired;
-        if extra != 0 {
-            extra_words = name
-                .select(extra)
-                .map(|word| extra_word_cost(word.role, personal, main.len()))
-                .sum();
-            let (query, listed) = if kind == Kind::OnlyInQuery {
-                (extra, 0)
-            } else {
-                (0, extra)
-            };
-            add(kind, query, listed, extra_words);
-        }
+    let extra = query.select(only_declared).chain(listed.select(only_listed));
+    let extra_words: u32 = extra.map(|word| extra_word_cost(word.role, personal, main.len())).sum();
+    let other_words = OTHER_WORDS + 2 * (only_declared.count_ones() + only_listed.count_ones()).saturating_sub(2);
+    if conflict || other_words < extra_words && has_rare_words() {
+        add(Kind::OtherWords, only_declared, only_listed, other_words);
+    } else if only_declared != 0 {
+        add(Kind::OnlyInQuery, only_declared, 0, extra_words);
+    } else if only_listed != 0 {
+        add(Kind::OnlyInList, 0, only_listed, extra_words);
     }
     let unpaired = |wanted: fn(Role) -> bool| {
         [(query, in_query), (listed, in_list)].map(|(name, paired)| name.with_role(wanted) & !paired)
@@ -198,6 +199,23 @@ fn compare(query: &Name, listed: &Name, kind: EntryKind, weak: bool) -> Option<C
     })
 }
 
+/// Two shared words identify only a company: unrelated people often share two given names.
+fn may_be_company(kind: EntryKind) -> bool {
+    matches!(kind, EntryKind::Organisation | EntryKind::Party)
+}
+
+/// Whether the query spells out two rare listed words. The first must precede any punctuation, after which an address may begin.
+fn share_two_rare_words(query: &Name, listed: &Name, pairs: &[Difference]) -> bool {
+    let is_rare = |word: &&Word| word.text.len() >= MIN_RARE_LETTERS && word.is_rare();
+    let rare_pairs = pairs.iter().filter(|pair| {
+        !matches!(pair.kind, Kind::Shortened | Kind::Abbreviated | Kind::Acronym)
+            && query.select(pair.query).any(|word| is_rare(&word))
+    });
+    let (in_query, in_list) = rare_pairs.fold((0_u32, 0), |(a, b), pair| (a | pair.query, b | pair.listed));
+    let mut leading = query.words.iter().skip(1).take(in_query.trailing_zeros() as usize);
+    listed.select(in_list).filter(is_rare).count() >= 2 && !leading.any(|word| word.after_break)
+}
+
 /// If the query reads as the beginning of the listed name: the listed words that the end of its field has cut off.
 fn cut_off(query: &Name, listed: &Name, in_query: u32, in_list: u32) -> Option<u32> {
     if !query.cut || query.required & !in_query & !query.last() != 0 {
@@ -243,11 +261,15 @@ fn extra_word_cost(role: Role, personal: bool, pairs: usize) -> u32 {
     }
 }
 
-/// The distinctive letters that two names share. A generic or abbreviated word counts as one.
+/// The distinctive letters that two names share. A generic word counts as one, and an abbreviation as at most two.
 fn shared_letters(query: &Name, listed: &Name, pairs: &[Difference]) -> usize {
-    let shared = pairs.iter().map(|pair| match pair.kind {
-        Kind::Abbreviated => 1,
-        _ => query.weight(pair.query).min(listed.weight(pair.listed)),
+    let shared = pairs.iter().map(|pair| {
+        let letters = query.weight(pair.query).min(listed.weight(pair.listed));
+        match (pair.kind, letters) {
+            (Kind::Abbreviated, 5..) => 2,
+            (Kind::Abbreviated, _) => 1,
+            _ => letters,
+        }
     });
     shared.sum()
 }
@@ -365,12 +387,12 @@ fn relate_words(a: &Word, b: &Word, personal: bool) -> Option<(Kind, u32)> {
         (_, false) => 22,
     });
     // Lists spell their names out, so only the query's word can be the short one.
-    let abbreviated = (!personal && spelling::abbreviates(&a.text, &b.text)).then_some(match b.role {
-        Role::Generic => 8,
-        _ => 12,
-    });
+    let is_abbreviated = a.abbreviates(b) && !(personal && b.is_rare());
+    let abbreviated = is_abbreviated.then(|| if b.is_rare() { 12 } else { 8 });
+    // Omitted vowels also read as typing errors, and must not cost more for that.
+    let cheaper = abbreviated.filter(|_| edits == Some(2) || b.role == Role::Generic);
     misspelt
-        .map(|cost| (Kind::Spelling, cost))
+        .map(|cost| (Kind::Spelling, cheaper.unwrap_or(cost)))
         .or(shortened.map(|cost| (Kind::Shortened, cost)))
         .or(abbreviated.map(|cost| (Kind::Abbreviated, cost)))
 }
@@ -399,6 +421,7 @@ impl Comparison {
                 Kind::Acronym => format!("{a} and {b} match by their initials"),
                 Kind::OnlyInQuery => format!("{a} is not in the listed name"),
                 Kind::OnlyInList => format!("the listed name also has {b}"),
+                Kind::OtherWords => format!("two rare words agree; other words {a}, listed {b}"),
                 Kind::Numbers => format!("number {a}, listed {b}"),
                 Kind::LegalForms => format!("legal form {a}, listed {b}"),
                 Kind::Order => "different word order".to_owned(),

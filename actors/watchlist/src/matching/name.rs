@@ -3,7 +3,7 @@
 use std::ops::Bound::{Included, Unbounded};
 
 use super::scripts::with_latin_forms;
-use super::spelling::{Signature, Sounds, hash, is_vowel};
+use super::spelling::{Signature, Sounds, abbreviates, hash, is_vowel};
 use super::vocabulary::{CONTACT_MARKERS, VOCABULARY};
 
 /// Later words are ignored. A set of words is a `u32` bit mask.
@@ -71,6 +71,27 @@ impl Word {
     /// Whether few unrelated names have this word.
     pub(super) fn is_rare(&self) -> bool {
         self.role == Role::Distinctive && !VOCABULARY.is_common(&self.text)
+    }
+
+    /// The spellings that may abbreviate a listed word: normalised, as written ("tech" for "technical"), and without a plural
+    /// ending, which listed generic words have lost ("systms" for "system").
+    pub(crate) fn short_forms(&self) -> [&str; 3] {
+        [
+            &self.text,
+            self.written(),
+            self.written().trim_end_matches(['i', 'e', 's']),
+        ]
+    }
+
+    /// Whether this word, without a full stop, may stand for a longer listed one.
+    pub(super) fn abbreviates(&self, listed: &Self) -> bool {
+        if self.signature.first != listed.signature.first || self.text == listed.text {
+            return false;
+        }
+        let [text, written, singular] = self.short_forms();
+        abbreviates(text, &listed.text)
+            || abbreviates(written, &listed.text)
+            || abbreviates(written, listed.written()) && abbreviates(singular, &listed.text)
     }
 
     /// Whether this word may stand for the other one.

@@ -3,7 +3,6 @@
 use std::borrow::Cow;
 
 use super::name::{self, MAX_WORDS, Name, Role, Word, range};
-use super::spelling::abbreviates;
 use super::{Comparison, NameMatch, chance, compare, relate_spans, relate_words, shared_letters};
 use crate::list::EntryKind;
 
@@ -172,7 +171,7 @@ fn related(name: &Name, listed: &Name) -> u32 {
         }
     }
     for (a, at) in name.words.iter().zip(0..) {
-        let is_related = |b: &Word| relate_words(a, b, true).is_some() || abbreviates(&a.text, &b.text);
+        let is_related = |b: &Word| relate_words(a, b, true).is_some() || a.abbreviates(b);
         if (name.required & !related) >> at & 1 == 1 && listed.select(listed.required).any(is_related) {
             related |= 1 << at;
         }

@@ -165,7 +165,8 @@ fn distance(mut a: &[u8], mut b: &[u8], most: u32) -> Option<u32> {
 /// The fewest letters of a word that [`abbreviates`] another.
 pub(crate) const LEAST_ABBREVIATION: usize = 3;
 
-/// Whether a word without a full stop may stand for a longer one: as its beginning ("marit"), or its consonants ("mchnry").
+/// Whether a word without a full stop may stand for a longer one: as its beginning ("marit"), its consonants ("mchnry"), or
+/// without some of its vowels ("machnry").
 pub(crate) fn abbreviates(short: &str, full: &str) -> bool {
     let (short, full) = (short.as_bytes(), full.as_bytes());
     if short.len() < LEAST_ABBREVIATION || short.len() >= full.len() || short[0] != full[0] {
@@ -173,5 +174,22 @@ pub(crate) fn abbreviates(short: &str, full: &str) -> bool {
     }
     let mut rest = full[1..].iter();
     let mut consonants = short[1..].iter();
-    full.starts_with(short) || consonants.all(|letter| !is_vowel(*letter) && rest.any(|other| other == letter))
+    full.starts_with(short)
+        || consonants.all(|letter| !is_vowel(*letter) && rest.any(|other| other == letter))
+        || short.len() > LEAST_ABBREVIATION && omits_vowels(short, full)
+}
+
+/// Whether `short` is `full` without some vowels or doubled letters. From six letters on, it may also lack the end.
+pub(super) fn omits_vowels(short: &[u8], full: &[u8]) -> bool {
+    let (mut rest, mut previous) = (short, 0);
+    for &letter in full {
+        match rest {
+            [] if short.len() >= 6 => break,
+            [next, later @ ..] if *next == letter => rest = later,
+            _ if is_vowel(letter) || letter == b'y' || letter == previous => {}
+            _ => return false,
+        }
+        previous = letter;
+    }
+    rest.is_empty()
 }

@@ -3,6 +3,8 @@
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::LazyLock;
 
+use super::spelling::omits_vowels;
+
 /// Legal forms without spaces or punctuation. Forms in one group are equivalent or commonly translate each other.
 const LEGAL_FORMS: [&str; 7] = [
     // Index 0: compatible with every other group.
@@ -175,10 +177,11 @@ impl Vocabulary {
         self.legal_forms.get(text).copied()
     }
 
-    /// The group of a common legal form that begins with this word.
+    /// The group of a common legal form that begins with this word, or is this word with more vowels.
     pub(super) fn shortened_legal_form(&self, word: &str) -> Option<u8> {
         let mut forms = SHORTENED_FORMS.iter();
-        self.legal_form(forms.find(|form| word.len() >= 4 && form.starts_with(word))?)
+        let lacks_vowels = |form: &str| word.len() >= 5 && omits_vowels(word.as_bytes(), form.as_bytes());
+        self.legal_form(forms.find(|form| word.len() >= 4 && form.starts_with(word) || lacks_vowels(form))?)
     }
 
     /// The group of any legal form that begins with this text.

@@ -238,6 +238,74 @@ fn each_name_in_a_cell_of_a_local_list_is_found() {
     }
 }
 
+#[test]
+fn a_vessel_is_found_with_a_prefix_a_voyage_or_a_former_name_and_its_sister_ship_is_not() {
+    let list = "Name,Type\nQuillon Star,vessel\nZarvo,vessel\nM/T Brellik 7,vessel\nKorvath,company\n";
+    let index = Index::new(vec![read_list(list.as_bytes()).unwrap()]);
+    let found = |text: &str| Vec::from_iter(index.check_vessel(text).unwrap().iter().map(|hit| hit.matched));
+    let forms = "#|M/V #|M.V.#|mv. \"#\"|MOTOR VESSEL #|S/S #|т/х «#»|# MV|# (20417)|# 20417|# 042W|#/12|#-0FL4KE1MA|# V.12|\
+        # VOY NO. 7|# 12 W|042W #|V.42 #|# (EX DAWN)|# EX-DAWN|DAWN (EX #)|M/V DAWN EX M/V # V042|DAWN f/k/a #|# IMO 9000015";
+    for (name, listed) in [
+        ("QUILLON STAR", "Quillon Star"),
+        ("ZARVO", "Zarvo"),
+        ("BRELLIK VII", "M/T Brellik 7"),
+    ] {
+        for text in forms.split('|').map(|form| form.replace('#', name)) {
+            assert_eq!(found(&text), [listed], "{text}");
+        }
+    }
+    let others = "QUILLON STAR II|QUILLON STAR 2 042W|QUILLON STAR V|NEW QUILLON STAR|QUILLON STARS|STAR QUILLON|AS ZARVO|\
+        AL ZARVO|ZARVO EXPRESS 042W|BRELLIK|BRELLIK 8|M/V KORVATH|M/V|EX";
+    for text in others.split('|') {
+        assert!(found(text).is_empty(), "{text}");
+    }
+}
+
+#[test]
+fn two_rare_words_of_a_company_are_a_hit_below_the_default_threshold() {
+    let list = "Name,Type\nJSC Concern Korvath-Brellik,company\nZarvenko Quillon Heavy Pump Works,company\n\
+        Golden Eagle Oil,company\nMirko Andrev Tolvane,person\n";
+    let index = Index::new(vec![read_list(list.as_bytes()).unwrap()]);
+    for (name, score) in [
+        ("Korvath Brellik Telecom", Some(66)),
+        ("Korwath Brellik Telecom", Some(61)),
+        ("Example GmbH c/o Korvath Brellik Telecom", Some(60)),
+        ("Zarvenko Quillon", Some(66)),
+        ("Korvath Telecom", None),
+        ("Golden Eagle Gas", None),
+        ("Mirko Andrev Dorvath", None),
+        ("Example Tiles\nKorvath Brellik Street", None),
+    ] {
+        assert_eq!(
+            index.check_name(name, 50).unwrap().first().map(|hit| hit.score),
+            score,
+            "{name}"
+        );
+    }
+}
+
+#[test]
+fn a_name_is_found_with_one_word_cut_off_and_another_without_some_vowels() {
+    for (declared, listed) in [
+        ("Zarvenko Precis Machnry", "Zarvenko Precision Machinery"),
+        ("Zarvo Industr Equpmnt", "Zarvo Industrial Equipment LLC"),
+        ("Zarvo Petrochem Refinry", "Zarvo Petrochemical Refinery LLC"),
+        ("Brellik Tech Instrmnts", "Brellik Technical Instruments"),
+        ("Brellik Petrol Corporatn", "Brellik Petroleum Corporation"),
+        ("Brellik Electr Systms", "Brellik Electronic Systems"),
+        ("Brellik Marit Technlgies", "Brellik Maritime Technologies"),
+        ("Brellik Ind. Manufactrng", "Brellik Industrial Manufacturing"),
+        ("Brellik Internat Shipng", "Brellik International Shipping"),
+    ] {
+        let index = Index::new(vec![read_list(format!("Name\n{listed}\n").as_bytes()).unwrap()]);
+        let hits = |name: &str| index.check_name(name, DEFAULT_THRESHOLD).unwrap().len();
+        let other = format!("Dorvath {}", declared.split_once(' ').unwrap().1);
+        assert_eq!([hits(declared), hits(&other)], [1, 0], "{declared}");
+        let found = compare_names(declared, listed, Organisation).unwrap();
+        assert!(found.score >= DEFAULT_THRESHOLD, "{declared}: {found:?}");
+    }
+}
+
 /// Changing this score needs a new `MATCHER_VERSION`.
 #[test]
 fn the_reason_accounts_for_every_lost_point() {
@@ -281,7 +349,8 @@ fn random_name(random: &mut Random) -> String {
     const WORDS: &str = "zarvenko sarwenko zarvenka zarvnko zarv. Зарвенко zar venko mirko merku mirk m. m z t tolvane \
         tolvanesi tolvnaesi mt zmt mz karim كريم krim al the ltd s.a. co joint stock company group trading trading. \
         intl 2 ii x two bin ben 千 qian zarvenkoltd a.b.c. abc abd c/o attn zarvenko: tlvn tolv comp arvenko azrvenko \
-        tech nology marine marit global";
+        tech nology marine marit global \
+        marne systems systms technical tolvne";
     let words = Vec::from_iter(WORDS.split_whitespace());
     Vec::from_iter((0..=random.below(7)).map(|_| random.pick(&words))).join(" ")
 }
