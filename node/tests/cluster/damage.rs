@@ -9,6 +9,7 @@ use portcullis_config::policy_to_toml;
 use portcullis_domain::policy::{Policy, SelectionPolicy};
 use portcullis_personal::Store;
 use portcullis_test_support::Missing;
+use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use crate::support::{Cluster, Finished, announce, eventually, portcullis};
@@ -230,6 +231,36 @@ async fn a_trader_whose_history_is_damaged_goes_to_review_until_the_store_is_sal
         .good();
     repaired(&cluster, "store:1:personal").await;
     shows(&cluster, &format!("privacy search {NAME}"), "TGHU0000008").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: privacy"]
+async fn a_pause_during_selection_sends_only_the_listed_vessel_to_review() {
+    let cluster = Cluster::start(1, Vec::new()).await;
+    release_all(&cluster).await;
+    let list = file(&cluster, "own.csv", "Vessel\nQuillon Star\n");
+    at(&cluster, 1, &format!("watchlist import own {list}")).await.good();
+    let mut rows =
+        "Container,Goods,Consignee,Vessel\nTGHU0000008,Ceramic tiles,Example BV,M/V QUILLON STAR 042W\n".to_owned();
+    rows.extend((0..600).map(|serial| format!("TSTU{serial:07},Ceramic tiles,Example {serial} BV,DAWN\n")));
+    let rows = file(&cluster, "containers.csv", &rows);
+    at(&cluster, 1, &format!("announce --terminal T1 --declaration {rows}"))
+        .await
+        .good();
+    cluster.nodes[&1].signal(Signal::STOP);
+    // Longer than both the timeout of a store call and the grace period.
+    tokio::time::sleep(Duration::from_secs(9)).await;
+    cluster.nodes[&1].signal(Signal::CONT);
+    eventually("all other containers are released", async || {
+        let open = at(&cluster, 1, "inspection ls --stage announced,profiled,under_review")
+            .await
+            .stdout;
+        (open.contains("TGHU0000008") && !open.contains("TSTU"))
+            .then_some(())
+            .ok_or(open)
+    })
+    .await;
+    shows(&cluster, "inspection ls --stage under_review", "TGHU0000008").await;
 }
 
 /// A small file system of its own.

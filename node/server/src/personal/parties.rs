@@ -167,6 +167,13 @@ impl PersonalData {
         self.read(move |store| store.known_hit(&name, &entry, inspection)).await
     }
 
+    /// Whether a working replica is still behind the log after a brief wait. One that is being rebuilt does not count.
+    pub(crate) async fn is_lagging(&self) -> bool {
+        let log_size = *self.0.consensus.changes().borrow();
+        let consumed = *self.0.consumed.borrow();
+        self.fault().is_none() && log_size < consumed + FAR_BEHIND && self.caught_up(log_size).await.is_err()
+    }
+
     async fn try_to_catch_up(&self) -> bool {
         let log_size = *self.0.consensus.changes().borrow();
         let consumed = *self.0.consumed.borrow();

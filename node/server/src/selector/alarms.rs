@@ -1,6 +1,6 @@
 //! What the passing of time changes: watch lists become stale, rules begin to apply, and selection counts as stalled.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,6 +11,7 @@ use portcullis_domain::id::{CommandNo, Digest, InspectionNo, Timestamp};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::targeting::WatchList;
 use portcullis_domain::version::Rule;
+use tokio::sync::watch::Receiver;
 use tokio::time::Instant;
 
 use super::{ListState, Selector};
@@ -41,7 +42,8 @@ impl<K: Ord> Waiting<K> {
 }
 
 /// Keeps the alarm for stalled selection. It runs apart from the worker, so that it also notices one that hangs.
-pub(super) async fn watch_progress(selector: &Selector) {
+/// `delayed` adds the inspections that a slow store keeps from being screened again.
+pub(super) async fn watch_progress(selector: &Selector, delayed: Receiver<BTreeSet<InspectionNo>>) {
     let (mut waiting, began) = (Waiting::<(InspectionNo, CommandNo)>(BTreeMap::new()), Instant::now());
     loop {
         tokio::time::sleep(PROGRESS_INTERVAL).await;
@@ -50,8 +52,11 @@ pub(super) async fn watch_progress(selector: &Selector) {
         }
         let (ledger, now) = (Arc::clone(&selector.consensus.view().ledger), Instant::now());
         block_in_place(|| {
+            let delayed = delayed.borrow().clone();
             let cases = ledger.inspections_from(InspectionNo(0));
-            let due = cases.filter(|case| ledger.awaits_selection(case) && !ledger.defers_selection(case));
+            let due = cases.filter(|case| {
+                (ledger.awaits_selection(case) || delayed.contains(&case.no)) && !ledger.defers_selection(case)
+            });
             waiting.update(due.map(|case| (case.no, case.version)), now);
         });
         let (alarm, overdue) = (AlarmKey::Selection, waiting.overdue(now).count());
@@ -61,7 +66,7 @@ pub(super) async fn watch_progress(selector: &Selector) {
             (0, true) if is_known => ClusterCommand::ClearAlarm { alarm },
             (1.., false) if !ledger.alarms().is_full() => {
                 let detail = format!(
-                    "containers waiting over {} s for their selection: {overdue}; check `watchlist ls` and the leader's log",
+                    "containers waiting over {} s for their selection: {overdue}; check `watchlist ls` and the leader's log and disk",
                     STALLED_AFTER.as_secs()
                 );
                 ClusterCommand::RaiseAlarm { alarm, detail }

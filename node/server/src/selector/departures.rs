@@ -21,8 +21,9 @@ use portcullis_domain::version::Rule;
 use tokio::time::{Instant, sleep};
 
 use super::hits::Declared;
-use super::inputs::{has_new_hit, impersonal, impersonal_of, in_time};
+use super::inputs::{has_new_hit, impersonal, impersonal_of};
 use super::lists::Indexed;
+use super::store_calls::in_time;
 use super::{ListState, Selector, held_bills};
 use crate::closed;
 use crate::personal::Lookup;

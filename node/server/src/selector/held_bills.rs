@@ -13,7 +13,7 @@ use portcullis_domain::packed::PackedManifest;
 use tokio::time::{Instant, sleep};
 
 use super::Selector;
-use super::inputs::in_time;
+use super::store_calls::Problems;
 use crate::personal::Lookup;
 
 const INTERVAL: Duration = Duration::from_millis(100);
@@ -62,8 +62,8 @@ pub(super) async fn watch(selector: &Selector) {
         for batch in cases.chunks(BATCH) {
             let searches = Vec::from_iter(batch.iter().map(|case| note(selector, case)));
             let results = join_all(searches).await;
-            for (case, complete) in batch.iter().zip(results) {
-                if complete {
+            for (case, problems) in batch.iter().zip(results) {
+                if !problems.any() {
                     searched.insert(case.no, case.documents().cloned().collect());
                 } else {
                     failed.insert(case.no);
@@ -77,15 +77,13 @@ pub(super) async fn watch(selector: &Selector) {
     }
 }
 
-/// Tells the ledger of the held bills in an inspection's parties. Returns whether nothing failed.
-pub(super) async fn note(selector: &Selector, case: &Inspection) -> bool {
+/// Tells the ledger of the held bills in an inspection's parties.
+pub(super) async fn note(selector: &Selector, case: &Inspection) -> Problems {
+    let (mut bills, mut problems) = (BTreeSet::new(), Problems::default());
     if case.documents().all(|one| one.parties.is_empty()) {
-        return true;
+        return problems;
     }
-    let Some(parties) = in_time(selector.personal.parties(case)).await else {
-        return false;
-    };
-    let (mut bills, mut complete) = (BTreeSet::new(), true);
+    let parties = problems.call(selector.personal.parties(case)).await.unwrap_or_default();
     for party in parties {
         match party.name {
             Lookup::Found(value) => {
@@ -93,7 +91,7 @@ pub(super) async fn note(selector: &Selector, case: &Inspection) -> bool {
                 bills.extend(selector.consensus.peek(|ledger| ledger.held_bills_in(case, &value)));
             }
             Lookup::Erased => {}
-            Lookup::Missing => complete = false,
+            Lookup::Missing => problems.failed = true,
         }
     }
     let inspection = case.no;
@@ -102,5 +100,6 @@ pub(super) async fn note(selector: &Selector, case: &Inspection) -> bool {
             .into_iter()
             .map(|bill| ClusterCommand::NoteBill { inspection, bill }),
     );
-    (commands.is_empty() || !selector.propose(commands).await.contains(&false)) && complete
+    problems.failed |= !commands.is_empty() && selector.propose(commands).await.contains(&false);
+    problems
 }

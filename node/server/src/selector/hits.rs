@@ -137,6 +137,11 @@ pub(crate) struct HitRecord {
     pub(crate) listed: Listed,
 }
 
+/// Tells a vessel's IMO number from its call sign.
+pub(super) fn is_imo_number(id: &str) -> bool {
+    id.bytes().filter(u8::is_ascii_digit).count() == 7
+}
+
 /// The hits of a declared value, each with the key under which a dismissal outlasts new versions of the list.
 pub(super) fn find(name: &ListName, list: &Indexed, declared: &Declared) -> Vec<(String, HitRecord)> {
     let is_local = |hit: &Hit<'_>| {
@@ -178,13 +183,13 @@ pub(super) fn find(name: &ListName, list: &Indexed, declared: &Declared) -> Vec<
         by_address.retain(|hit| !known.contains(&std::ptr::from_ref(hit.entry)));
         hits.extend(by_name.into_iter().map(|hit| ("name", hit)));
         hits.extend(by_address.into_iter().map(|hit| ("address", hit)));
-    } else if *field == Field::VesselName {
-        let named = list.name_hits(value, &[]).into_iter();
-        hits.extend(
-            named
-                .filter(|hit| hit.entry.kind == EntryKind::Vessel && hit.score == 100)
-                .map(|hit| ("name", hit)),
-        );
+    } else if matches!(field, Field::VesselName | Field::Vessel) {
+        // A declared IMO number cannot rule out a vessel that the port has listed without one.
+        let lacks_number =
+            |hit: &Hit<'_>| is_local(hit) && !hit.entry.identifiers.iter().any(|one| is_imo_number(&one.value));
+        let mut named = list.vessel_hits(value);
+        named.retain(|hit| *field == Field::VesselName || lacks_number(hit));
+        hits.extend(named.into_iter().map(|hit| ("name", hit)));
     } else if *field == Field::Goods {
         hits.extend(list.prose_hits(value).into_iter().map(|hit| ("name", hit)));
     }
@@ -312,6 +317,9 @@ mod tests {
             (local, Field::Vessel, "9000003", 1),
             (local, Field::Vessel, "5011", 0),
             (local, Field::VesselName, "QUILLON STAR", 1),
+            (local, Field::VesselName, "M/V QUILLON STAR (20417)", 1),
+            (local, Field::Vessel, "QUILLON STAR", 0),
+            ("Vessel\nQuillon Star\n", Field::Vessel, "QUILLON STAR", 1),
             (local, Field::VesselName, "Mirko Tolvane", 0),
             (local, Field::Mention, "9000003", 1),
             (official, Field::Mention, "7700123456", 1),

@@ -2,7 +2,6 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use futures::future::join_all;
 use portcullis_domain::equipment::EquipmentId;
@@ -13,21 +12,20 @@ use portcullis_domain::routing::{Routing, references_in, search_key};
 use portcullis_domain::selection::{HITS_MAX, Inputs, ListHit};
 use portcullis_domain::targeting::ListVersion;
 use portcullis_domain::version::Version;
-use tonic::Status;
+use portcullis_watchlist::vessel_names;
 
 use super::ListState;
 use super::hits::{self, Declared, Field, HitRecord};
 use super::lists::Indexed;
+use super::store_calls::{Problems, in_time};
 use crate::personal::{KnownHit, Lookup, PersonalData};
-
-/// The longest wait for one call to the store.
-const CALL: Duration = Duration::from_secs(3);
 
 /// What could be read.
 #[derive(Debug, Default)]
 pub(super) struct Gathered {
-    /// Without the proof. `unscreened` is set if a name is erased, or a name, a list or the record of a hit failed.
+    /// Without the proof and `unscreened`.
     pub(super) inputs: Inputs,
+    pub(super) problems: Problems,
     /// The trader's history was wanted and could not be read.
     pub(super) lacks_history: bool,
     /// A name cannot be screened because it was erased, which no retry will change.
@@ -42,11 +40,10 @@ pub(super) async fn gather(
     with_history: bool,
 ) -> Gathered {
     let mut gathered = Gathered::default();
-    let parties = in_time(personal.parties(case)).await;
-    let mut unread = parties.is_none();
-    let parties = parties.unwrap_or_default();
+    let mut problems = Problems::default();
+    let parties = problems.call(personal.parties(case)).await.unwrap_or_default();
     if with_history {
-        gathered.lacks_history = unread;
+        gathered.lacks_history = problems.failed;
         let declared = case.each_declaration().iter().flat_map(|one| &one.parties);
         let declared = Vec::from_iter(declared.map(|party| party.identity.sealed()));
         let parties = Vec::from_iter(
@@ -61,12 +58,15 @@ pub(super) async fn gather(
         let is_trader = |role| !matches!(role, PartyRole::Carrier | PartyRole::Other);
         let other = parties.iter().find(|party| is_trader(party.role));
         if let Some(trader) = importer.or(consignee).or(other) {
-            let history = in_time(personal.history(trader.id)).await;
-            gathered.lacks_history = history.is_none();
+            let mut of_history = Problems::default();
+            let history = of_history.call(personal.history(trader.id)).await;
+            problems.slow |= of_history.slow || of_history.failed && personal.is_lagging().await;
+            gathered.lacks_history = of_history.failed && !problems.slow;
             gathered.inputs.history = history.unwrap_or_default();
         }
     }
     if lists.is_empty() {
+        gathered.problems.slow = problems.slow;
         return gathered;
     }
     let mut values = impersonal(case);
@@ -74,13 +74,13 @@ pub(super) async fn gather(
         match party.name {
             Lookup::Found(name) => values.push(Declared::party(party.role, &String::from_utf8_lossy(&name))),
             Lookup::Erased => gathered.erased = true,
-            Lookup::Missing => unread = true,
+            Lookup::Missing => problems.failed = true,
         }
     }
     let mut found = Vec::new();
     for (list, state) in lists {
         let ListState::Ready(indexed) = state else {
-            unread = true;
+            problems.failed = true;
             continue;
         };
         for value in &values {
@@ -90,8 +90,9 @@ pub(super) async fn gather(
             }
         }
     }
-    let (hits, recorded) = record_new(personal, case, found).await;
-    (gathered.inputs.hits, gathered.inputs.unscreened) = (hits, unread || !recorded || gathered.erased);
+    gathered.inputs.hits = record_new(personal, case, found, &mut problems).await;
+    problems.failed |= gathered.erased;
+    gathered.problems = problems;
     gathered
 }
 
@@ -141,12 +142,20 @@ fn values_of<'a>(
     }
     // Many vessels share a name, so it counts only where no IMO number tells them apart.
     let all_calls = || routings.iter().flat_map(|one| one.inbound.iter().chain(&one.outbound));
-    let numbered = all_calls().filter(|call| call.vessel_id.bytes().filter(u8::is_ascii_digit).count() == 7);
+    let numbered = all_calls().filter(|call| hits::is_imo_number(&call.vessel_id));
     let numbered = BTreeSet::from_iter(numbered.map(|call| search_key(&call.vessel_name)));
+    // "M/V DAWN 042W" is the numbered "DAWN", but "DAWN / DUSK" also names another vessel.
+    let is_numbered = |text: &str| {
+        numbered.contains(&search_key(text))
+            || numbered.iter().any(|known| {
+                let keys = Vec::from_iter(vessel_names(text).into_iter().map(search_key));
+                keys.contains(known) && keys.iter().all(|key| key.contains(known.as_str()))
+            })
+    };
     names.extend(
         all_calls()
             .map(|call| call.vessel_name.as_str())
-            .filter(|name| !numbered.contains(&search_key(name))),
+            .filter(|name| !is_numbered(name)),
     );
     for routing in routings {
         let calls = routing.inbound.iter().chain(&routing.outbound);
@@ -180,12 +189,15 @@ pub(super) async fn has_new_hit(
     false
 }
 
-/// Stores the hits that are neither dismissed nor logged, strongest first. Also returns whether nothing failed.
+/// Stores the hits that are neither dismissed nor logged, strongest first.
 pub(super) async fn record_new(
     personal: &PersonalData,
     case: &Inspection,
     mut found: Vec<(&ListVersion, String, HitRecord)>,
-) -> (Vec<ListHit>, bool) {
+    problems: &mut Problems,
+) -> Vec<ListHit> {
+    // A store that is behind the log may lack a dismissal.
+    problems.slow |= !found.is_empty() && personal.is_lagging().await;
     found.sort_by_key(|(_, _, record)| Reverse((record.listed.exact, record.listed.score)));
     let logged = case.targeting.selection.as_ref().map_or(0, |one| one.hits().count());
     let (mut new, mut seen) = (Vec::new(), BTreeSet::new());
@@ -197,10 +209,13 @@ pub(super) async fn record_new(
         if !seen.insert((record.declared.clone(), key.clone())) {
             continue;
         }
-        match in_time(personal.known_hits(&record.declared, &key, case.no)).await {
+        match problems
+            .call(personal.known_hits(&record.declared, &key, case.no))
+            .await
+        {
             Some(KnownHit::New) => new.push((list, key, record)),
             Some(KnownHit::Logged | KnownHit::Dismissed) => {}
-            None => return (Vec::new(), false),
+            None => return Vec::new(),
         }
     }
     let mut puts = Vec::new();
@@ -208,8 +223,9 @@ pub(super) async fn record_new(
         puts.push(store(personal, list, key, record));
     }
     let stored = join_all(puts).await;
-    let complete = stored.iter().all(Option::is_some);
-    (stored.into_iter().flatten().collect(), complete)
+    // Even after a timeout: a container with a new hit must not stay released.
+    problems.failed |= stored.iter().any(Option::is_none);
+    stored.into_iter().flatten().collect()
 }
 
 async fn store(personal: &PersonalData, list: &ListVersion, key: &str, record: &HitRecord) -> Option<ListHit> {
@@ -217,23 +233,31 @@ async fn store(personal: &PersonalData, list: &ListVersion, key: &str, record: &
     Some(ListHit {
         list: list.name.clone(),
         version: list.version,
-        record: in_time(personal.put_hit(&record.declared, key, content)).await?,
+        record: Problems::default()
+            .call(personal.put_hit(&record.declared, key, content))
+            .await?,
         score: record.listed.score * 10,
         matcher: record.listed.matcher_version,
         exact: record.listed.exact,
     })
 }
 
-pub(super) async fn in_time<T>(call: impl Future<Output = Result<T, Status>>) -> Option<T> {
-    let result = tokio::time::timeout(CALL, call).await.ok()?;
-    result
-        .inspect_err(|status| tracing::debug!(%status, "the selector cannot use the personal data store"))
-        .ok()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_name_is_not_screened_if_another_document_gives_its_imo_number() {
+        let mut routing = Routing::default();
+        let call = routing.inbound.get_or_insert_default();
+        (call.vessel_id, call.vessel_name) = ("9000003".into(), "DAWN".into());
+        for (name, is_screened) in [("M/V DAWN 042W", false), ("NEW DAWN", true), ("DAWN / DUSK", true)] {
+            let mut list = Manifest::default();
+            list.routing.inbound.get_or_insert_default().vessel_name = name.into();
+            let [.., (_, names), _] = values_of([&list].into_iter(), &routing);
+            assert_eq!(names.contains(name), is_screened, "{name}");
+        }
+    }
 
     #[test]
     fn each_value_of_every_document_is_screened_once() {

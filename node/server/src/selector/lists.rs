@@ -27,8 +27,8 @@ use crate::memory::{self, LOAD_RESERVE, Shortage};
 use crate::personal::{Lookup, PersonalData};
 
 const INTERVAL: Duration = Duration::from_secs(1);
-/// A list whose record is not here after this time counts as unreadable, until it arrives.
-const UNREADABLE_AFTER: Duration = Duration::from_secs(5);
+/// A list counts as unreadable after this many failed reads, until one succeeds. A slow read is no failure.
+const UNREADABLE_AFTER_READS: u64 = 6;
 /// How long selection waits for an index, so that a small list applies from its import on.
 const PAUSE: Duration = Duration::from_secs(1);
 /// The longest interval between two attempts at a list that does not fit.
@@ -77,13 +77,21 @@ impl Files {
     }
 }
 
+/// The kinds of text that are matched by different rules.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum TextKind {
+    Party,
+    Prose,
+    Vessel,
+}
+
 /// One version of a list, ready for queries.
 pub(crate) struct Indexed {
     pub(crate) index: Index,
     /// The lowest score of a name hit.
     pub(crate) threshold: u8,
-    /// Digests of texts without a hit, and whether each was prose: most containers repeat the parties of earlier ones.
-    clean: Mutex<BTreeSet<(bool, Digest)>>,
+    /// Digests of texts without a hit: most containers repeat the parties of earlier ones.
+    clean: Mutex<BTreeSet<(TextKind, Digest)>>,
 }
 
 impl Indexed {
@@ -98,28 +106,31 @@ impl Indexed {
     /// The hits of a declared name, or of a text with names in it. A text without letters or digits has none.
     /// `details`: the party's address and country.
     pub(super) fn name_hits(&self, name: &str, details: &[&str]) -> Vec<Hit<'_>> {
-        self.hits(name, details, false)
+        self.hits(name, details, TextKind::Party)
     }
 
     /// The hits of a text that is about something else than a party.
     pub(super) fn prose_hits(&self, text: &str) -> Vec<Hit<'_>> {
-        self.hits(text, &[], true)
+        self.hits(text, &[], TextKind::Prose)
     }
 
-    fn hits(&self, text: &str, details: &[&str], is_prose: bool) -> Vec<Hit<'_>> {
+    /// The listed vessels that a vessel field names.
+    pub(super) fn vessel_hits(&self, text: &str) -> Vec<Hit<'_>> {
+        self.hits(text, &[], TextKind::Vessel)
+    }
+
+    fn hits(&self, text: &str, details: &[&str], kind: TextKind) -> Vec<Hit<'_>> {
         let key = format!("{} {text}{details:?}", text.len());
-        let digest = (is_prose, Digest::of(key.as_bytes()));
+        let digest = (kind, Digest::of(key.as_bytes()));
         if self.clean().contains(&digest) {
             return Vec::new();
         }
-        let check = |text: String| match is_prose {
-            true => self.index.check_prose(&text, self.threshold).unwrap_or_default(),
-            false => self
-                .index
-                .check_party(&text, details, self.threshold)
-                .unwrap_or_default(),
+        let check = |text: String| match kind {
+            TextKind::Party => self.index.check_party(&text, details, self.threshold),
+            TextKind::Prose => self.index.check_prose(&text, self.threshold),
+            TextKind::Vessel => self.index.check_vessel(&text),
         };
-        let hits = block_in_place(|| Vec::from_iter(pieces(text).into_iter().flat_map(check)));
+        let hits = block_in_place(|| Vec::from_iter(pieces(text).into_iter().flat_map(check).flatten()));
         if hits.is_empty() {
             let mut clean = self.clean();
             if clean.len() >= CLEAN_NAMES_MAX {
@@ -130,7 +141,7 @@ impl Indexed {
         hits
     }
 
-    fn clean(&self) -> MutexGuard<'_, BTreeSet<(bool, Digest)>> {
+    fn clean(&self) -> MutexGuard<'_, BTreeSet<(TextKind, Digest)>> {
         self.clean.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -338,15 +349,7 @@ impl Lists {
     }
 
     async fn fetch_and_index(&self, record: Digest, personal: &PersonalData) {
-        let mut fetch = pin!(self.fetch(record, personal));
-        let mut content = match timeout(UNREADABLE_AFTER, &mut fetch).await {
-            Ok(content) => content,
-            Err(_) => {
-                tracing::warn!(%record, "a watch list is not available on any node that responds; retrying");
-                self.set(record, ListState::Unreadable);
-                fetch.await
-            }
-        };
+        let mut content = self.fetch(record, personal).await;
         let mut backoff = RETRY;
         while let Some(bytes) = content {
             let Some(shortage) = self.index(record, bytes).await else {
@@ -375,9 +378,15 @@ impl Lists {
 
     /// Retries until the record is read; none if its list was replaced meanwhile.
     async fn fetch(&self, record: Digest, personal: &PersonalData) -> Option<Vec<u8>> {
+        let mut failures = 0;
         while self.0.states.borrow().contains_key(&record) {
             if let Ok(Lookup::Found(content)) = personal.get(record).await {
                 return Some(content);
+            }
+            failures += 1;
+            if failures == UNREADABLE_AFTER_READS {
+                tracing::warn!(%record, "a watch list is not available on any node that responds; retrying");
+                self.set(record, ListState::Unreadable);
             }
             sleep(INTERVAL).await;
         }

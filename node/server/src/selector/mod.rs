@@ -11,7 +11,10 @@ mod lists;
 mod partners;
 mod queue;
 mod routine_text;
+mod store_calls;
 mod worker;
+
+use std::collections::BTreeSet;
 
 use portcullis_consensus::Consensus;
 use portcullis_domain::command::{ClusterCommand, CommandBody};
@@ -80,11 +83,12 @@ impl Selector {
     /// Works for one term. Nothing is kept between terms: a new leader checks every open inspection.
     async fn lead(&self, ended: CancellationToken) {
         let (publish, key) = watch::channel(None);
+        let (publish_delayed, delayed) = watch::channel(BTreeSet::new());
         let work = futures::future::join5(
-            Box::pin(worker::run(self, key)),
+            Box::pin(worker::run(self, key, publish_delayed)),
             Box::pin(draw_key::keep(self, publish)),
             Box::pin(alarms::watch(self)),
-            Box::pin(alarms::watch_progress(self)),
+            Box::pin(alarms::watch_progress(self, delayed)),
             Box::pin(self.partners.lead(self)),
         );
         let work = futures::future::join3(

@@ -18,7 +18,6 @@ use portcullis_domain::id::ListName;
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::manifest::{PartyDetails, TEXT_MAX};
-use portcullis_domain::selection::Inputs;
 use portcullis_domain::sharing::PARTNER_LIST_PREFIX;
 use portcullis_domain::targeting::ListVersion;
 use portcullis_watchlist::normalize_identifier;
@@ -26,7 +25,8 @@ use tokio_util::task::AbortOnDropHandle;
 
 use self::link::Link;
 use super::hits::{self, Field, LOCAL_DIGITS};
-use super::inputs::{in_time, record_new};
+use super::inputs::{Gathered, record_new};
+use super::store_calls::Problems;
 use super::{Lists, Selector};
 use crate::personal::{Lookup, PersonalData};
 
@@ -70,14 +70,22 @@ impl Partners {
         }
     }
 
-    /// Adds the new hits of an inspection to `inputs`, and the partners that have not responded in time.
-    pub(super) async fn check(&self, personal: &PersonalData, case: &Inspection, awaiting: bool, inputs: &mut Inputs) {
+    /// Adds the new hits of an inspection to its inputs, and the partners that have not responded in time.
+    pub(super) async fn check(
+        &self,
+        personal: &PersonalData,
+        case: &Inspection,
+        awaiting: bool,
+        gathered: &mut Gathered,
+    ) {
         let mut links = self.links();
         links.retain(|link| !link.is_settled(case));
         if links.is_empty() {
             return;
         }
-        let (declared, complete) = identifiers(personal, case).await;
+        let (declared, of_parties) = identifiers(personal, case).await;
+        gathered.problems.slow |= of_parties.slow;
+        let inputs = &mut gathered.inputs;
         let normalised: Vec<String> = declared.iter().map(|(_, value)| normalize_identifier(value)).collect();
         let asked = links.iter().map(|link| {
             let wait = if awaiting { link.wait } else { RECHECK_WAIT };
@@ -106,8 +114,10 @@ impl Partners {
                 (&list, key, record)
             });
             let found: Vec<_> = found.collect();
-            let (hits, recorded) = record_new(personal, case, found).await;
-            if stale || !(complete && recorded) {
+            let mut problems = of_parties;
+            let hits = record_new(personal, case, found, &mut problems).await;
+            gathered.problems.slow |= problems.slow;
+            if stale || problems.any() {
                 link.give_up(inputs);
             } else if hits.is_empty() {
                 // With a new hit it is settled only by a later check, which finds that hit in the log.
@@ -164,21 +174,24 @@ impl Partners {
     }
 }
 
-/// The container number and the trader ids. Also returns whether every party could be read.
-async fn identifiers(personal: &PersonalData, case: &Inspection) -> (Vec<(Field, String)>, bool) {
-    let parties = in_time(personal.parties(case)).await;
-    let (mut values, mut complete) = (vec![(Field::Container, case.equipment.to_string())], parties.is_some());
+/// The container number and the trader ids.
+async fn identifiers(personal: &PersonalData, case: &Inspection) -> (Vec<(Field, String)>, Problems) {
+    let (mut values, mut problems) = (
+        vec![(Field::Container, case.equipment.to_string())],
+        Problems::default(),
+    );
+    let parties = problems.call(personal.parties(case)).await;
     for party in parties.unwrap_or_default() {
         match party.name {
             Lookup::Found(name) => {
                 let value = PartyDetails::of(&String::from_utf8_lossy(&name)).name.to_owned();
                 values.extend(may_be_identifier(&value).then_some((Field::Party(party.role), value)));
             }
-            Lookup::Erased | Lookup::Missing => complete = false,
+            Lookup::Erased | Lookup::Missing => problems.failed = true,
         }
     }
     values.retain(|(_, value)| !normalize_identifier(value).is_empty());
-    (values, complete)
+    (values, problems)
 }
 
 /// A party is declared by name or by number, and nothing says which. Several words without a digit would only waste quota,

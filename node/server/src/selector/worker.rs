@@ -1,6 +1,6 @@
 //! Follows the ledger, gathers the inputs of many inspections at once, and proposes their selections in batches.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -32,7 +32,7 @@ const TICK: Duration = Duration::from_millis(250);
 const BATCH: usize = 64;
 /// From this size on a batch is computed off the async threads: a proof takes a fraction of a millisecond.
 const LONG_BATCH: usize = 8;
-/// A container that awaits selection goes to review once its inputs have been unreadable for this long.
+/// A container that awaits selection goes to review if an attempt still fails that started this long after the first failure.
 const AWAITING_GRACE: Duration = Duration::from_secs(5);
 /// The same for a reselection. It is longer because a short outage would otherwise send the whole yard to review.
 const RECHECK_GRACE: Duration = Duration::from_secs(30);
@@ -73,12 +73,18 @@ struct Worker<'a> {
     screened: BTreeMap<InspectionNo, (Vec<PackedManifest>, Routing)>,
     /// Since when the inputs of an inspection have been unreadable.
     failing: BTreeMap<InspectionNo, Instant>,
+    /// The inspections whose last attempt met a slow store, for the alarm.
+    delayed: watch::Sender<BTreeSet<InspectionNo>>,
     gathering: FuturesUnordered<BoxFuture<'a, Job>>,
     ready: Vec<Job>,
     proposing: FuturesUnordered<BoxFuture<'a, Vec<(Job, bool)>>>,
 }
 
-pub(super) async fn run(selector: &Selector, key: watch::Receiver<HeldKey>) {
+pub(super) async fn run(
+    selector: &Selector,
+    key: watch::Receiver<HeldKey>,
+    delayed: watch::Sender<BTreeSet<InspectionNo>>,
+) {
     let (mut log, mut lists, mut keys) = (selector.consensus.changes(), selector.lists.changes(), key.clone());
     let mut tick = tokio::time::interval(TICK);
     tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -93,6 +99,7 @@ pub(super) async fn run(selector: &Selector, key: watch::Receiver<HeldKey>) {
         queue: Queue::default(),
         screened: BTreeMap::new(),
         failing: BTreeMap::new(),
+        delayed,
         gathering: FuturesUnordered::new(),
         ready: Vec::new(),
         proposing: FuturesUnordered::new(),
@@ -187,6 +194,7 @@ impl Worker<'_> {
         let has_held_bills = held_bills::any(ledger);
         while let Some(no) = self.queue.take(started) {
             let Some(case) = ledger.inspection(no) else {
+                self.set_delayed(no, false);
                 self.failing.remove(&no);
                 self.queue.done(no);
                 continue;
@@ -226,14 +234,17 @@ impl Worker<'_> {
                     job.gathered = gather(personal, &job.case, &lists, with_history).await;
                 }
                 // A bill that it notes outdates this job, so the selection comes after the hold.
-                if with_bills && !Box::pin(held_bills::note(selector, &job.case)).await {
-                    job.gathered.inputs.unscreened = true;
+                if with_bills {
+                    let problems = Box::pin(held_bills::note(selector, &job.case)).await;
+                    job.gathered.problems.slow |= problems.slow;
+                    job.gathered.problems.failed |= problems.failed;
                 }
-                // Or a faulty store would make a trader with earlier finds look like one without.
-                job.gathered.inputs.unscreened |= awaiting && job.gathered.lacks_history && personal.fault().is_some();
                 if let Some(partners) = partners {
-                    Box::pin(partners.check(personal, &job.case, awaiting, &mut job.gathered.inputs)).await;
+                    Box::pin(partners.check(personal, &job.case, awaiting, &mut job.gathered)).await;
                 }
+                // Waiting does not repair a faulty store, and a trader with earlier finds must not look like one without.
+                let is_incomplete = job.gathered.lacks_history || job.gathered.problems.slow;
+                job.gathered.problems.failed |= is_incomplete && personal.fault().is_some();
                 job
             }));
         }
@@ -266,20 +277,30 @@ impl Worker<'_> {
             return None;
         }
         let (mut inputs, awaiting) = (job.gathered.inputs.clone(), ledger.awaits_selection(case));
-        if inputs.unscreened || job.gathered.lacks_history {
-            let since = *self.failing.entry(no).or_insert(job.started);
-            let overdue =
-                job.gathered.erased || since.elapsed() >= if awaiting { AWAITING_GRACE } else { RECHECK_GRACE };
+        let Gathered {
+            problems,
+            lacks_history,
+            erased,
+            ..
+        } = job.gathered;
+        self.set_delayed(no, problems.slow);
+        let overdue = if problems.failed || lacks_history && !problems.slow {
+            // Neither attempt's own duration counts, so one pause cannot use up the grace period.
+            let since = *self.failing.entry(no).or_insert_with(Instant::now);
+            erased || job.started >= since + if awaiting { AWAITING_GRACE } else { RECHECK_GRACE }
+        } else {
+            self.failing.remove(&no);
+            false
+        };
+        if problems.any() || lacks_history {
             let pause = if overdue && !awaiting { OVERDUE_RETRY } else { 4 * TICK };
             self.queue.retry(no, Instant::now() + pause);
             if awaiting && !overdue {
                 self.queue.done(no);
                 return None;
             }
-            inputs.unscreened &= overdue;
-        } else {
-            self.failing.remove(&no);
         }
+        inputs.unscreened = problems.failed && overdue;
         if let Some(input) = ledger.draw_input(case) {
             inputs.proof = self.key.borrow().as_ref().map(|(_, secret)| secret.prove(&input));
         }
@@ -317,6 +338,11 @@ impl Worker<'_> {
         Some((job, command))
     }
 
+    fn set_delayed(&self, no: InspectionNo, is_delayed: bool) {
+        self.delayed
+            .send_if_modified(|all| if is_delayed { all.insert(no) } else { all.remove(&no) });
+    }
+
     fn answered(&mut self, answers: Vec<(Job, bool)>) {
         tasks::attempted(answers.iter().any(|(_, applied)| *applied));
         for (job, applied) in answers {
@@ -331,7 +357,7 @@ impl Worker<'_> {
 
     /// The log has everything that this job found.
     fn finish(&mut self, job: &Job) {
-        if job.generation == self.generation && !self.lists.is_empty() && !job.gathered.inputs.unscreened {
+        if job.generation == self.generation && !self.lists.is_empty() && !job.gathered.problems.any() {
             let screened = (job.case.documents().cloned().collect(), job.case.routing());
             self.screened.insert(job.case.no, screened);
         }
