@@ -1,10 +1,13 @@
 //! What a source knows as a pass goes on: interpretations, sample by sample, as the steps and findings of evidence.
 
-use portcullis_domain::evidence::{Ability, EVIDENCE_FINDINGS_MAX, Noted, STEPS_MAX, Step};
+use portcullis_domain::evidence::{Ability, EVIDENCE_FINDINGS_MAX, Noted, STEPS_MAX, Step, Weights};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::SampleNo;
 
 use crate::Interpretation;
+
+/// The field of a finding about a whole image file.
+const IMAGE_FILE: &str = "file";
 
 /// Knowledge as it grows, within what one piece of evidence may have.
 #[derive(Debug, Clone)]
@@ -13,6 +16,7 @@ pub struct Trajectory {
     steps_max: usize,
     findings: Vec<Noted>,
     finding_bytes_left: usize,
+    is_unusable: bool,
 }
 
 impl Default for Trajectory {
@@ -30,12 +34,20 @@ impl Trajectory {
             steps_max: steps_max.min(STEPS_MAX),
             findings: Vec::new(),
             finding_bytes_left: finding_bytes,
+            is_unusable: false,
         }
+    }
+
+    /// Returns the finding for an image file that could have failed to show a threat. Once it is noted, all further steps are
+    /// shielded, and keep only the weights that point to a threat.
+    pub fn unusable_image(detail: String) -> Finding {
+        Finding::new(FindingCode::ImageUnusable, IMAGE_FILE, detail)
     }
 
     /// Notes a finding, known from a sample on. One of the same code and field is noted once. At the limits, a finding that can
     /// decide a case displaces the latest remarks on data quality; any other is dropped.
     pub fn note(&mut self, sample: SampleNo, finding: Finding) {
+        self.is_unusable |= finding.code == FindingCode::ImageUnusable && finding.field == IMAGE_FILE;
         let known = |noted: &Noted| noted.finding.code == finding.code && noted.finding.field == finding.field;
         if self.findings.iter().any(known) {
             return;
@@ -62,11 +74,15 @@ impl Trajectory {
         for finding in known.findings {
             self.note(sample, finding);
         }
-        let step = Step {
+        let mut step = Step {
             sample,
             ability: known.ability.max(at_best),
             weights: known.weights,
         };
+        if self.is_unusable {
+            step.ability = Ability::Shielded;
+            step.weights = Weights(step.weights.0.map(|weight| weight.max(0)));
+        }
         let full = self.steps.len() >= self.steps_max;
         match self.steps.last_mut() {
             Some(last) if (last.ability, last.weights) == (step.ability, step.weights) => {}

@@ -1,10 +1,12 @@
 //! The original files of one record, and what they say about each of its containers.
 
+mod budget;
 mod recipe;
+mod views;
 
 use portcullis_detectors::n42::SampleClass;
 use portcullis_detectors::radiography::SizeType;
-use portcullis_detectors::{Declared, n42};
+use portcullis_detectors::{Declared, Trajectory, n42};
 use portcullis_domain::evidence::{Ability, EVIDENCE_FINDINGS_MAX, Evidence, Modality, Noted};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::fusion::{Case, FusionRule};
@@ -14,10 +16,12 @@ use portcullis_domain::policy::{Policy, Tier};
 use portcullis_domain::reading::{ImageStrip, ReadingContent};
 use portcullis_domain::scan::{FileKind, Fingerprint, Order, Setup};
 
+pub use self::budget::DecodeBudget;
 pub use self::recipe::{Derivation, ImageRecipe};
+pub use self::views::ViewFinder;
 use crate::device_file::{self, DeviceFile};
 use crate::recording::{Background, Recording};
-use crate::scan_file::{Geometry, OutlineCache, Pitch, Scan, ScanError, ends_early, two_pages};
+use crate::scan_file::{Defect, Geometry, OutlineCache, Pitch, Scan, ScanError, is_partial, two_pages};
 pub use crate::subject::{Measured, Subject};
 use crate::{fingerprint, numbered, sensor_evidence, trailer};
 
@@ -31,7 +35,7 @@ pub struct Originals {
     images: Vec<Image>,
     passes: Vec<Recording>,
     device_files: Vec<DeviceFile>,
-    /// About the files that could not be used.
+    /// About the files that could not be used, or only in part.
     pub findings: Vec<Finding>,
 }
 
@@ -41,19 +45,33 @@ struct Image {
     files: Vec<usize>,
     scan: Scan,
     low: Option<Scan>,
+    /// Why the low-energy page of its file was dropped.
+    low_defect: Option<Defect>,
     /// Its pixel size if no size type is declared. Finding it takes longer than judging the image.
     pitch: Pitch,
     outlines: OutlineCache,
 }
 
-/// Whether a file of this kind lacks its end, as while it is being written.
+impl Image {
+    fn defect(&self) -> Option<&Defect> {
+        self.scan.defect.as_ref().or(self.low_defect.as_ref())
+    }
+}
+
+/// Whether a part of a file of this kind is missing, as while it is being written.
 pub fn is_incomplete(kind: FileKind, bytes: &[u8]) -> bool {
     match kind {
-        FileKind::Image | FileKind::LowEnergyImage => ends_early(bytes),
+        FileKind::Image | FileKind::LowEnergyImage => is_partial(bytes),
         FileKind::Portal | FileKind::Background => n42::read(bytes).is_err(),
         FileKind::Raw | FileKind::Photo | FileKind::Record => bytes.is_empty(),
         FileKind::Weighing | FileKind::Recognition => bytes.is_empty(),
     }
+}
+
+/// Compresses an image file to at most `bytes_max`, without changing the pixels that are analysed. Returns a suffix for its name and
+/// its new content; `None` if it cannot be made to fit.
+pub fn shrink_image(file: &[u8], bytes_max: usize) -> Option<(&'static str, Vec<u8>)> {
+    crate::scan_file::shrink(file, bytes_max)
 }
 
 /// When the pass in a portal's record began, in milliseconds since 1970; none unless it says so with a time zone.
@@ -65,6 +83,8 @@ pub fn portal_start_ms(bytes: &[u8]) -> Option<u64> {
 
 impl Originals {
     /// Decodes the files that the interpreters read, each given with its position in the record.
+    ///
+    /// If any image is defective or unreadable, the X-ray evidence is shielded: it can raise a suspicion, but cannot count as clean.
     pub fn read(files: &[(usize, FileKind, &[u8])], setup: Setup) -> Self {
         let mut read = Self {
             setup,
@@ -74,15 +94,7 @@ impl Originals {
             findings: Vec::new(),
         };
         let of = |wanted| files.iter().filter(move |(_, kind, _)| *kind == wanted);
-        for &(at, _, bytes) in of(FileKind::Image) {
-            let image = read.image(at, bytes);
-            let image = read.noted(at, image);
-            read.images.extend(image);
-        }
-        for &(at, _, bytes) in of(FileKind::LowEnergyImage) {
-            let paired = read.pair(at, bytes);
-            read.noted(at, paired);
-        }
+        read.read_images(files);
         let mut background = None;
         for &(at, _, bytes) in of(FileKind::Background) {
             background = read
@@ -105,6 +117,39 @@ impl Originals {
         read
     }
 
+    fn read_images(&mut self, files: &[(usize, FileKind, &[u8])]) {
+        let of = |wanted| files.iter().filter(move |(_, kind, _)| *kind == wanted);
+        let (mut budget, mut sources) = (DecodeBudget::default(), Vec::new());
+        for &(at, _, bytes) in of(FileKind::Image) {
+            let image = budget.charge(bytes).and_then(|()| self.image(at, bytes));
+            if let Some(image) = self.noted(at, image) {
+                self.noted(at, image.defect().map_or(Ok(()), Err));
+                self.images.push(image);
+                sources.push(bytes);
+            }
+        }
+        let mut failure = self.findings.first().cloned();
+        for &(at, _, bytes) in of(FileKind::LowEnergyImage) {
+            let paired = budget.charge(bytes).and_then(|()| self.pair(at, bytes));
+            if self.noted(at, paired).is_none() && self.setup.low_endpoint_kev.is_some() {
+                failure = failure.or_else(|| self.findings.last().cloned());
+            }
+        }
+        let Some(Finding { field, detail, .. }) = failure else {
+            return;
+        };
+        for (image, file) in self
+            .images
+            .iter_mut()
+            .zip(sources)
+            .filter(|(image, _)| image.scan.defect.is_none())
+        {
+            image
+                .scan
+                .add_finding(file, Trajectory::unusable_image(format!("{field}: {detail}")));
+        }
+    }
+
     fn noted<T>(&mut self, position: usize, result: Result<T, impl ToString>) -> Option<T> {
         let field = format!("file {}", position + 1);
         let note = |why: String| {
@@ -114,14 +159,21 @@ impl Originals {
         result.map_err(|error| error.to_string()).map_err(note).ok()
     }
 
-    fn image(&self, position: usize, bytes: &[u8]) -> Result<Image, ScanError> {
-        let (scan, low) = read_energies(bytes, self.setup.low_endpoint_kev)?;
+    fn image(&self, position: usize, bytes: &[u8]) -> Result<Image, String> {
+        let (scan, low) =
+            read_energies(bytes, self.setup.low_endpoint_kev, Scan::salvage).map_err(|error| error.to_string())?;
         let outlines = OutlineCache::default();
-        let pitch = scan.usable_pitch(&self.geometry(""), &outlines)?;
+        let cause = |error: ScanError| {
+            scan.defect
+                .as_ref()
+                .map_or_else(|| error.to_string(), Defect::to_string)
+        };
+        let pitch = scan.usable_pitch(&self.geometry(""), &outlines).map_err(cause)?;
         Ok(Image {
             files: vec![position],
+            low_defect: low.as_ref().and_then(|low| low.defect.clone()),
+            low: low.filter(|low| low.defect.is_none() && scan.defect.is_none()),
             scan,
-            low,
             pitch,
             outlines,
         })
@@ -132,7 +184,12 @@ impl Originals {
             return Err("the energy of the low beam is not configured; set energies_mev for this scanner".to_owned());
         }
         let low = Scan::read(bytes).map_err(|error| error.to_string())?;
+        if let Some(defect) = &low.defect {
+            return Err(defect.to_string());
+        }
         match self.images.first_mut() {
+            // The ratio to repaired pixels would show false materials.
+            Some(image) if image.defect().is_some() => {}
             Some(Image {
                 scan,
                 low: place @ None,
@@ -197,13 +254,17 @@ impl Originals {
         results.into_iter().map(|(measured, _)| measured).collect()
     }
 
-    /// Like [`Self::measure`]. For an image, also returns how to compute its readings again, so that they need not be stored.
+    /// Like [`Self::measure`]. For an intact image, also returns how to compute its readings again, so that they need not be stored.
     pub fn measure_with_derivations(&self, subject: &Subject<'_>) -> Vec<(Measured, Option<Derivation>)> {
         let severity = |(one, _): &(Measured, _)| subject.severity(&one.evidence);
         let images = self.images.iter().filter_map(|image| {
             let (measured, recipe) = self.measure_image(image, subject)?;
             let files = image.files.clone();
-            Some((measured, Some(Derivation { files, recipe })))
+            // Repairs may change between releases, so their result has to be stored.
+            Some((
+                measured,
+                image.defect().is_none().then_some(Derivation { files, recipe }),
+            ))
         });
         // A portal cannot tell the containers of a trailer apart.
         let passes = self.passes.iter().filter_map(|pass| {
@@ -285,11 +346,15 @@ impl Originals {
 }
 
 /// Decodes an image file. If the scanner has a low beam and the file has two pages, also returns the low-energy page.
-fn read_energies(bytes: &[u8], low_endpoint_kev: Option<u32>) -> Result<(Scan, Option<Scan>), ScanError> {
+fn read_energies(
+    bytes: &[u8],
+    low_endpoint_kev: Option<u32>,
+    read: fn(&[u8]) -> Result<Scan, ScanError>,
+) -> Result<(Scan, Option<Scan>), ScanError> {
     let Some([first, second]) = low_endpoint_kev.and_then(|_| two_pages(bytes)) else {
-        return Ok((Scan::read(bytes)?, None));
+        return Ok((read(bytes)?, None));
     };
-    let (mut high, mut low) = (Scan::read(&first)?, Scan::read(&second)?);
+    let (mut high, mut low) = (read(&first)?, read(&second)?);
     // Steel and cargo let less of the low beam through.
     let light = |scan: &Scan| scan.pixels.iter().map(|pixel| u64::from(*pixel)).sum::<u64>();
     if light(&high) < light(&low) {

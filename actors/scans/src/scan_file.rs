@@ -3,18 +3,20 @@
 //! Grey is taken as proportional to transmission. A file states neither the open-beam level nor the pixel size: the first is
 //! measured in the air around the vehicle, the second follows from the located container and its nominal size.
 
+mod decode;
+mod gaps;
+mod jpeg;
 mod margins;
 mod outlines;
 mod overlays;
 mod pages;
+mod quality;
 mod scale;
+mod shrink;
 
-use std::borrow::Cow;
-use std::io::{Cursor, Read};
+use std::ops::Range;
 
-use flate2::read::MultiGzDecoder;
-use image::{DynamicImage, ImageDecoder, ImageFormat, ImageReader, Limits};
-use portcullis_detectors::file_type;
+use portcullis_detectors::Trajectory;
 use portcullis_detectors::radiography::ENDPOINTS_KEV;
 use portcullis_domain::finding::Finding;
 use portcullis_domain::id::Digest;
@@ -23,9 +25,12 @@ use portcullis_domain::reading::{
     TRANSMISSION_FULL,
 };
 
+pub(crate) use self::decode::dimensions;
 pub(crate) use self::outlines::OutlineCache;
 use self::overlays::Edge;
 pub(crate) use self::pages::two_pages;
+pub(crate) use self::quality::Defect;
+pub(crate) use self::shrink::shrink;
 
 /// The largest file, after decompression, and the most memory for its pixels.
 pub const BYTES_MAX: u64 = 256 << 20;
@@ -40,7 +45,6 @@ const STRIPS: u32 = 30;
 const TWO_ENERGIES_PIXELS_MAX: usize = 8_000_000;
 /// The usual beam of a cargo scanner, keV.
 const ENDPOINT_KEV: u32 = 6_000;
-const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
 
 /// At least this share of an image is air.
 const AIR_SHARE_MIN: f64 = 0.005;
@@ -143,31 +147,70 @@ pub struct Scan {
     columns_cut: u32,
     /// The file, if something in it was not read as transmission.
     pub(crate) document: Option<SourceDocument>,
+    /// Why the image cannot count as clean. `document` has it as a finding.
+    pub(crate) defect: Option<Defect>,
 }
 
 impl Scan {
     /// Reads a TIFF, PNG, JPEG or PGM file of 8 or 16 bits, which may be gzipped.
     ///
+    /// An image with gaps or an implausible grey range is read, but its [prelude](Self::prelude) makes the evidence inconclusive.
+    ///
     /// # Errors
     /// When the file is of another type, damaged or too large, has several images, or its grey values are not transmission.
     pub fn read(bytes: &[u8]) -> Result<Self, ScanError> {
-        let mut findings = Vec::new();
-        let image = decode(&decompress(bytes)?, &mut findings)?;
-        let mut scan = Self {
-            width: image.width(),
-            height: image.height(),
-            pixels: overlays::grey(image, &mut findings)?,
+        let scan = Self::read_with(bytes, false)?;
+        match scan.defect {
+            Some(Defect::Damaged(error)) => Err(error),
+            _ => Ok(scan),
+        }
+    }
+
+    /// Like [`Self::read`], but returns the readable part of a defective image, with missing rows filled and its black level restored.
+    pub(crate) fn salvage(bytes: &[u8]) -> Result<Self, ScanError> {
+        Self::read_with(bytes, true)
+    }
+
+    /// Returns the binned grey values of a file, and its dimensions before binning.
+    fn decode(bytes: &[u8], findings: &mut Vec<Finding>) -> Result<(Self, (u32, u32)), ScanError> {
+        let decode::Decoded { image, damage } = decode::decode(bytes, findings)?;
+        let (width, height) = (image.width(), image.height());
+        let scan = Self {
+            width,
+            height,
+            pixels: overlays::grey(image, findings).map_err(|error| damage.clone().unwrap_or(error))?,
             binning: 1,
             rows_cut: 0,
             columns_cut: 0,
             document: None,
-        }
-        .binned();
+            defect: damage.map(Defect::Damaged),
+        };
+        Ok((scan.binned(), (width, height)))
+    }
+
+    fn read_with(bytes: &[u8], repairs: bool) -> Result<Self, ScanError> {
+        let mut findings = Vec::new();
+        let (mut scan, _) = Self::decode(bytes, &mut findings)?;
         scan.cut_bar(Edge::Top, &mut findings);
         let open = open_beam(&scan.pixels);
+        let is_damaged = scan.defect.is_some();
+        let gaps = scan.missing_rows(open, is_damaged);
         let top_fifth = &scan.pixels[..scan.pixels.len() / 5];
         if top_fifth.iter().filter(|pixel| **pixel <= open / 4).count() * 4 > top_fifth.len() * 3 {
-            return Err(ScanError::Inverted);
+            // The air of an inverted image may be blank too, but its vehicle reaches the lower half.
+            let is_unwritten = |gap: &Range<usize>| gap.end == scan.height as usize && gap.start < gap.end / 5;
+            return Err(match scan.defect {
+                Some(Defect::Damaged(error)) => error,
+                _ if gaps.iter().any(is_unwritten) => ScanError::Damaged("most of its rows have no data".to_owned()),
+                _ => ScanError::Inverted,
+            });
+        }
+        for gap in &gaps {
+            let rows = scan.in_file(gap.start, scan.rows_cut)..scan.in_file(gap.end, scan.rows_cut);
+            scan.defect.get_or_insert(Defect::MissingRows(rows));
+            if repairs {
+                scan.fill_rows(gap, is_damaged);
+            }
         }
         // Only now: the air around an inverted vehicle looks like a border.
         for edge in [Edge::Bottom, Edge::Left, Edge::Right] {
@@ -178,16 +221,51 @@ impl Scan {
         } else {
             open_beam(&scan.pixels)
         };
-        scan.document = (!findings.is_empty()).then(|| SourceDocument {
-            digest: Digest::of(bytes),
-            format: "image".to_owned(),
-            findings,
-        });
-        let gain = f64::from(TRANSMISSION_FULL) / f64::from(open);
+        scan.defect = scan.defect.take().or_else(|| scan.pixel_defect(open));
+        findings.extend(
+            scan.defect
+                .iter()
+                .map(|defect| Trajectory::unusable_image(defect.to_string())),
+        );
+        findings
+            .into_iter()
+            .for_each(|finding| scan.add_finding(bytes, finding));
+        let black = match scan.defect {
+            Some(Defect::Pale { black, .. }) if repairs => black,
+            _ => 0,
+        };
+        let gain = f64::from(TRANSMISSION_FULL) / f64::from(open - black);
         for pixel in &mut scan.pixels {
-            *pixel = (f64::from(*pixel) * gain + 0.5) as u16;
+            *pixel = (f64::from(pixel.saturating_sub(black)) * gain + 0.5) as u16;
         }
         Ok(scan)
+    }
+
+    /// Runs the checks that need the caption bars removed.
+    fn pixel_defect(&self, open: u16) -> Option<Defect> {
+        let column = |index| self.in_file(index, self.columns_cut);
+        if let Some(gap) = self.missing_columns(open) {
+            return Some(Defect::MissingColumns(column(gap.start)..column(gap.end)));
+        }
+        self.grey_defect(open).or_else(|| {
+            let (left, top) = self.missing_tile(open)?;
+            Some(Defect::MissingTile(column(left), self.in_file(top, self.rows_cut)))
+        })
+    }
+
+    /// Converts a row or column to the file's coordinates, given how many were cut off before it.
+    fn in_file(&self, index: usize, cut: u32) -> usize {
+        (index + cut as usize) * self.binning as usize
+    }
+
+    /// Adds a finding to the prelude. The scan must have been read from `file`.
+    pub(crate) fn add_finding(&mut self, file: &[u8], finding: Finding) {
+        let document = self.document.get_or_insert_with(|| SourceDocument {
+            digest: Digest::of(file),
+            format: "image".to_owned(),
+            findings: Vec::new(),
+        });
+        document.findings.push(finding);
     }
 
     /// The reading that precedes the strips, if parts of the file were cut off, interpolated or not read. It names them.
@@ -332,13 +410,17 @@ impl Scan {
         let (width, height, side) = (self.width / binning, self.height / binning, binning as usize);
         let mut pixels = Vec::with_capacity(width as usize * height as usize);
         for rows in self.pixels.chunks_exact(self.width as usize * side) {
-            pixels.extend((0..width as usize).map(|column| {
-                let group = rows
-                    .chunks(self.width as usize)
-                    .flat_map(|row| &row[column * side..][..side]);
-                let (sum, count) = (group.map(|pixel| u32::from(*pixel)).sum::<u32>(), binning * binning);
-                ((sum + count / 2) / count) as u16
-            }));
+            let mut sums = vec![0; self.width as usize];
+            for row in rows.chunks_exact(self.width as usize) {
+                sums.iter_mut()
+                    .zip(row)
+                    .for_each(|(sum, pixel)| *sum += u32::from(*pixel));
+            }
+            let count = binning * binning;
+            pixels.extend(
+                sums.chunks_exact(side)
+                    .map(|group| ((group.iter().sum::<u32>() + count / 2) / count) as u16),
+            );
         }
         Self {
             width,
@@ -350,60 +432,16 @@ impl Scan {
     }
 }
 
-/// Whether an image file lacks its end, as while it is being written.
-pub(crate) fn ends_early(bytes: &[u8]) -> bool {
-    match image::guess_format(bytes) {
-        Ok(ImageFormat::Jpeg) => pages::jpeg_end(bytes).is_none(),
-        _ => matches!(
-            Scan::read(bytes),
-            Err(ScanError::Damaged(_) | ScanError::OtherType(None))
-        ),
-    }
-}
-
-fn decompress(bytes: &[u8]) -> Result<Cow<'_, [u8]>, ScanError> {
-    let mut plain = Cow::Borrowed(bytes);
-    if bytes.starts_with(&GZIP_MAGIC) {
-        let mut inflated = Vec::new();
-        MultiGzDecoder::new(bytes)
-            .take(BYTES_MAX + 1)
-            .read_to_end(&mut inflated)
-            .map_err(|error| ScanError::Damaged(format!("gzip: {error}")))?;
-        plain = Cow::Owned(inflated);
-    }
-    if plain.len() as u64 > BYTES_MAX {
-        return Err(ScanError::TooLarge);
-    }
-    Ok(plain)
-}
-
-fn decode(bytes: &[u8], findings: &mut Vec<Finding>) -> Result<DynamicImage, ScanError> {
-    let format = match image::guess_format(bytes) {
-        Ok(format @ (ImageFormat::Tiff | ImageFormat::Png | ImageFormat::Jpeg | ImageFormat::Pnm)) => format,
-        _ => return Err(ScanError::OtherType(file_type::name_of(bytes))),
+/// Whether a part of an image file is missing, as while it is being written.
+pub(crate) fn is_partial(bytes: &[u8]) -> bool {
+    let is_partial_page = |page: &[u8]| match Scan::read(page) {
+        Ok(scan) => matches!(scan.defect, Some(Defect::MissingRows(_) | Defect::MissingTile(..))),
+        Err(error) => matches!(error, ScanError::Damaged(_) | ScanError::OtherType(None)),
     };
-    let failed = |error| match error {
-        image::ImageError::Limits(_) => ScanError::TooLarge,
-        other => ScanError::Damaged(other.to_string()),
-    };
-    let mut limits = Limits::default();
-    limits.max_alloc = Some(BYTES_MAX);
-    let mut cursor = Cursor::new(bytes);
-    let mut reader = ImageReader::with_format(&mut cursor, format);
-    reader.limits(limits);
-    let mut decoder = reader.into_decoder().map_err(failed)?;
-    let (width, height) = decoder.dimensions();
-    if u64::from(width) * u64::from(height) > PIXELS_MAX || decoder.total_bytes() > BYTES_MAX {
-        return Err(ScanError::TooLarge);
+    match two_pages(bytes) {
+        Some(pages) => pages.iter().any(|page| is_partial_page(page)),
+        None => is_partial_page(bytes),
     }
-    if !SIDE.contains(&width) || !SIDE.contains(&height) {
-        return Err(ScanError::Size(width, height));
-    }
-    let orientation = decoder.orientation().map_err(failed)?;
-    let mut image = DynamicImage::from_decoder(decoder).map_err(failed)?;
-    findings.extend(pages::account(bytes, format, cursor.position() as usize)?);
-    image.apply_orientation(orientation);
-    Ok(image)
 }
 
 /// The grey value of air: the median of the brightest pixels. At least 1.

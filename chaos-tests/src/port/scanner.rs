@@ -77,7 +77,15 @@ fn image(client: &mut Client) -> Vec<u8> {
     let mut file = format!("P5\n{width} {height}\n255\n").into_bytes();
     for at in 0..width * height {
         let is_load = (12..width - 12).contains(&(at % width)) && (12..height - 12).contains(&(at / width));
-        file.push(client.rng.random_range(if is_load { 120..126 } else { 244..250 }));
+        let is_axle = (24..88).contains(&(at % width)) && at / width >= height - 8;
+        let greys = match (is_load, is_axle) {
+            (true, _) => 120..126,
+            // An image qualifies only if its grey levels reach down to black.
+            (_, true) if at % width < 40 => 0..3,
+            (_, true) => 0..244,
+            _ => 244..250,
+        };
+        file.push(client.rng.random_range(greys));
     }
     file
 }

@@ -53,7 +53,7 @@ impl ImageRecipe {
     /// If the files are not one image, optionally followed by a low-energy image of the same size.
     pub fn derive(&self, files: &[&[u8]]) -> Result<Vec<ReadingContent>, ScanError> {
         let (high, low) = match files {
-            [file] => read_energies(file, self.low_endpoint_kev)?,
+            [file] => read_energies(file, self.low_endpoint_kev, Scan::read)?,
             [high, low] => (Scan::read(high)?, Some(Scan::read(low)?)),
             _ => return Err(ScanError::SeveralImages),
         };

@@ -151,7 +151,11 @@ fn a_truncated_image_is_reported_and_the_portal_record_beside_it_still_counts() 
     assert_eq!(files.map(|(_, kind, bytes)| is_incomplete(kind, bytes)), [true, false]);
     let originals = Originals::read(&files, Setup::default());
     assert!(matches!(&originals.findings[..], [one] if one.field == "file 1" && one.detail.contains("truncated")));
-    assert!(matches!(&measure(&originals, &[false], 0)[..], [one] if has(one, FindingCode::GammaAlarm)));
+    let [image, portal] = &measure(&originals, &[false], 0)[..] else {
+        panic!()
+    };
+    assert!(has(image, FindingCode::ImageUnusable) && has(portal, FindingCode::GammaAlarm));
+    assert_eq!(image.evidence.total().unwrap().ability, Ability::Shielded);
 }
 
 /// An uncompressed 8-bit TIFF file with these pages.

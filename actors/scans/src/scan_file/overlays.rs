@@ -134,7 +134,7 @@ impl Scan {
         findings.push(Finding::new(FindingCode::ElementUnused, format!("{name} edge"), detail));
     }
 
-    fn bar(&self, edge: Edge) -> Option<usize> {
+    pub(super) fn bar(&self, edge: Edge) -> Option<usize> {
         let (width, height) = (self.width as usize, self.height as usize);
         let (lines, length) = match edge {
             Edge::Top | Edge::Bottom => (height, width),

@@ -3,7 +3,8 @@
 use image::ImageFormat;
 use portcullis_domain::finding::{Finding, FindingCode};
 
-use super::ScanError;
+use super::decode::decompress;
+use super::{ScanError, jpeg};
 
 const PNG_MAGIC: &[u8] = b"\x89PNG\r\n\x1a\n";
 const JPEG_MAGIC: &[u8] = b"\xff\xd8\xff";
@@ -16,10 +17,7 @@ pub(super) fn account(bytes: &[u8], format: ImageFormat, decoded: usize) -> Resu
     let end = match format {
         ImageFormat::Tiff => return tiff(bytes),
         ImageFormat::Png => png_end(bytes)?,
-        // The decoder fills a missing part with grey, which would pass for cargo.
-        ImageFormat::Jpeg => {
-            jpeg_end(bytes).ok_or_else(|| ScanError::Damaged("the JPEG file is truncated".to_owned()))?
-        }
+        ImageFormat::Jpeg => jpeg::end(bytes).unwrap_or(decoded),
         _ => decoded,
     };
     let rest = bytes.get(end..).unwrap_or_default();
@@ -57,23 +55,29 @@ fn png_end(bytes: &[u8]) -> Result<usize, ScanError> {
     Ok(at)
 }
 
-/// Segments are skipped by their length, because one may hold a thumbnail with an end marker of its own.
-pub(super) fn jpeg_end(bytes: &[u8]) -> Option<usize> {
-    let mut at = 2;
-    loop {
-        at += match bytes.get(at..).unwrap_or_default() {
-            [] => return None,
-            [0xff, 0xd9, ..] => return Some(at + 2),
-            [0xff, 0xd8, ..] => return Some(at),
-            [0xff, 0xc0..=0xcf | 0xda..=0xfe, high, low, ..] => 2 + usize::from(u16::from_be_bytes([*high, *low])),
-            _ => 1,
-        };
-    }
+pub(super) fn is_tiff(bytes: &[u8]) -> bool {
+    Tiff::of(bytes).is_some()
+}
+
+/// Returns the compression code of a TIFF file's first page, and its strips or tiles.
+pub(super) fn tiff_chunks(bytes: &[u8]) -> Option<(usize, impl Iterator<Item = &[u8]>)> {
+    let tiff = Tiff::of(bytes)?;
+    let (starts, sizes) = Tiff::CHUNK_TAGS
+        .into_iter()
+        .find_map(|(starts, sizes)| tiff.values(starts).zip(tiff.values(sizes)))?;
+    let chunks = starts
+        .into_iter()
+        .zip(sizes)
+        .filter_map(move |(start, size)| bytes.get(start..)?.get(..size));
+    Some((*tiff.values(Tiff::COMPRESSION)?.first()?, chunks))
 }
 
 /// Each page of a TIFF file with two as a file of its own; none for any other file.
 pub(crate) fn two_pages(bytes: &[u8]) -> Option<[Vec<u8>; 2]> {
-    let tiff = Tiff::of(bytes)?;
+    let (bytes, None) = decompress(bytes).ok()? else {
+        return None;
+    };
+    let tiff = Tiff::of(&bytes)?;
     let first = tiff.first()?;
     let (_, further) = tiff.directory(first)?;
     let entries = tiff.number(first, tiff.count_size())?;
@@ -121,6 +125,9 @@ struct Tiff<'a> {
 impl<'a> Tiff<'a> {
     const SUBFILE_TYPE: usize = 254;
     const SUB_DIRECTORIES: usize = 330;
+    const COMPRESSION: usize = 259;
+    /// The offsets and byte counts of strips, and of tiles.
+    const CHUNK_TAGS: [(usize, usize); 2] = [(273, 279), (324, 325)];
 
     fn of(bytes: &'a [u8]) -> Option<Self> {
         let (little_endian, version) = match bytes {
@@ -152,6 +159,29 @@ impl<'a> Tiff<'a> {
 
     fn count_size(self) -> usize {
         if self.wide == 4 { 2 } else { 8 }
+    }
+
+    /// Returns the integers of a tag in the first directory.
+    fn values(self, tag: usize) -> Option<Vec<usize>> {
+        let first = self.first()?;
+        let entries = self.number(first, self.count_size())?;
+        let offsets = (first + self.count_size()..self.bytes.len()).step_by(4 + 2 * self.wide);
+        let entry = offsets.take(entries).find(|at| self.number(*at, 2) == Some(tag))?;
+        let size = match self.number(entry + 2, 2)? {
+            3 => 2,
+            4 => 4,
+            16 => 8,
+            _ => return None,
+        };
+        let (count, value) = (self.number(entry + 4, self.wide)?, entry + 4 + self.wide);
+        let start = if count <= self.wide / size {
+            value
+        } else {
+            self.number(value, self.wide)?
+        };
+        (0..count)
+            .map(|index| self.number(start + index * size, size))
+            .collect()
     }
 
     /// Whether the directory is of a reduced copy of another image, and the directories that it points to.

@@ -1,0 +1,30 @@
+//! Bounds the time and memory that the images of one record take.
+
+use crate::scan_file::dimensions;
+
+/// Enough for one image of the largest size, or four of 20 megapixels.
+const RECORD_PIXELS_MAX: u64 = 80_000_000;
+
+/// Counts the pixels that are decoded for one record.
+#[derive(Debug, Default)]
+pub struct DecodeBudget {
+    pixels_used: u64,
+}
+
+impl DecodeBudget {
+    /// Reserves the pixels that the file's header states. A file without a valid header is free, because decoding it fails at once.
+    ///
+    /// # Errors
+    /// If the file does not fit into the rest of the budget, and must not be decoded.
+    pub fn charge(&mut self, file: &[u8]) -> Result<(), String> {
+        let pixels = dimensions(file).map_or(0, |(width, height)| u64::from(width) * u64::from(height));
+        if self.pixels_used + pixels > RECORD_PIXELS_MAX {
+            let limit = RECORD_PIXELS_MAX / 1_000_000;
+            return Err(format!(
+                "the record's images have more than {limit} million pixels in all; export them at a lower resolution"
+            ));
+        }
+        self.pixels_used += pixels;
+        Ok(())
+    }
+}

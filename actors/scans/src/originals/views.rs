@@ -1,0 +1,107 @@
+//! Tells further X-ray views from photos and previews, among the pictures that a record does not name as images.
+
+use std::cell::OnceCell;
+
+use portcullis_domain::reading::TRANSMISSION_FULL;
+
+use super::DecodeBudget;
+use crate::scan_file::{OutlineCache, Scan, ScanError, dimensions};
+
+const CAMERA_ASPECTS: [(u32, u32); 5] = [(4, 3), (16, 9), (16, 10), (3, 2), (5, 4)];
+/// Cameras do not write these formats.
+const SCANNER_EXTENSIONS: [&str; 3] = [".tif", ".tiff", ".pgm"];
+const PREVIEW_WORDS: [&str; 4] = ["icon", "preview", "stamp", "thumb"];
+/// Smaller pictures are icons or number plates.
+const VIEW_ROWS_MIN: u32 = 128;
+/// Pictures are compared on a grid with this many cells along each side.
+const GRID: usize = 16;
+/// The largest mean difference in transmission between an image and its preview.
+const PREVIEW_DIFFERENCE_MAX: f64 = 0.02;
+
+/// Classifies the other pictures of one record by comparing them with its main X-ray image.
+#[derive(Debug)]
+pub struct ViewFinder<'a> {
+    main: &'a [u8],
+    main_size: (u32, u32),
+    main_cells: OnceCell<Option<Vec<f64>>>,
+    budget: DecodeBudget,
+}
+
+impl<'a> ViewFinder<'a> {
+    /// `main` is the file of the main image, which may be damaged. It is empty if none is known.
+    pub fn new(main: &'a [u8]) -> Self {
+        Self {
+            main,
+            main_size: dimensions(main).unwrap_or_default(),
+            main_cells: OnceCell::new(),
+            budget: DecodeBudget::default(),
+        }
+    }
+
+    /// Whether a picture has to be analysed as an X-ray image.
+    pub fn is_view(&mut self, name: &str, file: &[u8]) -> bool {
+        let name = name.to_ascii_lowercase();
+        let is_named_preview = PREVIEW_WORDS.iter().any(|word| name.contains(word));
+        let Ok((width, height)) = dimensions(file) else {
+            let has_extension = |end: &&str| name.trim_end_matches(".gz").ends_with(*end);
+            return !is_named_preview && SCANNER_EXTENSIONS.iter().any(has_extension);
+        };
+        let has_camera_aspect = CAMERA_ASPECTS.iter().any(|(x, y)| width * y == height * x);
+        let (main_width, main_height) = self.main_size;
+        // One detector array gives the same rows, and one pass the same columns.
+        let shares_side = !has_camera_aspect && (height == main_height || width == main_width);
+        let is_excluded = is_named_preview || has_camera_aspect || height < VIEW_ROWS_MIN;
+        if file == self.main || (is_excluded && !shares_side && (width, height) != self.main_size) {
+            return false;
+        }
+        if self.budget.charge(file).is_err() {
+            return shares_side;
+        }
+        match Scan::salvage(file) {
+            Err(ScanError::FalseColour) => false,
+            Ok(scan) if !shares_side => {
+                let is_reduced = width < main_width && height < main_height;
+                shows_vehicle_in_air(&scan) && !(is_reduced && self.resembles_main(&scan))
+            }
+            _ => shares_side,
+        }
+    }
+
+    fn resembles_main(&self, scan: &Scan) -> bool {
+        let main = self
+            .main_cells
+            .get_or_init(|| Scan::read(self.main).ok().as_ref().map(cell_means));
+        main.as_ref().is_some_and(|main| {
+            let differences = main
+                .iter()
+                .zip(cell_means(scan))
+                .map(|(one, other)| (one - other).abs());
+            differences.sum::<f64>() <= PREVIEW_DIFFERENCE_MAX * main.len() as f64
+        })
+    }
+}
+
+/// A photo may have a white sky, but its ground is not as bright.
+fn shows_vehicle_in_air(scan: &Scan) -> bool {
+    let air_share = |pixels: &[u16]| {
+        let air = pixels.iter().filter(|pixel| **pixel > TRANSMISSION_FULL / 10 * 9);
+        air.count() as f64 / pixels.len() as f64
+    };
+    let (pixels, edge) = (&scan.pixels, scan.pixels.len() / 50);
+    let is_top_view = air_share(&pixels[pixels.len() - edge..]) > 0.9 && air_share(pixels) < 0.7;
+    let is_side_view =
+        || air_share(&pixels[pixels.len() / 2..]) > 0.03 && scan.containers(&OutlineCache::default()) > 0;
+    air_share(&pixels[..edge]) > 0.6 && (is_top_view || is_side_view())
+}
+
+/// Returns the mean transmission in each cell of the grid.
+fn cell_means(scan: &Scan) -> Vec<f64> {
+    let (width, height) = (scan.width as usize, scan.height as usize);
+    let mut cells = [(0.0, 0.0_f64); GRID * GRID];
+    for (at, pixel) in scan.pixels.iter().enumerate() {
+        let (sum, full) = &mut cells[at / width * GRID / height * GRID + at % width * GRID / width];
+        *sum += f64::from(*pixel);
+        *full += f64::from(TRANSMISSION_FULL);
+    }
+    cells.iter().map(|(sum, full)| sum / full.max(1.0)).collect()
+}

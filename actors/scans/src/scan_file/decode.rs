@@ -1,0 +1,206 @@
+//! Decodes an image file strictly, and recovers the rows of a damaged one that precede the damage.
+
+use std::borrow::Cow;
+use std::io::{Cursor, Read};
+use std::ops::Range;
+
+use flate2::read::{MultiGzDecoder, ZlibDecoder};
+use image::{ColorType, DynamicImage, ImageBuffer, ImageDecoder, ImageError, ImageFormat, ImageReader, Limits};
+use portcullis_detectors::file_type;
+use portcullis_domain::finding::Finding;
+
+use super::{BYTES_MAX, PIXELS_MAX, SIDE, ScanError, jpeg, pages};
+
+pub(super) const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
+/// A shorter run of zeros in compressed data is not taken for an unwritten block.
+const ZERO_RUN_BYTES_MIN: usize = 16;
+/// LZW, PackBits and JPEG with standard tables never write this many zeros in a row.
+const TIFF_ZERO_RUN_BYTES: usize = 256;
+
+pub(super) struct Decoded {
+    pub(super) image: DynamicImage,
+    /// Why strict decoding failed. The missing rows of `image` then have one grey level.
+    pub(super) damage: Option<ScanError>,
+}
+
+/// Fails only if no pixels can be recovered.
+pub(super) fn decode(file: &[u8], findings: &mut Vec<Finding>) -> Result<Decoded, ScanError> {
+    let (bytes, damage) = decompress(file)?;
+    match damage.map_or_else(|| strict(&bytes, findings), Err) {
+        Ok(image) => Ok(Decoded { image, damage: None }),
+        Err(damage @ ScanError::Damaged(_)) => match recover(&bytes) {
+            Some(image) => Ok(Decoded {
+                image,
+                damage: Some(damage),
+            }),
+            None => Err(damage),
+        },
+        Err(other) => Err(other),
+    }
+}
+
+/// Returns the width and height from the header, without decoding the pixels.
+pub(crate) fn dimensions(file: &[u8]) -> Result<(u32, u32), ScanError> {
+    let (bytes, _) = decompress(file)?;
+    Ok(open(&mut Cursor::new(&bytes[..]), format_of(&bytes)?)?.dimensions())
+}
+
+/// Removes gzip compression, if any. For a damaged stream, returns its beginning and the error.
+pub(super) fn decompress(bytes: &[u8]) -> Result<(Cow<'_, [u8]>, Option<ScanError>), ScanError> {
+    let (mut plain, mut damage) = (Cow::Borrowed(bytes), None);
+    if bytes.starts_with(&GZIP_MAGIC) {
+        let mut inflated = Vec::new();
+        let inflate = |from: &[u8], to: &mut Vec<u8>| MultiGzDecoder::new(from).take(BYTES_MAX + 1).read_to_end(to);
+        if let Err(error) = inflate(bytes, &mut inflated) {
+            damage = Some(ScanError::Damaged(format!("gzip: {error}")));
+            inflated.clear();
+            _ = inflate(before_zeros(bytes), &mut inflated);
+        }
+        plain = Cow::Owned(inflated);
+    }
+    if plain.len() as u64 > BYTES_MAX {
+        return Err(ScanError::TooLarge);
+    }
+    Ok((plain, damage))
+}
+
+fn format_of(bytes: &[u8]) -> Result<ImageFormat, ScanError> {
+    match image::guess_format(bytes) {
+        // `guess_format` lacks the signature of BigTIFF.
+        _ if pages::is_tiff(bytes) => Ok(ImageFormat::Tiff),
+        Ok(format @ (ImageFormat::Png | ImageFormat::Jpeg | ImageFormat::Pnm)) => Ok(format),
+        _ => Err(ScanError::OtherType(file_type::name_of(bytes))),
+    }
+}
+
+fn failed(error: ImageError) -> ScanError {
+    match error {
+        ImageError::Limits(_) => ScanError::TooLarge,
+        other => ScanError::Damaged(other.to_string()),
+    }
+}
+
+/// Reads the header and checks the limits.
+fn open(cursor: &mut Cursor<&[u8]>, format: ImageFormat) -> Result<impl ImageDecoder, ScanError> {
+    let mut limits = Limits::default();
+    limits.max_alloc = Some(BYTES_MAX);
+    let mut reader = ImageReader::with_format(cursor, format);
+    reader.limits(limits);
+    let decoder = reader.into_decoder().map_err(failed)?;
+    let (width, height) = decoder.dimensions();
+    if u64::from(width) * u64::from(height) > PIXELS_MAX || decoder.total_bytes() > BYTES_MAX {
+        return Err(ScanError::TooLarge);
+    }
+    if !SIDE.contains(&width) || !SIDE.contains(&height) {
+        return Err(ScanError::Size(width, height));
+    }
+    Ok(decoder)
+}
+
+fn strict(bytes: &[u8], findings: &mut Vec<Finding>) -> Result<DynamicImage, ScanError> {
+    let (format, mut cursor) = (format_of(bytes)?, Cursor::new(bytes));
+    let mut decoder = open(&mut cursor, format)?;
+    let orientation = decoder.orientation().map_err(failed)?;
+    let mut image = if format == ImageFormat::Jpeg {
+        let (size, colour) = (decoder.dimensions(), decoder.color_type());
+        drop(decoder);
+        from_samples(size, colour, jpeg::decode(bytes, colour)?)
+            .ok_or_else(|| ScanError::Damaged("the JPEG file has an unsupported sample format".to_owned()))?
+    } else {
+        DynamicImage::from_decoder(decoder).map_err(failed)?
+    };
+    if has_zeroed_tiff_chunk(bytes) {
+        return Err(ScanError::Damaged(
+            "the TIFF file is partly overwritten with zeros".to_owned(),
+        ));
+    }
+    findings.extend(pages::account(bytes, format, cursor.position() as usize)?);
+    image.apply_orientation(orientation);
+    Ok(image)
+}
+
+/// The TIFF decoder stops as soon as a strip has enough pixels, and verifies no checksum.
+fn has_zeroed_tiff_chunk(bytes: &[u8]) -> bool {
+    const UNCOMPRESSED: usize = 1;
+    const DEFLATE: [usize; 2] = [8, 32_946];
+    let Some((compression, mut chunks)) = pages::tiff_chunks(bytes).filter(|(code, _)| *code != UNCOMPRESSED) else {
+        return false;
+    };
+    // Chunks may overlap, so the size of the file does not bound the work.
+    let mut bytes_left = 3 * BYTES_MAX;
+    chunks.any(|chunk| {
+        bytes_left = bytes_left.saturating_sub(chunk.len() as u64);
+        match longest_zero_run(chunk) {
+            _ if bytes_left == 0 => true,
+            Some(_) if DEFLATE.contains(&compression) => {
+                let mut inflater = ZlibDecoder::new(chunk).take(bytes_left);
+                let result = std::io::copy(&mut inflater, &mut std::io::sink());
+                bytes_left = inflater.limit();
+                result.is_err()
+            }
+            zeros => zeros.is_some_and(|run| run.len() >= TIFF_ZERO_RUN_BYTES),
+        }
+    })
+}
+
+fn recover(bytes: &[u8]) -> Option<DynamicImage> {
+    let format = format_of(bytes).ok()?;
+    let sample_bytes = open(&mut Cursor::new(bytes), format).ok()?.total_bytes() as usize;
+    let repaired = match format {
+        ImageFormat::Jpeg => jpeg::before_damage(bytes),
+        ImageFormat::Png => before_zeros(bytes).to_vec(),
+        _ if has_zeroed_tiff_chunk(bytes) => return None,
+        // Uncompressed samples only lack their end.
+        _ => [bytes, &vec![0; sample_bytes]].concat(),
+    };
+    let mut cursor = Cursor::new(&repaired[..]);
+    let mut decoder = open(&mut cursor, format).ok()?;
+    let orientation = decoder.orientation().ok()?;
+    let (size, colour) = (decoder.dimensions(), decoder.color_type());
+    let mut samples = vec![0; decoder.total_bytes() as usize];
+    if decoder.read_image(&mut samples).is_err() {
+        // Only the PNG decoder leaves its finished rows in the buffer, still in the file's byte order.
+        if format != ImageFormat::Png {
+            return None;
+        }
+        if colour.bytes_per_pixel() > colour.channel_count() {
+            for sample in samples.as_chunks_mut().0 {
+                *sample = u16::from_be_bytes(*sample).to_ne_bytes();
+            }
+        }
+    }
+    let mut image = from_samples(size, colour, samples)?;
+    image.apply_orientation(orientation);
+    Some(image)
+}
+
+fn from_samples((width, height): (u32, u32), colour: ColorType, samples: Vec<u8>) -> Option<DynamicImage> {
+    let wide = |samples: &[u8]| Vec::from_iter(samples.as_chunks().0.iter().map(|pair| u16::from_ne_bytes(*pair)));
+    match colour {
+        ColorType::L8 => ImageBuffer::from_raw(width, height, samples).map(DynamicImage::ImageLuma8),
+        ColorType::La8 => ImageBuffer::from_raw(width, height, samples).map(DynamicImage::ImageLumaA8),
+        ColorType::Rgb8 => ImageBuffer::from_raw(width, height, samples).map(DynamicImage::ImageRgb8),
+        ColorType::Rgba8 => ImageBuffer::from_raw(width, height, samples).map(DynamicImage::ImageRgba8),
+        ColorType::L16 => ImageBuffer::from_raw(width, height, wide(&samples)).map(DynamicImage::ImageLuma16),
+        ColorType::Rgb16 => ImageBuffer::from_raw(width, height, wide(&samples)).map(DynamicImage::ImageRgb16),
+        _ => None,
+    }
+}
+
+/// Cuts compressed data at an unwritten block, after which it would decode to noise.
+fn before_zeros(bytes: &[u8]) -> &[u8] {
+    &bytes[..longest_zero_run(bytes).map_or(bytes.len(), |run| run.start)]
+}
+
+/// Returns the longest run of zeros, if it could be an unwritten block.
+pub(super) fn longest_zero_run(bytes: &[u8]) -> Option<Range<usize>> {
+    let (mut start, mut longest) = (0, 0..0);
+    for (at, byte) in bytes.iter().enumerate() {
+        if *byte != 0 {
+            start = at + 1;
+        } else if at + 1 - start > longest.len() {
+            longest = start..at + 1;
+        }
+    }
+    (longest.len() >= ZERO_RUN_BYTES_MIN).then_some(longest)
+}

@@ -1,0 +1,157 @@
+//! Finds areas of an image that hold no measurement, such as the zeros of an unfinished copy.
+//!
+//! A measured line through a vehicle never has a single grey level. Saturated air, borders and single dead rows do, and are no gaps.
+
+use std::ops::Range;
+
+use super::overlays::Edge;
+use super::{AIR_SPREAD, Scan};
+
+/// The interpreter interpolates fewer adjacent rows, as dead detectors.
+const GAP_ROWS_MIN: usize = 3;
+/// These shares of the height, at the top and the bottom, show no cargo. They may have borders or caption bars.
+const BORDER_SHARES: (f64, f64) = (0.03, 0.125);
+/// White margins at the top and the bottom may take these shares of the height, even if the vehicle ends abruptly.
+const MARGIN_SHARES: (f64, f64) = (0.33, 0.17);
+/// The narrowest gap of columns, as a share of the width, if it is dark and if it is white. Air separates two containers.
+const GAP_COLUMN_SHARES: (f64, f64) = (0.01, 0.03);
+/// The smallest black rectangle that counts as a missing tile, in columns and rows.
+const TILE_MIN: (usize, usize) = (48, 16);
+/// The rows next to a gap may be partly written, up to the height of a JPEG macroblock.
+const RAGGED_ROWS: usize = 16;
+
+impl Scan {
+    pub(super) fn row(&self, index: usize) -> &[u16] {
+        &self.pixels[index * self.width as usize..][..self.width as usize]
+    }
+
+    fn column(&self, index: usize) -> impl ExactSizeIterator<Item = &u16> {
+        self.pixels[index..].iter().step_by(self.width as usize)
+    }
+
+    /// Returns the bands of rows without data. `open` is the grey level of air. A file that `is_damaged` has no bottom border.
+    pub(super) fn missing_rows(&self, open: u16, is_damaged: bool) -> Vec<Range<usize>> {
+        let height = self.height as usize;
+        let rows = |share: f64| (share * height as f64) as usize;
+        let is_blank = |index: usize| is_uniform(self.row(index).iter());
+        let crosses_vehicle = |index: usize| covered_share(self.row(index.min(height - 1)).iter(), open) >= 0.25;
+        let is_in_caption = |band: &Range<usize>| {
+            let top = self.bar(Edge::Bottom).map(|thickness| height - thickness);
+            top.is_some_and(|top| band.start >= top && !(top + 1..height).all(is_blank))
+        };
+        let mut bands = runs(height, is_blank);
+        bands.retain(|band| band.len() >= GAP_ROWS_MIN && band.end > rows(BORDER_SHARES.0));
+        bands.retain(|band| {
+            let (level, above) = (self.row(band.start)[0], band.start.saturating_sub(2));
+            if is_air(level, open) {
+                return match (band.start == 0, band.end == height) {
+                    (true, _) => band.len() > rows(MARGIN_SHARES.0) && crosses_vehicle(band.end + 1),
+                    (_, true) => band.len() > rows(MARGIN_SHARES.1) && crosses_vehicle(above),
+                    _ => {
+                        let is_inside = above > rows(BORDER_SHARES.0) && band.start < height - rows(BORDER_SHARES.1);
+                        is_inside && crosses_vehicle(above) && crosses_vehicle(band.end + 1)
+                    }
+                };
+            }
+            // A border starts with a whole row, but a copy stops anywhere.
+            let zeros_at_end = |index: usize| self.row(index).iter().rev().take_while(|pixel| **pixel == 0).count();
+            let starts_mid_row = band.end == height && zeros_at_end(above + 1) >= zeros_at_end(above) + TILE_MIN.0;
+            is_damaged || starts_mid_row || (band.start < height - rows(BORDER_SHARES.1) && !is_in_caption(band))
+        });
+        bands
+    }
+
+    /// Returns the first band of columns without data that has the vehicle on both sides.
+    pub(super) fn missing_columns(&self, open: u16) -> Option<Range<usize>> {
+        let width = self.width as usize;
+        let bands = runs(width, |index| is_uniform(self.column(index)));
+        bands
+            .into_iter()
+            .filter(|band| band.start > 0 && band.end < width)
+            .find(|band| {
+                let (dark, white) = GAP_COLUMN_SHARES;
+                let share_min = if is_air(self.pixels[band.start], open) {
+                    white
+                } else {
+                    dark
+                };
+                // Unlike a column in which the beam is weak, one through a container has air above it.
+                let crosses_vehicle = |index: usize| (0.5..1.0).contains(&covered_share(self.column(index), open));
+                band.len() as f64 >= share_min * width as f64
+                    && crosses_vehicle(band.start - 1)
+                    && crosses_vehicle(band.end)
+            })
+    }
+
+    /// Returns the column and row of a black rectangle whose top edge and corner are sharper than a beam can image.
+    pub(super) fn missing_tile(&self, open: u16) -> Option<(usize, usize)> {
+        let (width, height) = (self.width as usize, self.height as usize);
+        let columns = TILE_MIN.0.max(width / 32);
+        let end = height.saturating_sub(TILE_MIN.1.max((BORDER_SHARES.1 * height as f64) as usize));
+        (GAP_ROWS_MIN..end).find_map(|row| {
+            let is_edge = |column: usize| {
+                let is_cargo = |pixel: u16| pixel > open / 8 && !is_air(pixel, open);
+                (row..row + TILE_MIN.1).all(|below| self.pixels[below * width + column] == 0)
+                    && (row - GAP_ROWS_MIN..row).all(|above| is_cargo(self.pixels[above * width + column]))
+            };
+            (0..width).step_by(columns).find(|column| is_edge(*column))?;
+            let is_side = |column: usize| {
+                (row..row + TILE_MIN.1).all(|below| self.row(below).get(column).is_some_and(|pixel| *pixel > open / 8))
+            };
+            let has_corner = |edge: &Range<usize>| is_side(edge.start.saturating_sub(1)) || is_side(edge.end);
+            let edge = runs(width, is_edge)
+                .into_iter()
+                .find(|edge| edge.len() >= columns && has_corner(edge))?;
+            Some((edge.start, row))
+        })
+    }
+
+    /// Interpolates missing rows, so that they do not look like cargo. It uses the brightest nearby pixels, which leaves out rails.
+    pub(super) fn fill_rows(&mut self, gap: &Range<usize>, is_compressed: bool) {
+        let (width, height) = (self.width as usize, self.height as usize);
+        let ragged = if is_compressed { RAGGED_ROWS } else { 1 };
+        let (start, end) = (gap.start.saturating_sub(ragged), (gap.end + 1).min(height));
+        let reach = height.div_ceil(32).min(gap.len());
+        for column in 0..width {
+            let brightest = |rows: Range<usize>| rows.map(|row| usize::from(self.pixels[row * width + column])).max();
+            let (above, below) = (
+                brightest(start.saturating_sub(reach)..start),
+                brightest(end..(end + reach).min(height)),
+            );
+            let Some((above, below)) = above.or(below).zip(below.or(above)) else {
+                return;
+            };
+            for row in start..end {
+                self.pixels[row * width + column] =
+                    ((above * (end - row) + below * (row - start)) / (end - start)) as u16;
+            }
+        }
+    }
+}
+
+pub(super) fn is_air(pixel: u16, open: u16) -> bool {
+    f64::from(pixel) >= AIR_SPREAD * f64::from(open)
+}
+
+fn is_uniform<'a>(mut line: impl Iterator<Item = &'a u16>) -> bool {
+    let first = line.next();
+    line.all(|pixel| Some(pixel) == first)
+}
+
+/// Returns the share of the pixels that are darker than air.
+pub(super) fn covered_share<'a>(pixels: impl ExactSizeIterator<Item = &'a u16>, open: u16) -> f64 {
+    let count = pixels.len().max(1);
+    pixels.filter(|pixel| !is_air(**pixel, open)).count() as f64 / count as f64
+}
+
+/// Returns the maximal ranges of indices below `count` that pass a test.
+fn runs(count: usize, passes: impl Fn(usize) -> bool) -> Vec<Range<usize>> {
+    let mut found: Vec<Range<usize>> = Vec::new();
+    for index in (0..count).filter(|index| passes(*index)) {
+        match found.last_mut() {
+            Some(last) if last.end == index => last.end += 1,
+            _ => found.push(index..index + 1),
+        }
+    }
+    found
+}

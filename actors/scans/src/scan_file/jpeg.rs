@@ -1,0 +1,169 @@
+//! Strict JPEG decoding. The format has no checksum, and `image` fills whatever it cannot decode with grey, which passes for cargo.
+
+use std::cmp::Reverse;
+use std::ops::Range;
+
+use image::ColorType;
+use zune_jpeg::JpegDecoder;
+use zune_jpeg::errors::DecodeErrors;
+use zune_jpeg::zune_core::bytestream::ZCursor;
+use zune_jpeg::zune_core::colorspace::ColorSpace;
+use zune_jpeg::zune_core::options::DecoderOptions;
+
+use super::ScanError;
+use super::decode::longest_zero_run;
+
+const PROGRESSIVE_FRAME: u8 = 0xc2;
+const START_OF_SCAN: u8 = 0xda;
+const END_OF_IMAGE: [u8; 2] = [0xff, 0xd9];
+/// Encoders pad a pass with fewer bytes than this.
+const SURPLUS_BYTES: usize = 4;
+/// Arbitrary data, which changes the image if the decoder reads it.
+const FILLERS: [&[u8]; 2] = [&[0x55; 64], &[0xca; 64]];
+/// Each test for surplus data decodes the file again.
+const SURPLUS_TESTS_MAX: usize = 3;
+/// The decoder refuses files with more passes.
+const PASSES_MAX: usize = 100;
+
+/// One pass over the image, which the standard calls a scan.
+struct Pass {
+    /// Its entropy-coded bytes.
+    data: Range<usize>,
+    /// It only adds a low bit to known coefficients.
+    is_refinement: bool,
+}
+
+/// The segments of the first image in a file.
+#[derive(Default)]
+struct Layout {
+    passes: Vec<Pass>,
+    is_progressive: bool,
+    /// In a progressive file, one bit for each luminance coefficient that no pass has brought to full precision.
+    unfinished: u64,
+    /// `None` if the end marker is missing.
+    end: Option<usize>,
+}
+
+impl Layout {
+    /// Segments are skipped by their length, because one may hold a thumbnail with an end marker of its own.
+    fn of(bytes: &[u8]) -> Self {
+        let (mut layout, mut at, mut luminance) = (Self::default(), 2, None);
+        loop {
+            at = next_marker(bytes, at);
+            match bytes[at..] {
+                [_, marker @ (0xd8 | 0xd9), ..] => {
+                    layout.end = Some(if marker == 0xd9 { at + 2 } else { at });
+                    return layout;
+                }
+                [_, marker, high, low, ..] => {
+                    let end = at + 2 + usize::from(u16::from_be_bytes([high, low]));
+                    let header = bytes.get(at + 4..end).unwrap_or_default();
+                    at = end;
+                    match (marker, header) {
+                        (PROGRESSIVE_FRAME, _) => {
+                            (layout.is_progressive, layout.unfinished) = (true, u64::MAX);
+                            luminance = header.get(6);
+                        }
+                        (START_OF_SCAN, [_, component, .., first, last, bits]) if layout.passes.len() <= PASSES_MAX => {
+                            at = next_marker(bytes, end);
+                            layout.passes.push(Pass {
+                                data: end..at,
+                                is_refinement: bits >> 4 != 0,
+                            });
+                            if Some(component) == luminance && bits & 0x0f == 0 {
+                                (*first..=(*last).min(63)).for_each(|index| layout.unfinished &= !(1 << index));
+                            }
+                        }
+                        _ => {}
+                    }
+                }
+                _ => return layout,
+            }
+        }
+    }
+}
+
+/// Skips data and restart markers. Returns the length of the file if no marker follows.
+fn next_marker(bytes: &[u8], from: usize) -> usize {
+    let mut pairs = bytes.get(from..).unwrap_or_default().windows(2);
+    let found = pairs.position(|pair| matches!(pair, [0xff, 0xc0..=0xcf | 0xd8..=0xfe]));
+    found.map_or(bytes.len(), |offset| from + offset)
+}
+
+/// Returns the offset after the first image.
+pub(super) fn end(bytes: &[u8]) -> Option<usize> {
+    Layout::of(bytes).end
+}
+
+/// Returns the same samples as `image`, unless the data is incomplete or corrupt.
+pub(super) fn decode(bytes: &[u8], colour: ColorType) -> Result<Vec<u8>, ScanError> {
+    let damaged = |state: &str| ScanError::Damaged(format!("the JPEG file is {state}"));
+    let layout = Layout::of(bytes);
+    if layout.end.is_none() || layout.unfinished != 0 {
+        return Err(damaged("truncated"));
+    }
+    let samples = decode_samples(bytes, colour).map_err(|_| damaged("truncated or corrupt"))?;
+    let is_equivalent = |changed: &[u8]| decode_samples(changed, colour).is_ok_and(|other| other == samples);
+    // Even strict mode pads a progressive pass that ends early, so test whether the decoder would read further.
+    if layout.is_progressive {
+        let mut extended = bytes.to_vec();
+        for pass in layout.passes.iter().rev() {
+            let fill_bytes = bytes[pass.data.clone()]
+                .iter()
+                .rev()
+                .take_while(|byte| **byte == 0xff)
+                .count();
+            extended.splice(pass.data.end - fill_bytes..pass.data.end, FILLERS[0].iter().copied());
+        }
+        if !is_equivalent(&extended) {
+            return Err(damaged("truncated or corrupt"));
+        }
+    }
+    // Zeros can be the valid code for blank blocks. If they replaced other data, the image is full before the pass ends. The decoder
+    // ignores that surplus, so test whether it needs the last bytes.
+    let main_passes = layout.passes.iter().filter(|pass| !pass.is_refinement);
+    let mut with_zeros = Vec::from_iter(main_passes.map(|pass| &pass.data).filter_map(|pass| {
+        let last = pass.start + bytes[pass.clone()].iter().rposition(|byte| !matches!(byte, 0 | 0xff))?;
+        Some((
+            longest_zero_run(&bytes[pass.start..last])?.len(),
+            last - SURPLUS_BYTES..pass.end,
+        ))
+    }));
+    with_zeros.sort_by_key(|(zeros, _)| Reverse(*zeros));
+    for (_, tail) in with_zeros.into_iter().take(SURPLUS_TESTS_MAX) {
+        let is_ignored = |filler: &[u8]| is_equivalent(&[&bytes[..tail.start], filler, &bytes[tail.end..]].concat());
+        if is_ignored(&[]) && FILLERS.into_iter().all(is_ignored) {
+            return Err(damaged("partly overwritten with zeros"));
+        }
+    }
+    Ok(samples)
+}
+
+fn decode_samples(bytes: &[u8], colour: ColorType) -> Result<Vec<u8>, DecodeErrors> {
+    let options = DecoderOptions::default()
+        .set_max_width(usize::MAX)
+        .set_max_height(usize::MAX)
+        .jpeg_set_out_colorspace(match colour {
+            ColorType::L8 => ColorSpace::Luma,
+            ColorType::La8 => ColorSpace::LumaA,
+            ColorType::Rgba8 => ColorSpace::RGBA,
+            _ => ColorSpace::RGB,
+        });
+    // Padding between header segments does no harm.
+    let mut decoder = JpegDecoder::new_with_options(ZCursor::new(bytes), options.set_strict_mode(false));
+    decoder.decode_headers()?;
+    decoder.set_options(decoder.options().set_strict_mode(true));
+    decoder.decode()
+}
+
+/// Returns a copy of a damaged file that ends before its unwritten block, if it has one.
+pub(super) fn before_damage(bytes: &[u8]) -> Vec<u8> {
+    let layout = Layout::of(bytes);
+    let image = &bytes[..layout.end.unwrap_or(bytes.len())];
+    let zeros = |first: &Pass| Some(first.data.start + longest_zero_run(&image[first.data.start..])?.start);
+    [
+        &image[..layout.passes.first().and_then(zeros).unwrap_or(image.len())],
+        &END_OF_IMAGE,
+    ]
+    .concat()
+}

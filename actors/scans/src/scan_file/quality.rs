@@ -1,0 +1,115 @@
+//! The defects that keep an image from counting as clean, and the checks of its grey range.
+//!
+//! Levels are shares of the open beam. The limits leave a margin of about two to the 169 real scans of `docs/measurements.md`.
+
+use std::ops::Range;
+
+use super::gaps::{covered_share, is_air};
+use super::{Scan, ScanError};
+
+/// Axles and corner posts stop the beam. The darkest 0.5 % of the pixels of real scans are below 0.06.
+const DARK_MAX: f64 = 0.12;
+/// The darkest 0.05 % of real scans are below 0.012. A higher black level hides objects in dense cargo.
+const BLACK_MAX: f64 = 0.025;
+/// A higher black level is harmless if all but 2 % of the pixels are at least this many times as bright.
+const CONTRAST_MIN: f64 = 1.8;
+/// Real scans use all 256 levels. With 16, the analysis misses a block of lead.
+const LEVELS_MIN: usize = 48;
+/// The largest step between two grey levels that occur in the darker half of the range.
+const STEP_MAX: f64 = 0.12;
+/// Container walls absorb a tenth of the beam, so most pixels under the roof are not saturated.
+const SATURATED_SHARE_MAX: f64 = 0.75;
+/// The grey range is estimated from at least this many pixels.
+const SAMPLES_MIN: usize = 100_000;
+
+/// Why an image could have failed to show a threat. Coordinates are those of the file.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum Defect {
+    #[error(transparent)]
+    Damaged(ScanError),
+    #[error("the image is incomplete: rows {} to {} have no data; copy or export it again", .0.start, .0.end - 1)]
+    MissingRows(Range<usize>),
+    #[error("the image is incomplete: columns {} to {} have no data; export it again, or repeat the scan", .0.start, .0.end - 1)]
+    MissingColumns(Range<usize>),
+    #[error(
+        "a black rectangle at column {0}, row {1} covers a part of the vehicle; export the scan again, without marks"
+    )]
+    MissingTile(usize, usize),
+    #[error(
+        "the image is too pale to show dense objects: its darkest parts are at {percent} % of the air's level; export the full \
+         grey range, with black as 0"
+    )]
+    Pale { black: u16, percent: u32 },
+    #[error(
+        "the image has too few grey levels to show dense objects; export the full grey range, without contrast adjustments"
+    )]
+    Coarse,
+    #[error(
+        "the image is overexposed: the container is as white as the air; export the full grey range, without contrast adjustments"
+    )]
+    Overexposed,
+}
+
+impl Scan {
+    /// Checks the black level, the number of levels and the white level. `open` is the grey level of air.
+    pub(super) fn grey_defect(&self, open: u16) -> Option<Defect> {
+        let (width, height) = (self.width as usize, self.height as usize);
+        // Dead rows, borders and columns without beam are black however pale the vehicle is.
+        let is_lit = |pixel: &u16| *pixel > open / 4;
+        let step = (self.pixels.len() / SAMPLES_MIN).isqrt().max(1);
+        let rows = (0..height).step_by(step).map(|index| self.row(index));
+        let rows = Vec::from_iter(rows.filter(|row| row.iter().any(is_lit)));
+        let columns = Vec::from_iter(
+            (0..width)
+                .step_by(step)
+                .filter(|at| rows.iter().any(|row| is_lit(&row[*at]))),
+        );
+        let mut counts = vec![0_u32; 1 << 16];
+        for row in &rows {
+            columns.iter().for_each(|at| counts[usize::from(row[*at])] += 1);
+        }
+        let levels = Vec::from_iter((0..=u16::MAX).filter(|level| counts[usize::from(*level)] > 0));
+        let quantile = |share: f64| {
+            let mut seen = 0;
+            levels.iter().copied().find(|level| {
+                seen += counts[usize::from(*level)];
+                f64::from(seen) > share * (rows.len() * columns.len()) as f64
+            })
+        };
+        let relative = |level: u16| f64::from(level) / f64::from(open);
+        let (black, dark, dense) = (quantile(0.0005)?, quantile(0.005)?, quantile(0.02)?);
+        // The interpreter reports that an image of air has no container.
+        if relative(black) > 0.96 {
+            return None;
+        }
+        if relative(dark) > DARK_MAX
+            || (relative(black) > BLACK_MAX && relative(dense) < CONTRAST_MIN * relative(black))
+        {
+            let percent = (100.0 * relative(dark)).round() as u32;
+            return Some(Defect::Pale { black, percent });
+        }
+        let is_jump = |pair: &[u16]| pair[0] < open / 2 && relative(pair[1] - pair[0]) > STEP_MAX;
+        if levels.len() < LEVELS_MIN || levels.windows(2).any(is_jump) {
+            return Some(Defect::Coarse);
+        }
+        is_overexposed(&rows[..rows.len() * 2 / 5], &columns, open, *levels.last()?).then_some(Defect::Overexposed)
+    }
+}
+
+/// Whether the upper rows of an image have a roof, and are mostly saturated below it.
+fn is_overexposed(rows: &[&[u16]], columns: &[usize], open: u16, white: u16) -> bool {
+    let mut has_roof = vec![false; columns.len()];
+    let (mut inside, mut saturated) = (0, 0);
+    // A line across the whole image is no roof.
+    for row in rows
+        .iter()
+        .filter(|row| covered_share(columns.iter().map(|at| &row[*at]), open) < 0.98)
+    {
+        for (at, has_roof) in columns.iter().zip(&mut has_roof) {
+            *has_roof |= !is_air(row[*at], open);
+            inside += usize::from(*has_roof);
+            saturated += usize::from(*has_roof && row[*at] == white);
+        }
+    }
+    inside * 5 > rows.len() * columns.len() && saturated as f64 > SATURATED_SHARE_MAX * inside as f64
+}

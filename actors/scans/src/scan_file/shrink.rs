@@ -1,0 +1,51 @@
+//! Makes an image file fit a size limit without changing the pixels that are analysed.
+
+use std::io::Write as _;
+
+use flate2::Compression;
+use flate2::write::GzEncoder;
+use image::codecs::png::{CompressionType, FilterType, PngEncoder};
+use image::{ExtendedColorType, ImageEncoder as _};
+
+use super::Scan;
+use super::decode::GZIP_MAGIC;
+
+const CHUNK_BYTES: usize = 1 << 20;
+
+/// Returns a suffix for the file's name and its new content; `None` if it cannot be made to fit.
+pub(crate) fn shrink(file: &[u8], bytes_max: usize) -> Option<(&'static str, Vec<u8>)> {
+    let fits = |content: &Vec<u8>| content.len() <= bytes_max;
+    let lossless = gzipped(file, bytes_max).filter(fits).map(|content| (".gz", content));
+    lossless.or_else(|| Some((".binned.png", binned(file).filter(fits)?)))
+}
+
+fn gzipped(file: &[u8], bytes_max: usize) -> Option<Vec<u8>> {
+    let mut encoder = GzEncoder::new(Vec::new(), Compression::new(2));
+    for chunk in file.chunks(CHUNK_BYTES) {
+        if file.starts_with(&GZIP_MAGIC) || encoder.get_ref().len() > bytes_max {
+            return None;
+        }
+        encoder.write_all(chunk).ok()?;
+    }
+    encoder.finish().ok()
+}
+
+/// Replaces each group of pixels that the analysis would bin by its mean. The dimensions stay, and so does the pixel size.
+fn binned(file: &[u8]) -> Option<Vec<u8>> {
+    let (scan, (width, height)) = Scan::decode(file, &mut Vec::new()).ok()?;
+    // Encoding it again would hide the damage.
+    if scan.defect.is_some() {
+        return None;
+    }
+    let source = |index: u32, size: u32| (index / scan.binning).min(size - 1) as usize;
+    let mut samples = Vec::with_capacity(2 * width as usize * height as usize);
+    for row in (0..height).map(|index| scan.row(source(index, scan.height))) {
+        (0..width).for_each(|index| samples.extend(row[source(index, scan.width)].to_ne_bytes()));
+    }
+    let mut png = Vec::new();
+    let encoder = PngEncoder::new_with_quality(&mut png, CompressionType::Level(2), FilterType::Paeth);
+    encoder
+        .write_image(&samples, width, height, ExtendedColorType::L16)
+        .ok()?;
+    Some(png)
+}
