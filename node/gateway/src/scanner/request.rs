@@ -1,9 +1,13 @@
 //! Reads the files of a scan into a record of the API, within its limits.
 
+#[cfg(test)]
+mod damage_tests;
+mod images;
+
 use portcullis_domain::id::Digest;
 use portcullis_domain::scan::{CONTAINERS_MAX, FILES_MAX, FileKind, NAMES_MAX};
 use portcullis_proto::v1;
-use portcullis_scans::originals::{is_incomplete, portal_start_ms};
+use portcullis_scans::originals::{DecodeBudget, is_incomplete, portal_start_ms, shrink_image};
 use portcullis_scans::recording::Recording;
 use portcullis_wire::scan::{
     FILE_BYTES_MAX, INTERPRETED_MAX, NAME_BYTES_MAX, REMARKS_MAX, REQUEST_BYTES_MAX, encode_file_kind, encode_setup,
@@ -117,7 +121,12 @@ pub(super) fn prepare(group: &Group, scanner: &Scanner, extent: Extent) -> Optio
     let (mut problems, mut is_truncated) = (record.problems.clone(), false);
     let background = group.background.clone().filter(|_| lacks_background(group));
     let background = background.map(|entry| (entry.split().1.to_owned(), FileKind::Background, Some(entry)));
-    let mut files = Vec::from_iter(group.files.iter().chain(&background));
+    let mut files = Vec::from_iter(group.files.iter().cloned().chain(background));
+    if extent.includes(FileKind::Image) {
+        images::find_views(&mut files, record.measurements.is_empty());
+    }
+    let mut images_left = files.iter().filter(|(_, kind, _)| images::is_image(*kind)).count() as u64;
+    let mut budget = DecodeBudget::default();
     files.sort_by_key(|(_, kind, _)| {
         (
             !kind.is_interpreted(),
@@ -128,8 +137,9 @@ pub(super) fn prepare(group: &Group, scanner: &Scanner, extent: Extent) -> Optio
     let (mut room, mut has_io_error) = ((REQUEST_BYTES_MAX - (1 << 20)) as u64, false);
     let mut sent = generated_files(group, extent);
     let files_max = FILES_MAX - sent.len();
-    for (name, kind, entry) in files.into_iter().take(files_max) {
-        let mut kind = *kind;
+    for (mut name, mut kind, entry) in files.into_iter().take(files_max) {
+        let share = room / images_left.max(1);
+        images_left -= u64::from(images::is_image(kind));
         if kind.is_interpreted()
             && sent.iter().filter(|one| one.kind() == encode_file_kind(kind)).count() == INTERPRETED_MAX
         {
@@ -140,31 +150,39 @@ pub(super) fn prepare(group: &Group, scanner: &Scanner, extent: Extent) -> Optio
         }
         let is_wanted = extent.includes(kind);
         let mut content = Vec::new();
-        match entry {
-            Some(entry) if is_wanted && entry.size <= room.min(FILE_BYTES_MAX as u64) => {
-                match entry.read() {
-                    Ok(bytes) => content = bytes?,
-                    Err(error) => {
-                        problems.push(format!("a file cannot be opened: {error}"));
-                        has_io_error = true;
-                    }
+        let mut size = entry.as_ref().map_or(0, |entry| entry.size);
+        let limit = room.min(FILE_BYTES_MAX as u64);
+        if let Some(entry) = entry.filter(|_| is_wanted && (size <= limit || images::can_shrink(kind, size))) {
+            match entry.read() {
+                Ok(bytes) => content = bytes?,
+                Err(error) => {
+                    problems.push(format!("a file cannot be opened: {error}"));
+                    has_io_error = true;
                 }
-                room -= entry.size;
-                is_truncated |= kind.is_interpreted() && is_incomplete(kind, &content);
             }
-            Some(_) if is_wanted && kind.is_interpreted() => {
-                let (file, all) = (FILE_BYTES_MAX >> 20, REQUEST_BYTES_MAX >> 20);
-                problems.push(format!(
-                    "an image or portal record is past the limit of {file} MiB, or of {all} MiB for all"
-                ));
+            // The node reports an image that is past the budget.
+            let may_decode = !images::is_image(kind) || budget.charge(&content).is_ok();
+            is_truncated = is_truncated || (may_decode && kind.is_interpreted() && is_incomplete(kind, &content));
+            if content.len() as u64 > limit {
+                let original = std::mem::take(&mut content);
+                if may_decode && let Some((suffix, smaller)) = shrink_image(&original, limit.min(share) as usize) {
+                    name.push_str(suffix);
+                    (size, content) = (smaller.len() as u64, smaller);
+                }
             }
-            _ => {}
+            room -= content.len() as u64;
+        }
+        if is_wanted && kind.is_interpreted() && size > limit {
+            let (file, all) = (FILE_BYTES_MAX >> 20, REQUEST_BYTES_MAX >> 20);
+            problems.push(format!(
+                "an image or portal record is past the limit of {file} MiB, or of {all} MiB for all"
+            ));
         }
         sent.push(v1::ScanFile {
-            name: cut(name),
+            name: cut(&name),
             kind: encode_file_kind(kind).into(),
             content: content.into(),
-            size: entry.as_ref().map_or(0, |entry| entry.size),
+            size,
             stored: false,
         });
     }

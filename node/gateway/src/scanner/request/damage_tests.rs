@@ -1,0 +1,469 @@
+//! Seeded property tests: damaged scans go through the gateway's readers, the node's decoders and the shipped X-ray policy.
+
+use std::fs;
+use std::io::Write as _;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
+
+use image::codecs::jpeg::JpegEncoder;
+use image::codecs::png::PngEncoder;
+use image::{ExtendedColorType, ImageEncoder as _};
+use portcullis_detectors::{Declared, LearnedModel, LearnedModels};
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::evidence::{Ability, Evidence};
+use portcullis_domain::finding::FindingCode;
+use portcullis_domain::fusion::{Case, FusionRule};
+use portcullis_domain::id::Timestamp;
+use portcullis_domain::manifest::Manifest;
+use portcullis_domain::policy::{Policy, Tier};
+use portcullis_scans::noise::Noise;
+use portcullis_scans::originals::{Originals, Subject};
+use portcullis_scans::scan_file::Scan;
+use portcullis_test_support::Missing;
+use portcullis_wire::scan::decode_record;
+
+use super::*;
+use crate::scanner::groups::Parsed;
+use crate::scanner::listing::list;
+
+const ID: &str = "2026030100017";
+
+static POLICY: LazyLock<(Policy, LearnedModels)> = LazyLock::new(|| {
+    let policy =
+        portcullis_config::policy_from_toml(&repository_file("cluster-config/policies/x-ray-only.toml")).unwrap();
+    let model = repository_file("cluster-config/models/images.model");
+    let models = LearnedModels::of(&policy, |_| LearnedModel::read(&model).ok());
+    (policy, models)
+});
+
+fn repository_file(path: &str) -> Vec<u8> {
+    fs::read(Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(path)).unwrap()
+}
+
+fn outside_data(path: &str) -> Option<PathBuf> {
+    let found = PathBuf::from(std::env::var_os("PORTCULLIS_TEST_DATA").unwrap_or_default()).join(path);
+    if !found.exists() {
+        Missing::OutsideData.skip(path);
+    }
+    found.exists().then_some(found)
+}
+
+#[derive(Clone)]
+struct Picture {
+    width: usize,
+    height: usize,
+    greys: Vec<u8>,
+}
+
+impl Picture {
+    fn sample(name: &str) -> Self {
+        Self::decode(&repository_file(&format!("docs/samples/{name}.png")))
+    }
+
+    fn decode(file: &[u8]) -> Self {
+        let scan = Scan::read(file).unwrap();
+        let grey = |pixel: &u16| (f64::from(*pixel) * 255.0 / 60_000.0).round() as u8;
+        Self {
+            width: scan.width as usize,
+            height: scan.height as usize,
+            greys: scan.pixels.iter().map(grey).collect(),
+        }
+    }
+
+    fn resized(&self, width: usize, height: usize) -> Self {
+        let grey =
+            |at: usize| self.greys[at / width * self.height / height * self.width + at % width * self.width / width];
+        Self {
+            width,
+            height,
+            greys: (0..width * height).map(grey).collect(),
+        }
+    }
+
+    /// Applies a curve on grey values from 0 to 1.
+    fn mapped(&self, curve: impl Fn(f64) -> f64) -> Self {
+        let table: [u8; 256] = std::array::from_fn(|grey| (255.0 * curve(grey as f64 / 255.0)).round() as u8);
+        Self {
+            greys: self.greys.iter().map(|grey| table[usize::from(*grey)]).collect(),
+            ..*self
+        }
+    }
+
+    fn painted(&self, columns: Range<usize>, rows: Range<usize>, grey: u8) -> Self {
+        let mut copy = self.clone();
+        rows.for_each(|row| copy.greys[row * self.width..][columns.clone()].fill(grey));
+        copy
+    }
+
+    fn pgm(&self) -> Vec<u8> {
+        [
+            format!("P5 {} {} 255\n", self.width, self.height).as_bytes(),
+            &self.greys,
+        ]
+        .concat()
+    }
+
+    /// Uncompressed, with the directory first. Offsets have `offset_bytes`: 4, or 8 in BigTIFF.
+    fn tiff(&self, sample_bytes: usize, white_is_zero: bool, offset_bytes: usize) -> Vec<u8> {
+        const DATA_AT: usize = 256;
+        let mut file = match offset_bytes {
+            4 => b"II*\0\x08\0\0\0\x08\0".to_vec(),
+            _ => b"II+\0\x08\0\0\0\x10\0\0\0\0\0\0\0\x08\0\0\0\0\0\0\0".to_vec(),
+        };
+        for (tag, value) in [
+            (256_u16, self.width),
+            (257, self.height),
+            (258, 8 * sample_bytes),
+            (259, 1),
+            (262, usize::from(!white_is_zero)),
+            (273, DATA_AT),
+            (278, self.height),
+            (279, self.greys.len() * sample_bytes),
+        ] {
+            file.extend([tag.to_le_bytes(), [4, 0]].as_flattened());
+            file.extend(&1_u64.to_le_bytes()[..offset_bytes]);
+            file.extend(&(value as u64).to_le_bytes()[..offset_bytes]);
+        }
+        file.resize(DATA_AT, 0);
+        for grey in &self.greys {
+            file.extend_from_slice(&[if white_is_zero { !*grey } else { *grey }; 2][..sample_bytes]);
+        }
+        file
+    }
+
+    /// Returns the extension and content in each format. All but the last are lossless.
+    fn files(&self) -> Vec<(&'static str, Vec<u8>)> {
+        let (width, height) = (self.width as u32, self.height as u32);
+        let (mut png, mut jpeg) = (Vec::new(), Vec::new());
+        PngEncoder::new(&mut png)
+            .write_image(&self.greys, width, height, ExtendedColorType::L8)
+            .unwrap();
+        JpegEncoder::new_with_quality(&mut jpeg, 90)
+            .write_image(&self.greys, width, height, ExtendedColorType::L8)
+            .unwrap();
+        vec![
+            ("pgm", self.pgm()),
+            ("pgm.gz", gzipped(&self.pgm())),
+            ("png", png),
+            ("tif", self.tiff(1, false, 4)),
+            ("tif", self.tiff(2, true, 4)),
+            ("tif", self.tiff(2, false, 8)),
+            ("jpg", jpeg),
+        ]
+    }
+}
+
+fn gzipped(file: &[u8]) -> Vec<u8> {
+    let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+    encoder.write_all(file).unwrap();
+    encoder.finish().unwrap()
+}
+
+#[derive(Debug, Default, PartialEq)]
+struct Outcome {
+    /// The evidence of one of the folder's scans would release the container.
+    releases: bool,
+    is_suspicious: bool,
+    /// The gateway would wait for the rest of a file.
+    waits: bool,
+    unreadable: String,
+    images: usize,
+    evidence: Vec<Evidence>,
+}
+
+fn record(extension: &str) -> Vec<u8> {
+    let fields = format!("<accession>{ID}</accession><createdate>2026-03-01T12:00:00Z</createdate>");
+    format!("<manifest>{fields}<file type='XRAYJPEG'>{ID}.{extension}</file></manifest>").into_bytes()
+}
+
+fn screen_image(extension: &str, file: &[u8]) -> Outcome {
+    screen(&[(".xml", &record(extension)), (&format!(".{extension}"), file)])
+}
+
+/// Each file is named by its suffix to the record's id.
+fn screen(files: &[(&str, &[u8])]) -> Outcome {
+    let folder = tempfile::tempdir().unwrap();
+    for (suffix, content) in files {
+        fs::write(folder.path().join(format!("{ID}{suffix}")), content).unwrap();
+    }
+    let scanner = Scanner::new("north", folder.path().to_owned());
+    let (listing, _) = list(&scanner.folder, 0, &[]).unwrap();
+    let ((policy, models), manifest) = (&*POLICY, &Manifest::default());
+    let unrequired = Policy {
+        required: Vec::new(),
+        ..policy.clone()
+    };
+    let equipment = &EquipmentId::new("MSKU1234565").unwrap();
+    let subject = Subject {
+        declared: Declared { manifest, equipment },
+        neighbour: None,
+        position: 0,
+        containers: 1,
+        policy,
+        images: &models.images,
+        at: Timestamp(1),
+    };
+    let mut outcome = Outcome::default();
+    for group in Parsed::default().groups(&listing, &scanner, &|_| true) {
+        let prepared = prepare(&group, &scanner, Extent::Everything).unwrap();
+        let submission = decode_record(prepared.record).unwrap();
+        let files = submission.files.iter().enumerate();
+        let files = Vec::from_iter(files.filter_map(|(at, file)| Some((at, file.kind, &file.content.as_ref()?.0[..]))));
+        let originals = Originals::read(&files, submission.setup);
+        let evidence = Vec::from_iter(originals.measure(&subject).into_iter().map(|one| one.evidence));
+        let case = Case {
+            manifest,
+            evidence: &Vec::from_iter(&evidence),
+            passes: 1,
+            now: subject.at,
+            adrift: &[],
+            findings: &[],
+        };
+        outcome.releases |= FusionRule::AllEvidence.judge(policy, &case).tier == Tier::Release;
+        outcome.is_suspicious |= FusionRule::AllEvidence.judge(&unrequired, &case).tier > Tier::Release;
+        outcome.waits |= prepared.is_truncated;
+        outcome.images += files.iter().filter(|(_, kind, _)| *kind == FileKind::Image).count();
+        let findings = submission.all_findings(&originals.findings).into_iter();
+        outcome.unreadable.extend(
+            findings
+                .filter(|one| one.code == FindingCode::ScanUnreadable)
+                .map(|one| one.detail),
+        );
+        outcome.evidence.extend(evidence);
+    }
+    outcome
+}
+
+fn below(noise: &mut Noise, end: usize) -> usize {
+    (noise.unit() * end as f64) as usize
+}
+
+fn damage_bytes(noise: &mut Noise, file: &[u8]) -> (String, Vec<u8>) {
+    let (at, block) = (below(noise, file.len()), 512 << below(noise, 8));
+    let zeroed = |end: usize| [&file[..at], &vec![0; end - at], &file[end..]].concat();
+    let (kind, damaged) = match below(noise, 4) {
+        0 => ("truncated".to_owned(), file[..at].to_vec()),
+        1 => (
+            "truncated with its end marker".to_owned(),
+            [&file[..at], &file[file.len() - 2..]].concat(),
+        ),
+        2 => ("zeroed to its end".to_owned(), zeroed(file.len())),
+        _ => (format!("{block} bytes zeroed"), zeroed(file.len().min(at + block))),
+    };
+    (format!("{kind} at {at} of {}", file.len()), damaged)
+}
+
+fn compress_greys(noise: &mut Noise, picture: &Picture) -> (String, Vec<u8>) {
+    // Both slight and extreme changes are frequent.
+    let amount = (noise.unit() * std::f64::consts::FRAC_PI_2).sin().powi(2);
+    let (kind, changed) = match below(noise, 6) {
+        0 => ("black raised", picture.mapped(|grey| amount + grey * (1.0 - amount))),
+        1 => ("black clipped", picture.mapped(|grey| grey.max(amount))),
+        2 => ("white lowered", picture.mapped(|grey| grey * (1.0 - amount))),
+        3 => ("white clipped", picture.mapped(|grey| grey / (1.0 - amount))),
+        4 => ("gamma lowered", picture.mapped(|grey| grey.powf(1.0 - amount))),
+        _ => (
+            "contrast lowered",
+            picture.mapped(|grey| 0.5 + (grey - 0.5) * (1.0 - amount)),
+        ),
+    };
+    (format!("{kind} by {amount:.3}"), changed.pgm())
+}
+
+fn assert_never_released(threat: &Picture, seeds: Range<u64>) {
+    let files = threat.files();
+    let released = Vec::from_iter(seeds.filter_map(|seed| {
+        let noise = &mut Noise::new(seed, 0);
+        let (extension, file) = &files[below(noise, files.len())];
+        let (extension, (damage, file)) = match noise.chance(0.35) {
+            true => ("pgm", compress_greys(noise, threat)),
+            false => (*extension, damage_bytes(noise, file)),
+        };
+        let mut record = record(extension);
+        if noise.chance(0.2) {
+            record = damage_bytes(noise, &record).1;
+        }
+        let outcome = screen(&[(".xml", &record), (&format!(".{extension}"), &file)]);
+        outcome.releases.then(|| format!("seed {seed}: {extension}, {damage}"))
+    }));
+    assert!(released.is_empty(), "{released:#?}");
+}
+
+#[test]
+fn damage_never_releases_a_clear_threat() {
+    assert_never_released(&Picture::sample("hidden"), 0..24);
+}
+
+#[test]
+#[ignore = "slow: scanners"]
+fn damage_never_releases_a_clear_threat_with_many_seeds() {
+    assert_never_released(&Picture::sample("hidden"), 24..240);
+}
+
+#[test]
+fn a_lossless_change_never_alters_the_result() {
+    for (name, is_threat) in [("honest", false), ("hidden", true)] {
+        let mut files = Picture::sample(name).files();
+        let (_, jpeg) = files.pop().unwrap();
+        let commented = [&jpeg[..2], b"\xff\xfe\x01\x02", &[0; 256], &jpeg[2..], &[0; 4096]].concat();
+        for same in [
+            files,
+            vec![("jpg.gz", gzipped(&jpeg)), ("jpg", commented), ("jpg", jpeg)],
+        ] {
+            let mut outcomes = same.iter().map(|(extension, file)| screen_image(extension, file));
+            let first = outcomes.next().unwrap();
+            assert_eq!(
+                (first.releases, first.is_suspicious, first.waits),
+                (!is_threat, is_threat, false)
+            );
+            outcomes.for_each(|outcome| assert_eq!(outcome, first));
+        }
+    }
+}
+
+#[test]
+fn an_unfinished_file_is_awaited_and_only_its_readable_part_can_be_suspicious() {
+    for (name, percent, is_threat) in [("honest", 50, false), ("hidden", 80, true)] {
+        for (extension, mut file) in Picture::sample(name).files() {
+            let written = file.len() * percent / 100;
+            file[written..].fill(0);
+            let outcome = screen_image(extension, &file);
+            assert!(
+                outcome.waits && !outcome.releases && !outcome.unreadable.is_empty(),
+                "{name}.{extension}: {outcome:?}"
+            );
+            assert_eq!(outcome.is_suspicious, is_threat, "{name}.{extension}: {outcome:?}");
+        }
+    }
+}
+
+#[test]
+fn each_defect_is_named_and_makes_the_evidence_inconclusive() {
+    let honest = Picture::sample("honest");
+    let pale = |grey: f64| 0.75 + grey / 4.0;
+    for (picture, expected) in [
+        (honest.mapped(pale), "darkest parts are at 75 %"),
+        (honest.mapped(pale).painted(0..20, 0..255, 0), "too pale"),
+        (honest.mapped(|grey| grey.max(0.04)), "too pale"),
+        (honest.mapped(|grey| grey / 16.0), "too few grey levels"),
+        (honest.mapped(|grey| grey * 1.3), "overexposed"),
+        (honest.painted(0..920, 100..130, 0), "rows 100 to 129"),
+        (honest.painted(0..920, 100..130, 255), "rows 100 to 129"),
+        (honest.painted(600..700, 0..255, 128), "columns 600 to 699"),
+        (honest.painted(640..768, 64..192, 0), "column 640, row 64"),
+    ] {
+        let outcome = screen_image("pgm", &picture.pgm());
+        assert!(outcome.unreadable.contains(expected), "{expected}: {outcome:?}");
+        for step in outcome.evidence.iter().flat_map(|one| &one.steps) {
+            assert!(step.ability == Ability::Shielded && step.weights.0.iter().all(|weight| *weight >= 0));
+        }
+    }
+    assert!(screen_image("pgm", &Picture::sample("hidden").mapped(pale).pgm()).is_suspicious);
+    // A dead row, a border, and columns without beam.
+    for (columns, rows) in [(0..920, 90..91), (0..920, 245..255), (0..20, 0..255)] {
+        assert_eq!(
+            screen_image("pgm", &honest.painted(columns, rows, 0).pgm()).unreadable,
+            ""
+        );
+    }
+}
+
+#[test]
+fn every_view_counts_but_no_photo_or_preview() {
+    let (honest, hidden) = (Picture::sample("honest"), Picture::sample("hidden"));
+    let beside = |suffix: &str, file: &[u8]| {
+        let outcome = screen(&[(".xml", &record("pgm")), (".pgm", &honest.pgm()), (suffix, file)]);
+        (outcome.images, outcome.releases, outcome.is_suspicious)
+    };
+    assert_eq!(beside("_2.pgm", &hidden.pgm()), (2, false, true));
+    assert_eq!(beside("_2.pgm", &hidden.resized(800, 240).pgm()), (2, false, true));
+    assert_eq!(beside("_2.pgm", &hidden.pgm()[..9_000]), (2, false, false));
+    assert_eq!(beside("_2.tif", &[0; 100]), (2, false, false));
+    let unnamed = screen(&[
+        (".xml", b"<manif"),
+        ("_1.pgm", &honest.pgm()),
+        ("_2.pgm", &hidden.pgm()),
+    ]);
+    assert_eq!((unnamed.images, unnamed.is_suspicious), (2, true));
+    let photo = honest
+        .resized(700, 400)
+        .painted(0..700, 200..400, 90)
+        .painted(0..300, 200..400, 60);
+    for (suffix, picture) in [
+        ("_s.pgm", honest.resized(600, 166)),
+        ("_stamp.pgm", hidden.resized(600, 170)),
+        ("_left.pgm", photo),
+    ] {
+        assert_eq!(beside(suffix, &picture.pgm()), (1, true, false), "{suffix}");
+    }
+}
+
+#[test]
+fn zeros_in_a_compressed_tiff_are_damage_even_if_they_decode() {
+    let honest = Picture::sample("honest");
+    let mut strip = flate2::write::ZlibEncoder::new(Vec::new(), flate2::Compression::none());
+    strip.write_all(&honest.greys).unwrap();
+    let strip = strip.finish().unwrap();
+    let mut file = [&honest.tiff(1, false, 4)[..256], &strip].concat();
+    // The values of the compression and byte count tags.
+    file[54] = 8;
+    file[102..106].copy_from_slice(&(strip.len() as u32).to_le_bytes());
+    assert!(!is_incomplete(FileKind::Image, &file));
+    file[20_000..20_512].fill(0);
+    assert!(is_incomplete(FileKind::Image, &file));
+}
+
+#[test]
+fn images_past_the_budget_of_a_record_are_not_decoded() {
+    let (mut budget, largest) = (DecodeBudget::default(), b"P5 8000 8000 255\n");
+    assert_eq!(budget.charge(largest), Ok(()));
+    assert!(budget.charge(largest).unwrap_err().contains("80 million pixels"));
+    assert_eq!(budget.charge(b"P5 4000 4000 255\n"), Ok(()));
+}
+
+#[test]
+fn binning_a_noisy_image_keeps_the_analysed_pixels_and_hides_no_damage() {
+    let (mut file, mut noise) = (
+        Picture::sample("hidden").resized(101, 4_101).tiff(2, false, 4),
+        Noise::new(1, 0),
+    );
+    file[256..]
+        .iter_mut()
+        .step_by(2)
+        .for_each(|low_byte| *low_byte = below(&mut noise, 256) as u8);
+    let limit = file.len() * 2 / 5;
+    let (suffix, smaller) = shrink_image(&file, limit).unwrap();
+    assert!(suffix == ".binned.png" && Scan::read(&smaller).unwrap().pixels == Scan::read(&file).unwrap().pixels);
+    assert!(shrink_image(&file[..file.len() - 100], limit).is_none());
+}
+
+#[test]
+#[ignore = "slow: scanners"]
+fn an_image_past_the_file_limit_is_compressed_and_analysed() {
+    let file = Picture::sample("hidden").resized(8_000, 2_100).tiff(2, false, 4);
+    let outcome = screen_image("tif", &file);
+    assert!(
+        file.len() > FILE_BYTES_MAX && outcome.is_suspicious && outcome.unreadable.is_empty(),
+        "{outcome:?}"
+    );
+}
+
+#[test]
+#[ignore = "slow: scanners"]
+fn every_real_scan_qualifies_and_no_damaged_copy_does() {
+    let Some(folder) = outside_data("scans/images") else {
+        return;
+    };
+    let mut paths = Vec::from_iter(fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()));
+    paths.sort();
+    for (seed, path) in (0..).zip(paths) {
+        let file = fs::read(&path).unwrap();
+        let prelude = format!("{:?}", Scan::read(&file).unwrap().prelude());
+        assert!(!prelude.contains("ImageUnusable"), "{path:?}: {prelude}");
+        if seed % 3 == 0 {
+            let (damage, file) = damage_bytes(&mut Noise::new(seed, 0), &file);
+            assert!(is_incomplete(FileKind::Image, &file), "{path:?}: {damage}");
+        }
+    }
+}
