@@ -31,6 +31,8 @@ Examples:
     Document(DocumentBenchArgs),
     /// Measure the intake of an installed scanner: one record to its case, and a backlog.
     Scan(ScanBenchArgs),
+    /// Simulate four installed lanes near capacity, one failing for an hour, and compare missed deadlines with round robin.
+    Schedule(ScheduleBenchArgs),
     /// Measure startup with a long history: time until ready, catch-up time and memory.
     Restart(RestartArgs),
     /// Measure search over a long history, and writes while the search index is rebuilt.
@@ -357,6 +359,17 @@ pub struct ScanBenchArgs {
     /// Scans in the backlog.
     #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u32).range(2..=100_000))]
     pub(crate) scans: u32,
+}
+
+/// `portcullis bench schedule`.
+#[derive(Debug, Clone, Args)]
+pub struct ScheduleBenchArgs {
+    /// Number of runs, each with four hours of different traffic.
+    #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u32).range(1..=10_000))]
+    pub(crate) runs: u32,
+    /// Random seed; the same seed gives the same result.
+    #[arg(long, default_value_t = 1)]
+    pub(crate) seed: u64,
 }
 
 /// `portcullis bench visits`.

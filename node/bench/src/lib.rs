@@ -28,6 +28,7 @@ mod report;
 mod reporting;
 mod restart;
 mod scan;
+mod schedule;
 mod search;
 mod single_node;
 mod stages;
@@ -76,6 +77,7 @@ pub fn run(global: &GlobalOptions, command: BenchCommand) -> anyhow::Result<Exit
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
             runtime.block_on(LocalSet::new().run_until(scan::run(global, &args)))
         }
+        BenchCommand::Schedule(args) => schedule::run(global, &args),
         BenchCommand::Visits(args) => {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
             runtime.block_on(growth::run(global, &args))
@@ -116,6 +118,7 @@ async fn measure(global: &GlobalOptions, command: BenchCommand) -> anyhow::Resul
         BenchCommand::Month(_)
         | BenchCommand::Document(_)
         | BenchCommand::Scan(_)
+        | BenchCommand::Schedule(_)
         | BenchCommand::Visits(_)
         | BenchCommand::Report(_)
         | BenchCommand::Search(_)
@@ -165,6 +168,7 @@ async fn on(harness: &mut Harness, global: &GlobalOptions, command: &BenchComman
         BenchCommand::Month(_)
         | BenchCommand::Document(_)
         | BenchCommand::Scan(_)
+        | BenchCommand::Schedule(_)
         | BenchCommand::Visits(_)
         | BenchCommand::Report(_)
         | BenchCommand::Search(_)

@@ -27,7 +27,7 @@ async fn bench(arguments: &[&str]) -> Value {
         .env("TMPDIR", dir.path());
     let settings = match arguments[0] {
         // These start one node, or none.
-        "audit" | "report" | "search" | "visits" => &[],
+        "audit" | "report" | "schedule" | "search" | "visits" => &[],
         "failover" | "restart" => Timeouts::Short.settings(),
         _ => Timeouts::Long.settings(),
     };
@@ -504,4 +504,13 @@ async fn visits_are_measured_with_restart_backups_and_restore() {
         number(row, "incremental_mean_mb") < number(row, "full_backup_mb"),
         "{report}"
     );
+}
+
+#[tokio::test]
+#[ignore = "slow: demo"]
+async fn with_a_failing_lane_advice_misses_at_most_half_as_many_deadlines_as_round_robin() {
+    let report = bench(&["schedule"]).await;
+    let row = &report["results"][0];
+    assert!(number(row, "missed_by_round_robin") > 300.0, "{row}");
+    assert!(number(row, "ratio") <= 0.5, "{row}");
 }
