@@ -9,6 +9,8 @@
 mod device_file;
 mod evidence;
 mod fingerprint;
+#[cfg(test)]
+mod golden_tests;
 pub mod noise;
 pub mod originals;
 pub mod practice;

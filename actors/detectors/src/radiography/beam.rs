@@ -10,6 +10,7 @@
 //!
 //! The sum over energies contains beam hardening: the deeper, the harder what is left. No effective energy is assumed.
 
+use std::borrow::Cow;
 use std::sync::OnceLock;
 
 use portcullis_domain::reading::TRANSMISSION_FULL;
@@ -156,17 +157,17 @@ pub(super) struct Beam {
 }
 
 impl Beam {
-    /// The beam with this endpoint; none outside [`ENDPOINTS_KEV`]. The two usual ones are computed once in a process.
-    pub(super) fn of(endpoint_kev: u32) -> Option<std::borrow::Cow<'static, Self>> {
-        static SIX: OnceLock<Beam> = OnceLock::new();
-        static NINE: OnceLock<Beam> = OnceLock::new();
-        use std::borrow::Cow;
-        match endpoint_kev {
-            6_000 => Some(Cow::Borrowed(SIX.get_or_init(|| Self::new(6_000)))),
-            9_000 => Some(Cow::Borrowed(NINE.get_or_init(|| Self::new(9_000)))),
-            other if ENDPOINTS_KEV.contains(&other) => Some(Cow::Owned(Self::new(other))),
-            _ => None,
-        }
+    /// The beam with this endpoint; none outside [`ENDPOINTS_KEV`]. Multiples of 500 keV are computed once in a process.
+    pub(super) fn of(endpoint_kev: u32) -> Option<Cow<'static, Self>> {
+        const STEP_KEV: u32 = 500;
+        const SLOTS: usize = (*ENDPOINTS_KEV.end() / STEP_KEV) as usize + 1;
+        static CACHE: [OnceLock<Beam>; SLOTS] = [const { OnceLock::new() }; SLOTS];
+        ENDPOINTS_KEV
+            .contains(&endpoint_kev)
+            .then(|| match endpoint_kev % STEP_KEV {
+                0 => Cow::Borrowed(CACHE[(endpoint_kev / STEP_KEV) as usize].get_or_init(|| Self::new(endpoint_kev))),
+                _ => Cow::Owned(Self::new(endpoint_kev)),
+            })
     }
 
     fn new(endpoint_kev: u32) -> Self {
@@ -218,6 +219,17 @@ impl Beam {
     #[inline]
     pub(super) fn cellulose(&self, level: u16) -> f32 {
         self.by_pixel[usize::from(level)]
+    }
+
+    /// The sum of [`Beam::cellulose`] over these levels, added in order.
+    #[inline(always)]
+    pub(super) fn cellulose_sum(&self, levels: &[u16]) -> f32 {
+        // One bounds check instead of one for each level.
+        let (by_pixel, mut sum) = (&self.by_pixel[..1 << 16], 0.0);
+        for level in levels {
+            sum += by_pixel[usize::from(*level)];
+        }
+        sum
     }
 
     /// The areal mass of a material that lets through as much as this much cellulose, g/cm².

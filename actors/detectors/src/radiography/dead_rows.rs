@@ -6,6 +6,7 @@
 
 use std::ops::Range;
 
+use multiversion::multiversion;
 use portcullis_domain::reading::TRANSMISSION_FULL;
 
 /// A row is dark if its brightest pixel is below this share of those of its neighbours, which let at least so much through.
@@ -62,12 +63,9 @@ impl RowExtremes {
         }
     }
 
-    /// Takes in the levels of a column.
+    /// Takes in the levels of whole columns.
     pub(super) fn observe(&mut self, levels: &[u16]) {
-        for ((darkest, brightest), level) in self.darkest.iter_mut().zip(&mut self.brightest).zip(levels) {
-            *darkest = (*darkest).min(*level);
-            *brightest = (*brightest).max(*level);
-        }
+        widen_extremes(&mut self.darkest, &mut self.brightest, levels);
     }
 
     /// Marks the rows that are dark or stuck, in runs of at most `longest`.
@@ -76,6 +74,16 @@ impl RowExtremes {
         let ranges: Vec<u16> = self.brightest.iter().zip(&self.darkest).map(range).collect();
         DARK.mark(&self.brightest, TRANSMISSION_FULL, longest, dead);
         STUCK.mark(&ranges, 0, longest, dead);
+    }
+}
+
+#[multiversion(targets("x86_64+avx2"))]
+fn widen_extremes(darkest: &mut [u16], brightest: &mut [u16], levels: &[u16]) {
+    for column in levels.chunks_exact(darkest.len()) {
+        for ((darkest, brightest), level) in darkest.iter_mut().zip(&mut *brightest).zip(column) {
+            *darkest = (*darkest).min(*level);
+            *brightest = (*brightest).max(*level);
+        }
     }
 }
 

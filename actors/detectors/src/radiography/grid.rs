@@ -22,13 +22,13 @@ pub(super) struct Grid {
     view: View,
     /// No more strips are expected.
     finished: bool,
-    /// Worked out when it is first asked for after a strip.
+    /// Both are computed on first use after a strip. An outline needs only the vehicle.
+    vehicle: OnceLock<Option<Vehicle>>,
     rectified: OnceLock<Rectified>,
 }
 
 #[derive(Debug, Clone)]
 struct Rectified {
-    vehicle: Option<Vehicle>,
     rows: usize,
     /// Column after column, each from top to bottom.
     cells: Vec<Option<Cell>>,
@@ -44,8 +44,8 @@ pub(super) struct RowCounts {
 }
 
 impl Rectified {
-    fn of(raster: &Raster, vehicle: Option<Vehicle>) -> Self {
-        let parts: Vec<(Frame, Range<usize>, usize)> = match vehicle.as_ref().map(|vehicle| vehicle.bodies.as_slice()) {
+    fn of(raster: &Raster, vehicle: Option<&Vehicle>) -> Self {
+        let parts: Vec<(Frame, Range<usize>, usize)> = match vehicle.map(|vehicle| vehicle.bodies.as_slice()) {
             Some([a, b]) => vec![
                 (a.frame, a.columns.start..a.interior.end, a.rows),
                 (b.frame, b.interior.start..b.columns.end, b.rows),
@@ -65,7 +65,7 @@ impl Rectified {
                 }
             }
         }
-        Self { vehicle, rows, cells }
+        Self { rows, cells }
     }
 }
 
@@ -97,12 +97,14 @@ impl Grid {
             raster: Arc::new(Raster::new(strip)?),
             view,
             finished: false,
+            vehicle: OnceLock::new(),
             rectified: OnceLock::new(),
         })
     }
 
     /// Takes a strip in. Columns that came before are left out.
     pub(super) fn push(&mut self, strip: &ImageStrip) -> Taken {
+        self.vehicle.take();
         self.rectified.take();
         Arc::make_mut(&mut self.raster).push(strip)
     }
@@ -119,7 +121,7 @@ impl Grid {
     #[inline]
     fn rectified(&self) -> &Rectified {
         self.rectified
-            .get_or_init(|| Rectified::of(&self.raster, Vehicle::locate(&self.raster, self.view)))
+            .get_or_init(|| Rectified::of(&self.raster, self.vehicle()))
     }
 
     /// The grid of each of two containers alone, from left to right; none unless there are two.
@@ -130,14 +132,15 @@ impl Grid {
         };
         Some([left, right].map(|body| Self {
             raster: Arc::clone(&self.raster),
-            rectified: Rectified::of(&self.raster, vehicle.with_only(body, &self.raster, self.view)).into(),
+            vehicle: vehicle.with_only(body, &self.raster, self.view).into(),
+            rectified: OnceLock::new(),
             ..*self
         }))
     }
 
     #[inline]
     fn cell(&self, column: usize, row: usize) -> Option<&Cell> {
-        let Rectified { rows, cells, .. } = self.rectified();
+        let Rectified { rows, cells } = self.rectified();
         cells.get(column * rows + row)?.as_ref()
     }
 
@@ -148,7 +151,9 @@ impl Grid {
 
     /// What was found in the image; none if no container was.
     pub(super) fn vehicle(&self) -> Option<&Vehicle> {
-        self.rectified().vehicle.as_ref()
+        self.vehicle
+            .get_or_init(|| Vehicle::locate(&self.raster, self.view))
+            .as_ref()
     }
 
     /// Whether the container was located.
@@ -208,6 +213,12 @@ impl Grid {
             let (x, y) = frame.in_image(column, row);
             self.raster.pixel(x, y)
         })
+    }
+
+    /// The corners in the image of these columns of a box, from its roof to its floor.
+    pub(super) fn span_corners(&self, columns: &Range<usize>) -> Corners {
+        let rows = self.body_at(columns.start as f64).map_or(0, |body| body.rows);
+        self.corners([columns.start, 0, columns.end, rows].map(|cells| cells as f64))
     }
 
     /// Pixel columns across the container in which the beam changed too much to be followed.

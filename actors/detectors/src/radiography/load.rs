@@ -11,7 +11,7 @@ use super::View;
 use super::beam::Material;
 use super::goods::Declared;
 use super::grid::Grid;
-use super::locate::{Body, END_MM, Floor, Side, Unit, Vehicle};
+use super::locate::{Body, END_MM, Floor, Side, Unit};
 use super::outline::Outline;
 use super::size_type::SizeType;
 
@@ -52,7 +52,7 @@ pub(super) struct Load {
     /// The mass is that of the one declared container.
     pub(super) mass_comparable: bool,
     /// The end of the image that the front of the container points to.
-    front: Side,
+    pub(super) front: Side,
     /// True lengths over those that the stated pixel size gives.
     stretch: f64,
     /// Share of the load that was before the beam, 0 to 1.
@@ -158,6 +158,12 @@ impl Extent {
         }
         Some(extent)
     }
+
+    /// The end with the reefer unit, or else the front of the vehicle.
+    fn front(&self, grid: &Grid) -> Side {
+        let by_unit = self.unit.as_ref().map(|unit| unit.side);
+        by_unit.or_else(|| grid.vehicle()?.front).unwrap_or(Side::Left)
+    }
 }
 
 /// Whether an end is outside the image. An image that was cropped to the container has no air around it either, but has like ends
@@ -251,16 +257,13 @@ impl Load {
         let coverage = (seen_columns as f64 / extent.expected.max(1.0)).min(planned).min(1.0);
         let vehicle = grid.vehicle();
         let one_box = vehicle.is_some_and(|vehicle| vehicle.bodies.len() == 1);
-        let front = extent.unit.as_ref().map(|unit| unit.side);
         let goods_kg = goods_g / 1_000.0;
         Some(Self {
             columns: (from, to),
-            machinery: extent.unit.map(|unit| (unit.columns.start, unit.columns.end)),
+            machinery: extent.unit.as_ref().map(|unit| (unit.columns.start, unit.columns.end)),
             reefer_declared: size_type.is_reefer() == Some(true),
             mass_comparable: one_box && !matches!(extent.length, Length::Misfit { .. }),
-            front: front
-                .or(vehicle.and_then(|vehicle| vehicle.front))
-                .unwrap_or(Side::Left),
+            front: extent.front(grid),
             stretch: extent.stretch,
             coverage,
             length: extent.length,
@@ -315,21 +318,22 @@ impl Load {
             c.1.max(d.1),
         )
     }
+}
 
-    /// The boxes of the vehicle and the reefer unit, in pixels.
-    pub(super) fn outline(&self, grid: &Grid, vehicle: &Vehicle) -> Outline {
-        let corners = |(from, to): (usize, usize)| {
-            let rows = grid.body_at(from as f64).map_or(0, |body| body.rows);
-            grid.corners([from, 0, to, rows].map(|cells| cells as f64))
-        };
-        let boxes = vehicle.bodies.iter().map(|body| (body.columns.start, body.columns.end));
-        Outline {
-            boxes: boxes.map(corners).collect(),
-            whole: vehicle.bodies.iter().all(|body| body.whole),
-            front_at_left: matches!(self.front, Side::Left),
-            reefer_unit: self.machinery.map(corners),
-        }
-    }
+/// The boxes of the vehicle and the reefer unit, in pixels; none if no container was located.
+pub(super) fn outline(grid: &Grid, manifest: &Manifest) -> Option<Outline> {
+    let vehicle = grid.vehicle()?;
+    let extent = Extent::of(grid, SizeType(&manifest.size_type))?;
+    Some(Outline {
+        boxes: vehicle
+            .bodies
+            .iter()
+            .map(|body| grid.span_corners(&body.columns))
+            .collect(),
+        whole: vehicle.bodies.iter().all(|body| body.whole),
+        front_at_left: extent.front(grid) == Side::Left,
+        reefer_unit: extent.unit.map(|unit| grid.span_corners(&unit.columns)),
+    })
 }
 
 /// The median; 0 of nothing.

@@ -240,9 +240,7 @@ impl RadiographyInterpreter {
 
     /// Where the container is in the image; none if it was not located.
     pub fn outline(&self, manifest: &Manifest) -> Option<Outline> {
-        let grid = self.grid.as_ref().filter(|grid| grid.outlined())?;
-        let load = Load::find(grid, self.view, manifest, &Declared::of(manifest))?;
-        Some(load.outline(grid, grid.vehicle()?))
+        load::outline(self.grid.as_ref()?, manifest)
     }
 }
 

@@ -5,7 +5,7 @@ use portcullis_domain::finding::{Finding, FindingCode};
 
 use super::grid::{Grid, RowCounts};
 use super::load::{Length, Load};
-use super::locate::Vehicle;
+use super::locate::{Side, Vehicle};
 use super::{COVERAGE_CLEAR, COVERAGE_MIN, DARK_CLEAR, DARK_MAX, RadiographyInterpreter};
 
 /// With a larger share of its rows interpolated, the view is degraded.
@@ -99,9 +99,14 @@ fn ends_too_soon(grid: &Grid, load: &Load) -> bool {
 
 /// Such as `12.2 m container with a reefer unit (pixels 10,35 to 438,228)`.
 fn describe(vehicle: &Vehicle, grid: &Grid, load: &Load) -> String {
-    let outline = load.outline(grid, vehicle);
-    let (left, top) = outline.boxes.first().map_or((0, 0), |corners| corners[0]);
-    let (right, bottom) = outline.boxes.last().map_or((0, 0), |corners| corners[2]);
+    let (left, top) = vehicle
+        .bodies
+        .first()
+        .map_or((0, 0), |body| grid.span_corners(&body.columns)[0]);
+    let (right, bottom) = vehicle
+        .bodies
+        .last()
+        .map_or((0, 0), |body| grid.span_corners(&body.columns)[2]);
     let boxes = match vehicle.bodies.as_slice() {
         [body] => format!(
             "{:.1} m container",
@@ -114,7 +119,7 @@ fn describe(vehicle: &Vehicle, grid: &Grid, load: &Load) -> String {
         (Some(_), true) => " with a reefer unit",
         (Some(_), false) => " with an undeclared reefer unit",
     };
-    let front = if outline.front_at_left {
+    let front = if load.front == Side::Left {
         ""
     } else {
         ", front at the right"

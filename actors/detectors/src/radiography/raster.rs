@@ -113,6 +113,13 @@ struct Sums {
     dark: u16,
 }
 
+/// Adjacent rows of cells that are equally high and contain no lost pixel row.
+struct RowRun {
+    cell_rows: Range<usize>,
+    /// Pixel rows in each cell.
+    height: usize,
+}
+
 /// What was seen in a cell.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Cell {
@@ -214,6 +221,7 @@ impl Raster {
         let step_before = self.coarse_step();
         let mut energies: Vec<Vec<u16>> = strip.energies.iter().map(|energy| self.correct(energy)).collect();
         self.find_dead_rows(&energies[0]);
+        let runs = self.row_runs();
         let mut repeated = false;
         for column in first..end {
             if std::mem::replace(&mut self.covered[column], true) {
@@ -227,7 +235,13 @@ impl Raster {
                 followed &= self.follow_beam(&mut levels[within.clone()]);
             }
             self.unfollowed.extend((!followed).then_some(column));
-            self.bin(column, &energies, within);
+            let (low, high) = (
+                &energies[0][within.clone()],
+                energies.get(1).map(|levels| &levels[within]),
+            );
+            for run in &runs {
+                self.bin(column, run, low, high);
+            }
         }
         let changed = if self.coarse_step() == step_before {
             first / self.cell_pixels.0 * self.rows()..end.div_ceil(self.cell_pixels.0) * self.rows()
@@ -310,9 +324,7 @@ impl Raster {
 
     fn find_dead_rows(&mut self, levels: &[u16]) {
         let mut dead = self.reported_dead.clone();
-        for column in levels.chunks_exact(dead.len()) {
-            self.extremes.observe(column);
-        }
+        self.extremes.observe(levels);
         let longest = (INTERPOLATED_UM / self.geometry.row_um).max(INTERPOLATED_ROWS) as usize;
         self.extremes.mark_dead(longest, &mut dead);
         self.dead_rows = DeadRows::of(&dead, longest);
@@ -326,41 +338,66 @@ impl Raster {
         let top = levels.get(lost.map_or(0, |run| run.end)..above).unwrap_or_default();
         match air_level(top) {
             Some(air) if (air / f64::from(TRANSMISSION_FULL) - 1.0).abs() > BEAM_CHANGE_MAX => return false,
-            Some(air) => scale(levels, 1.0 / air),
-            None => {}
+            Some(air) if air != f64::from(TRANSMISSION_FULL) => scale(levels, 1.0 / air),
+            _ => {}
         }
         true
     }
 
-    /// Adds a column of pixels, which lies `within` the levels of each energy, to its cells.
-    fn bin(&mut self, column: usize, energies: &[Vec<u16>], within: Range<usize>) {
-        let (rows, fine_pixels) = (self.rows(), self.fine_pixels());
-        let fine = &mut self.fine[column / fine_pixels * rows..][..rows];
-        let cells = &mut self.sums[column / self.cell_pixels.0 * rows..][..rows];
-        let low = &energies[0][within.clone()];
-        let high = energies.get(1).map(|levels| &levels[within]).zip(self.beams.get(1));
-        let (beam, lost): (&Beam, _) = (&self.beams[0], &self.dead_rows.lost);
-        for ((cell, fine), edges) in cells.iter_mut().zip(fine).zip(self.row_edges.windows(2)) {
-            if lost.iter().any(|run| run.start < edges[1] && edges[0] < run.end) {
+    fn row_runs(&self) -> Vec<RowRun> {
+        let mut runs: Vec<RowRun> = Vec::new();
+        for (row, edges) in self.row_edges.windows(2).enumerate() {
+            let (height, lost) = (edges[1] - edges[0], &self.dead_rows.lost);
+            if lost.iter().any(|rows| rows.start < edges[1] && edges[0] < rows.end) {
                 continue;
             }
-            let low = &low[edges[0]..edges[1]];
-            cell.pixels += low.len() as u16;
-            let sum = low.iter().map(|level| beam.cellulose(*level)).sum::<f32>();
-            cell.areal[0] += sum;
-            *fine += sum / (low.len() * fine_pixels) as f32;
-            let dark = match high {
-                None => low.iter().filter(|level| **level < DARK_LEVEL).count(),
-                Some((high, beam)) => {
-                    let high = &high[edges[0]..edges[1]];
-                    cell.areal[1] += high.iter().map(|level| beam.cellulose(*level)).sum::<f32>();
-                    low.iter()
-                        .zip(high)
-                        .filter(|(a, b)| (**a).max(**b) < DARK_LEVEL)
-                        .count()
+            match runs.last_mut() {
+                Some(run) if run.cell_rows.end == row && run.height == height => run.cell_rows.end += 1,
+                _ => runs.push(RowRun {
+                    cell_rows: row..row + 1,
+                    height,
+                }),
+            }
+        }
+        runs
+    }
+
+    /// Adds a column of pixels, given as its levels at each energy, to its cells in these rows.
+    fn bin(&mut self, column: usize, run: &RowRun, low: &[u16], high: Option<&[u16]>) {
+        // A constant height unrolls the loops over a cell's few pixels. These heights cover pixels of 3 to 12 mm.
+        macro_rules! unrolled_for {
+            ($($height:literal)*) => {
+                match run.height {
+                    $($height => self.bin_rows(column, &run.cell_rows, $height, low, high),)*
+                    height => self.bin_rows(column, &run.cell_rows, height, low, high),
                 }
             };
-            cell.dark += dark as u16;
+        }
+        unrolled_for!(3 4 5 6 7 8 9 10);
+    }
+
+    #[inline(always)]
+    fn bin_rows(&mut self, column: usize, cell_rows: &Range<usize>, height: usize, low: &[u16], high: Option<&[u16]>) {
+        let (rows, fine_pixels, top) = (self.rows(), self.fine_pixels(), self.row_edges[cell_rows.start]);
+        let fine = &mut self.fine[column / fine_pixels * rows..][cell_rows.clone()];
+        let cells = &mut self.sums[column / self.cell_pixels.0 * rows..][cell_rows.clone()];
+        let (beam, fine_area): (&Beam, _) = (&self.beams[0], (height * fine_pixels) as f32);
+        let high: Option<(&[u16], &Beam)> = high.zip(self.beams.get(1).map(AsRef::as_ref));
+        for (row, cell) in cells.iter_mut().enumerate() {
+            let first = top + row * height;
+            let low = &low[first..][..height];
+            let sum = beam.cellulose_sum(low);
+            cell.pixels += height as u16;
+            cell.areal[0] += sum;
+            fine[row] += sum / fine_area;
+            cell.dark += match high {
+                None => count_dark(low, low),
+                Some((high, beam)) => {
+                    let high = &high[first..][..height];
+                    cell.areal[1] += beam.cellulose_sum(high);
+                    count_dark(low, high)
+                }
+            };
         }
     }
 
@@ -507,6 +544,16 @@ impl Raster {
     }
 }
 
+/// Counts the pixels that are dark at both energies.
+#[inline(always)]
+fn count_dark(low: &[u16], high: &[u16]) -> u16 {
+    let mut count = 0;
+    for (at, level) in low.iter().enumerate() {
+        count += u16::from(high[at].max(*level) < DARK_LEVEL);
+    }
+    count
+}
+
 /// The mean level of the flat run at the top of a column; none if it is too short to be air.
 fn air_level(top: &[u16]) -> Option<f64> {
     let mut first: [u16; 3] = *top.first_chunk()?;
@@ -541,4 +588,58 @@ fn least_signal(levels: &[u16]) -> u16 {
         .iter()
         .fold(u16::MAX, |least, level| least.min(level.wrapping_sub(1)));
     below.saturating_add(1)
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    #[test]
+    fn scaling_to_open_beam_changes_no_level() {
+        let mut levels = Vec::from_iter(0..=u16::MAX);
+        scale(&mut levels, 1.0 / f64::from(TRANSMISSION_FULL));
+        assert!(levels.into_iter().eq(0..=u16::MAX));
+    }
+
+    proptest! {
+        #[test]
+        fn binning_equals_summing_each_cell_on_its_own(
+            levels in prop::collection::vec(prop::collection::vec(prop_oneof![0..2 * DARK_LEVEL, any::<u16>()], 100), 1..=2),
+            cell_height in 1_u32..14,
+            (first, end) in (0_u32..30, 60_u32..=100),
+            lost in (0_usize..150).prop_map(|row| row..row + 9),
+        ) {
+            let energy = |(pixels, endpoint_kev)| EnergyImage { endpoint_kev, references: None, pixels };
+            let mut raster = Raster::new(&ImageStrip {
+                first_column: 0,
+                columns_planned: None,
+                width: 1,
+                height: 100,
+                column_um: FINE_UM / 2,
+                row_um: CELL_UM / cell_height,
+                container_rows: Some(RowRange { first, end }),
+                energies: levels.iter().cloned().zip([6_000, 9_000]).map(energy).collect(),
+            }).unwrap();
+            (raster.sums, raster.fine) = (vec![Sums::default(); raster.rows()], vec![0.0; raster.rows()]);
+            raster.dead_rows.lost.push(lost.clone());
+            for run in raster.row_runs() {
+                raster.bin(0, &run, &levels[0], levels.get(1).map(Vec::as_slice));
+            }
+            for (cell, edges) in raster.row_edges.windows(2).enumerate() {
+                let (rows, mut expected) = (edges[0]..edges[1], Sums::default());
+                let is_lost = rows.clone().any(|row| lost.contains(&row));
+                for row in rows.clone().filter(|_| !is_lost) {
+                    expected.pixels += 1;
+                    expected.dark += u16::from(levels.iter().all(|levels| levels[row] < DARK_LEVEL));
+                    for (energy, levels) in levels.iter().enumerate() {
+                        expected.areal[energy] += raster.beams[energy].cellulose(levels[row]);
+                    }
+                }
+                prop_assert_eq!(raster.sums[cell], expected);
+                prop_assert_eq!(raster.fine[cell], expected.areal[0] / (2 * rows.len()) as f32);
+            }
+        }
+    }
 }
