@@ -40,7 +40,7 @@ fn read(extension: &str, record: &[u8]) -> v1::ScanRecord {
     };
     let mut record = prepare(group, &scanner, Extent::Everything).unwrap().record;
     decode_record(record.clone()).unwrap();
-    record.files.retain(|file| file.content == THREAT);
+    record.files.retain(|file| file.kind() == v1::scan_file::Kind::Image);
     record
 }
 
