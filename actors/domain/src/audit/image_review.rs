@@ -158,7 +158,8 @@ impl Visit {
         }
         let (stopped, unanswered) = (self.stopped.take(), self.unanswered.take());
         let is_rescanned = unanswered == Some(ImageVerdict::Unreadable) && self.read.len() > 1;
-        let is_replaced = std::mem::take(&mut self.image_replaceable)
+        let is_replaced = !was_cleared
+            && std::mem::take(&mut self.image_replaceable)
             && stopped == Some(ImageVerdict::Unreadable)
             && self.read.len() > 1;
         let unread = self.images.iter().filter(|one| reads_all && !self.read.contains(one));

@@ -167,7 +167,7 @@ finding_codes! {
     // About transmission images.
     200 ColumnsMissing "COLUMNS_MISSING" "Image columns are missing or duplicated.",
     201 ColumnsDisordered "COLUMNS_DISORDERED" "Image strips arrived out of order.",
-    202 ImageUnusable "IMAGE_UNUSABLE" "An image strip is unusable.",
+    202 ImageUnusable "IMAGE_UNUSABLE" "An image, or a strip of it, is unusable.",
     203 NotPenetrated "NOT_PENETRATED" "The beam did not penetrate parts of the container.",
     204 DensityAnomaly "DENSITY_ANOMALY" "A region of the image is denser or less dense than its surroundings.",
     205 BeamUnsteady "BEAM_UNSTEADY" "The beam varied too much during the pass to be corrected.",

@@ -159,7 +159,8 @@ impl Ledger {
     pub(super) fn settlement(&self, open: &OpenReview, outcome: Option<ImageVerdict>) -> Event {
         let stage = self.cases.get(open.inspection).and_then(|case| {
             let is_last = case.awaited_reviews().map(|one| one.id).eq([open.review.id]);
-            let stage = match outcome > Some(ImageVerdict::Clear) {
+            let is_replaced = outcome == Some(ImageVerdict::Unreadable) && case.is_of_replaced_file(&open.review);
+            let stage = match outcome > Some(ImageVerdict::Clear) && !is_replaced {
                 true => stage_under(case, Tier::Review),
                 false if is_last && case.awaits_only_analyst() => Stage::Released,
                 false => case.stage,

@@ -131,7 +131,8 @@ impl Ledger {
             let is_bare = |first: &Scan| first.files.len() == 1 && scan.files.len() > 1;
             let mut scans = other.scans.iter().map(|one| &*one.scan);
             let precedes = |first: &Scan| is_bare(first) || first.is_damaged();
-            other.is_unidentified() && scans.all(|first| first.origin.scanner() == scan.origin.scanner() && precedes(first))
+            other.is_unidentified()
+                && scans.all(|first| first.origin.scanner() == scan.origin.scanner() && precedes(first))
         };
         let copy_of = self.scans.copy_of(&scan, no);
         let copy_of = copy_of.filter(|other| self.cases.get(*other).is_none_or(|other| !is_same_scan(other)));
@@ -325,6 +326,16 @@ impl Ledger {
                 .map_or(verdict.tier, |case| {
                     case.suspicion_beyond_examination(&analysis.evidence, &verdict)
                 }),
+        };
+        // A damaged record may have lost an alarm. A container that still waits for a scan goes on waiting instead.
+        let is_decided =
+            |case: &Inspection| case.conclusion.is_some() || (case.is_on_documents() && !case.is_unannounced());
+        let may_hide_alarm =
+            scan.is_damaged() && case.is_some_and(|case| is_decided(case) && case.scan(scan.id).is_none());
+        let suspicion = if may_hide_alarm {
+            suspicion.max(Tier::Review)
+        } else {
+            suspicion
         };
         let needs_no_officer = suspicion == Tier::Release && self.is_dispensable(policy, &scan, &analysis);
         let stage = case.map(|case| {

@@ -95,6 +95,19 @@ impl Inspection {
             .any(|(_, readings)| self.is_defective_image(*readings))
     }
 
+    /// Whether a review is of a defective file, and a later good image, which analysts read too, is weighed in its place.
+    pub(crate) fn is_of_replaced_file(&self, review: &ImageReview) -> bool {
+        let is_replacement = |later: &ImageReview| {
+            let ImageSource::Scan(id) = later.task.source else {
+                return false;
+            };
+            later.id > review.id
+                && self.scan(id).is_some_and(|scan| self.rests_on(scan))
+                && !self.shows_defective_image(later)
+        };
+        self.shows_defective_image(review) && self.image_reviews.iter().any(is_replacement)
+    }
+
     /// Whether its release waits for the verdict on one of its images.
     pub fn awaits_analyst(&self) -> bool {
         self.awaited_reviews().next().is_some()

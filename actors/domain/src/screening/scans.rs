@@ -17,7 +17,7 @@ use crate::sensing::scan::Scan;
 /// The evidence of a visit's first scan has this pass number. Those of lane passes start at 1.
 pub const FIRST_SCAN_PASS: PassNo = PassNo(1001);
 /// A scan may precede the arrival or ready time by this long, in milliseconds: reports are late, and so are scanners' links.
-const EARLY_MAX_MS: u64 = 36 * 3600 * 1000;
+pub(crate) const EARLY_MAX_MS: u64 = 36 * 3600 * 1000;
 /// The same before an export's gate-in: until then, its load can be changed.
 const EXPORT_EARLY_MAX_MS: u64 = 6 * 3600 * 1000;
 /// A score that has risen by at most this much, in milli-decibans, is taken to show the same load: twice the odds.
@@ -94,7 +94,7 @@ pub enum Flaw {
     Detached,
     /// Its image is a copy of an earlier one.
     Copy,
-    /// None of its files gave evidence.
+    /// None of its files gave evidence, or one of its X-ray views is missing.
     Unreadable,
     /// It was captured before this visit.
     TooOld,
@@ -134,7 +134,7 @@ impl Flaw {
         match self {
             Self::Detached => "It was reassigned to another container.",
             Self::Copy => "Its image is a copy of an earlier one.",
-            Self::Unreadable => "It has no readable image or portal record.",
+            Self::Unreadable => "It has no readable image or portal record, or lacks a view.",
             Self::TooOld => "It was captured before this visit.",
             Self::Future => "Its capture time is in the future; check the scanner's clock and time zone.",
             Self::OtherTerminal => "Its sender may submit scans only for another terminal.",
@@ -351,7 +351,10 @@ impl Inspection {
             (one.scan.is_candidate_notice(), Flaw::Candidate),
             (one.scan.is_nearby_alarm(), Flaw::Nearby),
             (one.copy_of.is_some(), Flaw::Copy),
-            (self.scan_evidence(one).is_empty(), Flaw::Unreadable),
+            (
+                self.scan_evidence(one).is_empty() || one.scan.lacks_view(),
+                Flaw::Unreadable,
+            ),
             (is_foreign, Flaw::OtherTerminal),
             (one.scan.is_damaged(), Flaw::Damaged),
             (is_early, Flaw::TooOld),

@@ -345,6 +345,15 @@ impl Scan {
         self.has_finding(FindingCode::ScanUnassigned)
     }
 
+    /// Whether its record names an X-ray image that was not delivered. Always false for a scan from before cluster version 6.
+    pub(crate) fn lacks_view(&self) -> bool {
+        self.origin.lane().is_some()
+            && self
+                .files
+                .iter()
+                .any(|file| file.kind == FileKind::Image && file.stored.is_none())
+    }
+
     pub(crate) fn is_damaged(&self) -> bool {
         self.has_finding(FindingCode::RecordDamaged)
     }

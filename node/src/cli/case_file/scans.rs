@@ -33,7 +33,7 @@ pub(in crate::cli) fn text(case: &v1::Inspection, records: &[v1::ScanRecord], la
                 "its image is a copy of one of insp-{}",
                 scan.copy_of.unwrap_or_default()
             ),
-            "unreadable" => "it has no readable image or portal record".to_owned(),
+            "unreadable" => "it has no readable image or portal record, or lacks a view".to_owned(),
             "too_old" => "it was captured before this visit".to_owned(),
             "future" => "its capture time is in the future".to_owned(),
             "other_terminal" => "its sender may submit scans only for another terminal".to_owned(),

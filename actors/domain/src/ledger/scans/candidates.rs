@@ -21,7 +21,7 @@ use crate::screening::gate::Blocker;
 use crate::screening::image_review::{ImageSource, ImageVerdict};
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::Tier;
-use crate::screening::scans::RecordedScan;
+use crate::screening::scans::{EARLY_MAX_MS, RecordedScan};
 use crate::screening::visit::{Cause, Closure};
 use crate::sensing::scan::Scan;
 
@@ -153,6 +153,12 @@ impl Ledger {
         }
     }
 
+    /// Whether a scan of `source` has stopped containers, none of which is the one that it is assigned to.
+    pub(super) fn frees_all_candidates(&self, source: InspectionNo, assigned_to: InspectionNo) -> bool {
+        let mut each = self.unassigned_of(source).into_iter().map(|(_, one)| one.stopped);
+        each.any(|stopped| !stopped.is_empty() && !stopped.contains(&assigned_to))
+    }
+
     fn unassigned_of(&self, source: InspectionNo) -> Vec<(UnassignedKey, UnassignedScan)> {
         let keys = (source, Digest([0; 32]))..=(source, Digest([u8::MAX; 32]));
         let entries = self.scans.traffic.unassigned.range(keys);
@@ -192,8 +198,10 @@ impl Ledger {
     fn candidate_distance(&self, unassigned: &UnassignedScan, case: &Inspection) -> Option<usize> {
         let scan = &unassigned.scan;
         let distance = scan.distance_to(&case.equipment);
+        let may_be_in_port = || case.was_seen() || case.ready_at.millis_since(scan.captured_at) <= EARLY_MAX_MS;
         let is_candidate = distance <= if unassigned.is_suspicious { MISREAD_MAX } else { 0 }
             && !case.is_unannounced()
+            && (distance == 0 || may_be_in_port())
             && case.scan(scan.id).is_none_or(|own| own.detached)
             && matches!(self.visit_at(&case.equipment, scan.captured_at), Some(ScanTarget::Visit(no, _)) if no == case.no);
         is_candidate.then_some(distance)
@@ -251,7 +259,8 @@ impl Ledger {
         after.remove_cause(&cause, None);
         let is_released = case.stage == Stage::UnderReview
             && self.release_gate(&after) == [Blocker::Decision]
-            && self.was_approved(case);
+            && self.was_approved(case)
+            && !self.has_record_in_inbox(no);
         Some(Event::CauseRemoved {
             inspection: no,
             equipment: case.equipment.clone(),

@@ -256,10 +256,9 @@ impl Ledger {
             );
             self.raise_alone(spot, &from.equipment, &[principal], what);
         }
-        if let Some(case) = case
-            && differences(&scan.named, equipment) > MISREAD_MAX
-            && case.conclusion.is_none()
-            && case.stage != Stage::Released
+        let may_satisfy_selection = case.is_some_and(|case| case.conclusion.is_none() && case.stage != Stage::Released);
+        if differences(&scan.named, equipment) > MISREAD_MAX
+            && (may_satisfy_selection || self.frees_all_candidates(from.inspection, no))
         {
             let what = format!("{principal} assigned a scan to {no} that does not show its number; check the photos");
             self.raise_alone(spot, equipment, &[principal], what);

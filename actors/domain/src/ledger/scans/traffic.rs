@@ -4,8 +4,8 @@
 use imbl::{OrdMap, OrdSet, Vector};
 
 use super::Scanner;
-use super::inbox::Inbox;
 use super::candidates::{NoticeChange, UnassignedKey, UnassignedScan};
+use super::inbox::Inbox;
 use super::joining::JoinCheck;
 use super::nearby_alarms::{Alarm, Match};
 use crate::base::codec::canonical;

@@ -44,18 +44,11 @@ impl Inspection {
         self.visit.lane_work.needs_ruling |= self.awaits_rescan() || (is_record && self.awaits_late_evidence());
     }
 
-    /// The verdict "unreadable" on a defective file needs no officer once a good image, which analysts read too, has taken its place.
+    /// The verdict "unreadable" on a defective file needs no officer once a good image has taken its place.
     pub(super) fn overrule_replaced_files(&mut self) {
-        let is_replacement = |review: &ImageReview| {
-            let is_weighed = matches!(review.task.source, ImageSource::Scan(id) if self.scan(id).is_some_and(|scan| self.rests_on(scan)));
-            is_weighed && !self.shows_defective_image(review)
-        };
-        if !self.image_reviews.iter().any(is_replacement) {
-            return;
-        }
         for at in 0..self.image_reviews.len() {
             let review = &self.image_reviews[at];
-            if review.outcome == Some(ImageVerdict::Unreadable) && self.shows_defective_image(review) {
+            if review.outcome == Some(ImageVerdict::Unreadable) && self.is_of_replaced_file(review) {
                 self.image_reviews[at].overruled = true;
             }
         }

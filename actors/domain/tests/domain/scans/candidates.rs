@@ -139,3 +139,37 @@ fn only_the_five_closest_numbers_are_stopped(version: Version) {
     assert!(is_stopped(BOX));
     assert_eq!(fleet.iter().filter(|container| is_stopped(container)).count(), 4);
 }
+
+#[apply(from_v6!)]
+fn a_damaged_record_stops_the_released_container_that_it_names(version: Version) {
+    let mut port = released(version, BOX);
+    let damaged = Scan {
+        named: id(BOX),
+        ..mentioning(&port, true)
+    };
+    submit(&mut port, &damaged, CLEAN);
+    assert_eq!(gate(&port, BOX), [Blocker::SuspiciousScan]);
+    port.check();
+}
+
+#[apply(from_v6!)]
+fn assigning_the_scan_to_none_of_its_candidates_raises_an_alarm(version: Version) {
+    let mut port = released(version, BOX);
+    add_clean(&mut port, 3, SECOND);
+    let misread = record(&port, 9, MISREAD);
+    submit(&mut port, &misread, CONTRABAND);
+    assign(&mut port, &misread, SECOND, CONTRABAND);
+    assert!(alarms(&mut port).contains(&format!("alone:{SECOND}")));
+}
+
+#[apply(from_v6!)]
+fn a_similar_number_that_is_still_at_sea_is_not_stopped(version: Version) {
+    let mut port = port(version, None);
+    let announcement = Announcement {
+        ready_at: Some(port.now.plus_millis(7 * 24 * HOUR_MS)),
+        ..build::announcement(id(BOX), "north", cuscar("M", "090111", 12))
+    };
+    port.external("tos", ExternalBody::Announce(announcement)).unwrap();
+    scan(&mut port, 9, MISREAD, CONTRABAND);
+    assert_eq!(port.case(BOX).scans, []);
+}

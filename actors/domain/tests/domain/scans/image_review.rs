@@ -149,6 +149,15 @@ pub(super) fn read(port: &mut Port, verdict: ImageVerdict) {
     read_as(port, "ida", verdict, ONCE);
 }
 
+/// Reads whichever image is allocated next.
+pub(super) fn read_next(port: &mut Port, verdict_on: impl Fn(EntryNo) -> ImageVerdict) {
+    sign_on(port, "ida");
+    allocate(port);
+    let review = held(port, "ida")[0];
+    give(port, "ida", review, verdict_on(review), ONCE).unwrap();
+    sign_off(port, "ida");
+}
+
 fn release_by(port: &mut Port, by: &str, container: &str, alone: bool) -> Done {
     let decide = ExternalBody::Decide {
         inspection: port.case(container).no,

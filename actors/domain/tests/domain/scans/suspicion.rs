@@ -246,3 +246,24 @@ fn a_container_that_is_brought_back_keeps_its_visit_only_with_a_new_scan(version
         port.check();
     }
 }
+
+#[test]
+fn a_clean_view_counts_only_once_the_other_view_of_its_record_is_delivered() {
+    use portcullis_domain::scan::{FileKind, ScanFile};
+    let mut port = port(Version::NEWEST, None);
+    declare(&mut port, BOX, "M");
+    for (second, stage) in [(None, Stage::Queued), (Some(Digest([2; 32])), Stage::Released)] {
+        let files = [Some(Digest([1; 32])), second].map(|stored| ScanFile {
+            kind: FileKind::Image,
+            size: 9,
+            stored,
+        });
+        let scan = Scan {
+            revision: Digest::of(&to_bytes(&second)),
+            files: files.to_vec(),
+            ..record(&port, 1, BOX)
+        };
+        submit(&mut port, &scan, CLEAN);
+        assert_eq!(settle(&mut port, BOX), stage);
+    }
+}

@@ -6,6 +6,7 @@ const PORTAL_DOWN: Load = Load {
     object: None,
     has_source: false,
     is_overweight: false,
+    is_image_defective: false,
     lost: Some(Radiation),
 };
 
@@ -258,11 +259,11 @@ fn a_good_file_replaces_a_defective_one_without_an_officer_unless_that_was_suspi
                 } else {
                     site.write(Radiography, &[BOX], defective.captured_at, Load::default());
                 }
-                if !is_read_first {
-                    site.read(verdict);
+                let first = site.case(BOX).image_reviews[0].id;
+                for _ in usize::from(is_read_first)..2 {
+                    assert!(!site.may_leave(BOX), "both images are read");
+                    image_review::read_next(site, |review| if review == first { verdict } else { Clear });
                 }
-                assert!(!site.may_leave(BOX), "the good image is read too");
-                site.read(Clear);
                 assert_eq!(
                     site.may_leave(BOX),
                     object.is_none() && verdict != Suspicious,
