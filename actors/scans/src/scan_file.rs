@@ -235,8 +235,10 @@ impl Scan {
             _ => 0,
         };
         let gain = f64::from(TRANSMISSION_FULL) / f64::from(open - black);
+        let scaled =
+            Vec::from_iter((0..=u16::MAX).map(|grey| (f64::from(grey.saturating_sub(black)) * gain + 0.5) as u16));
         for pixel in &mut scan.pixels {
-            *pixel = (f64::from(pixel.saturating_sub(black)) * gain + 0.5) as u16;
+            *pixel = scaled[usize::from(*pixel)];
         }
         Ok(scan)
     }
@@ -440,7 +442,7 @@ pub(crate) fn is_partial(bytes: &[u8]) -> bool {
     };
     match two_pages(bytes) {
         Some(pages) => pages.iter().any(|page| is_partial_page(page)),
-        None => is_partial_page(bytes),
+        None => !jpeg::is_written(bytes) && is_partial_page(bytes),
     }
 }
 

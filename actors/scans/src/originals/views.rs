@@ -10,7 +10,8 @@ use crate::scan_file::{OutlineCache, Scan, ScanError, dimensions};
 const CAMERA_ASPECTS: [(u32, u32); 5] = [(4, 3), (16, 9), (16, 10), (3, 2), (5, 4)];
 /// Cameras do not write these formats.
 const SCANNER_EXTENSIONS: [&str; 3] = [".tif", ".tiff", ".pgm"];
-const PREVIEW_WORDS: [&str; 4] = ["icon", "preview", "stamp", "thumb"];
+/// They also mark overlays, such as the `IDS_rt.png` of Smiths scanners.
+const PREVIEW_WORDS: [&str; 7] = ["_rt.", "icon", "mask", "overlay", "preview", "stamp", "thumb"];
 /// Smaller pictures are icons or number plates.
 const VIEW_ROWS_MIN: u32 = 128;
 /// Pictures are compared on a grid with this many cells along each side.
@@ -42,9 +43,10 @@ impl<'a> ViewFinder<'a> {
     pub fn is_view(&mut self, name: &str, file: &[u8]) -> bool {
         let name = name.to_ascii_lowercase();
         let is_named_preview = PREVIEW_WORDS.iter().any(|word| name.contains(word));
+        let has_extension = |end: &&str| name.trim_end_matches(".gz").ends_with(*end);
+        let is_scanner_file = !is_named_preview && SCANNER_EXTENSIONS.iter().any(has_extension);
         let Ok((width, height)) = dimensions(file) else {
-            let has_extension = |end: &&str| name.trim_end_matches(".gz").ends_with(*end);
-            return !is_named_preview && SCANNER_EXTENSIONS.iter().any(has_extension);
+            return is_scanner_file;
         };
         let has_camera_aspect = CAMERA_ASPECTS.iter().any(|(x, y)| width * y == height * x);
         let (main_width, main_height) = self.main_size;
@@ -55,15 +57,19 @@ impl<'a> ViewFinder<'a> {
             return false;
         }
         if self.budget.charge(file).is_err() {
-            return shares_side;
+            return shares_side || is_scanner_file;
         }
         match Scan::salvage(file) {
             Err(ScanError::FalseColour) => false,
-            Ok(scan) if !shares_side => {
+            // An overlay cannot qualify, and would keep every record of its scanner from counting.
+            Err(_) if is_named_preview => false,
+            Err(_) => shares_side || is_scanner_file,
+            Ok(scan) if is_scanner_file && scan.defect.is_some() => true,
+            Ok(scan) if shares_side => !(is_named_preview && scan.defect.is_some()),
+            Ok(scan) => {
                 let is_reduced = width < main_width && height < main_height;
                 shows_vehicle_in_air(&scan) && !(is_reduced && self.resembles_main(&scan))
             }
-            _ => shares_side,
         }
     }
 

@@ -195,7 +195,14 @@ impl Mapping {
             containers: both(|one| &one.containers),
             plates: both(|one| &one.plates),
             staff: both(|one| &one.staff),
-            images: both(|one| &one.images),
+            // A site may map another image because the usual one is in false colours.
+            images: if self.images.iter().any(|path| path.first_text(root).is_some()) {
+                self
+            } else {
+                layout
+            }
+            .images
+            .clone(),
             low_energy_images: both(|one| &one.low_energy_images),
             backgrounds: both(|one| &one.backgrounds),
             files: both(|one| &one.files),

@@ -95,6 +95,20 @@ pub(super) fn end(bytes: &[u8]) -> Option<usize> {
     Layout::of(bytes).end
 }
 
+/// Whether a file is a JPEG with all its passes, and without zeros that could be unwritten space. It is not decoded.
+pub(super) fn is_written(bytes: &[u8]) -> bool {
+    bytes.starts_with(&[0xff, 0xd8]) && {
+        let Layout {
+            passes,
+            unfinished,
+            end,
+            ..
+        } = Layout::of(bytes);
+        let has_zeros = |pass: &Pass| longest_zero_run(&bytes[pass.data.clone()]).is_some();
+        end.is_some() && unfinished == 0 && !passes.is_empty() && !passes.iter().any(has_zeros)
+    }
+}
+
 /// Returns the same samples as `image`, unless the data is incomplete or corrupt.
 pub(super) fn decode(bytes: &[u8], colour: ColorType) -> Result<Vec<u8>, ScanError> {
     let damaged = |state: &str| ScanError::Damaged(format!("the JPEG file is {state}"));

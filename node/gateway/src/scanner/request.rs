@@ -135,6 +135,7 @@ pub(super) fn prepare(group: &Group, scanner: &Scanner, extent: Extent) -> Optio
         )
     });
     let (mut room, mut has_io_error) = ((REQUEST_BYTES_MAX - (1 << 20)) as u64, false);
+    let mut has_unread_view = false;
     let mut sent = generated_files(group, extent);
     let files_max = FILES_MAX - sent.len();
     for (mut name, mut kind, entry) in files.into_iter().take(files_max) {
@@ -146,6 +147,7 @@ pub(super) fn prepare(group: &Group, scanner: &Scanner, extent: Extent) -> Optio
             problems.push(format!(
                 "only the first {INTERPRETED_MAX} images or portal records were interpreted"
             ));
+            has_unread_view |= kind == FileKind::Image;
             kind = FileKind::Raw;
         }
         let is_wanted = extent.includes(kind);
@@ -211,7 +213,7 @@ pub(super) fn prepare(group: &Group, scanner: &Scanner, extent: Extent) -> Optio
         failures: some(&record.failures, REMARKS_MAX),
         problems: some(&problems, REMARKS_MAX),
         mentioned_containers: record.mentioned.clone(),
-        damaged: record.is_damaged,
+        damaged: record.is_damaged || has_unread_view,
     };
     Some(Prepared {
         record,

@@ -463,7 +463,9 @@ fn every_real_scan_qualifies_and_no_damaged_copy_does() {
         assert!(!prelude.contains("ImageUnusable"), "{path:?}: {prelude}");
         if seed % 3 == 0 {
             let (damage, file) = damage_bytes(&mut Noise::new(seed, 0), &file);
-            assert!(is_incomplete(FileKind::Image, &file), "{path:?}: {damage}");
+            let qualifies =
+                Scan::read(&file).is_ok_and(|scan| !format!("{:?}", scan.prelude()).contains("ImageUnusable"));
+            assert!(!qualifies, "{path:?}: {damage}");
         }
     }
 }

@@ -23,6 +23,7 @@ pub(super) fn find_views(files: &mut [(String, FileKind, Option<Entry>)], expect
     let Some(&first_photo) = photos.first() else { return };
     // The largest X-ray picture is the main image, and the others may be its previews.
     photos.sort_by_key(|at| Reverse(files[*at].2.as_ref().map(|entry| entry.size)));
+    photos.truncate(portcullis_domain::scan::FILES_MAX);
     let named = files.iter().position(|(_, kind, _)| *kind == FileKind::Image);
     let inferred = || {
         let mut finder = ViewFinder::new(&[]);
