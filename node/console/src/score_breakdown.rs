@@ -141,6 +141,7 @@ pub(crate) fn breakdown(case: &pb::Inspection, open: bool) -> Markup {
     let shown = leading(case).or(explanation.families.first());
     let limits = limits_of_evidence(case, explanation);
     html! {
+        @if let Some(caveat) = simulation_caveat(case) { p.s.m { (caveat) } }
         details.rule.fold #why open[open] {
             summary { h2 { (say!("score-breakdown")) } span.s.m { (say!("ten-decibels-mean")) } }
             div.two {
@@ -156,6 +157,17 @@ pub(crate) fn breakdown(case: &pb::Inspection, open: bool) -> Markup {
                 }
             }
         }
+    }
+}
+
+fn simulation_caveat(case: &pb::Inspection) -> Option<String> {
+    let of_images = case.simulated_models().any(|one| one != pb::Modality::Manifest);
+    let of_manifests = case.simulated_models().any(|one| one == pb::Modality::Manifest);
+    match (of_images, of_manifests) {
+        (true, true) => Some(say!("simulated-models")),
+        (true, false) => Some(say!("simulated-image-model")),
+        (false, true) => Some(say!("simulated-declaration-model")),
+        (false, false) => None,
     }
 }
 

@@ -115,18 +115,6 @@ pub(crate) fn key_facts(case: &pb::Inspection) -> Markup {
                 }
             }
         }
-        @if let Some(caveat) = simulation_caveat(case) { p.s.m { (caveat) } }
-    }
-}
-
-fn simulation_caveat(case: &pb::Inspection) -> Option<String> {
-    let of_images = case.simulated_models().any(|one| one != pb::Modality::Manifest);
-    let of_manifests = case.simulated_models().any(|one| one == pb::Modality::Manifest);
-    match (of_images, of_manifests) {
-        (true, true) => Some(say!("simulated-models")),
-        (true, false) => Some(say!("simulated-image-model")),
-        (false, true) => Some(say!("simulated-declaration-model")),
-        (false, false) => None,
     }
 }
 
