@@ -421,7 +421,7 @@ async fn a_scanner_gateway_submits_the_lost_scans_again_and_none_to_the_former_c
     let has_scan = async |sites: &Sites, node, container: &str| {
         let (show, file) = (format!("inspection show {container}"), format!("{container}.png"));
         sites.logs(&file).await;
-        let case = sites.shows(node, BEN, &show, "signed_by_gateway").await;
+        let case = sites.shows(node, BEN, &show, "scan_recorded").await;
         assert_eq!(case.json()["inspection"]["scans"].as_array().unwrap().len(), 1);
     };
     let scan = async |sites: &Sites, node, container: &str| {

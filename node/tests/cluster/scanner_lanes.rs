@@ -418,7 +418,7 @@ async fn a_plate_joins_a_weighing_to_the_right_one_of_two_trucks_and_stays_out_o
     let ticket = format!("Time;Plate;Gross\n{first};hhcd456;29900\n");
     let mut gateways = Vec::new();
     for (kind, columns, rows, scans) in [
-        ("ocr", "containers = 'Box'\ncamera = true", camera, 1),
+        ("ocr", "containers = ['Box']\ncamera = true", camera, 1),
         ("weighbridge", "gross_mass = 'Gross'\nmass_unit = 'kg'", ticket, 2),
     ] {
         let site = Site::register(&port, kind, "T1").await;
@@ -431,7 +431,7 @@ async fn a_plate_joins_a_weighing_to_the_right_one_of_two_trucks_and_stays_out_o
         .good();
         fs::write(
             port.path(&format!("{kind}-rows.toml")),
-            format!("time = 'Time'\nplates = 'Plate'\n{columns}\n"),
+            format!("time = 'Time'\nplates = ['Plate']\n{columns}\n"),
         )
         .unwrap();
         let config = fs::read_to_string(&site.config).unwrap();

@@ -4,8 +4,9 @@ mod submission;
 
 use portcullis_domain::command::{ExternalBody, ExternalCommand, ScanCommand};
 use portcullis_domain::drift::ChartKey;
+use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::evidence::Modality;
-use portcullis_domain::id::{DeviceId, LaneId, Timestamp};
+use portcullis_domain::id::{DeviceId, InspectionNo, LaneId, Timestamp};
 use portcullis_domain::ledger::{Ledger, Scanner, ScannerState};
 use portcullis_domain::scan::{FileKind, Order, PassTiming, Scan, ScanFile, ScannerSpec, Setup};
 use portcullis_proto::v1 as pb;
@@ -175,6 +176,15 @@ pub fn encode_scanner(scanner: &Scanner, now: Timestamp) -> pb::list_scanners_re
         scans_last_day: scanner.volume(Timestamp(now.0.saturating_sub(DAY_MS)), now.plus_millis(1)),
         state: pb::ScannerState::Unspecified.into(),
         sensors: encode_sensors(&scanner.sensors()),
+    }
+}
+
+/// Where one container's part in a submitted record is. `known`: it was there before the request.
+pub fn encode_part(no: InspectionNo, equipment: &EquipmentId, known: bool) -> pb::submit_scan_response::Part {
+    pb::submit_scan_response::Part {
+        equipment_id: equipment.to_string(),
+        inspection: no.0,
+        known,
     }
 }
 

@@ -19,7 +19,7 @@ use portcullis_personal::Record;
 use portcullis_proto::v1 as pb;
 use portcullis_scans::originals::Originals;
 use portcullis_wire::context::Context;
-use portcullis_wire::scan::{Submission, decode_record};
+use portcullis_wire::scan::{Submission, decode_record, encode_part};
 use portcullis_wire::{InvalidField, status};
 use tokio::time::{Instant, timeout_at};
 use tonic::{Code, Status};
@@ -142,7 +142,7 @@ impl Scans {
         if let [pb::submit_scan_response::Part { known, .. }] = parts[..]
             && let Some((no, equipment)) = ledger.unnamed_container_of(scan.id, scan.revision)
         {
-            parts.push(part(no, equipment, known));
+            parts.push(encode_part(no, equipment, known));
         }
         for part in parts.iter_mut().filter(|_| scan.limited_to.is_some()) {
             if ledger
@@ -314,7 +314,7 @@ impl Intake<'_> {
                 case => case.cloned().ok_or(equipment),
             };
             let case = match target(ledger) {
-                ScanTarget::Recorded(no, equipment) => return Ok(part(no, &equipment, true)),
+                ScanTarget::Recorded(no, equipment) => return Ok(encode_part(no, &equipment, true)),
                 ScanTarget::Unannounced(equipment) => open(equipment),
                 ScanTarget::Visit(no, _) => match ledger.inspection(no) {
                     Some(case) => Ok(Arc::clone(case)),
@@ -342,7 +342,7 @@ impl Intake<'_> {
                 .record_with(ledger, (&case, neighbour.map(AsRef::as_ref)), scan.clone())
                 .await
             {
-                Ok(applied) => return Ok(part(case.no, &case.equipment, applied.entry.is_none())),
+                Ok(applied) => return Ok(encode_part(case.no, &case.equipment, applied.entry.is_none())),
                 Err(status) if is_stale(&status) => {}
                 Err(status) => return Err(status),
             }
@@ -388,14 +388,6 @@ impl Intake<'_> {
             }
         };
         self.write(command).await
-    }
-}
-
-fn part(no: InspectionNo, equipment: &EquipmentId, known: bool) -> pb::submit_scan_response::Part {
-    pb::submit_scan_response::Part {
-        equipment_id: equipment.to_string(),
-        inspection: no.0,
-        known,
     }
 }
 
