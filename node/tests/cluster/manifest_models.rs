@@ -114,7 +114,7 @@ async fn a_model_that_was_learned_weighs_manifests_on_every_node_and_no_crash_fo
     assert_eq!(only.field, "narcotics");
     let weight = by_model.total.unwrap().weights.unwrap().narcotics;
     let stated = format!(
-        "goods item 1: {}{}.{:03} dB = ",
+        "goods item 1: {}{}.{:03} dB by simulated trade = ",
         if weight < 0 { '-' } else { '+' },
         weight.abs() / 1000,
         weight.abs() % 1000
