@@ -10,6 +10,7 @@ use portcullis_domain::ledger::{Ledger, Proved};
 use portcullis_domain::scans::FIRST_SCAN_PASS;
 
 use crate::attachment::{Attachment, Kind, Omission};
+use crate::gateways::GatewaySignatures;
 use crate::pack::{Content, Pack};
 use crate::readings::DeviceKeys;
 use crate::report::{FileCount, Report, Tally};
@@ -34,6 +35,7 @@ pub(crate) struct Checker<'a> {
     pack: &'a Pack,
     invariants: Audit,
     keys: DeviceKeys,
+    gateways: GatewaySignatures,
     checked: BTreeSet<Attachment>,
     files: BTreeMap<(Kind, Option<Omission>), u64>,
     signed_readings: u64,
@@ -51,6 +53,7 @@ impl<'a> Checker<'a> {
             pack,
             invariants,
             keys: DeviceKeys::default(),
+            gateways: GatewaySignatures::default(),
             checked: BTreeSet::new(),
             files: BTreeMap::new(),
             signed_readings: 0,
@@ -115,7 +118,7 @@ impl<'a> Checker<'a> {
         {
             self.keys.used(&range.device);
         }
-        Ok(())
+        self.gateways.follow(self.pack, leaf, in_scope)
     }
 
     fn check_file(
@@ -209,6 +212,7 @@ impl<'a> Checker<'a> {
             _ => format!("{what} ({count} times, first at entry {entry})."),
         });
         report.notes.extend(notes);
+        self.gateways.finish(report);
     }
 }
 

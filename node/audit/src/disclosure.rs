@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::event::{Event, Leaf};
-use portcullis_domain::id::{Digest, InspectionNo, LaneId, RuleNo};
+use portcullis_domain::id::{DeviceId, Digest, InspectionNo, LaneId, RuleNo};
 use portcullis_domain::scan::Origin;
 use portcullis_domain::selection::Ground;
 
@@ -64,6 +64,7 @@ pub struct Configuration {
     equipment: EquipmentId,
     announced: u64,
     lanes: BTreeMap<LaneId, Vec<u64>>,
+    scanners: BTreeMap<DeviceId, Vec<u64>>,
     rules: BTreeMap<RuleNo, Option<Vec<u64>>>,
     /// The policies that the case names, and the first entry that holds each policy.
     named: BTreeSet<Digest>,
@@ -77,7 +78,14 @@ impl Configuration {
     /// Prepares for a case that was announced at this entry.
     pub fn new<'a>(equipment: EquipmentId, announced: u64, course: impl IntoIterator<Item = &'a Leaf>) -> Self {
         let (mut lanes, mut rules, mut named) = (BTreeMap::new(), BTreeMap::new(), BTreeSet::new());
+        let mut scanners = BTreeMap::new();
         for leaf in course {
+            // Not for scans from before cluster version 6: a verifier of 0.5.0 would refuse their scanners' entries.
+            if let Event::RecordReceived { scan, .. } | Event::ScanRecorded { scan, .. } = &leaf.event
+                && let Origin::LaneScanner { id, signed: true, .. } = &scan.origin
+            {
+                scanners.insert(id.clone(), Vec::new());
+            }
             match &leaf.event {
                 Event::PassStarted { lane, .. } => drop(lanes.insert(*lane, Vec::new())),
                 Event::Selected { selection, .. } => {
@@ -105,6 +113,7 @@ impl Configuration {
             equipment,
             announced,
             lanes,
+            scanners,
             rules,
             named,
             policies: BTreeMap::new(),
@@ -145,6 +154,11 @@ impl Configuration {
                     entries.push(entry);
                 }
             }
+            Event::ScannerDefined { spec } | Event::ScannerInstalled { spec, .. } => {
+                if let Some(entries) = self.scanners.get_mut(&spec.id) {
+                    entries.push(entry);
+                }
+            }
             Event::RuleAdded { rule, .. } | Event::RuleRetired { rule, .. } => {
                 if let Some(entries) = self.rules.get_mut(rule) {
                     entries.take_if(|_| names_other_container(&leaf.bytes(), &self.equipment));
@@ -165,6 +179,7 @@ impl Configuration {
         entries.extend(
             self.lanes
                 .into_values()
+                .chain(self.scanners.into_values())
                 .chain(self.rules.into_values().flatten())
                 .flatten(),
         );

@@ -7,6 +7,7 @@ mod attachment;
 mod case;
 mod checker;
 mod disclosure;
+mod gateways;
 mod layout;
 mod pack;
 mod period;

@@ -39,6 +39,8 @@ pub struct Report {
     pub files: Vec<FileCount>,
     /// Readings whose device signature is valid.
     pub signed_readings: u64,
+    /// Records of installed scanners whose gateway signature is valid.
+    pub signed_records: u64,
     /// Events that the rules allow, and that an auditor should look at.
     pub notes: Vec<String>,
     /// What the verification does not show.

@@ -1,5 +1,6 @@
 //! Scanners and their scans, on the wire.
 
+mod signed;
 mod submission;
 
 use portcullis_domain::command::{ExternalBody, ExternalCommand, ScanCommand};
@@ -12,6 +13,7 @@ use portcullis_domain::scan::{FileKind, Order, PassTiming, Scan, ScanFile, Scann
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::scan_file::Kind;
 
+pub use self::signed::{SignedFields, SignedRecord};
 pub use self::submission::{
     FILE_BYTES_MAX, INTERPRETED_MAX, NAME_BYTES_MAX, REMARKS_MAX, REQUEST_BYTES_MAX, Submission, SubmittedFile,
     decode_record,

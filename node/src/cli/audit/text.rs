@@ -85,6 +85,7 @@ pub(super) fn files(report: &Report) -> Vec<(&'static str, String)> {
         .map(|files| (files.kind.describe(), files.count.to_string()))
         .collect();
     facts.extend((report.signed_readings > 0).then(|| ("device signatures", report.signed_readings.to_string())));
+    facts.extend((report.signed_records > 0).then(|| ("gateway signatures", report.signed_records.to_string())));
     facts
 }
 

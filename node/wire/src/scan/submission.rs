@@ -25,7 +25,7 @@ pub const REMARKS_MAX: usize = 8;
 /// The longest plate, staff name or remark.
 pub const NAME_BYTES_MAX: usize = 256;
 const FILE_NAME_MAX: usize = 512;
-const SIGNING_CONTEXT: &[u8] = b"portcullis.scan.v1\0";
+pub(super) const SIGNING_CONTEXT: &[u8] = b"portcullis.scan.v1\0";
 
 /// A record, checked.
 #[derive(Debug, Clone)]
@@ -193,6 +193,10 @@ fn decode_setup(setup: pb::ScanSetup) -> Result<Setup, InvalidField> {
     })
 }
 
+pub(super) fn revision_of(public: &[u8], names: Digest) -> Digest {
+    Digest::of(&[public, &names.0[..2]].concat())
+}
+
 impl Submission {
     /// The canonical encoding of all but the names, and the digest of those.
     fn encoded(&self) -> (Vec<u8>, Digest) {
@@ -214,7 +218,7 @@ impl Submission {
     /// Changes with the record. It stays in the log, so it has only 16 bits about the names: too few to confirm a guess.
     pub fn revision(&self) -> Digest {
         let (public, names) = self.encoded();
-        Digest::of(&[&public, &names.0[..2]].concat())
+        revision_of(&public, names)
     }
 
     /// Its findings with those about its contents. The vendor's alarms come first, so that the limit never cuts one.

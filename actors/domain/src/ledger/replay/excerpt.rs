@@ -37,7 +37,13 @@ impl Excerpt {
         }
         (ledger.number, ledger.now) = (leaf.number, leaf.at);
         ledger.check_in_excerpt(&leaf)?;
-        ledger.evolve(entry, leaf);
+        // These only supply gateways' keys. Applied, they would describe a lane without its other scanners.
+        if !matches!(
+            leaf.event,
+            Event::ScannerDefined { .. } | Event::ScannerInstalled { .. }
+        ) {
+            ledger.evolve(entry, leaf);
+        }
         Ok(())
     }
 }

@@ -10,8 +10,8 @@ use crate::screening::policy::Policy;
 use crate::sensing::evidence::Evidence;
 
 /// `Founded`, `VersionActivated`, `LaneDefined`, `PolicyAdded`, `PolicyActivated`, `PolicyAdopted`, `RuleAdded`, `RuleRetired`,
-/// `DrawKeySet`, `PolicyProposed`, `RecoveryStarted` and `RecoveryConfirmed`.
-const CONFIGURATION: [u8; 12] = [1, 5, 10, 13, 14, 15, 81, 82, 90, 96, 163, 165];
+/// `DrawKeySet`, `PolicyProposed`, `ScannerDefined`, `RecoveryStarted`, `RecoveryConfirmed` and `ScannerInstalled`.
+const CONFIGURATION: [u8; 14] = [1, 5, 10, 13, 14, 15, 81, 82, 90, 96, 153, 163, 165, 201];
 
 impl Event {
     /// The tags of the events that say something about readings: see [`mentioned`](crate::replica_placement::mentioned).
@@ -64,7 +64,7 @@ impl Event {
             .collect()
     }
 
-    /// Whether a leaf sets a version, a policy, a lane, a targeting rule, the freeze or the key of the draw. The event is not decoded.
+    /// Whether a leaf sets a version, a policy, a lane, a scanner, a targeting rule, the freeze or the key of the draw. The event is not decoded.
     ///
     /// # Errors
     /// When the bytes do not begin like a leaf.

@@ -19,7 +19,7 @@ use portcullis_personal::Record;
 use portcullis_proto::v1 as pb;
 use portcullis_scans::originals::Originals;
 use portcullis_wire::context::Context;
-use portcullis_wire::scan::{Submission, decode_record, encode_part};
+use portcullis_wire::scan::{SignedRecord, Submission, decode_record, encode_part};
 use portcullis_wire::{InvalidField, status};
 use tokio::time::{Instant, timeout_at};
 use tonic::{Code, Status};
@@ -27,7 +27,7 @@ use tonic_types::StatusExt as _;
 
 use super::analysis::{add_decoded, read_originals};
 use super::stored::{Original, copy_files};
-use super::{Scans, check_terminal, records};
+use super::{Scans, check_terminal};
 use crate::access::methods::SUBMITTERS;
 use crate::closed::deletion;
 use crate::personal::Kind;
@@ -187,7 +187,7 @@ impl Scans {
         let record = commit(
             Kind::Photo,
             rand::random(),
-            &records::committed_bytes(submission, signature),
+            &SignedRecord::new(submission, signature).into_bytes(),
         );
 
         let scan = Scan {

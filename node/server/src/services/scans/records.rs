@@ -1,14 +1,13 @@
 //! The personal data and the original files of scans, for officers.
 
 use portcullis_consensus::View;
-use portcullis_domain::codec::{from_bytes, to_bytes};
 use portcullis_domain::manifest::PartyRole;
 use portcullis_domain::outcome::RefusalReason;
 use portcullis_domain::scan::Scan;
 use portcullis_proto::v1 as pb;
 use portcullis_wire::photo::photo_format;
 use portcullis_wire::reading::encode_strip;
-use portcullis_wire::scan::{Submission, encode_file};
+use portcullis_wire::scan::{SignedRecord, encode_file};
 use portcullis_wire::status;
 use tonic::Status;
 
@@ -17,15 +16,6 @@ use super::analysis::read_originals;
 use crate::personal::{Kind, Lookup};
 use crate::services::examinations::find;
 use crate::services::{Asked, absent};
-
-/// The file names, then the signed bytes with their signature.
-type Stored = (Vec<String>, (Vec<u8>, Vec<u8>));
-
-/// What `Scan::record` commits to.
-pub(super) fn committed_bytes(submission: &Submission, signature: &[u8]) -> Vec<u8> {
-    let names = submission.files.iter().map(|file| file.name.clone()).collect();
-    to_bytes::<Stored>(&(names, (submission.signed_bytes(), signature.to_vec())))
-}
 
 impl Scans {
     pub(super) async fn records(
@@ -73,7 +63,7 @@ impl Scans {
                 Kind::Party(PartyRole::Vehicle) => shown.plates.push(text()),
                 Kind::Party(_) => shown.staff.push(text()),
                 _ => {
-                    let (names, _) = from_bytes::<Stored>(record.content()).unwrap_or_default();
+                    let names = SignedRecord::decode(record.content()).unwrap_or_default().file_names;
                     shown
                         .files
                         .iter_mut()

@@ -1,0 +1,183 @@
+//! Records of installed scanners: signed by their gateway, and logged with the numbers, alarms and files that it signed.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ed25519_dalek::{Signature, VerifyingKey};
+use portcullis_domain::codec::from_bytes;
+use portcullis_domain::event::{Event, Leaf};
+use portcullis_domain::finding::FindingCode;
+use portcullis_domain::id::{DeviceId, Digest, Timestamp};
+use portcullis_domain::reading::{ReadingContent, SignedReading};
+use portcullis_domain::scan::{Scan, placeholder};
+use portcullis_wire::reading::decode_reading;
+use portcullis_wire::scan::{SignedFields, SignedRecord};
+
+use crate::attachment::{Attachment, Kind};
+use crate::pack::{Content, Pack};
+use crate::report::Report;
+
+/// A node checks the signature before it stores the files, so a record can be logged this long after its key was replaced.
+const IN_FLIGHT_MS: u64 = 10 * 60 * 1000;
+
+struct RegisteredKey {
+    key: Option<[u8; 32]>,
+    replaced_at: Option<Timestamp>,
+}
+
+#[derive(Default)]
+pub(crate) struct GatewaySignatures {
+    /// Oldest first.
+    keys: BTreeMap<DeviceId, Vec<RegisteredKey>>,
+    /// The commitments of the records with a valid signature.
+    verified: BTreeSet<Digest>,
+    /// Those of the other records, by reason.
+    unchecked: BTreeMap<&'static str, BTreeSet<Digest>>,
+    under_replaced_key: u64,
+}
+
+impl GatewaySignatures {
+    /// Tracks the scanners' keys, and checks the record of an entry that is in scope.
+    pub(crate) fn follow(&mut self, pack: &Pack, leaf: &Leaf, in_scope: bool) -> Result<(), String> {
+        match &leaf.event {
+            Event::ScannerDefined { spec } | Event::ScannerInstalled { spec, .. } => {
+                let keys = self.keys.entry(spec.id.clone()).or_default();
+                if let Some(last) = keys.last_mut() {
+                    last.replaced_at = Some(leaf.at);
+                }
+                keys.push(RegisteredKey {
+                    key: spec.public_key,
+                    replaced_at: None,
+                });
+                Ok(())
+            }
+            Event::RecordReceived { scan, .. } | Event::ScanRecorded { scan, .. } if in_scope => {
+                self.check(pack, leaf, scan)
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn check(&mut self, pack: &Pack, leaf: &Leaf, scan: &Scan) -> Result<(), String> {
+        let Some(scanner) = scan.origin.scanner().filter(|_| !scan.is_nearby_alarm()) else {
+            return Ok(());
+        };
+        let mut skip = |reason: &'static str| -> Result<(), String> {
+            self.unchecked
+                .entry(reason)
+                .or_default()
+                .insert(scan.record.unwrap_or(scan.revision));
+            Ok(())
+        };
+        let Some(digest) = scan.record.filter(|_| scan.origin.is_signed_by_gateway()) else {
+            return skip("no gateway signed them");
+        };
+        let Content::Present { bytes, .. } = pack.content(Attachment {
+            kind: Kind::Personal,
+            digest,
+        })?
+        else {
+            return skip("their signatures are personal data that the pack lacks");
+        };
+        let Some(keys) = self.keys.get(scanner) else {
+            return skip("the pack lacks their scanner's key");
+        };
+        let wrong = |what: &str| format!("the record of {scanner} {what}");
+        let record = SignedRecord::decode(&bytes).ok_or_else(|| wrong("cannot be read"))?;
+        let signer = keys
+            .iter()
+            .rfind(|one| one.key.is_some_and(|key| is_signed_with(&record, &key)));
+        let signer = signer.ok_or_else(|| wrong("is not signed with the key of its gateway"))?;
+        let is_replaced = signer
+            .replaced_at
+            .is_some_and(|at| leaf.at.millis_since(at) > IN_FLIGHT_MS);
+        // A join, an assignment or a reanalysis logs a record again, at any time after its receipt.
+        if is_replaced && matches!(leaf.event, Event::RecordReceived { .. }) {
+            return Err(wrong("is signed with a key that had been replaced"));
+        }
+        let signed = record.fields().ok_or_else(|| wrong("cannot be read"))?;
+        if !agrees(scan, &signed) || !has_signed_files(pack, scan, &signed)? {
+            return Err(wrong("differs from what its gateway signed"));
+        }
+        if self.verified.insert(digest) && is_replaced {
+            self.under_replaced_key += 1;
+        }
+        Ok(())
+    }
+
+    pub(crate) fn finish(self, report: &mut Report) {
+        report.signed_records = self.verified.len() as u64;
+        for (reason, records) in self.unchecked {
+            report.not_checked.push(format!(
+                "The origin of scanner records, because {reason}: {}.",
+                records.len()
+            ));
+        }
+        if self.under_replaced_key > 0 {
+            report.notes.push(format!(
+                "Scanner records whose key was replaced before their first entry in this period or case: {}.",
+                self.under_replaced_key
+            ));
+        }
+    }
+}
+
+fn is_signed_with(record: &SignedRecord, key: &[u8; 32]) -> bool {
+    let verify = |key: VerifyingKey| key.verify_strict(&record.message, &Signature::from_slice(&record.signature)?);
+    VerifyingKey::from_bytes(key).and_then(verify).is_ok()
+}
+
+/// The capture time is not compared: the log has it on the port's clock, and keeps the earliest one of all revisions.
+fn agrees(scan: &Scan, signed: &SignedFields) -> bool {
+    let unnamed = placeholder(scan.id, scan.position);
+    let named = signed.containers.get(usize::from(scan.position)).unwrap_or(&unnamed);
+    let mut alarms = signed
+        .findings
+        .iter()
+        .filter(|one| one.code == FindingCode::RecognitionAlarm);
+    let files = scan
+        .files
+        .iter()
+        .map(|file| (file.kind, file.size, file.stored.is_some()));
+    (scan.id, scan.revision) == (signed.id, signed.revision)
+        && (scan.named == *named || scan.is_joined())
+        && alarms.all(|alarm| scan.findings.contains(alarm))
+        && files.eq(signed
+            .files
+            .iter()
+            .map(|(kind, size, digest)| (*kind, *size, digest.is_some())))
+}
+
+/// Compares the files that the pack has. The report counts the others as omitted.
+fn has_signed_files(pack: &Pack, scan: &Scan, signed: &SignedFields) -> Result<bool, String> {
+    for (file, (.., expected)) in scan.files.iter().zip(&signed.files) {
+        let Some(digest) = file.stored else { continue };
+        let kind = if file.kind.is_personal() {
+            Kind::Personal
+        } else {
+            Kind::Readings
+        };
+        if let Content::Present { bytes, .. } = pack.content(Attachment { kind, digest })? {
+            let content = if kind == Kind::Personal {
+                Some(bytes)
+            } else {
+                unpack_file(&bytes)
+            };
+            if content.map(|content| Digest::of(&content)) != *expected {
+                return Ok(false);
+            }
+        }
+    }
+    Ok(true)
+}
+
+/// An original file is stored as a series of opaque readings.
+fn unpack_file(stored: &[u8]) -> Option<Vec<u8>> {
+    let mut content = Vec::new();
+    for reading in from_bytes::<Vec<SignedReading>>(stored).ok()? {
+        let ReadingContent::Opaque(chunk) = decode_reading(&reading.body).ok()?.content else {
+            return None;
+        };
+        content.extend(chunk);
+    }
+    Some(content)
+}

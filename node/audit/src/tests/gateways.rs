@@ -1,0 +1,144 @@
+//! The signatures of scanners' gateways.
+
+use ed25519_dalek::{Signer as _, SigningKey};
+use portcullis_domain::command::{ExternalBody, ScanCommand};
+use portcullis_domain::finding::{Finding, FindingCode};
+use portcullis_domain::id::Digest;
+use portcullis_domain::manifest::Manifest;
+use portcullis_domain::scan::{FileKind, Origin, Scan, ScanFile, ScannerSpec, Setup};
+use portcullis_domain::version::Version;
+use portcullis_driver::{LedgerDriver, build};
+use portcullis_wire::scan::{SignedRecord, Submission, SubmittedFile};
+
+use super::assert_fails;
+use super::port::{HONEST, Log, NOTE, SALT, SUSPECT};
+
+const PHOTO: &[u8] = b"the doors";
+
+fn commitment(content: &[u8]) -> Digest {
+    Digest::of(&[&SALT[..], content].concat())
+}
+
+/// The scanner has key 1, and then key 2. Hours later, a record that is signed with `key` is logged as `change` leaves it.
+fn log(key: u8, change: fn(&mut Scan)) -> Log {
+    let mut driver = LedgerDriver::at(Version::NEWEST);
+    driver.tick_ms = 3_600_000;
+    for seed in [1, 2] {
+        let spec = ScannerSpec {
+            id: "north".parse().unwrap(),
+            terminal: "T1".parse().unwrap(),
+            public_key: Some(SigningKey::from_bytes(&[seed; 32]).verifying_key().to_bytes()),
+            quiet_ms: 0,
+        };
+        driver
+            .external("admin", ExternalBody::Scan(ScanCommand::Define(spec)))
+            .unwrap();
+    }
+    let announcement = build::announcement(SUSPECT.parse().unwrap(), "T1", Manifest::default());
+    let inspection = driver.announce(announcement).unwrap();
+    let (kind, size) = (FileKind::Photo, PHOTO.len() as u64);
+    let submission = Submission {
+        scanner: "north".parse().unwrap(),
+        id: Digest([7; 32]),
+        captured_at_ms: driver.now.0,
+        containers: vec![SUSPECT.parse().unwrap()],
+        names: Vec::new(),
+        files: vec![SubmittedFile {
+            name: "doors.jpg".to_owned(),
+            kind,
+            size,
+            content: Some((PHOTO.into(), Digest::of(PHOTO))),
+        }],
+        setup: Setup::default(),
+        findings: vec![Finding::new(FindingCode::RecognitionAlarm, "record", "gun")],
+    };
+    let signature = SigningKey::from_bytes(&[key; 32]).sign(&submission.signed_bytes());
+    let record = SignedRecord::new(&submission, &signature.to_bytes()).into_bytes();
+    let mut scan = Scan {
+        id: submission.id,
+        revision: submission.revision(),
+        origin: Origin::Scanner {
+            id: submission.scanner,
+            signed: true,
+        },
+        limited_to: None,
+        captured_at: driver.now,
+        named: SUSPECT.parse().unwrap(),
+        position: 0,
+        containers: 1,
+        setup: submission.setup,
+        fingerprint: None,
+        files: vec![ScanFile {
+            kind,
+            size,
+            stored: Some(commitment(PHOTO)),
+        }],
+        record: Some(commitment(&record)),
+        names: Vec::new(),
+        findings: submission.findings,
+    };
+    change(&mut scan);
+    let receive = ScanCommand::Receive {
+        inspection,
+        equipment: SUSPECT.parse().unwrap(),
+        numbers: vec![scan.named.clone()],
+        scan: scan.into(),
+        same_plate: Vec::new(),
+    };
+    driver.external("gateway", ExternalBody::Scan(receive)).unwrap();
+    let files = [&record[..], PHOTO, NOTE].map(|content| (commitment(content), (SALT.to_vec(), content.to_vec())));
+    Log {
+        leaves: driver.leaves,
+        files: files.into(),
+    }
+}
+
+#[track_caller]
+fn assert_caught(log: &Log, with: &str) {
+    for pack in [log.period(), log.case(&[])] {
+        assert_fails(&pack.verified(), Some(log.last("record_received")), with);
+    }
+}
+
+#[test]
+fn a_record_passes_only_under_the_key_that_was_registered_at_its_receipt() {
+    let honest = log(2, |_| {});
+    for report in [honest.period().verified(), honest.case(&[]).verified()] {
+        assert!(report.verified && report.signed_records == 1, "{report:#?}");
+    }
+    assert_caught(&log(1, |_| {}), "had been replaced");
+    assert_caught(&log(3, |_| {}), "not signed with the key");
+}
+
+#[test]
+fn a_signature_does_not_cover_another_container_or_file_or_a_dropped_alarm() {
+    let changes: [fn(&mut Scan); 4] = [
+        |scan| scan.id = Digest([8; 32]),
+        |scan| scan.named = HONEST.parse().unwrap(),
+        |scan| scan.files[0].stored = Some(commitment(NOTE)),
+        |scan| scan.findings.clear(),
+    ];
+    for change in changes {
+        assert_caught(&log(2, change), "differs from what its gateway signed");
+    }
+}
+
+#[test]
+fn erased_and_unsigned_records_pass_and_are_counted_as_unchecked() {
+    let mut erased = log(2, |_| {});
+    erased.files.clear();
+    let unsigned = log(3, |scan| {
+        scan.origin = Origin::Scanner {
+            id: "north".parse().unwrap(),
+            signed: false,
+        };
+    });
+    for (log, reason) in [(erased, "the pack lacks: 1."), (unsigned, "no gateway signed them: 1.")] {
+        let report = log.period().verified();
+        let is_counted = report.not_checked.iter().any(|line| line.ends_with(reason));
+        assert!(
+            report.verified && report.signed_records == 0 && is_counted,
+            "{report:#?}"
+        );
+    }
+}

@@ -1,0 +1,93 @@
+//! A record's signature and signed bytes, as the personal data store keeps them.
+
+use portcullis_domain::codec::{Canonical, CodecError, Reader, from_bytes, to_bytes};
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::finding::Finding;
+use portcullis_domain::id::Digest;
+use portcullis_domain::scan::{FileKind, Setup};
+
+use super::submission::{SIGNING_CONTEXT, Submission, revision_of};
+
+type Stored = (Vec<String>, (Vec<u8>, Vec<u8>));
+
+/// The content that `Scan::record` commits to.
+#[derive(Debug, Clone, Default)]
+pub struct SignedRecord {
+    /// The names of its files, in order.
+    pub file_names: Vec<String>,
+    /// The result of [`Submission::signed_bytes`].
+    pub message: Vec<u8>,
+    /// The gateway's Ed25519 signature; empty for an unsigned record.
+    pub signature: Vec<u8>,
+}
+
+/// The signed fields that can be compared with a log entry.
+#[derive(Debug, Clone)]
+pub struct SignedFields {
+    /// The id of the scan.
+    pub id: Digest,
+    /// Its revision.
+    pub revision: Digest,
+    /// Its container numbers.
+    pub containers: Vec<EquipmentId>,
+    /// The vendor's results.
+    pub findings: Vec<Finding>,
+    /// The kind and size of each file, and its SHA-256 if it was delivered.
+    pub files: Vec<(FileKind, u64, Option<Digest>)>,
+}
+
+impl SignedRecord {
+    /// Combines a submission with its signature.
+    pub fn new(submission: &Submission, signature: &[u8]) -> Self {
+        Self {
+            file_names: submission.files.iter().map(|file| file.name.clone()).collect(),
+            message: submission.signed_bytes(),
+            signature: signature.to_vec(),
+        }
+    }
+
+    /// Returns the stored form.
+    pub fn into_bytes(self) -> Vec<u8> {
+        to_bytes::<Stored>(&(self.file_names, (self.message, self.signature)))
+    }
+
+    /// Reads the stored form; none if it is malformed.
+    pub fn decode(bytes: &[u8]) -> Option<Self> {
+        let (file_names, (message, signature)) = from_bytes::<Stored>(bytes).ok()?;
+        Some(Self {
+            file_names,
+            message,
+            signature,
+        })
+    }
+
+    /// Decodes the signed message; none if it is malformed.
+    pub fn fields(&self) -> Option<SignedFields> {
+        let (names, public) = self.message.strip_prefix(SIGNING_CONTEXT)?.split_first_chunk::<32>()?;
+        decode_fields(public, Digest(*names)).ok()
+    }
+}
+
+fn decode_fields(public: &[u8], names: Digest) -> Result<SignedFields, CodecError> {
+    let from = &mut Reader::new(public);
+    let id = Digest::take(from)?;
+    let _captured_at_ms = u64::take(from)?;
+    let containers = Canonical::take(from)?;
+    Setup::take(from)?;
+    let findings = Canonical::take(from)?;
+    let mut files = Vec::new();
+    while from.remaining() > 0 {
+        files.push((
+            FileKind::take(from)?,
+            u64::take(from)?,
+            <Option<Digest> as Canonical>::take(from)?,
+        ));
+    }
+    Ok(SignedFields {
+        id,
+        revision: revision_of(public, names),
+        containers,
+        findings,
+        files,
+    })
+}
