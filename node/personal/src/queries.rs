@@ -207,8 +207,8 @@ impl Store {
         Ok(aliases)
     }
 
-    /// The records about one name, by id: its party records with their [aliases](Self::aliases) and hits, the notes and photos
-    /// of its inspections, other notes that mention it, and the originals that name it.
+    /// The records about one name, by id: its party records with their [aliases](Self::aliases) and hits, the notes, photos,
+    /// scanners' records and scanned plates of its inspections, other notes that mention it, and the originals that name it.
     pub fn about(&self, name: &str) -> Result<Vec<Linked>, Error> {
         let sql = &mut self.statements();
         let (mut ids, aliases) = (BTreeSet::new(), self.aliases(name)?);
@@ -225,14 +225,19 @@ impl Store {
             )?);
             // A carrier or contact stands on a whole vessel, whose examinations are not about them.
             let [carrier, other] = [PartyRole::Carrier, PartyRole::Other].map(|role| Kind::Party(role).code());
+            // A plate that a scanner read is paired with that scan's record. A collector's plate is not, and stays.
+            let plate = Kind::Party(PartyRole::Vehicle).code();
             ids.extend(sql.all(
                 "SELECT id FROM appearance_by_trader AS appearance
                  CROSS JOIN link USING (inspection) CROSS JOIN record ON record.no = link.record
-                 WHERE appearance.trader = ? AND kind IN (?, ?) AND (
+                 WHERE appearance.trader = ? AND (kind IN (?, ?) OR kind = ? AND EXISTS (
+                     SELECT 1 FROM pair CROSS JOIN record AS scan ON scan.no = pair.other
+                     WHERE pair.record = link.record AND scan.kind IS NOT record.kind
+                 )) AND (
                      SELECT min(party.kind IN (?, ?)) FROM link AS own CROSS JOIN record AS party ON party.no = own.record
                      WHERE own.inspection = appearance.inspection AND party.trader = appearance.trader AND party.kind != ?
                  ) IS NOT 1",
-                params![trader, Kind::Note.code(), Kind::Photo.code(), carrier, other, Kind::Hit.code()],
+                params![trader, Kind::Note.code(), Kind::Photo.code(), plate, carrier, other, Kind::Hit.code()],
                 id,
             )?);
         }

@@ -375,3 +375,38 @@ fn the_bytes_written_for_a_record_hardly_grow_with_an_upgraded_store() {
     let [early, late] = [&written[5..25], &written[80..]].map(|batches| batches.iter().sum::<u64>());
     assert!(late < early * 3 / 2, "{early} bytes early, {late} late");
 }
+
+#[test]
+fn a_scanned_plate_goes_with_its_trader_or_without_a_container_by_name_and_by_retention() {
+    let mut store = Store::in_memory(KEY).unwrap();
+    let vehicle = Kind::Party(PartyRole::Vehicle);
+    let [joined, unjoined] = [(1, "HH-A 1"), (2, "HH-B 2")].map(|(no, plate)| {
+        let ids = [
+            add(&mut store, no, Kind::Photo, "signed"),
+            add(&mut store, no, vehicle, plate),
+        ];
+        apply(&mut store, no, [Change::Paired(ids[0], ids[1])]);
+        ids
+    });
+    let trader = add(&mut store, 1, IMPORTER, "Nordlicht");
+    add(&mut store, 1, vehicle, "COLLECTOR 3");
+    apply(&mut store, 50, [Change::Departed(InspectionNo(1))]);
+    let (ordinary, found, lists) = (Timestamp(10), Timestamp(10), Timestamp(10));
+    for (records, expected) in [
+        (store.about("Nordlicht"), vec![trader, joined[0], joined[1]]),
+        (store.about("HH-B 2"), unjoined.to_vec()),
+        (
+            store.expired(Cutoffs { ordinary, found, lists }, 100, |_| true),
+            unjoined.to_vec(),
+        ),
+    ] {
+        let records = records.unwrap();
+        assert_eq!(records.len(), expected.len(), "{records:?}");
+        // A legal hold protects a record through its inspection.
+        assert!(
+            records
+                .iter()
+                .all(|one| expected.contains(&one.id) && one.inspections.len() == 1)
+        );
+    }
+}

@@ -9,7 +9,7 @@ use crate::statements::Statements;
 
 /// - `visit` has the inspections with records. Its retention period starts at `last_ms`; it is `live` while it has a link.
 /// - `standing` has the records that belong to a list, a rule, a hold or the draw. `owner` is null once that has ended.
-/// - `pair` has the party records that name one party, in both directions.
+/// - `pair` has the party records that name one party, and each scan's record with its plates and staff, in both directions.
 /// - `appearance` has the inspections of each trader. The triggers keep the trader's totals, so a history needs no scan.
 pub(crate) const SCHEMA: &str = "
     CREATE TABLE link (record INTEGER, inspection INTEGER, PRIMARY KEY (record, inspection)) WITHOUT ROWID;

@@ -281,6 +281,11 @@ pub(crate) fn changes_of(event: &Event) -> Vec<Change> {
     };
     changes.extend(records.into_iter().filter_map(|(no, id)| Some(Change::Linked(no?, id))));
     changes.extend(pairs.into_iter().flatten());
+    if let Event::RecordReceived { scan, .. } | Event::ScanRecorded { scan, .. } = event
+        && let Some(record) = scan.record
+    {
+        changes.extend(scan.names.iter().map(|name| Change::Paired(record, *name)));
+    }
     changes.retain(|one| !matches!(one, Change::Standing { id, .. } | Change::Linked(_, id) if *id == HOLD_NOTE));
     changes
 }
