@@ -178,9 +178,11 @@ fn inspections_to_check(ledger: &Ledger, shard: u8, now: Timestamp) -> impl Iter
         .map(|case| case.no)
 }
 
-/// Returns whether the shard must score the inspection's manifest or conclude it.
+/// Returns whether the shard must score the inspection's manifest, conclude it or complete its rescan.
 fn needs_command(ledger: &Ledger, case: &Inspection, now: Timestamp) -> bool {
-    case.stage == Stage::Announced || ledger.is_ready_to_conclude(case, now)
+    case.stage == Stage::Announced
+        || ledger.is_ready_to_conclude(case, now)
+        || ledger.is_ready_to_complete_rescan(case, now)
 }
 
 /// Returns whether the container is waiting for a rescan, for further sensors, or for a scan that an examination may
@@ -189,6 +191,7 @@ fn needs_periodic_check(case: &Inspection) -> bool {
     let is_scanned = !case.scans.is_empty() && !case.is_unannounced();
     match case.stage {
         Stage::InPass { .. } => case.pass_complete,
+        _ if case.awaits_rescan() => true,
         _ => case.is_before_pass() && (case.second_look.is_some() || is_scanned || case.is_referred_for_examination()),
     }
 }
@@ -227,6 +230,10 @@ impl FusionActor {
                 Some(ActorBody::Profile {
                     inspection: inspection_no,
                     evidence: manifest_evidence(case, &self.models.of(&ledger).manifests),
+                })
+            } else if ledger.is_ready_to_complete_rescan(case, now) {
+                Some(ActorBody::CompleteRescan {
+                    inspection: inspection_no,
                 })
             } else {
                 conclusion_command(&ledger, case)

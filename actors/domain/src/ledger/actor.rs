@@ -117,6 +117,10 @@ impl Ledger {
                 allow(key, &ActorKey::Fusion(shard_of(*inspection)))?;
                 self.reanalyse_scan(*inspection, *scan, analysis.clone())
             }
+            ActorBody::CompleteRescan { inspection } => {
+                allow(key, &ActorKey::Fusion(shard_of(*inspection)))?;
+                self.complete_rescan(*inspection)
+            }
             ActorBody::Claim { inspection } => self.claim(key, *inspection),
             ActorBody::StartPass { inspection } => {
                 let (id, lane) = self.own_lane(key)?;

@@ -44,6 +44,7 @@ impl Ledger {
                 || self.is_satisfied_by_scans(case)
                 || self.is_evidence_overdue(case, now)
                 || self.awaits_manifest(case)
+                || self.deferred_completion(case).is_some()
         };
         (case.stage == Stage::Queued || case.awaits_rescan())
             && (case.scans.is_empty() || !is_scanned())

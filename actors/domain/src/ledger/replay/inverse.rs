@@ -170,6 +170,7 @@ impl Ledger {
                 scan: Arc::clone(scan),
                 analysis: analysis.clone(),
             },
+            Event::EvidenceCompleted { inspection, .. } => ActorBody::CompleteRescan { inspection },
             Event::LaneAdvised { inspection, lane, .. } => ActorBody::Advise { inspection, lane },
             Event::Aborted { inspection, cause, .. } => ActorBody::Abort { inspection, cause },
             Event::SecondLookGranted {

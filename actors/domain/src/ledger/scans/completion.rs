@@ -2,9 +2,10 @@
 //! file, or a rescan that an officer ordered.
 //!
 //! The ledger weighs it in the command that records its last piece. It can supply what was missing, but never lifts a suspicion.
+//! A rescan that lacks the record of an optional device is completed by its fusion shard, once the wait for that record is over.
 
 use super::{EVIDENCE_MAX, SCANS_MAX};
-use crate::base::id::{InspectionNo, PassNo};
+use crate::base::id::{InspectionNo, PassNo, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::base::version::Rule;
 use crate::ledger::validation::refuse;
@@ -71,12 +72,41 @@ impl Ledger {
         while let Some(&no) = self.scans.traffic.completion_checks.get_min() {
             if let due @ Some(_) =
                 self.completion_of(no, &self.charts.adrift(), |scan| self.is_from_enforcing_lane(scan))
+                && self.cases.get(no).is_none_or(|case| !self.is_rescan_partial(case))
             {
                 return due;
             }
             self.scans.traffic.completion_checks.remove(&no);
         }
         None
+    }
+
+    fn is_rescan_partial(&self, case: &Inspection) -> bool {
+        case.awaits_rescan() && self.lacks_record_of_pass(case)
+    }
+
+    /// The completion of a rescan that has all required sensors, but lacks an optional one.
+    pub(in crate::ledger) fn deferred_completion(&self, case: &Inspection) -> Option<Event> {
+        if !self.is_rescan_partial(case) {
+            return None;
+        }
+        self.completion_of(case.no, &self.charts.adrift(), |scan| self.is_from_enforcing_lane(scan))
+    }
+
+    /// Whether a fusion shard should propose `CompleteRescan` at `now`.
+    pub fn is_ready_to_complete_rescan(&self, case: &Inspection, now: Timestamp) -> bool {
+        self.deferred_completion(case).is_some() && !self.awaits_records(case, now)
+    }
+
+    pub(in crate::ledger) fn complete_rescan(&self, no: InspectionNo) -> Result<Decision, Refusal> {
+        match self.deferred_completion(self.known_inspection(no)?) {
+            Some(event) => Decision::event(event),
+            None => refuse(
+                RefusalReason::StalePlan,
+                "inspection",
+                format!("{no} has no rescan that lacks only optional records"),
+            ),
+        }
     }
 
     /// None unless the container waits for evidence, and has all of it now from scans that count.

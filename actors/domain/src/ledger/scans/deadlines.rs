@@ -10,7 +10,6 @@ use crate::cluster::alarm::AlarmKey;
 use crate::ledger::Ledger;
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::{Policy, Tier};
-use crate::screening::scans::RecordedScan;
 use crate::screening::selection::{Channel, Ground};
 use crate::sensing::evidence::Modality;
 use crate::sensing::lane::Lane;
@@ -151,19 +150,7 @@ impl Ledger {
         if case.suspicion() == Tier::Release && is_being_joined() {
             return true;
         }
-        let is_of_pass = |one: &&RecordedScan| {
-            one.scan.captured_at.0.abs_diff(pass.at.0) <= 2 * PassTiming::MAX_MS && !one.before_referral
-        };
-        let has_reported = |scanner: &Scanner| {
-            let mut scans = case
-                .scans
-                .iter()
-                .filter(is_of_pass)
-                .filter(|one| !one.scan.is_nearby_alarm());
-            scans.any(|one| one.scan.origin.scanner() == Some(&scanner.spec.id))
-        };
-        let mut silent = self.scanners_of(pass.lane).filter(|scanner| !has_reported(scanner));
-        silent.any(|scanner| {
+        self.silent_scanners(case, pass).any(|scanner| {
             let is_required = self
                 .sensors_outstanding(case, policy)
                 .iter()
@@ -172,6 +159,23 @@ impl Ledger {
             // A live pass occupies its lane, and a late record still completes its evidence.
             let until_deadline = is_required && case.stage.lane().is_none();
             case.suspicion() <= tolerated && waited_ms < self.wait_ms(scanner, pass, until_deadline, now)
+        })
+    }
+
+    /// Whether a scanner has no record of a container's latest drive-through on its lane. Uses only what the log has.
+    pub(super) fn lacks_record_of_pass(&self, case: &Inspection) -> bool {
+        self.latest_pass(case)
+            .is_some_and(|pass| self.silent_scanners(case, pass).next().is_some())
+    }
+
+    fn silent_scanners<'a>(&'a self, case: &'a Inspection, pass: LatestPass) -> impl Iterator<Item = &'a Scanner> {
+        self.scanners_of(pass.lane).filter(move |scanner| {
+            !case.scans.iter().any(|one| {
+                one.scan.origin.scanner() == Some(&scanner.spec.id)
+                    && one.scan.captured_at.0.abs_diff(pass.at.0) <= 2 * PassTiming::MAX_MS
+                    && !one.before_referral
+                    && !one.scan.is_nearby_alarm()
+            })
         })
     }
 

@@ -121,6 +121,11 @@ pub enum ActorBody {
         /// The container, or a placeholder.
         equipment: EquipmentId,
     },
+    /// Fusion: an ordered rescan has waited long enough for its lane's optional devices. Needs cluster version 6.
+    CompleteRescan {
+        /// The inspection.
+        inspection: InspectionNo,
+    },
     /// Fusion: a scan was compared with the documents that have come since. Needs cluster version 6.
     ReanalyseScan {
         /// The inspection.
@@ -138,7 +143,8 @@ canonical!(enum ActorBody {
     6 => RecordEvidence { inspection, pass, evidence, completes_pass }, 7 => Abort { inspection, cause },
     8 => Conclude { inspection, policy, evidence, verdict }, 9 => LookAgain { inspection, policy, verdict },
     10 => Advise { inspection, lane }, 11 => RecordPass { inspection, scan, analysis },
-    12 => OpenVisit { equipment }, 13 => ReanalyseScan { inspection, scan, analysis }
+    12 => OpenVisit { equipment }, 13 => ReanalyseScan { inspection, scan, analysis },
+    80 => CompleteRescan { inspection }
 });
 
 /// Why a call-up or pass broke off.

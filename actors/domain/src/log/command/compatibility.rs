@@ -58,7 +58,12 @@ impl CommandBody {
                 ..
             })
             | Self::Actor(ActorCommand {
-                body: A::Advise { .. } | A::RecordPass { .. } | A::OpenVisit { .. } | A::ReanalyseScan { .. },
+                body:
+                    A::Advise { .. }
+                    | A::RecordPass { .. }
+                    | A::OpenVisit { .. }
+                    | A::ReanalyseScan { .. }
+                    | A::CompleteRescan { .. },
                 ..
             })
             | Self::Cluster(C::ScannerHeartbeat { .. }) => Version::V6,

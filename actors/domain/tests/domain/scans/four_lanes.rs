@@ -457,6 +457,12 @@ impl Site {
                 self.interpret(lane, join).unwrap();
             }
         }
+        for case in self.open_cases() {
+            if self.ledger.is_ready_to_complete_rescan(&case, self.now) {
+                let body = ActorBody::CompleteRescan { inspection: case.no };
+                self.actor(ActorKey::Fusion(shard_of(case.no)), body).unwrap();
+            }
+        }
         for case in self
             .open_cases()
             .into_iter()

@@ -303,3 +303,35 @@ fn the_commands_and_events_of_a_rescan_keep_their_bytes() {
     site.compare_golden(Version::V6, "lane-work-commands.hex", &commands);
     site.check();
 }
+
+#[test]
+fn a_rescan_waits_for_an_optional_device_as_long_as_a_first_pass() {
+    for lost in [None, Some(Weighbridge)] {
+        let mut site = Site::unattended();
+        site.land(BOX);
+        site.drive(BOX);
+        site.refer(BOX, Channel::Scan).unwrap();
+        site.all_write_numbers = true;
+        site.drive_with(
+            &[BOX],
+            Load {
+                is_overweight: true,
+                lost,
+                ..Load::default()
+            },
+        );
+        assert_eq!(site.instruction(BOX), Some(Instruction::Wait));
+        assert_eq!(site.clearances(BOX), [false, true, false]);
+        site.advance(2 * MINUTE_MS);
+        assert_eq!(
+            (site.case(BOX).awaits_rescan(), site.may_leave(BOX)),
+            (false, lost.is_some())
+        );
+        site.check();
+    }
+    let inspection = InspectionNo(7);
+    assert_eq!(
+        to_bytes(&ActorBody::CompleteRescan { inspection }),
+        [vec![80], to_bytes(&inspection)].concat()
+    );
+}
