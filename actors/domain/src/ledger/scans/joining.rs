@@ -3,6 +3,7 @@
 //! Such a record is first kept by an unidentified inspection. Once the lane's devices have delivered its time, the lane actor takes it
 //! from [`Ledger::joins_due`], compares it with the container's declarations, and proposes `RecordPass`. The ledger derives the join again
 //! and closes the unidentified inspection. If a late record makes a join ambiguous, the ledger detaches it in the same command.
+//! Once further records settle it, the lane joins it again from the detached copy.
 
 use std::sync::Arc;
 
@@ -10,7 +11,7 @@ use super::inbox::RecordTask;
 use super::traffic::{LaneTraffic, RecordKey, UnnumberedRecord, around};
 use super::{Scanner, ScannerState, has_room};
 use crate::base::finding::FindingCode;
-use crate::base::id::{InspectionNo, LaneId, Timestamp};
+use crate::base::id::{Digest, InspectionNo, LaneId, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::base::version::Rule;
 use crate::freight::equipment::EquipmentId;
@@ -19,7 +20,7 @@ use crate::ledger::{Decision, Ledger};
 use crate::log::event::Event;
 use crate::screening::inspection::Inspection;
 use crate::screening::join::{Owner, Sighting, Tolerance, Vehicle, owner_by_plate, owners, vehicles};
-use crate::screening::policy::Policy;
+use crate::screening::policy::{Policy, Tier};
 use crate::sensing::evidence::{Ability, Evidence, Modality};
 use crate::sensing::scan::{Analysis, CONTAINERS_MAX, FileKind, Scan, joined_name};
 
@@ -82,19 +83,9 @@ impl Ledger {
 
     /// Whether a record has no image, and nothing that an officer would have to look at without knowing its container.
     pub(in crate::ledger) fn is_quiet(&self, scan: &Scan, analysis: &Analysis) -> bool {
-        let is_quiet = |one: &Evidence| match one.modality {
-            Modality::Radiation => {
-                one.total().is_some_and(|step| step.ability != Ability::Shielded)
-                    && one
-                        .findings
-                        .iter()
-                        .all(|noted| !NOT_QUIET.contains(&noted.finding.code))
-            }
-            other => matches!(other, Modality::Weighbridge | Modality::Ocr),
-        };
         self.holds(Rule::AlarmsAreJoined)
             && !analysis.evidence.is_empty()
-            && analysis.evidence.iter().all(is_quiet)
+            && analysis.evidence.iter().all(is_quiet_evidence)
             && !scan.has_file(FileKind::Image)
             && scan.unreadable().is_none()
     }
@@ -104,7 +95,7 @@ impl Ledger {
         let traffic = self.scans.traffic.lanes.get(&lane).into_iter();
         let records = traffic.flat_map(|traffic| traffic.unnumbered.iter().map(move |entry| (traffic, entry)));
         let due = records.filter_map(move |(traffic, (key, record))| {
-            let source = self.cases.get(record.source)?;
+            let source = self.join_source(key.1, record)?;
             let attribution = self.attribute(traffic, *key)?;
             let waited_ms = now.millis_since(attribution.received_at.max(source.announced_at));
             let has_delivered = |scanner: &Scanner| match scanner.delivered_until() {
@@ -134,7 +125,7 @@ impl Ledger {
     pub fn has_unjoined_record(&self, lane: LaneId, at: Timestamp) -> bool {
         self.scans.traffic.lanes.get(&lane).is_some_and(|traffic| {
             let mut recent = around(&traffic.unnumbered, at, 2 * self.widest_window(lane) + REPEAT_MS);
-            recent.any(|(_, record)| self.cases.get(record.source).is_some())
+            recent.any(|(key, record)| self.join_source(key.1, record).is_some())
         })
     }
 
@@ -142,7 +133,7 @@ impl Ledger {
     pub(super) fn has_open_join(&self, lane: LaneId, at: Timestamp, no: InspectionNo) -> bool {
         self.scans.traffic.lanes.get(&lane).is_some_and(|traffic| {
             around(&traffic.unnumbered, at, 2 * self.widest_window(lane))
-                .filter(|(_, record)| self.cases.get(record.source).is_some())
+                .filter(|(key, record)| self.join_source(key.1, record).is_some())
                 .filter_map(|(key, record)| Some(self.joins_of(*key, record, &self.attribute(traffic, *key)?)))
                 .any(|joins| joins.iter().any(|join| join.inspection == no))
         })
@@ -289,20 +280,58 @@ impl Ledger {
         }
     }
 
+    /// The open visit from which a record is joined: its unidentified inspection, or else one that it was taken back from.
+    ///
+    /// An image is not joined again, because officers were alerted to it. Neither is a record that was assigned or numbered since.
+    fn join_source(&self, id: Digest, record: &UnnumberedRecord) -> Option<&Inspection> {
+        if let Some(source) = self.cases.get(record.source) {
+            return Some(source);
+        }
+        let copies = record.joined.iter().filter_map(|no| {
+            let case: &Inspection = self.cases.get(*no)?;
+            Some((
+                case,
+                case.scan(id).filter(|one| one.detached && one.scan.is_joined())?.entry,
+            ))
+        });
+        let (case, _) = copies.max_by_key(|(_, entry)| *entry)?;
+        let by_lane = self
+            .scans
+            .joined_slots(id)
+            .filter(|slot| record.joined.contains(&slot.inspection));
+        (!record.has_image && by_lane.count() == self.scans.slots_of(id).count()).then_some(case)
+    }
+
     /// The joins that the containers of a record's vehicle still lack.
     fn joins_of(&self, (_, id): RecordKey, record: &UnnumberedRecord, attribution: &Attribution) -> Vec<RecordTask> {
-        let source = self.cases.get(record.source).filter(|case| self.is_only_scanned(case));
+        let source = self
+            .join_source(id, record)
+            .filter(|case| case.no != record.source || self.is_only_scanned(case));
         let Some((source, recorded)) = source.and_then(|case| Some((case, case.scan(id)?))) else {
             return Vec::new();
         };
         let (evidence, visits) = (source.scan_evidence(recorded), &attribution.visits);
+        let is_repeated = source.no != record.source;
+        if is_repeated
+            && self
+                .inspections_with_scan(id)
+                .any(|no| visits.iter().all(|(visit, _)| *visit != no))
+        {
+            return Vec::new();
+        }
+        let is_quiet = if is_repeated {
+            recorded.verdict.tier == Tier::Release && evidence.iter().copied().all(is_quiet_evidence)
+        } else {
+            source.is_waiting()
+        };
         // If any of the contested portal records has an alarm, that stops the container anyway.
-        let is_quiet_portal = source.is_waiting() && record.is_portal;
+        let is_quiet_portal = is_quiet && record.is_portal;
         // Nothing says which part of an image shows which container.
         let containers_max = if record.has_image { 1 } else { CONTAINERS_MAX };
-        let is_usable = !recorded.detached && recorded.copy_of.is_none() && !evidence.is_empty();
-        let is_whole =
-            recorded.scan.containers == 1 && attribution.containers == visits.len() && visits.len() <= containers_max;
+        let is_usable = (is_repeated || !recorded.detached) && recorded.copy_of.is_none() && !evidence.is_empty();
+        let is_whole = (is_repeated || recorded.scan.containers == 1)
+            && attribution.containers == visits.len()
+            && visits.len() <= containers_max;
         if !is_usable || !is_whole || (attribution.is_contested && !is_quiet_portal) {
             return Vec::new();
         }
@@ -446,5 +475,18 @@ impl Ledger {
                 .event
                 .filter(|_| current.is_none_or(|one| one.scan.is_joined()))
         })
+    }
+}
+
+fn is_quiet_evidence(one: &Evidence) -> bool {
+    match one.modality {
+        Modality::Radiation => {
+            one.total().is_some_and(|step| step.ability != Ability::Shielded)
+                && one
+                    .findings
+                    .iter()
+                    .all(|noted| !NOT_QUIET.contains(&noted.finding.code))
+        }
+        other => matches!(other, Modality::Weighbridge | Modality::Ocr),
     }
 }

@@ -336,3 +336,24 @@ fn in_dense_traffic_compliant_containers_rarely_need_an_officer() {
         assert!(optional == 0 && at_gate == 0 && required <= TRUCKS / 20);
     }
 }
+
+#[test]
+fn a_join_that_was_taken_back_is_made_again_once_the_order_is_clear() {
+    let mut site = Site::unattended();
+    site.land(BOX);
+    site.land(SECOND);
+    let now = site.now;
+    site.write(Radiography, &[BOX], now, Load::default());
+    let portal = site.write(Radiation, &[], after(now, 25_000), Load::default());
+    let owners = |site: &Site| Vec::from_iter(site.ledger.inspections_with_scan(portal.id));
+    site.advance(JOIN_MS);
+    assert_eq!(owners(&site), [site.case(BOX).no]);
+    site.write(Radiography, &[SECOND], after(now, 25_000), Load::default());
+    assert!(owners(&site).is_empty());
+    site.write(Radiation, &[], now, Load::default());
+    site.advance(JOIN_MS);
+    assert_eq!(owners(&site), [site.case(SECOND).no]);
+    site.advance(2 * MINUTE_MS);
+    assert!(site.may_leave(BOX) && site.may_leave(SECOND));
+    site.check();
+}
