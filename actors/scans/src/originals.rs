@@ -287,6 +287,39 @@ impl Originals {
         worst.into_iter().flatten().collect()
     }
 
+    /// Compares a weighing that is too heavy for its container with both containers of the trailer. None unless their declared total
+    /// fits, so a ticket that really is of one container keeps its excess.
+    pub fn explain_excess<'a>(
+        &self,
+        alone: &Measured,
+        subject: &Subject<'a>,
+        neighbour: Declared<'a>,
+    ) -> Option<Measured> {
+        let has =
+            |one: &Measured, code: FindingCode| one.evidence.findings.iter().any(|noted| noted.finding.code == code);
+        if alone.evidence.modality != Modality::Weighbridge || !has(alone, FindingCode::MassOverDeclared) {
+            return None;
+        }
+        let both = Subject {
+            neighbour: Some(neighbour),
+            containers: 2,
+            ..*subject
+        };
+        let measured = self.device_files.iter().filter_map(|file| file.measure(&both));
+        let together = measured
+            .filter(|one| one.evidence.modality == Modality::Weighbridge)
+            .max_by_key(|one| both.severity(&one.evidence))?;
+        let misfits = [
+            FindingCode::MassOverDeclared,
+            FindingCode::MassUnderDeclared,
+            FindingCode::MassUnknown,
+        ];
+        misfits
+            .into_iter()
+            .all(|code| !has(&together, code))
+            .then_some(together)
+    }
+
     fn measure_image(&self, image: &Image, subject: &Subject<'_>) -> Option<(Measured, ImageRecipe)> {
         let size_type = subject.declared.manifest.size_type.as_str();
         let judged =

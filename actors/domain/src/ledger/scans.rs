@@ -12,6 +12,7 @@ mod nearby_alarms;
 mod plates;
 mod registry;
 mod traffic;
+mod trailers;
 mod visits;
 
 use std::sync::Arc;
@@ -320,6 +321,7 @@ impl Ledger {
         };
         let verdict = judge(policy, &scan, &judged, copy_of.is_some());
         let suspicion = match case.and_then(|case| Some((case, case.scan(scan.id)?))) {
+            Some((case, known)) if self.reweighs_trailer(case, known, &scan, &analysis) => verdict.tier,
             Some((case, known)) => known.suspicion_after(&scan, &verdict, case.adjudications.is_empty()),
             None => case
                 .filter(|case| self.holds(Rule::ExaminationsStand) && case.is_released_after_examination())

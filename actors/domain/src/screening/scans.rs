@@ -445,7 +445,8 @@ impl Inspection {
         (weighed.digest == self.manifest_digest()).then_some(weighed)
     }
 
-    /// The next scan that has to be analysed again, because documents have come since. Selection and conclusion wait for that.
+    /// The next scan that has to be analysed again, because documents or its trailer's second container have come since.
+    /// Selection and conclusion wait for that.
     pub fn scan_to_reanalyse(&self) -> Option<&RecordedScan> {
         let is_in_pass = matches!(self.stage, Stage::InPass { .. });
         let waits = (self.is_before_pass() || is_in_pass) && self.conclusion.is_none();
@@ -456,8 +457,25 @@ impl Inspection {
         self.scans.iter().find(|one| {
             let is_readable = one.scan.can_satisfy_selection() && !self.scan_evidence(one).is_empty();
             let can_count = !one.detached && (!is_in_pass || one.scan.origin.lane().is_some());
-            is_readable && can_count && one.manifest != Some(current)
+            is_readable && can_count && (one.manifest != Some(current) || self.may_be_trailer_excess(one))
         })
+    }
+
+    /// Whether a weighing of this container alone shows an excess, and its lane has since recorded a second container with it.
+    pub(crate) fn may_be_trailer_excess(&self, one: &RecordedScan) -> bool {
+        let shows_trailer = |other: &RecordedScan| {
+            other.scan.containers == 2
+                && other
+                    .scan
+                    .origin
+                    .lane()
+                    .is_some_and(|lane| one.scan.origin.lane() == Some(lane))
+                && other.entry > one.entry
+        };
+        one.scan.containers == 1
+            && self.scans.iter().any(shows_trailer)
+            && matches!(self.scan_evidence(one)[..], [only] if only.modality == Modality::Weighbridge
+                && only.findings.iter().any(|noted| noted.finding.code == FindingCode::MassOverDeclared))
     }
 
     /// The scan that explains the case better than its conclusion: the most suspicious one, or else the latest.

@@ -128,6 +128,13 @@ impl Inbox {
             .map(|part| &*part.scan)
     }
 
+    pub(super) fn visits_of(&self, id: Digest) -> impl Iterator<Item = InspectionNo> {
+        self.parts
+            .iter()
+            .filter(move |part| part.scan.id == id)
+            .filter_map(|part| part.inspection)
+    }
+
     fn of_scanner(&self, scanner: &DeviceId) -> impl Iterator<Item = &Part> {
         self.parts
             .iter()

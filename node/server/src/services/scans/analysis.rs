@@ -93,7 +93,12 @@ impl Scans {
             at: scan.captured_at,
         };
         let (mut all, mut inputs, mut blobs) = (Vec::new(), Vec::new(), Vec::new());
-        for (measured, derivation) in block_in_place(|| originals.measure_with_derivations(&subject)) {
+        for (mut measured, derivation) in block_in_place(|| originals.measure_with_derivations(&subject)) {
+            if let Some(other) = ledger.trailer_neighbour(case, scan)
+                && let Some(together) = originals.explain_excess(&measured, &subject, declared(other))
+            {
+                measured = together;
+            }
             let Measured { mut evidence, readings } = measured;
             let device = sensor_device(scanner, evidence.modality);
             let owner = Owner {

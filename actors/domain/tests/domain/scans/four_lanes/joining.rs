@@ -357,3 +357,41 @@ fn a_join_that_was_taken_back_is_made_again_once_the_order_is_clear() {
     assert!(site.may_leave(BOX) && site.may_leave(SECOND));
     site.check();
 }
+
+#[test]
+fn a_ticket_that_names_one_container_is_weighed_again_when_the_image_names_two() {
+    for fits_both in [true, false] {
+        let mut site = Site::unattended();
+        site.land(BOX);
+        site.land(SECOND);
+        let (now, heavy) = (
+            site.now,
+            Load {
+                is_overweight: true,
+                ..Load::default()
+            },
+        );
+        let ticket = site.write(Weighbridge, &[BOX], now, heavy);
+        site.run_actors();
+        for sensor in [Radiography, Radiation] {
+            site.write(sensor, &[BOX, SECOND], now, Load::default());
+        }
+        let case = site.case(BOX);
+        let neighbour = |captured_at| {
+            let scan = Scan {
+                captured_at,
+                ..Scan::clone(&case.scans[0].scan)
+            };
+            site.ledger.trailer_neighbour(&case, &scan).map(|other| other.no)
+        };
+        assert_eq!(
+            [now, after(now, 600_000)].map(neighbour),
+            [Some(site.case(SECOND).no), None]
+        );
+        assert_eq!(case.suspicion(), Tier::Review);
+        site.loads.get_mut(&ticket.id).unwrap().1.is_overweight = !fits_both;
+        site.advance(2 * MINUTE_MS);
+        assert_eq!(site.may_leave(BOX), fits_both);
+        site.check();
+    }
+}

@@ -1,0 +1,51 @@
+//! Weighbridge tickets that name one container of a trailer with two, from cluster version 6.
+
+use crate::base::version::Rule;
+use crate::ledger::Ledger;
+use crate::screening::inspection::Inspection;
+use crate::screening::scans::RecordedScan;
+use crate::sensing::scan::{Analysis, Scan};
+
+impl Ledger {
+    /// The container that another record of the same drive-through has on one trailer with `case`, if `scan` names only that.
+    pub fn trailer_neighbour(&self, case: &Inspection, scan: &Scan) -> Option<&Inspection> {
+        let lane = scan.origin.lane().filter(|_| scan.containers == 1)?;
+        let (inbox, timing) = (&self.scans.traffic.inbox, self.timing_of(scan));
+        let at = timing.lane_time(scan.captured_at);
+        let recorded = case
+            .scans
+            .iter()
+            .filter(|one| case.flaw_of(one).is_none())
+            .map(|one| &*one.scan);
+        let shared = recorded.chain(inbox.records_of(case.no)).find(|other| {
+            let apart_ms = self.timing_of(other).lane_time(other.captured_at).0.abs_diff(at.0);
+            other.id != scan.id
+                && other.containers == 2
+                && other.origin.lane() == Some(lane)
+                && apart_ms <= 2 * timing.window_ms
+        })?;
+        let no = self
+            .inspections_with_scan(shared.id)
+            .chain(inbox.visits_of(shared.id))
+            .find(|no| *no != case.no)?;
+        self.inspection(no).map(AsRef::as_ref)
+    }
+
+    /// Whether an analysis replaces the suspicion of a weighing, because only the second container is new. A rewritten ticket or an
+    /// amended declaration lifts nothing.
+    pub(super) fn reweighs_trailer(
+        &self,
+        case: &Inspection,
+        known: &RecordedScan,
+        scan: &Scan,
+        analysis: &Analysis,
+    ) -> bool {
+        self.holds(Rule::EvidenceIsAwaited)
+            && case.may_be_trailer_excess(known)
+            && case.adjudications.is_empty()
+            && *known.scan == *scan
+            && known.manifest == Some(analysis.manifest)
+            && known.suspicion <= known.verdict.tier
+            && !analysis.evidence.is_empty()
+    }
+}
