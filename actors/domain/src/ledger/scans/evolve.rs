@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::Scanner;
+use super::registry::LOST_REVISION;
 use super::visits::MISREAD_MAX;
 use crate::base::id::{DeviceId, Digest, InspectionNo};
 use crate::base::version::Rule;
@@ -242,7 +243,8 @@ impl Ledger {
             self.raise(AlarmKey::Record(scanner.clone()), spot.entry, spot.at, detail);
         }
         // Or one officer could get rid of a suspicion, or satisfy any selection with the clean scan of another container (P15).
-        let reassigned = earlier.filter(|slot| slot.inspection != no && slot.revision == scan.revision);
+        let reassigned =
+            earlier.filter(|slot| slot.inspection != no && [scan.revision, LOST_REVISION].contains(&slot.revision));
         let (Actor::External { principal, .. }, Some(from)) = (by, reassigned) else {
             return;
         };

@@ -325,6 +325,13 @@ impl Ledger {
 
     /// Follows up a part that was just recorded as `scan`.
     pub(super) fn finish_part(&mut self, mut part: Part, scan: &Scan) {
+        // The lane adds a finding about all files only if it could not get at them. A defective file has a finding of its own.
+        let is_loss = |one: &Finding| {
+            one.code == FindingCode::ScanUnreadable && one.field == "files" && !part.scan.findings.contains(one)
+        };
+        if scan.findings.iter().any(is_loss) {
+            self.scans.mark_lost(scan);
+        }
         // A container in the image that the record does not name must not pass unnoticed.
         if usize::from(scan.containers) > part.numbers.len() {
             let named = placeholder(scan.id, 1);

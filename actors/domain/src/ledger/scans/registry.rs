@@ -19,6 +19,8 @@ use crate::sensing::scan::{CONTAINERS_MAX, Fingerprint, Scan, ScannerSpec, joine
 const SCANNERS_MAX: usize = 1000;
 /// The index keeps this many containers' scans, at about 300 bytes each. The oldest give way.
 const SLOTS_MAX: usize = 100_000;
+/// Stands in for the revision of a record whose files were lost, so that no submission counts as a repetition of it.
+pub(super) const LOST_REVISION: Digest = Digest([0; 32]);
 const HOUR_MS: u64 = 3600 * 1000;
 /// Hourly counts are kept for 400 days.
 const HOURS_KEPT: u64 = 400 * 24;
@@ -254,6 +256,13 @@ impl Registry {
             && let Some(oldest) = self.oldest_first.pop_front()
         {
             self.slots.remove(&oldest);
+        }
+    }
+
+    /// Lets a scan that was just inserted be submitted again.
+    pub(super) fn mark_lost(&mut self, scan: &Scan) {
+        if let Some(slot) = self.slots.get_mut(&(scan.id, scan.named.clone())) {
+            slot.revision = LOST_REVISION;
         }
     }
 

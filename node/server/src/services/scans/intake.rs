@@ -314,7 +314,14 @@ impl Intake<'_> {
                 case => case.cloned().ok_or(equipment),
             };
             let case = match target(ledger) {
-                ScanTarget::Recorded(no, equipment) => return Ok(encode_part(no, &equipment, true)),
+                ScanTarget::Recorded(no, equipment) => {
+                    // A restore may have lost the files of a record that still waits for its lane.
+                    if ledger.is_in_inbox(scan.id) && ledger.has_record_in_inbox(no) {
+                        let copies = copy_files(&mut scan.clone(), no, &self.files);
+                        Box::pin(self.scans.store(no, copies)).await?;
+                    }
+                    return Ok(encode_part(no, &equipment, true));
+                }
                 ScanTarget::Unannounced(equipment) => open(equipment),
                 ScanTarget::Visit(no, _) => match ledger.inspection(no) {
                     Some(case) => Ok(Arc::clone(case)),

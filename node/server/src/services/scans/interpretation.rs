@@ -62,7 +62,7 @@ impl Scans {
         // After the decoding, which takes long enough for the documents to change.
         let case = self.visit(task.inspection).await?;
         let (Some(case), Some((mut originals, files))) = (&case, decoded) else {
-            let why = "its files were lost or deleted before they were interpreted; look at the scanner's own copy";
+            let why = "its files were lost or deleted before they were interpreted; submit the record again";
             scan.findings
                 .push(Finding::new(FindingCode::ScanUnreadable, "files", why));
             let manifest = case.map_or(Digest([0; 32]), |case| case.manifest_digest());

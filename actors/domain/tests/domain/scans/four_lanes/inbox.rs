@@ -1,5 +1,9 @@
 //! Records that are stored, and that their lane has not interpreted yet.
 
+use portcullis_domain::codec::from_bytes;
+use portcullis_domain::id::ClusterId;
+use portcullis_domain::ledger::Ledger;
+
 use super::*;
 
 const SUSPECT: Load = Load {
@@ -231,4 +235,59 @@ fn the_barrier_follows_the_latest_truck_unless_that_carries_two_containers() {
     assert_eq!(has_order(&site), [true, false]);
     site.write(Radiography, &[BOX, SECOND], earlier, Load::default());
     assert_eq!(has_order(&site), [false, false]);
+}
+
+/// Continues as a new cluster from a snapshot of the ledger.
+fn restore(site: &mut Site) {
+    let (size, root) = (site.ledger.log().size(), site.ledger.log().root());
+    site.ledger = from_bytes::<Ledger>(&to_bytes(&site.ledger)).unwrap().detached();
+    let (former, cluster) = (ClusterId([1; 16]), ClusterId([2; 16]));
+    site.cluster(ClusterCommand::Restore {
+        cluster,
+        former,
+        size,
+        root,
+    })
+    .unwrap();
+}
+
+#[test]
+fn waiting_records_and_an_open_join_survive_a_restore() {
+    let mut site = Site::unattended();
+    site.land(BOX);
+    site.write(Radiation, &[], site.now, Load::default());
+    site.store(Radiography, &[BOX], Load::default());
+    site.store(Weighbridge, &[], Load::default());
+    restore(&mut site);
+    site.empty_inboxes();
+    site.advance(JOIN_MS);
+    assert_eq!((site.weighed(BOX), site.open_cases().len()), (SENSORS.to_vec(), 1));
+}
+
+#[test]
+fn a_record_whose_files_were_lost_counts_when_it_is_submitted_again() {
+    for load in [Load::default(), SUSPECT] {
+        let mut site = Site::unattended();
+        site.land(BOX);
+        site.write(Radiation, &[BOX], site.now, Load::default());
+        let image = site.store(Radiography, &[BOX], load);
+        let mut task = site.ledger.records_due(LANE).next().unwrap();
+        task.scan
+            .findings
+            .push(Finding::new(FindingCode::ScanUnreadable, "files", "they were lost"));
+        site.loads.insert(image.id, (Vec::new(), load));
+        site.interpret(LANE, task).unwrap();
+        site.advance(10 * MINUTE_MS);
+        assert!(!site.may_leave(BOX));
+
+        site.loads.insert(image.id, (vec![Radiography], load));
+        site.submit(&image, &[BOX]);
+        site.run_actors();
+        assert_eq!(site.may_leave(BOX), load.object.is_none());
+        assert_eq!(site.case(BOX).suspicion() > Tier::Release, load.object.is_some());
+        let entries = site.leaves.len();
+        site.submit(&image, &[BOX]);
+        assert_eq!(site.leaves.len(), entries);
+        site.check();
+    }
 }
