@@ -23,6 +23,8 @@ pub struct DrillFile {
     pub faults: Vec<PlannedFault>,
     /// Simulated containers on lanes of their own.
     pub lanes: Option<SimulatedLanes>,
+    /// Whether it runs the faults of a simulated scanner's gateway, in place of `faults` and `lanes`.
+    pub gateway: bool,
     /// What is written meanwhile.
     pub load: Load,
     /// How the cluster has to be before the first fault, and after the last.
@@ -265,6 +267,7 @@ pub const SHIPPED_DRILLS: &[&str] = shipped![
     "lane-host-lost",
     "leader-lost-in-a-scan",
     "leader-lost-in-a-ruling",
+    "gateway-faults",
     "detector-silent",
     "detector-forging",
     "detector-replaying",

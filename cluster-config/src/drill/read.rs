@@ -27,6 +27,8 @@ struct Shape {
     faults: Vec<FaultShape>,
     lanes: Option<LanesShape>,
     #[serde(default)]
+    gateway: bool,
+    #[serde(default)]
     load: Load,
     #[serde(default)]
     steady: Steady,
@@ -117,7 +119,14 @@ pub fn drill_from_toml(bytes: &(impl AsRef<[u8]> + ?Sized)) -> Result<DrillFile,
         let why = format!("expected 1 to {NAME_MAX} lower-case letters, digits and hyphens");
         return Err(bad("name", why));
     }
-    if shape.faults.len() > FAULTS_MAX || (shape.faults.is_empty() && shape.lanes.is_none()) {
+    let is_empty = shape.faults.is_empty() && shape.lanes.is_none();
+    if shape.gateway && !is_empty {
+        return Err(bad(
+            "gateway",
+            "not allowed with [[faults]] or [lanes]; use a separate drill".to_owned(),
+        ));
+    }
+    if shape.faults.len() > FAULTS_MAX || (is_empty && !shape.gateway) {
         return Err(bad("faults", format!("expected 1 to {FAULTS_MAX} faults, or [lanes]")));
     }
     let lanes = shape
@@ -137,6 +146,7 @@ pub fn drill_from_toml(bytes: &(impl AsRef<[u8]> + ?Sized)) -> Result<DrillFile,
         about: shape.about,
         faults,
         lanes,
+        gateway: shape.gateway,
         load: shape.load,
         steady: shape.steady,
         guards: shape.guards,
@@ -371,6 +381,8 @@ mod tests {
         }
         let fine = drill("does = \"end\"\non = \"leader\"\nafter_s = 1");
         assert!(drill_from_toml(&fine).is_ok());
+        let combined = drill_from_toml(&format!("gateway = true\n{fine}")).unwrap_err();
+        assert!(combined.to_string().starts_with("gateway: "), "{combined}");
         assert!(
             drill_from_toml(&fine.replace("mine", "My drill"))
                 .unwrap_err()

@@ -10,6 +10,7 @@
 //! | `faults` | injects the faults of the plan |
 //! | `probe_writes` | continuous probe writes and reads |
 //! | `lanes` | simulated containers |
+//! | `gateway` | the faults of a simulated scanner's gateway |
 //! | `guards` | conditions that abort a drill |
 //! | `readiness` | watches the readiness of the nodes |
 //! | `standstill` | measures how long the real lanes are stalled |
@@ -21,6 +22,7 @@
 
 mod catalog;
 mod faults;
+mod gateway;
 mod guards;
 mod judge;
 mod junit;

@@ -1,6 +1,7 @@
 //! What a drill would do, and whether it may begin.
 
 use portcullis_config::{Does, DrillFile, On, PlannedFault};
+use portcullis_domain::version::Version;
 use portcullis_proto::v1;
 use portcullis_wire::context::Context;
 use tonic::Code;
@@ -44,6 +45,9 @@ pub(crate) async fn hindrances(
     };
     if !status.has_quorum {
         add("the cluster has no quorum".to_owned());
+    }
+    if drill.gateway && status.cluster_version < Version::V6.number() {
+        add("gateway drills need cluster version 6 (see `portcullis cluster upgrade`)".to_owned());
     }
     for fault in &drill.faults {
         if let On::Node(node) = fault.on
@@ -98,6 +102,7 @@ async fn missing_roles(members: &Members, drill: &DrillFile) -> Option<String> {
     let lanes = drill.lanes.as_ref();
     let needs = [
         (true, "DrillService/BeginDrill", "operator"),
+        (drill.gateway, "ScanService/SubmitScan", "operator"),
         (lanes.is_some(), "InspectionService/Announce", "operator"),
         (lanes.is_some(), "LaneService/Attach", "device --terminal exercise"),
         (

@@ -15,6 +15,7 @@ use tokio::time::{Instant, sleep};
 use tonic::Code;
 
 use super::faults::Faults;
+use super::gateway::{self, SimulatedGateway};
 use super::judge::{self, Observations};
 use super::lanes::Lanes;
 use super::members::Members;
@@ -67,6 +68,10 @@ impl Run {
         let scene = Arc::new(Scene::new(drill.lanes.as_ref().and_then(|lanes| lanes.wrong)));
         let faults = Faults::new(members, &scene, entry, begun, self.back_within());
         let (mut seen, mut lanes) = (Observations::default(), None);
+        let simulated_gateway = drill.gateway.then_some(SimulatedGateway {
+            members,
+            context: &self.context,
+        });
 
         let steady = async |when| {
             let since = ms(begun.elapsed());
@@ -80,6 +85,12 @@ impl Run {
                 return Some(at_first.complaint());
             }
             lanes = drill.lanes.as_ref().map(|wanted| Lanes::start(wanted, &scene, members));
+            if let Some(simulated) = &simulated_gateway {
+                match Box::pin(simulated.run()).await {
+                    Ok(checks) => seen.expected.extend(checks),
+                    Err(status) => return Some(format!("the simulated gateway failed: {}", status.message())),
+                }
+            }
             let over = faults.carry_out(drill, self.screening()).await;
             let newest = writers.probes().newest();
             let back = all_back(members, newest, &before, over, self.back_within()).await;
@@ -109,6 +120,15 @@ impl Run {
             remark(format!("Reverting all faults: {why}. Ctrl-C exits without a report."));
             let back = all_back(members, entry, &before, Instant::now(), self.back_within()).await;
             seen.expected.push(judge::back(drill, &back));
+        }
+        if let Some(simulated) = &simulated_gateway
+            && let Err(status) = Box::pin(simulated.remove()).await
+        {
+            remark(format!(
+                "The simulated scanner remains ({}); run `portcullis scanner remove {}`.",
+                status.message(),
+                gateway::NAME
+            ));
         }
         if let Some(lanes) = lanes {
             if !scene.over.is_cancelled() {
@@ -230,7 +250,8 @@ impl Run {
             (fault.lasts + self.back_within()) * turns
         };
         let last = faults().map(|fault| fault.after).max().unwrap_or_default();
-        last + faults().map(takes).sum::<Duration>() + self.screening() + self.back_within() + MARGIN
+        let of_gateway = gateway::DURATION_MAX * u32::from(self.drill.gateway);
+        last + of_gateway + faults().map(takes).sum::<Duration>() + self.screening() + self.back_within() + MARGIN
     }
 
     /// Which entry it begins with.

@@ -8,8 +8,8 @@ use portcullis_proto::v1;
 use tokio::time::{Instant, sleep};
 
 use super::faults::Faults;
-use super::ms;
 use super::report::{Check, seconds};
+use super::{gateway, ms};
 use crate::exercise::TERMINAL;
 
 const LOOK: Duration = Duration::from_millis(500);
@@ -49,14 +49,21 @@ impl Standstill {
         let Some(id) = lane
             .definition
             .as_ref()
-            .filter(|defined| defined.terminal != TERMINAL)
+            .filter(|defined| defined.terminal != TERMINAL && defined.terminal != gateway::NAME)
             .map(|defined| defined.lane)
         else {
             return;
         };
+        // A quiet scanner may just have no traffic.
+        let is_down = |scanner: &v1::LaneScanner| {
+            matches!(
+                scanner.state(),
+                v1::ScannerState::GatewaySilent | v1::ScannerState::FolderUnreadable
+            )
+        };
         if !lane.open {
             self.whole.remove(&id);
-        } else if lane.node.is_some() && lane.absent.is_empty() {
+        } else if lane.node.is_some() && lane.absent.is_empty() && !lane.scanners.iter().any(is_down) {
             self.whole.insert(id, now);
         } else {
             self.longest = self.longest.max(self.whole.get(&id).map(|since| (now - *since, id)));
@@ -78,5 +85,34 @@ impl Standstill {
             ),
         };
         Some(Check::new("The port's lanes had a node and their devices", held, found))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_lane_stands_still_without_its_gateway_but_not_without_traffic() {
+        let (mut standstill, start) = (Standstill::default(), Instant::now());
+        let states = [
+            v1::ScannerState::Ok,
+            v1::ScannerState::Quiet,
+            v1::ScannerState::GatewaySilent,
+        ];
+        for (second, state) in (0..).zip(states) {
+            let lane = v1::Lane {
+                definition: Some(v1::LaneDefinition::default()),
+                open: true,
+                node: Some(1),
+                scanners: vec![v1::LaneScanner {
+                    state: state.into(),
+                    ..Default::default()
+                }],
+                ..Default::default()
+            };
+            standstill.see(&lane, start + Duration::from_secs(second));
+        }
+        assert_eq!(standstill.longest, Some((Duration::from_secs(1), 0)));
     }
 }

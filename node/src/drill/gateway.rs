@@ -1,0 +1,147 @@
+//! The faults of an installed scanner's gateway, on a simulated scanner with a lane and a terminal of its own.
+
+use std::time::Duration;
+
+use ed25519_dalek::{Signer as _, SigningKey};
+use portcullis_proto::v1::{self, ScannerState};
+use portcullis_server::clock::unix_ms;
+use portcullis_wire::context::{Context, encode_context};
+use portcullis_wire::scan::decode_record;
+use tokio::time::{Instant, sleep};
+use tonic::{Code, Status};
+
+use super::members::Members;
+use super::ms;
+use super::recovery::alarms;
+use super::report::{Check, seconds};
+
+/// The name of the simulated scanner, and of its terminal.
+pub(super) const NAME: &str = "gateway-drill";
+/// A heartbeat is valid for a minute, and the leader checks for alarms every few seconds.
+const STEP_TIMEOUT: Duration = Duration::from_secs(90);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+const STEPS: [(ScannerState, &str); 4] = [
+    (ScannerState::FolderUnreadable, "An unreadable folder raised an alarm"),
+    (ScannerState::Ok, "The alarm ended when the folder was back"),
+    (ScannerState::GatewaySilent, "A silent gateway raised an alarm"),
+    (ScannerState::Ok, "The alarm ended when the gateway was back"),
+];
+pub(super) const DURATION_MAX: Duration = STEP_TIMEOUT.saturating_mul(STEPS.len() as u32);
+
+pub(super) struct SimulatedGateway<'a> {
+    pub(super) members: &'a Members,
+    pub(super) context: &'a Context,
+}
+
+impl SimulatedGateway<'_> {
+    /// Registers the scanner and runs its faults. The caller has to [remove](Self::remove) it, also after an error.
+    pub(super) async fn run(&self) -> Result<Vec<Check>, Status> {
+        let key = SigningKey::from_bytes(&rand::random()).verifying_key();
+        let define = v1::DefineScannerRequest {
+            context: Some(self.new_context()),
+            definition: Some(v1::ScannerDefinition {
+                name: NAME.to_owned(),
+                terminal: NAME.to_owned(),
+                public_key: key.to_bytes().to_vec().into(),
+                sensors: vec![v1::Modality::Radiation.into()],
+                ..Default::default()
+            }),
+        };
+        self.members.write(&define).await?;
+        // This needs the same role as a submission, so a later refusal is about the signature.
+        self.send_heartbeat(false).await?;
+        let mut checks = vec![self.submit_forgery().await?];
+        for (state, what) in STEPS {
+            checks.push(self.enter(state, what).await?);
+        }
+        Ok(checks)
+    }
+
+    /// Removes the scanner, if it is registered, and with it its lane and alarm.
+    pub(super) async fn remove(&self) -> Result<(), Status> {
+        if self.state().await?.is_some() {
+            let request = v1::RemoveScannerRequest {
+                context: Some(self.new_context()),
+                name: NAME.to_owned(),
+            };
+            self.members.write(&request).await?;
+        }
+        Ok(())
+    }
+
+    async fn submit_forgery(&self) -> Result<Check, Status> {
+        let record = v1::ScanRecord {
+            scanner: NAME.to_owned(),
+            record_id: "forged".to_owned(),
+            captured_at_ms: unix_ms(),
+            ..Default::default()
+        };
+        let submission = decode_record(record.clone()).map_err(|error| Status::internal(error.to_string()))?;
+        let signature = SigningKey::from_bytes(&rand::random()).sign(&submission.signed_bytes());
+        let request = v1::SubmitScanRequest {
+            context: Some(self.new_context()),
+            record: Some(record),
+            signature: signature.to_bytes().to_vec().into(),
+        };
+        let what = "A record with a forged signature was refused";
+        match self.members.write(&request).await {
+            Ok(_) => Ok(Check::new(what, false, "it was accepted")),
+            Err(status) if status.code() == Code::PermissionDenied => Ok(Check::new(what, true, status.message())),
+            Err(status) => Err(status),
+        }
+    }
+
+    /// Behaves like a gateway in this state, until the scanner's state and alarm show it.
+    async fn enter(&self, state: ScannerState, what: &str) -> Result<Check, Status> {
+        let (started, name) = (Instant::now(), format!("scanner:{NAME}"));
+        while started.elapsed() < STEP_TIMEOUT {
+            if state != ScannerState::GatewaySilent {
+                self.send_heartbeat(state == ScannerState::FolderUnreadable).await?;
+            }
+            let all = alarms(self.members).await;
+            let is_raised = all
+                .iter()
+                .any(|alarm| alarm.name == name && alarm.returned_at_ms.is_none());
+            if self.state().await? == Some(state) && is_raised == (state != ScannerState::Ok) {
+                return Ok(Check::new(
+                    what,
+                    true,
+                    format!("after {}", seconds(ms(started.elapsed()))),
+                ));
+            }
+            sleep(POLL_INTERVAL).await;
+        }
+        Ok(Check::new(
+            what,
+            false,
+            format!("not within {}", seconds(ms(STEP_TIMEOUT))),
+        ))
+    }
+
+    async fn send_heartbeat(&self, folder_unreadable: bool) -> Result<(), Status> {
+        let request = v1::SendHeartbeatRequest {
+            scanner: NAME.to_owned(),
+            folder_unreadable,
+            ..Default::default()
+        };
+        self.members.write(&request).await.map(drop)
+    }
+
+    async fn state(&self) -> Result<Option<ScannerState>, Status> {
+        let request = v1::ListScannersRequest {
+            consistency: v1::Consistency::Quorum.into(),
+        };
+        let scanners = self.members.write(&request).await?.scanners;
+        let own = scanners
+            .iter()
+            .find(|one| one.definition.as_ref().is_some_and(|defined| defined.name == NAME));
+        Ok(own.map(|one| one.state()))
+    }
+
+    fn new_context(&self) -> v1::RequestContext {
+        v1::RequestContext {
+            request_id: format!("{NAME}-{:016x}", rand::random::<u64>()),
+            ..encode_context(self.context)
+        }
+    }
+}
