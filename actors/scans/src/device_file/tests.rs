@@ -105,3 +105,39 @@ fn an_invalid_file_is_refused_without_quoting_it() {
         assert!(why.contains("send JSON such as") && !why.contains("Ana"), "{why}");
     }
 }
+
+#[test]
+fn a_second_container_explains_an_excess_only_if_the_declared_total_fits() {
+    let ticket: &[u8] = br#"{"gross_kg": 50600, "vehicle_kg": 14000}"#;
+    let originals = crate::originals::Originals::read(&[(0, FileKind::Weighing, ticket)], Default::default());
+    let manifest = |tonnes: Option<u64>| Manifest {
+        gross_mass_g: tonnes.map(|tonnes| tonnes * 1_000_000),
+        size_type: "22G1".into(),
+        ..Manifest::default()
+    };
+    let equipment = &EquipmentId::new(OWN).unwrap();
+    let subject = Subject {
+        declared: Declared {
+            manifest: &manifest(Some(12)),
+            equipment,
+        },
+        neighbour: None,
+        position: 0,
+        containers: 1,
+        policy: &Policy::first(),
+        images: &ImageWeighing::default(),
+        at: Timestamp(1),
+    };
+    let (alone, _) = originals.measure_with_derivations(&subject).remove(0);
+    for (tonnes, fits) in [(Some(20), true), (Some(8), false), (None, false)] {
+        let neighbour = Declared {
+            manifest: &manifest(tonnes),
+            equipment,
+        };
+        assert_eq!(
+            originals.explain_excess(&alone, &subject, neighbour).is_some(),
+            fits,
+            "{tonnes:?}"
+        );
+    }
+}
