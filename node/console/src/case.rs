@@ -220,7 +220,7 @@ fn head(frame: &Frame, case: &pb::Inspection, links: &Markup, open: &Markup, rad
         || warns
         || (case.awaited.is_some() && !gate::has(case, "decision"));
     let has_find = case.headline.as_ref().is_some_and(|one| !one.finds.is_empty());
-    let flagged = !has_find && concluded.is_some_and(|one| one.tier() != pb::Tier::Release);
+    let flagged = !has_find && concluded.is_some_and(|one| selection::recommendation(case, one) != pb::Tier::Release);
     let is_over = matches!(case.stage(), pb::Stage::Closed | pb::Stage::Seized) || left;
     html! {
         header data-live="head" {
@@ -241,7 +241,7 @@ fn head(frame: &Frame, case: &pb::Inspection, links: &Markup, open: &Markup, rad
             dl.facts {
                 (declaration::dangerous(case))
                 @if let Some(concluded) = concluded {
-                    div { dt { (say!("proposal")) } dd { (tier(concluded.tier())) } }
+                    div { dt { (say!("proposal")) } dd { (tier(selection::recommendation(case, concluded))) } }
                     @if let Some(sum) = score_breakdown::leading(case).filter(|_| flagged) {
                         div { dt { (say!("likelihood")) } dd { (chance(sum.probability_ppm)) } }
                     }

@@ -113,10 +113,7 @@ async fn show(api: ApiClient, frame: Frame, inspection: u64, chosen: Option<pb::
 }
 
 fn aside(case: &pb::Inspection, decided: &[pb::Adjudication], chosen: Option<pb::Ruling>) -> Markup {
-    let proposed = case
-        .conclusion
-        .as_ref()
-        .map_or(pb::Tier::Unspecified, pb::Conclusion::tier);
+    let proposed = crate::selection::proposed_tier(case).unwrap_or_default();
     html! {
         @match chosen {
             None => {

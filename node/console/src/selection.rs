@@ -25,6 +25,14 @@ pub(crate) fn proposed_tier(case: &pb::Inspection) -> Option<pb::Tier> {
     proposed.or(case.conclusion.as_ref().map(pb::Conclusion::tier))
 }
 
+/// The tier of a case's verdict, unless that is a review only because an analyst had to read the image.
+pub(crate) fn recommendation(case: &pb::Inspection, verdict: &pb::Conclusion) -> pb::Tier {
+    match case.proposed_tier() {
+        pb::Tier::Release => pb::Tier::Release,
+        _ => verdict.tier(),
+    }
+}
+
 /// The engine's proposal, or else the channel, for a list.
 pub(crate) fn proposal(case: &pb::Inspection) -> Markup {
     match (proposed_tier(case), channel(case.channel())) {
@@ -153,6 +161,16 @@ mod tests {
         held.set_examination(ExaminationResult::NothingFound);
         let german = in_german(|| facts(&held)).into_string();
         assert!(german.contains("Ohne Fund"), "{german}");
+    }
+
+    #[test]
+    fn waiting_for_an_analyst_is_no_recommendation_to_review() {
+        let mut waiting = case(pb::Stage::UnderReview, pb::Channel::Scan);
+        let mut verdict = pb::Conclusion::default();
+        verdict.set_tier(pb::Tier::Review);
+        assert_eq!(recommendation(&waiting, &verdict), pb::Tier::Review);
+        waiting.set_proposed_tier(pb::Tier::Release);
+        assert_eq!(recommendation(&waiting, &verdict), pb::Tier::Release);
     }
 
     #[test]

@@ -292,6 +292,13 @@ impl Inspection {
         self.through_gate(rule, self.with_outstanding(verdict))
     }
 
+    /// The verdict of a policy on the evidence of a conclusion alone. Holds, selections and the wait for an analyst are left out,
+    /// because they would hide the difference between two policies.
+    pub fn dry_run(&self, rule: FusionRule, policy: &Policy, conclusion: &Conclusion) -> Verdict {
+        self.judged_by(rule, policy, &conclusion.evidence, conclusion.at, &[])
+            .without_outstanding()
+    }
+
     /// What a lane has to measure for its next pass: what the policy requires, or what looks again. In order, each once.
     pub fn needs(&self, policy: &Policy) -> Vec<Modality> {
         if let Some(look) = &self.second_look {

@@ -9,7 +9,7 @@ use crate::freight::routing::Direction;
 use crate::screening::fusion::{CLOCKS_APART_MS, Case, FusionRule, Reason, Verdict};
 use crate::screening::gate::Blocker;
 use crate::screening::image_review::ImageVerdict;
-use crate::screening::inspection::{Inspection, Stage};
+use crate::screening::inspection::{Inspection, Ruling, Stage};
 use crate::screening::policy::{Policy, Tier};
 use crate::sensing::evidence::{Ability, Evidence, Modality};
 use crate::sensing::scan::Scan;
@@ -508,10 +508,13 @@ impl Inspection {
             .image_reviews
             .iter()
             .any(|one| one.outcome > Some(ImageVerdict::Clear));
-        // The wait for an analyst is no proposal to stop a container.
+        // The wait for an analyst is no proposal to stop a container. Nor is an early exit that an officer has accepted.
+        let is_settled = |one: Blocker| one == Blocker::UnreleasedExit && !self.adjudications.is_empty();
         let only_waited = !self.image_reviews.is_empty()
-            && self.adjudications.is_empty()
-            && self.causes().all(|(one, _)| one == Blocker::ImageReview);
+            && self.adjudications.iter().all(|one| one.ruling == Ruling::Release)
+            && self
+                .causes()
+                .all(|(one, _)| one == Blocker::ImageReview || is_settled(one));
         let completed = self.visit.lane_work.completion.as_ref().map(|one| one.tier);
         let concluded = self
             .conclusion

@@ -41,8 +41,7 @@ impl Queries {
                 if inspection.is_simulated() {
                     return;
                 }
-                // Uses the evidence that was available at the conclusion.
-                let evaluate = |policy| inspection.judged_by(rule, policy, &conclusion.evidence, conclusion.at, &[]);
+                let evaluate = |policy| inspection.dry_run(rule, policy, conclusion);
                 let was = evaluate(&active);
                 let would_be = evaluate(&policy);
                 response.containers += 1;

@@ -486,9 +486,20 @@ pub(super) fn conclusion(inspection: &v1::Inspection, layout: Layout) -> String 
     let reasons: Vec<String> = conclusion.reasons.iter().map(reason).collect();
     let later = inspection.scans.iter().position(|scan| scan.leading);
     let overruled = later.map(|at| format!(", but see scan {}", at + 1)).unwrap_or_default();
+    let is_blocked =
+        |one: &v1::Reason| matches!(&one.reason, Some(v1::reason::Reason::Found(code)) if code == "RELEASE_BLOCKED");
+    let only_waited = inspection.proposed_tier() == v1::Tier::Release
+        && matches!(&conclusion.reasons[..], [only] if is_blocked(only));
+    let (tier, reasons) = match only_waited {
+        true => (
+            inspection.proposed_tier,
+            "no risk indicators; the policy sends the image to an analyst".to_owned(),
+        ),
+        false => (conclusion.tier, reasons.join("; ")),
+    };
     layout.facts(&[
-        ("tier", words::tier(conclusion.tier) + &overruled),
-        ("reasons", reasons.join("; ")),
+        ("tier", words::tier(tier) + &overruled),
+        ("reasons", reasons),
         ("based on", basis),
         ("evidence", format!("# {}", evidence.join(", "))),
         (

@@ -261,6 +261,28 @@ fn the_same_source_twice_has_two_rows() {
 }
 
 #[test]
+fn waiting_for_an_analyst_is_no_recommendation_to_review() {
+    let blocked = v1::Reason {
+        tier: v1::Tier::Review.into(),
+        reason: Some(v1::reason::Reason::Found("RELEASE_BLOCKED".to_owned())),
+        ..Default::default()
+    };
+    let mut inspection = v1::Inspection {
+        conclusion: Some(v1::Conclusion {
+            tier: blocked.tier,
+            reasons: vec![blocked],
+            ..Default::default()
+        }),
+        ..Default::default()
+    };
+    for proposed in [v1::Tier::Release, v1::Tier::Review] {
+        inspection.set_proposed_tier(proposed);
+        let text = conclusion(&inspection, Layout::unbounded());
+        assert_eq!(text.contains("review"), proposed == v1::Tier::Review, "{text}");
+    }
+}
+
+#[test]
 fn a_case_without_conclusion_says_where_it_stands() {
     let inspection = v1::Inspection {
         stage: v1::Stage::Queued as i32,

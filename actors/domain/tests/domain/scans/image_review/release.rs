@@ -36,6 +36,28 @@ fn a_clear_verdict_releases_ordinary_cargo_from_a_scanner_and_from_a_lane(versio
 }
 
 #[apply(from_v5!)]
+fn a_dry_run_compares_policies_although_the_image_waits_for_an_analyst(version: Version) {
+    let port = waiting(version);
+    let case = port.case(BOX);
+    let conclusion = case.conclusion.as_deref().unwrap();
+    let tier = |policy: &Policy| case.dry_run(port.ledger.fusion_rule(), policy, conclusion).tier;
+    let mut policy = (**port.ledger.policy().unwrap().1).clone();
+    assert_eq!((conclusion.verdict.tier, tier(&policy)), (Tier::Review, Tier::Release));
+    for rule in &mut policy.families {
+        rule.review = conclusion.verdict.scores.of(rule.family) - 1;
+    }
+    assert_eq!(tier(&policy), Tier::Review);
+}
+
+#[apply(from_v5!)]
+fn an_officers_release_does_not_turn_the_wait_for_an_analyst_into_a_recommendation(version: Version) {
+    let mut port = waiting(version);
+    assert_eq!(port.case(BOX).proposed_tier(), Some(Tier::Release));
+    release_by(&mut port, "ana", BOX, true).unwrap();
+    assert_eq!(port.case(BOX).proposed_tier(), Some(Tier::Release));
+}
+
+#[apply(from_v5!)]
 fn one_officer_overrules_an_analyst_only_after_an_examination(version: Version) {
     for (verdict, blocker) in [
         (Suspicious, Blocker::SuspiciousImage),
