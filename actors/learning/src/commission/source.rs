@@ -40,6 +40,8 @@ pub struct Container {
     pub declared: Option<EquipmentId>,
     /// The name of its X-ray image, if it has one.
     pub scan: Option<String>,
+    /// Its scanner recorded it together with another container.
+    pub paired: bool,
     /// The name of its portal pass, if it has one.
     pub pass: Option<String>,
     /// The portal that recorded the pass; may be empty.
@@ -188,6 +190,7 @@ fn container(visit: &Visit) -> Container {
         scan: visit.scan.as_ref().map(|label| label.file.clone()),
         pass: visit.pass.as_ref().map(|label| label.file.clone()),
         portal: visit.pass.as_ref().map(|label| label.set.clone()).unwrap_or_default(),
+        paired: false,
         recorded: Vec::new(),
         shipment_keys: visit.shipment_keys.clone(),
     }

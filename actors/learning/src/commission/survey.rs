@@ -47,9 +47,9 @@ pub(super) fn survey<'a>(run: &Run<'a>, progress: &dyn Fn(u64, u64)) -> (Vec<Mem
     };
     data.unreadable
         .extend(seen.iter_mut().flat_map(|one| one.unreadable.drain(..)));
-    data.duplicates = drop_duplicates(containers, &mut seen);
 
     let mut shipments = Shipments::by_keys(containers.iter().map(|one| one.shipment_keys.as_slice()));
+    data.duplicates = drop_duplicates(containers, &mut seen, &mut shipments);
     let scans = seen.iter().enumerate();
     let thumbnails: Vec<_> = scans
         .filter_map(|(at, one)| Some((at, &one.scan.as_ref()?.1)))
@@ -120,23 +120,63 @@ fn fingerprint(pass: &[ReadingContent]) -> u64 {
 }
 
 /// Of equal scans or passes one is kept. A find goes before a suspicion, and that before a copy that is presumed honest.
-fn drop_duplicates(containers: &[Container], seen: &mut [Surveyed]) -> Vec<Copied> {
+/// Two honest containers on one trailer both count, because a lane holds both for their image.
+fn drop_duplicates(containers: &[Container], seen: &mut [Surveyed], shipments: &mut Shipments) -> Vec<Copied> {
     let mut order: Vec<usize> = (0..containers.len()).collect();
     order.sort_by_key(|at| (!containers[*at].is_find(), containers[*at].is_honest()));
     let (mut first, mut duplicates) = (BTreeMap::new(), Vec::new());
-    let mut is_copy = |hash: u64, file: &Option<String>| {
+    let mut is_copy = |hash: u64, at: usize, file: &Option<String>| {
         let file = file.clone().unwrap_or_default();
-        match first.get(&hash).cloned() {
-            Some(of) => {
-                duplicates.push(Copied { file, of });
-                true
-            }
-            None => first.insert(hash, file).is_some(),
+        let (original, of) = first.entry(hash).or_insert_with(|| (at, file.clone())).clone();
+        let is_pair = [at, original]
+            .iter()
+            .all(|one| containers[*one].paired && containers[*one].is_honest());
+        if original == at || (is_pair && shipments.of(at) == shipments.of(original)) {
+            return false;
         }
+        duplicates.push(Copied { file, of });
+        true
     };
+    let hashes = Vec::from_iter(
+        seen.iter()
+            .enumerate()
+            .filter_map(|(at, one)| Some((at, one.scan.as_ref()?.0))),
+    );
     for at in order {
-        seen[at].scan.take_if(|(hash, _)| is_copy(*hash, &containers[at].scan));
-        seen[at].pass.take_if(|(hash, _)| is_copy(*hash, &containers[at].pass));
+        seen[at]
+            .scan
+            .take_if(|(hash, _)| is_copy(*hash, at, &containers[at].scan));
+        seen[at]
+            .pass
+            .take_if(|(hash, _)| is_copy(*hash, at, &containers[at].pass));
+    }
+    // The scan that is kept also shows the shipments of its copies.
+    for (at, hash) in hashes {
+        shipments.join(at, first[&hash].0);
     }
     duplicates
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::recorded::labels::HONEST;
+
+    #[test]
+    fn both_containers_of_a_trailer_count_unless_one_has_a_find() {
+        for (paired, class, dropped) in [(true, HONEST, 0), (true, "narcotics", 1), (false, HONEST, 1)] {
+            let containers = [HONEST, class].map(|class| Container {
+                class: class.to_owned(),
+                paired,
+                shipment_keys: vec!["scan 1".to_owned()],
+                ..Container::default()
+            });
+            let mut seen = [7, 7].map(|hash| Surveyed {
+                pass: Some((hash, Vec::new())),
+                ..Surveyed::default()
+            });
+            let mut shipments = Shipments::by_keys(containers.iter().map(|one| one.shipment_keys.as_slice()));
+            assert_eq!(drop_duplicates(&containers, &mut seen, &mut shipments).len(), dropped);
+        }
+    }
 }

@@ -227,7 +227,7 @@ fn refusal(error: CommissionError) -> Failure {
                 .map(|file| format!("{file} has no row in the labels, or no readings"));
             let listed = unreadable.chain(copies).chain(alike).chain(unused).take(LISTED_MAX);
             listed.fold(
-                failure.next("supply 30 or more scans of different shipments"),
+                failure.next("supply 30 or more scans of different shipments; give lists a bill of lading column"),
                 Failure::next,
             )
         }

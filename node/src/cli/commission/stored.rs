@@ -8,7 +8,7 @@ use portcullis_domain::evidence::{Evidence, Modality};
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::reading::{ImageStrip, ReadingContent};
 use portcullis_learning::commission::{Container, Source};
-use portcullis_learning::recorded::Unreadable;
+use portcullis_learning::recorded::{Unreadable, shipment_keys};
 use portcullis_proto::v1;
 use portcullis_proto::v1::get_inspection_request::Target;
 use portcullis_wire::InvalidField;
@@ -182,6 +182,8 @@ impl Stored {
 fn container(name: &str, case: v1::Inspection, truth: &GroundTruth) -> Result<Container, InvalidField> {
     let manifest = decode_stored_manifest(case.manifest.unwrap_or_default())?;
     let image = truth.image.map(|at| case.evidence[at].clone());
+    let pass = image.as_ref().map(|image| image.pass);
+    let scan = case.scans.iter().find(|scan| Some(scan.pass) == pass);
     let spoke = image
         .into_iter()
         .chain(case.evidence.into_iter().rev())
@@ -189,13 +191,16 @@ fn container(name: &str, case: v1::Inspection, truth: &GroundTruth) -> Result<Co
     let mut recorded: Vec<Evidence> = spoke.map(decode_stored_evidence).collect::<Result<_, _>>()?;
     let mut seen = BTreeSet::from([Modality::RadiographyAbove]);
     recorded.retain(|one| seen.insert(one.modality));
-    let documents = manifest.document.iter().map(|document| document.digest.to_string());
+    let mut keys = shipment_keys(&manifest);
+    keys.push(format!("container {}", case.equipment_id));
+    keys.extend(scan.map(|scan| format!("scan {}", hex::encode(&scan.id))));
     Ok(Container {
         name: name.to_owned(),
         class: truth.class.clone(),
         hides_object: truth.hides_object,
         marked: !truth.marks.is_empty(),
-        shipment_keys: documents.chain([case.equipment_id]).collect(),
+        paired: scan.is_some_and(|scan| scan.containers > 1),
+        shipment_keys: keys,
         manifest,
         recorded,
         ..Container::default()

@@ -1,0 +1,78 @@
+//! The shipments that a manifest belongs to.
+
+use std::collections::BTreeSet;
+
+use portcullis_domain::document::DocumentKind;
+use portcullis_domain::manifest::Manifest;
+
+/// Keys that the containers of one shipment share: their house bills, or else their master bills.
+///
+/// Without a bill, a customs declaration is one shipment. A list or cargo manifest covers many, so it joins only containers with
+/// the same reference, goods and origin. An empty container without a bill has no key.
+pub fn shipment_keys(manifest: &Manifest) -> Vec<String> {
+    let bills = &manifest.routing.bills;
+    if !bills.is_empty() {
+        let has_house_bill = bills.iter().any(|bill| bill.house);
+        let narrowest = bills.iter().filter(|bill| bill.house == has_house_bill);
+        return narrowest.map(|bill| format!("bill {}", bill.number.as_str())).collect();
+    }
+    let Some(document) = manifest.document.as_ref().filter(|_| !manifest.empty) else {
+        return Vec::new();
+    };
+    let goods = BTreeSet::from_iter(manifest.goods.iter().map(|item| {
+        [&item.commodity_code, &item.description, &item.origin].map(|text| text.as_str().trim().to_lowercase())
+    }));
+    match DocumentKind::of(manifest) {
+        DocumentKind::Declaration => vec![format!("declaration {}", document.digest)],
+        _ if goods.iter().flatten().all(String::is_empty) => Vec::new(),
+        _ => vec![format!("list {} {:?} {goods:?}", document.digest, document.reference)],
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use portcullis_domain::id::Digest;
+    use portcullis_domain::manifest::{Document, GoodsItem};
+    use portcullis_domain::routing::{Bill, BillNo};
+
+    use super::*;
+
+    const LIST: &str = "container-list/csv";
+
+    /// House bills begin with `H`.
+    fn keys(format: &str, goods: &str, bills: &[&str]) -> Vec<String> {
+        let mut manifest = Manifest {
+            document: Some(Document {
+                digest: Digest::of(format.as_bytes()),
+                format: format.into(),
+                reference: None,
+            }),
+            goods: vec![GoodsItem {
+                description: goods.into(),
+                ..GoodsItem::default()
+            }],
+            empty: goods == "empty",
+            ..Manifest::default()
+        };
+        manifest.routing.bills.extend(bills.iter().map(|number| Bill {
+            number: BillNo::new(number).unwrap(),
+            house: number.starts_with('H'),
+        }));
+        shipment_keys(&manifest)
+    }
+
+    #[test]
+    fn a_bill_is_one_shipment_whatever_its_document() {
+        assert_ne!(keys(LIST, "tea", &["M1"]), keys(LIST, "tea", &["M2"]));
+        assert_eq!(keys(LIST, "tea", &["M1"]), keys("wco-dm/3.6", "rice", &["M1"]));
+        assert_eq!(keys(LIST, "tea", &["H1", "H2", "M1"]), ["bill H1", "bill H2"]);
+    }
+
+    #[test]
+    fn without_bills_a_list_is_split_by_goods_and_a_declaration_is_not() {
+        assert_ne!(keys(LIST, "tea", &[]), keys(LIST, "rice", &[]));
+        assert_eq!(keys(LIST, "tea", &[]), keys(LIST, "TEA", &[]));
+        assert_eq!(keys("wco-dm/3.6", "tea", &[]), keys("wco-dm/3.6", "rice", &[]));
+        assert!(keys(LIST, "empty", &[]).is_empty() && keys(LIST, "", &[]).is_empty());
+    }
+}
