@@ -94,13 +94,20 @@ pub fn screen_with(
     }
 }
 
-/// What the image says about each container alone, if its `evidence` is that of two.
-fn each_of_pair(evidence: &[Evidence], models: &LearnedModels, given: &Given, now: Timestamp) -> Option<[Evidence; 2]> {
+/// Whether two containers were located in the image.
+pub(crate) fn shows_pair(evidence: &[Evidence]) -> bool {
     let mut findings = evidence
         .iter()
         .flat_map(|one| &one.findings)
         .map(|noted| &noted.finding);
-    findings.find(|one| one.code == FindingCode::ContainerLocated && one.detail.starts_with("two containers"))?;
+    findings.any(|one| one.code == FindingCode::ContainerLocated && one.detail.starts_with("two containers"))
+}
+
+/// What the image says about each container alone, if its `evidence` is that of two.
+fn each_of_pair(evidence: &[Evidence], models: &LearnedModels, given: &Given, now: Timestamp) -> Option<[Evidence; 2]> {
+    if !shows_pair(evidence) {
+        return None;
+    }
     let (modality, readings) = given
         .sensors
         .iter()

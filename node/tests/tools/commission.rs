@@ -59,6 +59,22 @@ async fn the_page_takes_a_site_from_a_folder_to_activation_and_the_hold_rate_is_
     let loads = report["by_load"].as_array().unwrap().iter();
     let by_cause = loads.map(|load| count(load, "found") + count(load, "not_seen"));
     assert_eq!(by_cause.sum::<u64>(), 3, "{report}");
+    for rates in [&report, &report["baseline"], &second, &second["baseline"]] {
+        let parts = rates["hold_parts"].as_array().unwrap();
+        let sum = |field: &str| {
+            parts
+                .iter()
+                .map(|part| part.pointer(field)?.as_u64())
+                .sum::<Option<u64>>()
+        };
+        assert_eq!(sum("/held/count").unwrap(), rates["hold_rate"]["count"], "{rates}");
+        assert_eq!(sum("/scans").unwrap(), rates["hold_rate"]["of"], "{rates}");
+    }
+    assert_eq!(second["baseline"]["policy_digest"], report["policy_digest"]);
+    let projected = |rates: &Value| rates["by_load"][0]["threats"]["found"]["of"].as_u64().unwrap();
+    assert_eq!(projected(&second["baseline"]), projected(&second));
+    let page = std::fs::read_to_string(folder.path().join("second/report.html")).unwrap();
+    assert!(page.contains("of projected threats found in laden containers") && page.contains("Before: commissioned"));
     assert_eq!(rollout["rollout"]["state"], "running", "{rollout}");
     let tiers = search["results"].as_array().unwrap().iter();
     let tiers = Vec::from_iter(tiers.map(|one| one["inspection"]["conclusion"]["tier"].as_str().unwrap()));

@@ -1,6 +1,7 @@
 //! What the figures of a report do not cover, and what more data would bring.
 
 use portcullis_detectors::radiography::SizeType;
+use portcullis_detectors::{LearnedModels, algorithm};
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::policy::Policy;
 
@@ -28,6 +29,30 @@ pub(super) fn add(report: &mut Report, policy: &Policy, members: &[Member<'_>], 
         Outlook { shipments, low, high }
     });
     report.more_data.intervals = outlook.filter(|_| report.image_model.is_some()).collect();
+}
+
+/// Reasons why the comparison with the base policy may be unfair.
+pub(super) fn baseline_limits(base: &Policy, models: &LearnedModels, options: &Options) -> Vec<String> {
+    let mut limits = Vec::new();
+    if base.image_model.is_some() && models.simulated_image_model().is_none() {
+        limits.push(format!(
+            "If the image model of {} trained on some of these scans, its rates here are too good.",
+            base.name
+        ));
+    }
+    for old in algorithm::of(base).map(|one| one.model) {
+        if options
+            .algorithm
+            .as_ref()
+            .is_some_and(|new| new.name == old.name && new.version != old.version)
+        {
+            limits.push(format!(
+                "The rates of {} leave out {old}, which this run replaces.",
+                base.name
+            ));
+        }
+    }
+    limits
 }
 
 fn limits(report: &Report, policy: &Policy, members: &[Member<'_>], options: &Options) -> Vec<String> {
@@ -69,6 +94,15 @@ fn limits(report: &Report, policy: &Policy, members: &[Member<'_>], options: &Op
         ));
     }
     let scans = || members.iter().filter(|one| one.has_scan);
+    let is_own_key = |key: &String| key.starts_with("container ") || key.starts_with("scan ");
+    let laden = scans().map(|one| one.container).filter(|one| !one.manifest.empty);
+    let ungrouped = laden.filter(|one| one.shipment_keys.iter().all(is_own_key)).count();
+    if report.image_model.is_some() && ungrouped > 0 {
+        limits.push(format!(
+            "{ungrouped} laden scans name no bill or shipment. If some belong together, the intervals are too narrow, and new \
+             shipments may be held more often. Add a bill of lading column to lists, or a shipment column to labels.csv."
+        ));
+    }
     let is_reefer = |one: &&Member<'_>| SizeType(&one.container.manifest.size_type).is_reefer() == Some(true);
     match (report.image_model.as_ref().map(|model| model.reefer_units), scans().filter(is_reefer).count()) {
         (None, _) | (Some(0), 0) => {}

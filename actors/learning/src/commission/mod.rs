@@ -2,13 +2,15 @@
 //!
 //! The steps, each in its module: read everything once (`survey`), train on honest scans with projected threats (`training`),
 //! judge each scan by a model that has not seen its shipment (`trials`), set thresholds for the hold rate (`thresholds`), and
-//! measure the result (`figures`, `portal`). Readings are read again when needed, so memory grows only by evidence.
+//! measure the result (`figures`, `portal`, `baseline`). Readings are read again when needed, so memory grows only by evidence.
 
 mod advice;
+mod baseline;
 mod draft;
 mod examples;
 mod external;
 mod figures;
+mod hold_parts;
 mod injection;
 mod judging;
 mod picture;
@@ -22,6 +24,7 @@ mod survey;
 mod thresholds;
 mod training;
 mod trials;
+mod warnings;
 
 use std::sync::Arc;
 
@@ -185,14 +188,14 @@ pub fn commission(
     progress: Progress<'_>,
 ) -> Result<Commissioned, CommissionError> {
     let (mut draft, mut changes) = draft::draft(source.containers(), options);
-    let models = &draft::drop_simulated_manifest_models(&mut draft, models, &mut changes);
+    let kept_models = draft::drop_simulated_manifest_models(&mut draft, models, &mut changes);
     draft.check()?;
     let guarded = scorer.map(Guarded::new);
     let run = Run {
         source,
         options,
         draft: &draft,
-        models,
+        models: &kept_models,
         scorer: guarded.as_ref().map(|guarded| guarded as &dyn Scorer),
     };
     let (members, mut data) = survey::survey(&run, &|done, of| progress("Reading", done, of));
@@ -222,6 +225,19 @@ pub fn commission(
     let mut report = measure(&run, &figures, &members, trained.as_ref(), data, progress)?;
     report.changes = changes;
     advice::add(&mut report, &policy, &members, options);
+    if trained.is_some() {
+        let (Base::BuiltIn(base) | Base::Own(base)) = &options.base;
+        let base_run = Run {
+            draft: base,
+            models,
+            ..run
+        };
+        report.baseline = baseline::measure(&base_run, &figures, &|done, of| {
+            progress("Testing the base policy", done, of)
+        })?;
+        report.limits.extend(advice::baseline_limits(base, models, options));
+    }
+    report.warnings = warnings::of(&report);
     Ok(Commissioned {
         image_model: trained.map(|trained| trained.model),
         policy,
@@ -306,6 +322,9 @@ fn measure(
         hold_reasons: figures.causes(&honest),
         detection: figures.held(figures.projections().map(|one| &one.trial)),
         by_load: figures.by_load(),
+        hold_parts: trained.map(|_| hold_parts::split(figures)).unwrap_or_default(),
+        baseline: None,
+        warnings: Vec::new(),
         data,
         image_model: trained.map(|trained| Training {
             digest: trained.model.digest().to_string(),

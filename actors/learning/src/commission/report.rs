@@ -31,6 +31,12 @@ pub struct Report {
     pub detection: Option<Rate>,
     /// Holds and detection for laden containers and for empty ones, as far as the scans have them.
     pub by_load: Vec<ByLoad>,
+    /// The hold rate by kind of scan; the counts add up to its count. Empty unless a model was trained.
+    pub hold_parts: Vec<HoldPart>,
+    /// The base policy on the same scans and projections, if a model was trained.
+    pub baseline: Option<Baseline>,
+    /// Results to check before the policy is used, such as large changes of thresholds.
+    pub warnings: Vec<String>,
     /// What was read.
     pub data: Data,
     /// The image model that was trained, if any.
@@ -55,6 +61,34 @@ pub struct Report {
     pub more_data: MoreData,
     /// Scans to look at.
     pub examples: Vec<Example>,
+}
+
+/// The rates of the base policy, with its own models and thresholds.
+#[derive(Debug, Clone, Serialize)]
+#[non_exhaustive]
+pub struct Baseline {
+    /// Its name.
+    pub policy: String,
+    /// Its digest.
+    pub policy_digest: String,
+    /// As [`Report::hold_rate`].
+    pub hold_rate: Rate,
+    /// As [`Report::by_load`].
+    pub by_load: Vec<ByLoad>,
+    /// As [`Report::hold_parts`].
+    pub hold_parts: Vec<HoldPart>,
+}
+
+/// The part of the hold rate that one kind of scan causes.
+#[derive(Debug, Clone, Serialize)]
+#[non_exhaustive]
+pub struct HoldPart {
+    /// The first that applies of `cut-off`, `opaque`, `unusable`, `paired`, `other laden` and `other empty`.
+    pub kind: &'static str,
+    /// Honest scans of this kind.
+    pub scans: usize,
+    /// Those that are held, as a share of all honest scans.
+    pub held: Rate,
 }
 
 /// The scans of laden containers, or of those that are declared empty.
@@ -279,6 +313,13 @@ pub struct Example {
     /// The image with square pixels.
     #[serde(skip)]
     pub jpeg: Vec<u8>,
+}
+
+impl ByLoad {
+    /// Projected threats that are found in laden containers. A hold for lack of a clear view does not count.
+    pub fn laden_detection(loads: &[Self]) -> Option<Rate> {
+        Some(loads.iter().find(|one| one.load == "laden")?.threats?.found)
+    }
 }
 
 impl Data {

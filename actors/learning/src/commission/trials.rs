@@ -125,7 +125,7 @@ fn try_one<'a>(
     })
 }
 
-fn as_readings(strips: Vec<ImageStrip>) -> Vec<ReadingContent> {
+pub(super) fn as_readings(strips: Vec<ImageStrip>) -> Vec<ReadingContent> {
     strips.into_iter().map(ReadingContent::ImageStrip).collect()
 }
 

@@ -1,6 +1,7 @@
 //! `portcullis commission`: a policy and its models from a site's own recordings; and `sample-site`, which simulates some.
 
 mod chart;
+mod comparison;
 mod ground_truth;
 mod out;
 mod page;

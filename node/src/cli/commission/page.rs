@@ -10,6 +10,7 @@ use portcullis_learning::commission::report::{
 use portcullis_learning::recorded::{Rate, Unreadable};
 
 use super::chart::{Chart, Line};
+use super::comparison::{self, Row};
 use super::text::{self, interval};
 
 /// The most files of a list; `report.json` has all.
@@ -35,10 +36,12 @@ pub(super) fn html(report: &Report) -> String {
                 p.note { (text::data(&report.data)) "." }
                 @for warning in warning { p.warning { (warning) } }
                 (tiles(report))
+                @for warning in &report.warnings { p.warning { (warning) } }
                 p.note {
                     "Held means review or exam. Each scan was judged by a model that had not seen its shipment. Intervals are exact "
                     "(Clopper-Pearson, 95 %), and count shipments rather than scans."
                 }
+                (before_and_after(report))
                 h2 { "Limits" }
                 (list(limits))
                 (detection(report))
@@ -56,48 +59,75 @@ pub(super) fn html(report: &Report) -> String {
 }
 
 fn tiles(report: &Report) -> Markup {
-    let held = format!(
-        "of honest containers held, for a requested {}",
-        percent(report.hold_rate_requested)
+    let mut tiles = comparison::headline(report);
+    let swaps = report.goods_match.as_ref().and_then(|goods| goods.swaps_noticed);
+    tiles.extend(swaps.map(|rate| Row::new("swapped HS headings noticed", rate, None)));
+    tiles.extend(
+        report
+            .portal
+            .as_ref()
+            .map(|portal| Row::new("honest portal passes held", portal.held, None)),
     );
-    let tiles = [
-        (Some(report.hold_rate), held.as_str()),
-        (report.detection, "of projected threats held"),
-        (
-            report.goods_match.as_ref().and_then(|goods| goods.swaps_noticed),
-            "of swapped HS headings noticed",
-        ),
-        (
-            report.portal.as_ref().map(|portal| portal.held),
-            "of honest portal passes held",
-        ),
-    ];
     html! {
         .tiles {
-            @for (rate, what) in tiles {
-                @if let Some(Rate { count, of, share }) = rate {
-                    div {
-                        strong { (percent(share.value)) }
-                        (what)
-                        small { (interval(share.low, share.high)) "; " (count) " of " (of) }
-                    }
+            @for tile in &tiles {
+                div {
+                    strong { (percent(tile.rate.share.value)) }
+                    "of " (tile.name)
+                    (spread(tile.rate))
+                    @if let Some(before) = tile.before { b { "Before: " (percent(before.share.value)) } }
                 }
             }
         }
     }
 }
 
+fn spread(Rate { count, of, share }: Rate) -> Markup {
+    html! { small { (interval(share.low, share.high)) "; " (count) " of " (of) } }
+}
+
+fn before_and_after(report: &Report) -> Markup {
+    let mut rows = comparison::headline(report);
+    rows.extend(comparison::hold_parts(report));
+    html! {
+        @if let Some(base) = &report.baseline {
+            h2 { "Before and after" }
+            p {
+                "Training started from the policy " b { (base.policy) } ". Both policies judged the same scans and the same projected "
+                "threats. Traffic with more opaque, cut-off or paired scans (two containers on a trailer) is held more often."
+            }
+            (compared(report, &rows))
+        }
+    }
+}
+
+fn compared(report: &Report, rows: &[Row]) -> Markup {
+    let cell = |rate: Option<Rate>| html! { td { @if let Some(rate) = rate { b { (percent(rate.share.value)) } br; (spread(rate)) } } };
+    html! {
+        table {
+            tr {
+                th { "Measure" }
+                @if let Some(base) = &report.baseline { th { "Before: " (base.policy) } }
+                th { "New: " (report.policy) }
+            }
+            @for row in rows {
+                tr { td { (row.name) } @if report.baseline.is_some() { (cell(row.before)) } (cell(Some(row.rate))) }
+            }
+        }
+    }
+}
+
 fn detection(report: &Report) -> Markup {
-    let by_load = text::by_load(report);
+    let by_load = comparison::by_load(report);
     html! {
         @if !by_load.is_empty() {
             h2 { "Laden and empty containers" }
             p { "Objects are easier to find in an empty container. A container that is held only because it could not be seen does not count as found." }
-            (rates("Measure", by_load.iter().map(|(name, rate)| (name.as_str(), *rate))))
+            (compared(report, &by_load))
         }
         @if !report.shapes.is_empty() {
             h2 { "Projected threats" }
-            p { "Synthetic objects were multiplied into honest scans. Training used other shapes than these." }
+            p { "Synthetic objects were multiplied into honest scans. Training used other shapes than these. These rates include empty containers and holds for no clear view." }
             .beside { (curves(&report.shapes, report.hold_rate_requested)) (curve_rates("Shape", &report.shapes)) }
         }
         h2 { "Recorded containers" }

@@ -6,6 +6,7 @@ use portcullis_learning::commission::percent;
 use portcullis_learning::commission::report::{Data, Report};
 use portcullis_learning::recorded::Rate;
 
+use super::comparison::{self, Row};
 use super::out::{PAGE, POLICY};
 use crate::layout::{Column, Layout};
 
@@ -13,11 +14,12 @@ use crate::layout::{Column, Layout};
 const LISTED_MAX: usize = 20;
 
 pub(super) fn summary(report: &Report, to: &Path, layout: Layout) -> String {
-    const COLUMNS: [Column<'_>; 4] = [
+    const COLUMNS: [Column<'_>; 5] = [
         Column::key("MEASURE").prose(),
         Column::key("RATE").number(),
         Column::key("INTERVAL").number(),
         Column::key("COUNT").number(),
+        Column::key("BEFORE").number(),
     ];
     let model = report.image_model.as_ref().map_or("not trained".to_owned(), |model| {
         format!(
@@ -25,21 +27,39 @@ pub(super) fn summary(report: &Report, to: &Path, layout: Layout) -> String {
             model.scans, model.finds, model.suspicious
         )
     });
+    let base = report
+        .baseline
+        .as_ref()
+        .map(|base| format!("{}, on the same scans", base.policy));
     let facts = layout.facts(&[
         ("data", data(&report.data)),
         ("image model", model),
+        ("before", base.unwrap_or_default()),
         ("policy", to.join(POLICY).display().to_string()),
         ("report", to.join(PAGE).display().to_string()),
     ]);
-    let rows = rates(report).into_iter().map(|(name, rate)| {
-        let count = format!("{}/{}", rate.count, rate.of);
-        vec![
-            name,
-            percent(rate.share.value),
-            interval(rate.share.low, rate.share.high),
-            count,
-        ]
-    });
+    let compared = [
+        comparison::headline(report),
+        comparison::hold_parts(report),
+        comparison::by_load(report),
+    ];
+    let others = other_rates(report)
+        .into_iter()
+        .map(|(name, rate)| Row::new(name, rate, None));
+    let rows = compared
+        .into_iter()
+        .flatten()
+        .chain(others)
+        .map(|Row { name, rate, before }| {
+            let count = format!("{}/{}", rate.count, rate.of);
+            vec![
+                name,
+                percent(rate.share.value),
+                interval(rate.share.low, rate.share.high),
+                count,
+                before.map(|rate| percent(rate.share.value)).unwrap_or_default(),
+            ]
+        });
     let unreadable = report
         .data
         .unreadable
@@ -52,6 +72,7 @@ pub(super) fn summary(report: &Report, to: &Path, layout: Layout) -> String {
         .map(|one| format!("{} is a copy of {}", one.file, one.of));
     [
         format!("{facts}\n"),
+        layout.section("Check before use", |layout| layout.bullets(&report.warnings)),
         layout.section("On shipments that did not train, with exact 95 % intervals", |layout| {
             layout.table(&COLUMNS, rows.collect())
         }),
@@ -71,14 +92,8 @@ fn some(lines: impl ExactSizeIterator<Item = String>) -> Vec<String> {
     lines.take(LISTED_MAX).chain(more).collect()
 }
 
-fn rates(report: &Report) -> Vec<(String, Rate)> {
-    let held = format!(
-        "honest containers held ({} requested)",
-        percent(report.hold_rate_requested)
-    );
-    let mut rates = vec![(held, report.hold_rate)];
-    rates.extend(by_load(report));
-    rates.extend(
+fn other_rates(report: &Report) -> Vec<(String, Rate)> {
+    let mut rates = Vec::from_iter(
         report
             .shapes
             .iter()
@@ -113,21 +128,6 @@ fn rates(report: &Report) -> Vec<(String, Rate)> {
                 one.held,
             )
         }));
-    }
-    rates
-}
-
-/// Holds and detection for laden containers and for empty ones.
-pub(super) fn by_load(report: &Report) -> Vec<(String, Rate)> {
-    let mut rates = Vec::new();
-    for one in &report.by_load {
-        let mut add = |what: &str, rate| rates.push((format!("{}: {what}", one.load), rate));
-        add("honest, held as suspect", one.honest.found);
-        add("honest, held for no clear view", one.honest.not_seen);
-        if let Some(threats) = one.threats {
-            add("threats found", threats.found);
-            add("threats held for no clear view", threats.not_seen);
-        }
     }
     rates
 }

@@ -1,0 +1,71 @@
+//! Splits the hold rate by kind of scan. Their shares of the traffic vary, and thresholds cannot release some of them.
+
+use std::collections::BTreeSet;
+
+use portcullis_domain::evidence::{Ability, Modality};
+use portcullis_domain::finding::FindingCode;
+
+use super::figures::Figures;
+use super::judging::Trial;
+use super::rates::rate;
+use super::report::HoldPart;
+use crate::screening::shows_pair;
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum ScanKind {
+    CutOff,
+    Opaque,
+    Unusable,
+    Paired,
+    Laden,
+    Empty,
+}
+
+impl ScanKind {
+    fn as_str(self) -> &'static str {
+        match self {
+            Self::CutOff => "cut-off",
+            Self::Opaque => "opaque",
+            Self::Unusable => "unusable",
+            Self::Paired => "paired",
+            Self::Laden => "other laden",
+            Self::Empty => "other empty",
+        }
+    }
+}
+
+/// The kinds that occur among the honest scans.
+pub(super) fn split(figures: &Figures<'_>) -> Vec<HoldPart> {
+    let trials = figures.honest().map(|one| &one.plain);
+    let outcomes =
+        Vec::from_iter(trials.map(|trial| (trial.member, kind_of(trial), trial.is_held(figures.policy, figures.now))));
+    let kinds = BTreeSet::from_iter(outcomes.iter().map(|(_, kind, _)| *kind));
+    let part = |kind: ScanKind| {
+        Some(HoldPart {
+            kind: kind.as_str(),
+            scans: outcomes.iter().filter(|(_, own, _)| *own == kind).count(),
+            held: rate(
+                outcomes
+                    .iter()
+                    .map(|&(member, own, held)| (member, held && own == kind)),
+            )?,
+        })
+    };
+    kinds.into_iter().filter_map(part).collect()
+}
+
+fn kind_of(trial: &Trial<'_>) -> ScanKind {
+    let container = trial.member.container;
+    let image = trial.evidence.iter().find(|one| one.modality == Modality::Radiography);
+    let unseen = image
+        .and_then(|one| one.total())
+        .is_none_or(|step| step.ability == Ability::Shielded);
+    match unseen {
+        true if trial.has(FindingCode::ColumnsMissing) => ScanKind::CutOff,
+        true if trial.has(FindingCode::NotPenetrated) => ScanKind::Opaque,
+        true => ScanKind::Unusable,
+        false if container.paired || shows_pair(&trial.evidence) => ScanKind::Paired,
+        false if container.manifest.empty => ScanKind::Empty,
+        false => ScanKind::Laden,
+    }
+}

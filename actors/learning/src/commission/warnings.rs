@@ -1,0 +1,78 @@
+//! Results that the report shows first, because they may be a reason not to use the policy.
+
+use super::percent;
+use super::report::{ByLoad, Report, Thresholds};
+
+/// A change of a threshold is large from here on: a factor of four in odds.
+const LARGE_CHANGE_DECIBANS: f64 = 6.0;
+
+pub(super) fn of(report: &Report) -> Vec<String> {
+    let Some(baseline) = &report.baseline else {
+        return Vec::new();
+    };
+    let mut warnings = Vec::from_iter(report.thresholds.iter().filter_map(large_change));
+    let held = report.hold_rate;
+    if held.share.value > report.hold_rate_requested + 1e-9 {
+        warnings.push(format!(
+            "Plan for a hold rate of {}, not the requested {}. No threshold releases opaque loads, cut-off scans or findings, and \
+             part of the rate is reserved for detection on top of them.",
+            percent(held.share.value),
+            percent(report.hold_rate_requested)
+        ));
+    }
+    match ByLoad::laden_detection(&report.by_load).zip(ByLoad::laden_detection(&baseline.by_load)) {
+        None => warnings.push(
+            "Detection in laden containers was not measured. Add scans of laden containers, and make a full run.".to_owned(),
+        ),
+        Some((new, old)) if new.count <= old.count && held.count >= baseline.hold_rate.count => warnings.push(format!(
+            "Training did not help on these scans: {} finds at least as many threats in laden containers, with no more holds.",
+            baseline.policy
+        )),
+        Some(_) => {}
+    }
+    warnings
+}
+
+/// Describes the change of the review threshold if it is large, or else that of the examination threshold.
+fn large_change(thresholds: &Thresholds) -> Option<String> {
+    let Thresholds { family, before, after } = thresholds;
+    let changes = [("review", after[0] - before[0]), ("examination", after[1] - before[1])];
+    let (tier, change) = changes
+        .into_iter()
+        .find(|(_, change)| change.abs() >= LARGE_CHANGE_DECIBANS)?;
+    let factor = libm::pow(10.0, change.abs() / 10.0);
+    let (direction, effect) = match change > 0.0 {
+        true => ("rises", "needs much stronger evidence"),
+        false => ("falls", "needs much less evidence"),
+    };
+    Some(format!(
+        "The {tier} threshold for \"{family}\" {direction} by a factor of {factor:.0} in odds: reaching it {effect}, from any source."
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_large_change_of_a_threshold_is_a_warning() {
+        let warning = |after| {
+            large_change(&Thresholds {
+                family: "undeclared".to_owned(),
+                before: [12.0, 16.0],
+                after,
+            })
+        };
+        assert_eq!(warning([15.0, 19.0]), None);
+        for (after, expected) in [
+            (
+                [32.0, 36.0],
+                "review threshold for \"undeclared\" rises by a factor of 100 ",
+            ),
+            ([2.0, 16.0], "falls by a factor of 10 "),
+            ([12.0, 26.0], "examination threshold"),
+        ] {
+            assert!(warning(after).unwrap().contains(expected), "{expected}");
+        }
+    }
+}

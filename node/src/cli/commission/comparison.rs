@@ -1,0 +1,70 @@
+//! The new policy's rates beside those of its base, as rows for the terminal and the page.
+
+use portcullis_learning::commission::percent;
+use portcullis_learning::commission::report::{ByLoad, Report};
+use portcullis_learning::recorded::Rate;
+
+/// One measure under both policies.
+pub(super) struct Row {
+    pub(super) name: String,
+    pub(super) rate: Rate,
+    /// Under the base policy, if it was measured.
+    pub(super) before: Option<Rate>,
+}
+
+impl Row {
+    pub(super) fn new(name: impl Into<String>, rate: Rate, before: Option<Rate>) -> Self {
+        Self {
+            name: name.into(),
+            rate,
+            before,
+        }
+    }
+}
+
+/// Detection in laden containers, and the hold rate.
+pub(super) fn headline(report: &Report) -> Vec<Row> {
+    let base = report.baseline.as_ref();
+    let before = base.and_then(|base| ByLoad::laden_detection(&base.by_load));
+    let found = ByLoad::laden_detection(&report.by_load);
+    let mut rows =
+        Vec::from_iter(found.map(|rate| Row::new("projected threats found in laden containers", rate, before)));
+    let held = format!(
+        "honest containers held ({} requested)",
+        percent(report.hold_rate_requested)
+    );
+    rows.push(Row::new(held, report.hold_rate, base.map(|base| base.hold_rate)));
+    rows
+}
+
+/// The parts of the hold rate, each as a share of all honest scans.
+pub(super) fn hold_parts(report: &Report) -> Vec<Row> {
+    let rows = report.hold_parts.iter().map(|part| {
+        let mut of_base = report.baseline.iter().flat_map(|base| &base.hold_parts);
+        let before = of_base.find(|one| one.kind == part.kind).map(|one| one.held);
+        Row::new(
+            format!("of which {} scans ({} in the data)", part.kind, part.scans),
+            part.held,
+            before,
+        )
+    });
+    rows.collect()
+}
+
+/// Holds and detection for laden containers and for empty ones.
+pub(super) fn by_load(report: &Report) -> Vec<Row> {
+    let mut rows = Vec::new();
+    for load in &report.by_load {
+        let mut of_base = report.baseline.iter().flat_map(|base| &base.by_load);
+        let before = of_base.find(|one| one.load == load.load);
+        let mut add = |what: &str, select: fn(&ByLoad) -> Option<Rate>| {
+            let name = format!("{}: {what}", load.load);
+            rows.extend(select(load).map(|rate| Row::new(name, rate, before.and_then(select))));
+        };
+        add("honest, held as suspect", |one| Some(one.honest.found));
+        add("honest, held for no clear view", |one| Some(one.honest.not_seen));
+        add("threats found", |one| Some(one.threats?.found));
+        add("threats held for no clear view", |one| Some(one.threats?.not_seen));
+    }
+    rows
+}
