@@ -6,6 +6,7 @@ mod support;
 
 mod bench;
 mod commission;
+mod commission_holdout;
 mod demo;
 mod demo_scanner;
 mod demo_visit;

@@ -1,0 +1,75 @@
+//! Commissions on a third of the shipments of the real scans, and measures the hold rate on the rest. `--nocapture` prints both.
+
+use std::fs;
+use std::path::Path;
+use std::time::Duration;
+
+use crate::support::{portcullis, test_data};
+
+const TIMEOUT: Duration = Duration::from_secs(1_800);
+/// A file's name ends in a counter. A greater step than this begins another shipment.
+const SHIPMENT_STEP: u32 = 16;
+
+/// Puts the scans of the selected shipments into a temporary folder, with labels that name those shipments.
+fn subset(scans: &Path, to: &Path, is_selected: impl Fn(u32) -> bool) {
+    let labels = fs::read_to_string(scans.join("labels.csv")).unwrap();
+    let mut rows = Vec::from_iter(labels.lines());
+    let mut selected = format!("{},shipment\n", rows.remove(0));
+    rows.sort_unstable();
+    let (mut shipment, mut last) = (0, 0_u32);
+    for row in rows {
+        let (name, _) = row.split_once(".jpg").unwrap();
+        let counter = u32::from_str_radix(&name[name.len() - 6..], 16).unwrap();
+        shipment += u32::from(last.abs_diff(counter) > SHIPMENT_STEP);
+        last = counter;
+        if is_selected(shipment) {
+            let file = format!("{name}.jpg");
+            fs::create_dir_all(to.join(&file).parent().unwrap()).unwrap();
+            fs::copy(scans.join(&file), to.join(&file)).unwrap();
+            selected += &format!("{row},{shipment}\n");
+        }
+    }
+    fs::write(to.join("labels.csv"), selected).unwrap();
+}
+
+#[tokio::test]
+#[ignore = "manual: trains on real scans for two minutes"]
+async fn unseen_shipments_are_held_no_more_often_than_the_report_allows() {
+    let Some(data) = test_data("commissioning on real scans") else {
+        return;
+    };
+    let third: u32 = std::env::var("TRAINING_THIRD").map_or(0, |third| third.parse().unwrap());
+    let folder = tempfile::tempdir().unwrap();
+    let paths = ["training", "unseen", "result", "result/policy.toml"].map(|name| folder.path().join(name));
+    subset(&data.join("scans"), &paths[0], |shipment| shipment % 3 == third);
+    subset(&data.join("scans"), &paths[1], |shipment| shipment % 3 != third);
+    let [training, unseen, result, policy] = paths.each_ref().map(|path| path.to_str().unwrap());
+
+    let report = portcullis(&["commission", "--quick", "--from", training, "--to", result], TIMEOUT)
+        .await
+        .good();
+    let evaluation = portcullis(&["evaluate", "recorded", unseen, "--policy", policy], TIMEOUT)
+        .await
+        .good();
+    let files = evaluation["files"].as_array().unwrap();
+    let held = files.iter().filter(|file| file["held"] == true).count();
+    let stated = &report["hold_rate"];
+    println!(
+        "stated: {stated}\nunseen: {held} of {}\nwarnings: {:#}",
+        files.len(),
+        report["warnings"]
+    );
+    let parts = report["hold_parts"].as_array().unwrap();
+    for part in parts {
+        println!("{}: {} of {}", part["kind"], part["held"]["count"], part["scans"]);
+    }
+    assert!(held as f64 / files.len() as f64 <= stated["high"].as_f64().unwrap());
+    let unseeable = Vec::from_iter(
+        parts
+            .iter()
+            .filter(|part| part["kind"] == "opaque" || part["kind"] == "cut-off"),
+    );
+    assert!(!unseeable.is_empty() && unseeable.iter().all(|part| part["held"]["count"] == part["scans"]));
+    let warns = report["warnings"].to_string().contains("not the requested 10 %");
+    assert_eq!(warns, stated["value"].as_f64().unwrap() > 0.1);
+}
