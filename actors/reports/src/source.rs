@@ -76,6 +76,7 @@ pub struct MemorySource {
 /// drills, but nothing that grows with traffic: every report reads all of these.
 pub fn is_administrative(event: &Event) -> bool {
     match event {
+        Event::UserChanged { change, .. } => !change.is_login(),
         Event::LoginLinkMade { .. }
         | Event::SessionBegan { .. }
         | Event::SessionUsed { .. }

@@ -110,7 +110,12 @@ impl Visit {
             Event::ImageRead { review, reading, .. } => {
                 let (_, earlier) = self.open.get_mut(&review.0)?;
                 let is_own = matches!(&leaf.actor, Actor::External { principal, .. } if *principal == reading.by);
-                let is_repeated = earlier.iter().any(|one| one.by == reading.by);
+                // A reader may settle a disagreement, but never supplies both readings that clear an image.
+                let is_clear = |one: &ImageReading| one.report.verdict == ImageVerdict::Clear;
+                let settles = earlier.len() == 2;
+                let is_repeated = earlier
+                    .iter()
+                    .any(|one| one.by == reading.by && (!settles || (is_clear(one) && is_clear(reading))));
                 earlier.push(reading.clone());
                 return (is_repeated || !is_own).then_some("has an image reading that is not another person's own");
             }

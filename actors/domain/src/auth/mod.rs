@@ -4,4 +4,5 @@ pub mod access;
 pub mod account;
 pub(crate) mod actor;
 pub mod session;
+pub mod user;
 pub mod webhook;

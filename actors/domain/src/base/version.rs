@@ -113,6 +113,8 @@ rules! {
     V5 ReportsAreReconciled "Every report is kept with its visit, and the policy's table of differences says what follows from it.",
     V5 StandbysNeverVote "A standby is a member that never votes, runs actors or counts as a replica.",
     V6 ScannersBelongToLanes "Every installed scanner is a device of a lane, whose mode, drift charts and canary apply to its scans.",
+    V6 AccountsAreLocal "People enrol local accounts, which count as their sponsors until confirmed, and a restore ends all sessions.",
+    V6 OfficersConcede "Either of two officers who disagree can adopt the other's decision.",
     V6 AlarmsAreJoined "A portal alarm without a container number stops the containers that passed its lane at that time, and a clean record opens no case.",
     V6 LanesInterpretRecords "A submitted record waits in an inbox until its lane has interpreted it, and fusion shards compare scans with later documents.",
     V6 AllPassesCount "Any lane scans an unannounced container, a live repeat pass can satisfy a selection, and a second look can follow any pass.",

@@ -49,6 +49,8 @@ pub enum AlarmKey {
     Archive(NodeId),
     /// A node has seen signs of an attack or of misuse.
     Security(Threat),
+    /// The account with this user name counts as a separate person without an officer's confirmation.
+    Account(Principal),
     /// The key of the random draw was replaced, or a policy lowered the scan budget, the random samples or the passive checks.
     Draw,
     /// A watch list is older than its maximum age, or unreadable.
@@ -206,7 +208,7 @@ impl Threat {
 canonical!(enum AlarmKey {
     1 => Exit(equipment), 2 => Drift(chart), 3 => Node(node), 4 => Clock(node), 5 => Disk(node), 6 => Lane(lane),
     7 => Alone(equipment), 8 => Lost(readings), 9 => Archive(node), 10 => Security(threat),
-    11 => Draw,
+    11 => Draw, 60 => Account(user),
     21 => Fairness,
     19 => Partner(name),
     13 => Rollout(what), 14 => Observing(lane), 15 => Algorithm(node),
@@ -235,6 +237,7 @@ impl AlarmKey {
             Self::Lost(_) => "lost",
             Self::Archive(_) => "archive",
             Self::Security(_) => "security",
+            Self::Account(_) => "account",
             Self::Draw => "draw",
             Self::Fairness => "fairness",
             Self::List(_) => "list",
@@ -278,6 +281,7 @@ impl AlarmKey {
                 | Self::Recovery(RecoveryAlarm::LateReport | RecoveryAlarm::Exits)
                 | Self::ImageReview(ReviewAlarm::Expired | ReviewAlarm::Lowered)
                 | Self::Security(_)
+                | Self::Account(_)
                 | Self::Draw
                 | Self::Rollout(_)
                 | Self::Observing(_)
@@ -304,6 +308,7 @@ impl AlarmKey {
             Self::Lost(_) | Self::Archive(_) | Self::Security(_) | Self::Draw | Self::List(_) => Version::V3,
             Self::Rollout(_) | Self::Observing(_) | Self::Algorithm(_) | Self::Radiation(_) => Version::V3,
             Self::Partner(_) => Version::V3,
+            Self::Account(_) => Version::V6,
             Self::Revocation(_) | Self::LostPersonal(_) => Version::V4,
             Self::Webhook(_) => Version::V3,
             Self::Witness(_) => Version::V3,
@@ -339,6 +344,7 @@ impl fmt::Display for AlarmKey {
             }
             Self::Lost(count) | Self::LostPersonal(count) => write!(f, "{count}"),
             Self::Security(threat) => f.write_str(threat.as_str()),
+            Self::Account(user) => write!(f, "{user}"),
             Self::Revocation(node) => write!(f, "{}", node.0),
             Self::Draw => f.write_str("changed"),
             Self::Fairness => f.write_str("disparity"),
@@ -363,7 +369,7 @@ impl FromStr for AlarmKey {
                        late:<container>, manifest:<container>, storage:<container>, transit:<container>, collector:<container>, \
                        scan:<container>, scanner:<name>, record:<scanner>, refused:<terminal>, undelivered:<terminal>, \
                        store:<id>:<directory>, lost-personal:<count>, recovery:<kind>, image-review:<kind>, \
-                       selection:stalled, fairness:disparity or draw:changed";
+                       account:<user>, selection:stalled, fairness:disparity or draw:changed";
             InvalidId::new("alarm", text, why)
         };
         match text.split_once(':') {
@@ -399,6 +405,7 @@ impl FromStr for AlarmKey {
             Some(("archive", node)) => node.parse().map(Self::Archive),
             Some(("lost", readings)) => readings.parse().map(Self::Lost).map_err(|_| invalid()),
             Some(("lost-personal", records)) => records.parse().map(Self::LostPersonal).map_err(|_| invalid()),
+            Some(("account", user)) => user.parse().map(Self::Account),
             Some(("draw", "changed")) => Ok(Self::Draw),
             Some(("fairness", "disparity")) => Ok(Self::Fairness),
             Some(("algorithm", node)) => node.parse().map(Self::Algorithm),

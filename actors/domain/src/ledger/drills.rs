@@ -39,6 +39,7 @@ impl Ledger {
             !matches!(
                 key,
                 AlarmKey::Security(_)
+                    | AlarmKey::Account(_)
                     | AlarmKey::Fairness
                     | AlarmKey::Witness(_)
                     | AlarmKey::Partner(_)

@@ -137,6 +137,9 @@ impl Ledger {
             return Decision::nothing_new(Answer::Done);
         }
         let seizer = case.adjudications.last().map(|ruling| &ruling.by);
+        if let Some(seizer) = seizer {
+            self.check_two_people(seizer, by)?;
+        }
         if let Some(origin) = seizer.and_then(|seizer| self.shared_origin(seizer, by)) {
             let why =
                 format!("{origin} stands behind the seizure of {no}; another officer has to authorize its removal");

@@ -157,6 +157,7 @@ impl Ledger {
             ExternalBody::ApproveDrill { name, plan } => self.approve_drill(name, &plan),
             ExternalBody::SetDrillRules { second_person, reason } => self.set_drill_rules(second_person, reason),
             ExternalBody::BindAccount { name, account, reason } => self.bind_account(name, account, reason),
+            ExternalBody::User(command) => self.decide_user(principal, command.name, command.change),
             ExternalBody::AuthorizeRemoval { inspection, reason } => {
                 self.authorize_removal(principal, inspection, reason)
             }

@@ -2,7 +2,8 @@
 //!
 //! The maker of a login link can use it, and one account can be bound to two names in turn. So the ledger remembers who or what
 //! stood behind each login. Two names that share one of those count as one person: their agreement raises the same alarm as a
-//! ruling by one officer, and none of them can close it. Logging out does not erase this.
+//! ruling by one officer, and none of them can close it. Logging out does not erase this. An unconfirmed account also has its
+//! sponsors as origins: see `users/confirmation.rs`.
 
 use imbl::OrdMap;
 
@@ -20,6 +21,8 @@ use crate::screening::ruling::{Awaited, WAITS_MS};
 
 /// After a session has ended, a ruling made in it can wait for a second officer, and then for a third.
 const REMEMBERED_MS: u64 = 2 * WAITS_MS;
+/// Marks an origin that is an account at the identity provider.
+const PROVIDER_PREFIX: &str = "account ";
 
 /// Who stood behind recent logins, and who is involved in standing alarms.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -37,12 +40,55 @@ canonical!(struct Origins { link_makers, logins, involved });
 impl Ledger {
     /// The name itself, and everybody and every account that can have acted under it lately.
     pub(super) fn origins_of(&self, name: &Principal) -> Vec<String> {
-        let name = name.to_string();
-        let logins = self.origins.logins.range((name.clone(), String::new())..);
-        let of_name = logins.take_while(|((known, _), _)| *known == name);
+        self.origins_of_name(name.as_str())
+    }
+
+    pub(super) fn origins_of_name(&self, name: &str) -> Vec<String> {
+        [vec![name.to_owned()], self.login_origins(name), self.sponsors_of(name)].concat()
+    }
+
+    fn login_origins(&self, name: &str) -> Vec<String> {
+        let logins = self.origins.logins.range((name.to_owned(), String::new())..);
+        let of_name = logins.take_while(|((known, _), _)| known.as_str() == name);
         let current = of_name.filter(|(_, until)| self.now < **until);
-        let origins: Vec<String> = current.map(|((_, origin), _)| origin.clone()).collect();
-        [vec![name], origins].concat()
+        current.map(|((_, origin), _)| origin.clone()).collect()
+    }
+
+    /// Whether another person can have logged in under this name lately.
+    pub(super) fn was_open_to_others(&self, name: &str) -> bool {
+        self.login_origins(name)
+            .iter()
+            .any(|origin| origin.as_str() != name && !origin.starts_with(PROVIDER_PREFIX))
+    }
+
+    /// The other names that count as the same person in four-eyes rules.
+    pub fn same_person_as(&self, name: &Name) -> Vec<String> {
+        let name = name.to_string();
+        let origins = self.origins_of_name(&name);
+        let mut names = self.sponsored_by(&origins);
+        for ((other, origin), until) in &self.origins.logins {
+            if self.now < *until && origins.contains(origin) {
+                names.push(other.clone());
+            }
+        }
+        names.extend(origins);
+        names.retain(|other| *other != name && !other.starts_with(PROVIDER_PREFIX));
+        names.sort_unstable();
+        names.dedup();
+        names
+    }
+
+    /// Refuses a second officer who has another name than the first, but can be the same person.
+    pub(super) fn check_two_people(&self, first: &Principal, second: &Principal) -> Result<(), Refusal> {
+        let applies = first != second && self.holds(Rule::AccountsAreLocal);
+        let Some(origin) = self.shared_origin(first, second).filter(|_| applies) else {
+            return Ok(());
+        };
+        let why = format!(
+            "{first} and {second} count as one person, because {origin} can have acted as both through a login link or an \
+             unconfirmed account; ask another officer, or have the accounts confirmed (`user confirm --help`)"
+        );
+        Err(Refusal::new(RefusalReason::OwnRuling, "context.principal", why))
     }
 
     /// Somebody or some account that can have acted under both names.
@@ -79,6 +125,17 @@ impl Ledger {
         let involved = self.origins.involved.get(alarm).map_or(&[][..], Vec::as_slice);
         let why = match self.origins_of(by).into_iter().find(|origin| involved.contains(origin)) {
             None => return Ok(()),
+            Some(origin) if self.holds(Rule::AccountsAreLocal) => {
+                let who = if origin == by.as_str() {
+                    origin
+                } else {
+                    format!("{by} counts as {origin}, who")
+                };
+                format!(
+                    "{who} is involved in {alarm}; another person has to answer it. If nobody is left, root on a node runs \
+                     `alarm ack` with that node's certificate as --identity"
+                )
+            }
             Some(origin) if origin == by.as_str() => {
                 format!("{by} is involved in {alarm}; another person has to answer it")
             }
@@ -105,9 +162,20 @@ impl Ledger {
             None => self
                 .accounts
                 .get(name)
-                .map(|id| vec![format!("account {:.16}", id.to_string())]),
+                .map(|id| vec![format!("{PROVIDER_PREFIX}{:.16}", id.to_string())]),
         };
-        let Some(origins) = origins else { return };
+        if let Some(origins) = origins {
+            self.remember_origins(name, origins, ends);
+        }
+    }
+
+    pub(super) fn forget_origins(&mut self, name: &str) {
+        let logins = std::mem::take(&mut self.origins.logins).into_iter();
+        self.origins.logins = logins.filter(|((known, _), _)| known.as_str() != name).collect();
+    }
+
+    /// Records who can act under a name until `ends`.
+    pub(super) fn remember_origins(&mut self, name: &Name, origins: Vec<String>, ends: Timestamp) {
         let logins = std::mem::take(&mut self.origins.logins).into_iter();
         self.origins.logins = logins.filter(|(_, until)| self.now < *until).collect();
         for origin in origins {
@@ -146,7 +214,7 @@ impl Ledger {
     }
 
     /// Whether somebody may not answer this alarm, so that only an acknowledgement ends it.
-    pub(super) fn is_guarded(&self, alarm: &AlarmKey) -> bool {
+    pub fn is_guarded(&self, alarm: &AlarmKey) -> bool {
         self.origins.involved.contains_key(alarm)
     }
 

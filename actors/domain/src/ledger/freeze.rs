@@ -172,6 +172,7 @@ impl Ledger {
         let terminals = BTreeSet::from_iter(real.map(|case| &case.terminal).chain(self.terminals_with_gateway()));
         let mut own = Vec::from_iter(terminals.into_iter().cloned().map(Lost::Gateway));
         own.extend(self.webhooks.by_name.keys().cloned().map(Lost::Webhook));
+        own.extend(self.users_to_review());
         let permitted = self.cases.from(InspectionNo(0)).filter(|case| has_unused_permit(case));
         for case in Vec::from_iter(permitted.cloned()) {
             self.overtake_permit(case.no);

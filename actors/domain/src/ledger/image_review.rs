@@ -12,6 +12,7 @@ use super::validation::refuse;
 use super::{Decision, Ledger};
 use crate::base::id::{EntryNo, Principal, TerminalId};
 use crate::base::refusal::{Refusal, RefusalReason};
+use crate::base::version::Rule;
 use crate::log::command::ImageReviewCommand;
 use crate::log::event::Event;
 use crate::log::outcome::Answer;
@@ -123,7 +124,13 @@ impl Ledger {
     ) -> Result<Decision, Refusal> {
         check_report(&report, &open.review.task)?;
         let review = open.review.id;
-        if open.review.all_readings().any(|one| one.by == *by) {
+        // A reader settles a disagreement by sending the case to the officers, or by conceding that the other's "clear" is right.
+        let is_cleared_by_other =
+            |one: &ImageReading| one.report.verdict == ImageVerdict::Clear && self.shared_origin(&one.by, by).is_none();
+        let may_settle = round == Round::Arbitration
+            && self.holds(Rule::OfficersConcede)
+            && (report.verdict != ImageVerdict::Clear || open.review.all_readings().any(is_cleared_by_other));
+        if !may_settle && open.review.all_readings().any(|one| one.by == *by) {
             let why = format!("{by} has read the image of review {review} already; somebody else has to");
             return refuse(RefusalReason::OwnRuling, "context.principal", why);
         }

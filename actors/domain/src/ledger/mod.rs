@@ -51,6 +51,7 @@ mod targeting;
 #[cfg(test)]
 mod testing;
 mod upgrade;
+mod users;
 mod validation;
 mod visits;
 mod webhooks;

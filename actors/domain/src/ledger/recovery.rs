@@ -130,6 +130,9 @@ impl Ledger {
             return refuse(RefusalReason::ControlOutstanding, "accepted", why);
         }
         let first = self.recovery_confirmations().next().map(|one| one.by.clone());
+        if let Some(first) = &first {
+            self.check_two_people(first, by)?;
+        }
         if let Some(origin) = first.as_ref().and_then(|first| self.shared_origin(first, by)) {
             let why = format!("{origin} has confirmed the recovery already; another officer has to confirm it too");
             return refuse(RefusalReason::OwnRuling, "context.principal", why);

@@ -92,6 +92,7 @@ impl Ledger {
             ExternalBody::Document(DocumentCommand::Report(report)) => self.apply_report(request, *report),
             ExternalBody::Visit(VisitCommand::ChangeCall(change)) => self.change_call(request, &change),
             ExternalBody::Recovery(command) => self.apply_recovery(request, command),
+            ExternalBody::User(command) => self.apply_user(request, *command),
             body => self.apply_plainly(request, body),
         };
         if let (Outcome::Refused(_), Some((before, next))) = (&outcome, undo) {

@@ -49,7 +49,9 @@ impl Ledger {
         // Whoever decided first can still think better of it, and decide alone in an emergency.
         let replaces =
             matches!(awaited, Some(Awaited::Second { by: first, .. }) if first == by) && (asked.alone || !takes_two);
-        if !replaces && awaited.is_some_and(|awaited| awaited.has(by)) {
+        let concedes =
+            self.holds(Rule::OfficersConcede) && awaited.is_some_and(|awaited| awaited.concession(by) == Some(ruling));
+        if !replaces && !concedes && awaited.is_some_and(|awaited| awaited.has(by)) {
             return Err(own_ruling(by, no));
         }
         let first = match awaited {
@@ -363,8 +365,8 @@ mod tests {
         let mut port = Port::new();
         port.decide("ana", 1, Ruling::Release).unwrap();
         assert_eq!(port.decide("ben", 1, Ruling::Seize), Ok(Answer::AwaitsOfficer));
-        for again in ["ana", "ben"] {
-            assert_eq!(port.decide(again, 1, Ruling::Release), Err(RefusalReason::OwnRuling));
+        for (again, ruling) in [("ana", Ruling::Release), ("ben", Ruling::Seize)] {
+            assert_eq!(port.decide(again, 1, ruling), Err(RefusalReason::OwnRuling));
         }
         assert_eq!(port.decide("eva", 1, Ruling::Release), Ok(Answer::Done));
         assert_eq!(port.case().stage, Stage::Released);
@@ -381,6 +383,35 @@ mod tests {
         ];
         assert_eq!(decided, all.map(|(by, ruling)| (by.to_owned(), ruling)));
         assert_eq!(Fate::of(port.case()), Fate::Held, "nobody has seized it");
+    }
+
+    #[test]
+    fn either_of_two_officers_who_disagree_can_concede_from_version_6() {
+        for (who, ruling, stage) in [
+            ("ana", Ruling::Seize, Stage::Seized),
+            ("ben", Ruling::Release, Stage::Released),
+        ] {
+            let mut port = Port::new();
+            port.decide("ana", 1, Ruling::Release).unwrap();
+            port.decide("ben", 1, Ruling::Seize).unwrap();
+            port.ledger.version = 5;
+            assert_eq!(port.decide(who, 1, ruling), Err(RefusalReason::OwnRuling));
+            assert_eq!(port.case().stage, Stage::Held);
+            port.ledger.version = 6;
+            assert_eq!(port.decide(who, 1, ruling), Ok(Answer::Done));
+            assert_eq!(port.case().stage, stage);
+            assert!(port.alarms().is_empty());
+        }
+    }
+
+    #[test]
+    fn conceding_to_oneself_under_another_name_raises_the_alarm() {
+        let mut port = Port::new();
+        port.link("person/ana", "person/ben");
+        port.decide("person/ana", 1, Ruling::Release).unwrap();
+        port.decide("person/ben", 1, Ruling::Seize).unwrap();
+        port.decide("person/ben", 1, Ruling::Release).unwrap();
+        assert_eq!(port.alarms(), [ALONE]);
     }
 
     #[test]

@@ -72,6 +72,17 @@ impl Ledger {
                 }
             },
         };
+        self.open_session(session, name, link, lasts_ms, idle_ms)
+    }
+
+    pub(super) fn open_session(
+        &self,
+        session: Digest,
+        name: Name,
+        link: Option<Digest>,
+        lasts_ms: u64,
+        idle_ms: u64,
+    ) -> Result<Decision, Refusal> {
         is_person(&name)?;
         self.has_room_for_sessions()?;
         if self.sessions.get(&session).is_some() {

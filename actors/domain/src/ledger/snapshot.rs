@@ -11,6 +11,7 @@ use super::reports::Reconciliation;
 use super::rollout::Rollout;
 use super::scans::Registry;
 use super::targeting::{Sharing, Targets};
+use super::users::Users;
 use super::visits::{AgencyHolds, History};
 use crate::auth::session::Sessions;
 use crate::auth::webhook::Webhooks;
@@ -148,6 +149,9 @@ impl Canonical for Ledger {
             self.cases.put_image_reviews(out);
             self.room.put(out);
         }
+        if self.holds(Rule::AccountsAreLocal) {
+            self.users.put(out);
+        }
         if self.holds(Rule::ReleasesCoverOneLoad) {
             self.reconciliation.releases.put(out);
         }
@@ -212,6 +216,7 @@ impl Canonical for Ledger {
             drills: Drills::default(),
             accounts: OrdMap::new(),
             origins: Origins::default(),
+            users: Users::default(),
             removals: OrdMap::new(),
             zones: OrdMap::new(),
             standbys: OrdMap::new(),
@@ -320,6 +325,9 @@ impl Canonical for Ledger {
             ledger.cases.take_image_reviews(from)?;
             ledger.room = Canonical::take(from)?;
             ledger.room.reindex();
+        }
+        if ledger.holds(Rule::AccountsAreLocal) {
+            ledger.users = Canonical::take(from)?;
         }
         if ledger.holds(Rule::ReleasesCoverOneLoad) {
             ledger.reconciliation.releases = Canonical::take(from)?;

@@ -89,6 +89,8 @@ pub struct Ledger {
     /// The rest only from cluster version 3 on. The account that each person logs in with.
     pub(super) accounts: OrdMap<Name, Digest>,
     pub(super) origins: Origins,
+    /// From cluster version 6 on.
+    pub(super) users: super::users::Users,
     /// Seized containers that may leave, with the entry that says so.
     pub(super) removals: OrdMap<InspectionNo, EntryNo>,
     pub(super) zones: OrdMap<NodeId, String>,

@@ -10,6 +10,7 @@ mod recovery;
 mod rollout;
 mod scan;
 mod targeting;
+mod user;
 mod visit;
 mod webhook;
 
@@ -25,6 +26,7 @@ pub use recovery::RecoveryCommand;
 pub use rollout::RolloutCommand;
 pub use scan::ScanCommand;
 pub use targeting::{Summary, TargetingCommand};
+pub use user::{NewSession, UserCommand};
 pub use visit::{CallChange, VisitCommand};
 pub use webhook::WebhookCommand;
 

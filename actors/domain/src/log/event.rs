@@ -13,6 +13,7 @@ use self::personal::PersonalRecords;
 use self::subjects::Subject;
 use self::table::{area_patterns, events};
 use crate::auth::access::{Grant, Name};
+use crate::auth::user::UserChange;
 use crate::auth::webhook::WebhookChange;
 use crate::base::codec::canonical;
 use crate::base::finding::Finding;
@@ -845,6 +846,13 @@ events! {
             session: Option<Digest>,
             /// Why.
             reason: String,
+        },
+        /// A local account was changed or used.
+        220 => UserChanged as "user_changed" about [] personal [change] {
+            /// Its owner.
+            name: Name,
+            /// The change.
+            change: UserChange,
         },
         /// An account at the identity provider was bound to a person, or unbound.
         76 => AccountBound as "account_bound" about [] {

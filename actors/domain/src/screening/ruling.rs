@@ -1,11 +1,12 @@
 //! Rulings that take two officers, and cases that one of them has reserved.
 //!
 //! Whoever decides second must not lean on who decided first. So the first ruling waits sealed: the decision log has its salted hash, the
-//! ledger keeps what it says and tells nobody, and the second officer's ruling opens it. If they differ, a third one decides and sees both.
+//! ledger keeps what it says and tells nobody, and the second officer's ruling opens it. If they differ, a third one decides and sees both,
+//! or one of the two concedes.
 
 use crate::base::codec::{canonical, to_bytes};
 use crate::base::id::{CommandNo, Digest, InspectionNo, Principal, Timestamp};
-use crate::screening::adjudication::Adjudication;
+use crate::screening::adjudication::{Adjudication, Ruling};
 
 pub use crate::screening::policy::four_eyes::TwoOfficers;
 
@@ -75,6 +76,15 @@ impl Awaited {
     pub fn ends(&self) -> Timestamp {
         match self {
             Self::Second { ends, .. } | Self::Third { ends, .. } => *ends,
+        }
+    }
+
+    /// The ruling with which an officer concedes a disagreement: that of the other one.
+    pub(crate) fn concession(&self, officer: &Principal) -> Option<Ruling> {
+        match self {
+            Self::Third { first, second, .. } if first.by == *officer => Some(second.ruling),
+            Self::Third { first, second, .. } if second.by == *officer => Some(first.ruling),
+            _ => None,
         }
     }
 

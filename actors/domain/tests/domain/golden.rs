@@ -898,6 +898,7 @@ fn external_body(index: usize) -> Option<(&'static str, ExternalBody)> {
         ExternalBody::ApproveDrill { .. } => "approve_drill",
         ExternalBody::SetDrillRules { .. } => "set_drill_rules",
         ExternalBody::BindAccount { .. } => "bind_account",
+        ExternalBody::User(_) => unreachable!("pinned in users.rs"),
         ExternalBody::AuthorizeRemoval { .. } => "authorize_removal",
         ExternalBody::SetCopies { .. } => "set_copies",
         ExternalBody::RetireLogKey { .. } => "retire_log_key",

@@ -22,5 +22,6 @@ mod scenarios;
 mod selection;
 mod sensor_kinds;
 mod story;
+mod users;
 mod visits;
 mod webhooks;

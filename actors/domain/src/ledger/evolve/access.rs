@@ -10,7 +10,11 @@ impl Ledger {
         let Spot { at, .. } = spot;
         match event {
             Event::RoleGranted { grant, reason } => {
-                self.grants.insert(grant, Activation::at(spot, actor, reason));
+                let (name, was_officer) = (grant.name.clone(), self.has_officer_role(&grant.name));
+                self.grants.insert(grant, Activation::at(spot, actor.clone(), reason));
+                if !was_officer {
+                    self.note_promotion(spot, &actor, &name);
+                }
             }
             Event::RoleRevoked { grant, .. } => {
                 let gone: Vec<_> = self
@@ -52,13 +56,17 @@ impl Ledger {
             }
             Event::SessionUsed { session } => self.sessions.touch(&session, at),
             Event::SessionsEnded { name, session, .. } => self.sessions.end(&name, session),
-            Event::AccountBound { name, account, .. } => match account {
-                Some(account) => drop(self.accounts.insert(name, account)),
-                None => {
-                    self.accounts.remove(&name);
-                    self.sessions.end(&name, None);
+            Event::AccountBound { name, account, .. } => {
+                self.note_binding(&actor, &name, account.is_some());
+                match account {
+                    Some(account) => drop(self.accounts.insert(name, account)),
+                    None => {
+                        self.accounts.remove(&name);
+                        self.sessions.end(&name, None);
+                    }
                 }
-            },
+            }
+            Event::UserChanged { name, change } => self.evolve_user(spot, &actor, &name, change),
             events_outside!(Access) => {}
         }
     }

@@ -136,6 +136,7 @@ impl Ledger {
                 self.zones.clear();
                 self.standbys.clear();
                 self.alarms.forget_nodes();
+                self.restore_users();
                 self.restore_webhooks(spot, former);
                 self.scans.note_restore();
             }

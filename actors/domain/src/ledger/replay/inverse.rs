@@ -9,7 +9,7 @@ use crate::freight::equipment::EquipmentId;
 use crate::ledger::{Decision, Ledger};
 use crate::log::command::{
     ActorBody, ActorCommand, AllocationCommand, ClusterCommand, ExternalBody, ImageReviewCommand, RecoveryCommand,
-    RolloutCommand, ScanCommand, Summary, TargetingCommand, VisitCommand,
+    RolloutCommand, ScanCommand, Summary, TargetingCommand, UserCommand, VisitCommand,
 };
 use crate::log::event::{Actor, Event, Leaf};
 use crate::log::outcome::Answer;
@@ -369,6 +369,9 @@ fn external_command(event: &Event) -> Option<ExternalBody> {
             request: request.clone(),
             reason: reason.clone(),
         }),
+        Event::UserChanged { name, change } => {
+            ExternalBody::User(Box::new(UserCommand::new(name.clone(), change.clone())))
+        }
         Event::RecoveryReported { lost, completes } => ExternalBody::Recovery(RecoveryCommand::Report {
             terminal: completes.clone(),
             lost: lost.clone(),

@@ -75,6 +75,7 @@ impl Ledger {
                 Answer::AwaitsOfficer,
             );
         };
+        self.check_two_people(&request.by, by)?;
         if let Some(origin) = self.shared_origin(&request.by, by) {
             let why = format!("{origin} made the request to withdraw {cause}; another officer has to approve it");
             return refuse(RefusalReason::OwnRuling, "context.principal", why);

@@ -98,6 +98,7 @@ impl Ledger {
             };
             return Decision::answered(event, Answer::AwaitsOfficer);
         };
+        self.check_two_people(&request.by, by)?;
         if let Some(origin) = mutant!(OneOfficerIsEnough, None, self.shared_origin(&request.by, by)) {
             let origin: String = origin;
             let why = format!("{origin} made the request to {action}; another officer has to approve it");

@@ -243,6 +243,7 @@ impl Ledger {
             let ends = self.now.plus_millis(WAITS_MS);
             return Decision::answered(Event::StopLiftRequested { key, reason, ends }, Answer::AwaitsOfficer);
         };
+        self.check_two_people(&request.by, by)?;
         if let Some(origin) = self.shared_origin(&request.by, by) {
             let why = format!("{origin} made the request to lift the {key}; a colleague has to approve it");
             return refuse(RefusalReason::OwnRuling, "context.principal", why);

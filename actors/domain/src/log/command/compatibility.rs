@@ -112,6 +112,7 @@ impl CommandBody {
                 | C::Enrol { .. }
                 | C::Restore { .. },
             ) => Version::V1,
+            Self::External(ExternalCommand { body: E::User(_), .. }) => Version::V6,
             // Its proposer is the only member.
             Self::Cluster(C::RestoreFrozen { .. }) => Version::V1,
             Self::External(ExternalCommand {

@@ -322,6 +322,8 @@ pub enum ExternalBody {
         /// Why.
         reason: String,
     },
+    /// A command about a local account.
+    User(Box<super::UserCommand>),
     /// Lets a seized container leave the port.
     AuthorizeRemoval {
         /// Its inspection.
@@ -382,6 +384,7 @@ canonical!(enum ExternalBody {
     32 => SwitchLane { lane, open, reason }, 33 => BeginDrill { name, plan, lasts_ms }, 34 => EndDrill { drill, verdict, reason },
     35 => MarkDrill { mark }, 36 => ApproveDrill { name, plan }, 37 => SetDrillRules { second_person, reason },
     38 => BindAccount { name, account, reason }, 39 => AuthorizeRemoval { inspection, reason }, 40 => SetCopies { copies, reason },
+    61 => User(command),
     47 => Webhook { name, command },
     49 => RetireLogKey { lost, reason },
     58 => AddStandby { wanted, above, incarnation, address },

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use crate::auth::user::UserChange;
 use crate::auth::webhook::WebhookChange;
 use crate::base::id::{Digest, InspectionNo};
 use crate::cluster::recovery::HOLD_NOTE;
@@ -111,6 +112,12 @@ impl PersonalRecords for Arc<RuleSpec> {
 impl PersonalRecords for ListVersion {
     fn add_records(&self, inspection: Option<InspectionNo>, records: &mut Vec<Record>) {
         self.record.add_records(inspection, records);
+    }
+}
+
+impl PersonalRecords for UserChange {
+    fn add_records(&self, inspection: Option<InspectionNo>, records: &mut Vec<Record>) {
+        self.new_record().add_records(inspection, records);
     }
 }
 

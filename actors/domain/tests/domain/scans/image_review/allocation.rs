@@ -105,6 +105,22 @@ fn an_image_left_lying_is_taken_back_and_takes_a_late_verdict_until_a_colleague_
     }
 }
 
+#[test]
+fn a_reader_concedes_or_refers_a_disagreement_but_cannot_overrule_a_suspicion() {
+    for (reader, verdict) in [("ida", Clear), ("ida", Suspicious), ("jan", Suspicious)] {
+        let mut port = waiting(Version::V6);
+        let review = read_as(&mut port, "ida", Suspicious, TWICE);
+        read_as(&mut port, "jan", Clear, TWICE);
+        assert_eq!(
+            arbitrate(&mut port, "jan", review, Clear),
+            Err(RefusalReason::OwnRuling)
+        );
+        arbitrate(&mut port, reader, review, verdict).unwrap();
+        assert_eq!(may_leave(&port, BOX), verdict == Clear);
+        port.check();
+    }
+}
+
 #[apply(from_v5!)]
 fn a_second_reading_is_blind_and_a_disagreement_goes_to_a_third_person(version: Version) {
     for (first, second, third, outcome) in [
@@ -130,7 +146,7 @@ fn a_second_reading_is_blind_and_a_disagreement_goes_to_a_third_person(version: 
         read_as(&mut port, "jan", second, TWICE);
         if let Some(third) = third {
             assert_eq!(alarms(&mut port), ["image-review:arbitration"]);
-            for reader in ["ida", "jan"] {
+            for reader in ["ida", "jan"].into_iter().filter(|_| version == Version::V5) {
                 assert_eq!(
                     arbitrate(&mut port, reader, review, third),
                     Err(RefusalReason::OwnRuling)

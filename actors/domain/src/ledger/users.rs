@@ -1,0 +1,377 @@
+//! Local accounts: invitations, enrolment, single-use codes and removal.
+
+mod confirmation;
+#[cfg(test)]
+mod tests;
+
+use imbl::OrdMap;
+
+use super::reports::Request;
+use super::sessions::is_person;
+use super::validation::{check_reason, refuse};
+use super::{Decision, Ledger};
+use crate::auth::access::{Grant, Name};
+use crate::auth::session::Sessions;
+use crate::auth::user::{CredentialState, RECOVERY_CODES, User, UserChange};
+use crate::base::codec::canonical;
+use crate::base::id::{Digest, Principal, Timestamp};
+use crate::base::version::Rule;
+use crate::cluster::recovery::Lost;
+use crate::log::command::UserCommand;
+use crate::log::event::{Actor, Event};
+use crate::log::outcome::{Answer, Applied, Outcome, Refusal, RefusalReason};
+use crate::log::transitions::Spot;
+
+/// Includes removed accounts.
+const USERS_MAX: usize = 10_000;
+/// Consecutive TOTP attempts without a delay.
+const FREE_ATTEMPTS: u32 = 5;
+/// The delay starts at one step and doubles this often, to 64 minutes.
+const DOUBLINGS_MAX: u32 = 7;
+/// Consecutive attempts that disable an authenticator (NIST SP 800-63B, 3.2.2). Password and recovery code still work.
+const ATTEMPTS_MAX: u32 = 100;
+
+#[derive(Debug, Clone, PartialEq, Default)]
+pub(super) struct Users {
+    by_name: OrdMap<Name, User>,
+    /// The officers who needed no confirmation. Never shrinks.
+    first_officers: Vec<Name>,
+    /// Whether anybody was ever invited.
+    in_use: bool,
+}
+
+canonical!(struct Users { by_name, first_officers, in_use });
+
+impl Ledger {
+    /// The accounts, without removed ones.
+    pub fn users(&self) -> impl Iterator<Item = (&Name, &User)> {
+        self.users
+            .by_name
+            .iter()
+            .filter(|(name, user)| self.is_present(name, user))
+    }
+
+    fn is_present(&self, name: &Name, user: &User) -> bool {
+        user.invitation.is_some() || self.is_enrolled(name) || self.grants.keys().any(|grant| grant.name == *name)
+    }
+
+    /// The account with this name, ignoring case.
+    pub fn find_user(&self, name: &Name) -> Option<(&Name, &User)> {
+        let mut all = self.users.by_name.iter();
+        all.find(|(known, user)| {
+            known.id.as_str().eq_ignore_ascii_case(name.id.as_str()) && self.is_present(known, user)
+        })
+    }
+
+    /// Whether a person has local credentials or an account at the identity provider.
+    pub fn is_enrolled(&self, name: &Name) -> bool {
+        self.credential_of(name).is_some() || self.accounts.contains_key(name)
+    }
+
+    /// The number of a person's unused recovery codes; none without local credentials.
+    pub fn recovery_codes_left(&self, name: &Name) -> Option<u32> {
+        let spent = self.credential_of(name)?.spent_recovery_codes.len();
+        u32::try_from(RECOVERY_CODES.saturating_sub(spent)).ok()
+    }
+
+    /// The credential records that are in force.
+    pub fn credential_records(&self) -> impl Iterator<Item = Digest> {
+        self.users
+            .by_name
+            .values()
+            .filter_map(|user| user.credential.as_ref().map(|state| state.record))
+    }
+
+    /// The person that an invitation is for.
+    ///
+    /// # Errors
+    /// If it is unknown, used or expired.
+    pub fn invited_by(&self, invitation: Digest, now: Timestamp) -> Result<&Name, Refusal> {
+        let is_valid = |(id, ends): (Digest, Timestamp)| id == invitation && self.now.max(now) < ends;
+        match self
+            .users
+            .by_name
+            .iter()
+            .find(|(_, user)| user.invitation.is_some_and(is_valid))
+        {
+            Some((name, _)) => Ok(name),
+            None => refuse(
+                RefusalReason::UnknownLink,
+                "invitation",
+                "the invitation was used, was replaced or has expired; ask an administrator for a new one",
+            ),
+        }
+    }
+
+    fn credential_of(&self, name: &Name) -> Option<&CredentialState> {
+        self.users.by_name.get(name)?.credential.as_ref()
+    }
+
+    fn known_user(&self, name: &Name) -> Result<&User, Refusal> {
+        let user = self.users.by_name.get(name).filter(|user| self.is_present(name, user));
+        user.ok_or_else(|| {
+            Refusal::new(
+                RefusalReason::UnknownUser,
+                "name",
+                format!("{name} has no account; see `user ls`"),
+            )
+        })
+    }
+
+    pub(super) fn decide_user(&self, by: &Principal, name: Name, change: UserChange) -> Result<Decision, Refusal> {
+        is_person(&name)?;
+        match &change {
+            UserChange::Invited {
+                invitation,
+                reset,
+                reason,
+                ..
+            } => {
+                check_reason(reason)?;
+                if self.invited_by(*invitation, self.now).is_ok() {
+                    return refuse(
+                        RefusalReason::InvalidArgument,
+                        "secret",
+                        "an invitation has this secret; generate another one",
+                    );
+                }
+                if *reset {
+                    self.known_user(&name)?;
+                } else {
+                    self.check_new_user(&name)?;
+                }
+            }
+            UserChange::Enrolled { invitation, .. } => {
+                if *self.invited_by(*invitation, self.now)? != name {
+                    return refuse(
+                        RefusalReason::UnknownLink,
+                        "invitation",
+                        "the invitation is for another person",
+                    );
+                }
+            }
+            UserChange::CodeAttempted { step } => {
+                if !self
+                    .credential_of(&name)
+                    .is_some_and(|state| allows_attempt(state, *step))
+                {
+                    return refuse(
+                        RefusalReason::CodeRefused,
+                        "code",
+                        "too many wrong codes; wait, or use a recovery code",
+                    );
+                }
+            }
+            UserChange::Authenticated {
+                record,
+                step,
+                recovery_code,
+                ..
+            } => {
+                let current = self.credential_of(&name).filter(|state| state.record == *record);
+                if !current.is_some_and(|state| is_unspent(state, *step, *recovery_code)) {
+                    return refuse(
+                        RefusalReason::CodeRefused,
+                        "code",
+                        "the code is spent, or the credentials have changed",
+                    );
+                }
+            }
+            UserChange::Confirmed {
+                revision,
+                by_root,
+                reason,
+            } => {
+                check_reason(reason)?;
+                if !self.check_confirmation((!*by_root).then_some(by), &name, *revision)? {
+                    return Decision::nothing_new(Answer::Done);
+                }
+            }
+            UserChange::Removed { reason } => {
+                check_reason(reason)?;
+                self.known_user(&name)?;
+            }
+        }
+        Decision::event(Event::UserChanged { name, change })
+    }
+
+    fn check_new_user(&self, name: &Name) -> Result<(), Refusal> {
+        match self.find_user(name) {
+            Some((known, user)) if known != name || user.credential.is_some() => {
+                let why = format!("{known} has an account already; choose another name, or reset it (`user reset`)");
+                refuse(RefusalReason::UserExists, "name", why)
+            }
+            _ if self.users.by_name.len() >= USERS_MAX && !self.users.by_name.contains_key(name) => {
+                let why = format!("{USERS_MAX} user names are taken; reuse that of a removed account");
+                refuse(RefusalReason::TooMany, "name", why)
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Applies a command with its grants, revocations and session, or nothing.
+    pub(super) fn apply_user(&mut self, request: &mut Request<'_>, command: UserCommand) -> Outcome {
+        let (before, next) = (self.clone(), request.leaves.next());
+        match self.apply_user_steps(request, command) {
+            Ok(applied) => Outcome::Applied(applied),
+            Err(refusal) => {
+                *self = before;
+                request.leaves.truncate(next);
+                Outcome::Refused(refusal)
+            }
+        }
+    }
+
+    fn apply_user_steps(&mut self, request: &mut Request<'_>, command: UserCommand) -> Result<Applied, Refusal> {
+        let UserCommand {
+            name,
+            change,
+            roles,
+            session,
+        } = command;
+        let decision = self.decide_user(request.principal, name.clone(), change.clone());
+        let applied = self.apply_user_step(request, decision)?;
+        let grant = |role| Grant {
+            name: name.clone(),
+            role,
+            terminal: None,
+        };
+        match (change, session) {
+            (UserChange::Invited { reason, .. }, _) => {
+                for role in roles {
+                    self.take_number();
+                    let decision = self.grant_role(grant(role), reason.clone());
+                    self.apply_user_step(request, decision)?;
+                }
+            }
+            (UserChange::Removed { reason }, _) => {
+                let held = Vec::from_iter(self.grants.keys().filter(|one| one.name == name).map(|one| one.role));
+                for role in held {
+                    self.take_number();
+                    let decision = self.revoke_role(grant(role), reason.clone());
+                    self.apply_user_step(request, decision)?;
+                }
+            }
+            (UserChange::Enrolled { .. } | UserChange::Authenticated { .. }, Some(new)) => {
+                self.take_number();
+                let decision = self.open_session(new.id, name, None, new.lasts_ms, new.idle_ms);
+                self.apply_user_step(request, decision)?;
+            }
+            _ => {}
+        }
+        Ok(applied)
+    }
+
+    fn apply_user_step(
+        &mut self,
+        request: &mut Request<'_>,
+        decision: Result<Decision, Refusal>,
+    ) -> Result<Applied, Refusal> {
+        match self.carry_out(request.by.clone(), decision, request.leaves) {
+            Outcome::Applied(applied) => Ok(applied),
+            Outcome::Refused(refusal) => Err(refusal),
+        }
+    }
+
+    fn user_mut(&mut self, name: &Name) -> &mut User {
+        self.users.by_name.entry(name.clone()).or_default()
+    }
+
+    pub(super) fn evolve_user(&mut self, spot: Spot, actor: &Actor, name: &Name, change: UserChange) {
+        match change {
+            UserChange::Invited {
+                invitation,
+                lasts_ms,
+                reset,
+                ..
+            } => {
+                if reset {
+                    self.disable_user(name);
+                }
+                self.users.in_use = true;
+                self.user_mut(name).invitation = Some((invitation, spot.at.plus_millis(lasts_ms)));
+                self.add_sponsors(name, actor);
+            }
+            UserChange::Enrolled { record, step, .. } => {
+                self.sessions.end(name, None);
+                let user = self.user_mut(name);
+                user.invitation = None;
+                user.credential = Some(CredentialState::new(record, step));
+                self.exempt_if_first(spot, name);
+            }
+            UserChange::CodeAttempted { step } => {
+                if let Some(state) = &mut self.user_mut(name).credential {
+                    state.attempts += 1;
+                    state.attempted_step = step;
+                }
+            }
+            UserChange::Authenticated {
+                step,
+                recovery_code,
+                replacement,
+                ..
+            } => {
+                let Some(state) = &mut self.user_mut(name).credential else {
+                    return;
+                };
+                state.attempts = 0;
+                state.spent_step = step.unwrap_or(state.spent_step);
+                state.spent_recovery_codes.extend(recovery_code);
+                if let Some((record, step)) = replacement {
+                    *state = CredentialState::new(record, step.unwrap_or(state.spent_step));
+                    self.sessions.end(name, None);
+                }
+            }
+            UserChange::Confirmed { by_root, reason, .. } => {
+                self.user_mut(name).sponsors.clear();
+                if by_root {
+                    self.note_root_confirmation(spot, name, &reason);
+                }
+            }
+            UserChange::Removed { .. } => {
+                self.disable_user(name);
+                self.accounts.remove(name);
+            }
+        }
+    }
+
+    fn disable_user(&mut self, name: &Name) {
+        self.remember_sponsors(name);
+        self.sessions.end(name, None);
+        let user = self.user_mut(name);
+        user.invitation = None;
+        user.credential = None;
+    }
+
+    /// Ends all sessions, login links and invitations: they may have been ended or used after the backup.
+    pub(super) fn restore_users(&mut self) {
+        if self.holds(Rule::AccountsAreLocal) {
+            self.sessions = Sessions::default();
+            for (name, _) in self.users.by_name.clone() {
+                self.user_mut(&name).invitation = None;
+            }
+        }
+    }
+
+    /// The freeze's entries for local accounts.
+    pub(super) fn users_to_review(&self) -> Vec<Lost> {
+        let enrolled = self.users().filter(|(_, user)| user.credential.is_some());
+        let entry = |name: &Name| {
+            format!(
+                "the account {name} is as in the backup; repeat any later removal or reset, and have its owner replace passwords and recovery codes that were changed or used since"
+            )
+        };
+        enrolled.map(|(name, _)| Lost::Change(entry(name))).collect()
+    }
+}
+
+fn allows_attempt(state: &CredentialState, step: u64) -> bool {
+    let has_waited = |excess: u32| step.saturating_sub(state.attempted_step) >= (1_u64 << excess.min(DOUBLINGS_MAX));
+    state.attempts < ATTEMPTS_MAX && state.attempts.checked_sub(FREE_ATTEMPTS).is_none_or(has_waited)
+}
+
+fn is_unspent(state: &CredentialState, step: Option<u64>, recovery_code: Option<u8>) -> bool {
+    (step.is_some() || recovery_code.is_some())
+        && step.is_none_or(|step| step > state.spent_step)
+        && recovery_code.is_none_or(|at| usize::from(at) < RECOVERY_CODES && !state.spent_recovery_codes.contains(&at))
+}

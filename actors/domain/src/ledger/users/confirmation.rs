@@ -1,0 +1,171 @@
+//! When an account counts as a separate person (P15).
+//!
+//! An administrator who invites, resets, binds or promotes an account may be the one who uses it. So the account has all of that
+//! administrator's origins, its *sponsors*, until an independent officer or root confirms it.
+
+use crate::auth::access::{Name, NameKind, Role};
+use crate::base::id::Principal;
+use crate::base::version::Rule;
+use crate::cluster::alarm::AlarmKey;
+use crate::ledger::Ledger;
+use crate::ledger::validation::refuse;
+use crate::log::event::Actor;
+use crate::log::outcome::{Refusal, RefusalReason};
+use crate::log::transitions::Spot;
+
+const OFFICER_ROLES: &[Role] = &[Role::Officer, Role::SeniorOfficer];
+/// The first officers have nobody to confirm them.
+const EXEMPT_OFFICERS: usize = 2;
+
+impl Ledger {
+    /// Whether an account needs a confirmation that this officer can give.
+    pub fn may_confirm_user(&self, officer: &Principal, name: &Name) -> bool {
+        self.check_confirmation(Some(officer), name, 0) == Ok(true)
+    }
+
+    pub(in crate::ledger) fn sponsors_of(&self, name: &str) -> Vec<String> {
+        let user = name.parse::<Name>().ok().and_then(|name| self.users.by_name.get(&name));
+        user.map(|user| user.sponsors.clone()).unwrap_or_default()
+    }
+
+    /// The accounts that have one of these sponsors.
+    pub(in crate::ledger) fn sponsored_by(&self, origins: &[String]) -> Vec<String> {
+        let all = self.users.by_name.iter();
+        let sponsored = all.filter(|(_, user)| user.sponsors.iter().any(|one| origins.contains(one)));
+        sponsored.map(|(name, _)| name.to_string()).collect()
+    }
+
+    pub(in crate::ledger) fn has_officer_role(&self, name: &Name) -> bool {
+        name.kind == NameKind::Person && self.grant_for(name, OFFICER_ROLES, None).is_some()
+    }
+
+    /// Returns whether the confirmation changes anything. `officer` is none for root.
+    pub(super) fn check_confirmation(
+        &self,
+        officer: Option<&Principal>,
+        name: &Name,
+        revision: u32,
+    ) -> Result<bool, Refusal> {
+        let (user, account) = (self.known_user(name)?, name.to_string());
+        if user.invitation.is_some() || !self.is_enrolled(name) {
+            let why = format!("{name} has not enrolled yet; confirm the account once its owner has logged in");
+            return refuse(RefusalReason::NotConfirmable, "name", why);
+        }
+        if revision != 0 && revision != user.revision {
+            let why = format!("{name} was reset or promoted since you looked; check with its owner again");
+            return refuse(RefusalReason::NotConfirmable, "revision", why);
+        }
+        let Some(officer) = officer else {
+            return Ok(!user.sponsors.is_empty() || self.was_open_to_others(&account));
+        };
+        if user.sponsors.is_empty() {
+            return Ok(false);
+        }
+        // Watching one way of logging in says nothing about who has the other.
+        if user.credential.is_some() && self.accounts.contains_key(name) {
+            let why = format!("{name} has both a password and a provider account; run `access unbind {name}` first");
+            return refuse(RefusalReason::NotConfirmable, "name", why);
+        }
+        let is_officer = officer
+            .as_str()
+            .parse::<Name>()
+            .is_ok_and(|one| self.has_officer_role(&one));
+        let origins = self.origins_of_name(&account);
+        let obstacle = if !is_officer || !self.sponsors_of(officer.as_str()).is_empty() {
+            "is not a confirmed officer"
+        } else if self.was_open_to_others(officer.as_str()) {
+            "was recently accessible through a login link or an unconfirmed password"
+        } else if self.origins_of(officer).iter().any(|one| origins.contains(one)) {
+            "had a part in this account's invitation, reset or promotion"
+        } else {
+            return Ok(true);
+        };
+        let why =
+            format!("{officer} {obstacle}; ask another confirmed officer, or root on a node (`user confirm --help`)");
+        refuse(RefusalReason::NotConfirmable, "context.principal", why)
+    }
+
+    pub(super) fn add_sponsors(&mut self, name: &Name, actor: &Actor) {
+        let Actor::External { principal, .. } = actor else {
+            return;
+        };
+        let origins = self.origins_of(principal);
+        let user = self.user_mut(name);
+        user.revision = user.revision.saturating_add(1);
+        user.sponsors.extend(origins);
+        user.sponsors.sort_unstable();
+        user.sponsors.dedup();
+    }
+
+    /// A sponsor may have made requests with credentials that now end. Confirming the next owner must not make those independent.
+    pub(super) fn remember_sponsors(&mut self, name: &Name) {
+        if self.is_enrolled(name) {
+            let sponsors = self.sponsors_of(&name.to_string());
+            self.remember_origins(name, sponsors, self.now);
+        }
+    }
+
+    /// Follows a new role for somebody who was no officer.
+    pub(in crate::ledger) fn note_promotion(&mut self, spot: Spot, actor: &Actor, name: &Name) {
+        if self.users.by_name.contains_key(name) {
+            self.add_sponsors(name, actor);
+            self.exempt_if_first(spot, name);
+        }
+    }
+
+    /// Precedes a change to a person's account at the identity provider. Without local accounts, a first binding needs no confirmation.
+    pub(in crate::ledger) fn note_binding(&mut self, actor: &Actor, name: &Name, bound: bool) {
+        if !self.holds(Rule::AccountsAreLocal) {
+            return;
+        }
+        if !bound {
+            self.remember_sponsors(name);
+            // The entry marks the next binding as a rebinding.
+            self.user_mut(name);
+        } else if self.users.in_use || self.users.by_name.contains_key(name) {
+            self.add_sponsors(name, actor);
+        }
+    }
+
+    pub(super) fn exempt_if_first(&mut self, spot: Spot, name: &Name) {
+        let first = &self.users.first_officers;
+        let is_enrolled_officer = self.credential_of(name).is_some() && self.has_officer_role(name);
+        if first.len() >= EXEMPT_OFFICERS || first.contains(name) || !is_enrolled_officer {
+            return;
+        }
+        self.users.first_officers.push(name.clone());
+        self.user_mut(name).sponsors.clear();
+        // In a port that works with certificates or an identity provider, the exemption must not go unnoticed.
+        let has_other_officers = self.grants.keys().any(|grant| {
+            grant.name.kind == NameKind::Person
+                && OFFICER_ROLES.contains(&grant.role)
+                && !self.users.by_name.contains_key(&grant.name)
+        });
+        if has_other_officers {
+            let detail =
+                format!("{name} needed no confirmation, as one of the first two officers with a local account");
+            self.raise_account_alarm(spot, name, detail);
+        }
+    }
+
+    pub(super) fn note_root_confirmation(&mut self, spot: Spot, name: &Name, reason: &str) {
+        let account = name.to_string();
+        if self.was_open_to_others(&account) {
+            self.sessions.end(name, None);
+            self.forget_origins(&account);
+        }
+        self.raise_account_alarm(
+            spot,
+            name,
+            format!("root confirmed the account {name} in place of an officer: {reason}"),
+        );
+    }
+
+    fn raise_account_alarm(&mut self, spot: Spot, name: &Name, detail: String) {
+        let key = AlarmKey::Account(name.id.clone());
+        self.raise(key.clone(), spot.entry, spot.at, detail);
+        if let Ok(owner) = Principal::new(name.to_string()) {
+            self.involve(key, &[&owner]);
+        }
+    }
+}

@@ -1,0 +1,476 @@
+use super::*;
+use crate::auth::access::Role::{self, Administrator, ImageAnalyst, Officer, Viewer};
+use crate::auth::session::Login;
+use crate::base::codec::{from_bytes, to_bytes};
+use crate::base::id::{ClusterId, RequestId, SourceId};
+use crate::ledger::testing::founded;
+use crate::log::command::{
+    ClusterCommand, Command, CommandBody, ExternalBody, ExternalCommand, NewSession, RecoveryCommand, TargetingCommand,
+};
+use crate::log::outcome::RefusalReason::{
+    CodeRefused, ControlOutstanding, LastAdministrator, NotConfirmable, OwnRuling, UnknownLink, UserExists,
+};
+use crate::screening::targeting::Action;
+
+const DAY: u64 = 24 * 3_600_000;
+
+type Reply = Result<Answer, RefusalReason>;
+
+struct Office {
+    ledger: Ledger,
+    now: u64,
+}
+
+fn name(id: &str) -> Name {
+    format!("person/{id}").parse().unwrap()
+}
+
+fn reason() -> String {
+    "staff list".to_owned()
+}
+
+fn grant_of(who: &str, role: Role) -> Grant {
+    Grant {
+        name: name(who),
+        role,
+        terminal: None,
+    }
+}
+
+impl Office {
+    /// The administrator `it`, and the first two officers `ana` and `ben`.
+    fn new() -> Self {
+        let mut office = Self {
+            ledger: founded(),
+            now: 1,
+        };
+        office.add("root", "it", Administrator);
+        office.add("it", "ana", Officer);
+        office.add("it", "ben", Officer);
+        office
+    }
+
+    /// Every command is applied to a reloaded snapshot, as after a failover.
+    fn apply(&mut self, body: CommandBody) -> Outcome {
+        self.ledger = from_bytes(&to_bytes(&self.ledger)).unwrap();
+        self.ledger
+            .apply(Command {
+                at: Timestamp(self.now),
+                traceparent: String::new(),
+                body,
+            })
+            .outcome
+    }
+
+    fn ask(&mut self, by: &str, body: ExternalBody) -> Reply {
+        let command = ExternalCommand {
+            source: SourceId::new("test").unwrap(),
+            request: RequestId::new(format!("r{}", self.ledger.number().0)).unwrap(),
+            principal: Principal::new(name(by).to_string()).unwrap(),
+            body,
+        };
+        match self.apply(CommandBody::External(command)) {
+            Outcome::Applied(applied) => Ok(applied.answer),
+            Outcome::Refused(refusal) => Err(refusal.reason),
+        }
+    }
+
+    fn fresh_digest(&self) -> Digest {
+        Digest::of(&self.ledger.number().0.to_le_bytes())
+    }
+
+    fn change(&mut self, by: &str, who: &str, change: UserChange, role: Option<Role>) -> Reply {
+        let session = Some(NewSession {
+            id: self.fresh_digest(),
+            lasts_ms: DAY,
+            idle_ms: DAY,
+        });
+        let command = UserCommand {
+            name: name(who),
+            change,
+            roles: Vec::from_iter(role),
+            session,
+        };
+        self.ask(by, ExternalBody::User(Box::new(command)))
+    }
+
+    /// Without a role, this is a reset.
+    fn invite(&mut self, by: &str, who: &str, role: Option<Role>) -> Result<Digest, RefusalReason> {
+        let invitation = self.fresh_digest();
+        let change = UserChange::Invited {
+            invitation,
+            lasts_ms: DAY,
+            reset: role.is_none(),
+            reason: reason(),
+        };
+        self.change(by, who, change, role).map(|_| invitation)
+    }
+
+    fn enrol(&mut self, who: &str, invitation: Digest) -> Reply {
+        let record = self.fresh_digest();
+        self.change(
+            who,
+            who,
+            UserChange::Enrolled {
+                invitation,
+                record,
+                step: 10,
+            },
+            None,
+        )
+    }
+
+    fn add(&mut self, by: &str, who: &str, role: Role) {
+        let invitation = self.invite(by, who, Some(role)).unwrap();
+        self.enrol(who, invitation).unwrap();
+    }
+
+    fn reset(&mut self, by: &str, who: &str) {
+        let invitation = self.invite(by, who, None).unwrap();
+        self.enrol(who, invitation).unwrap();
+    }
+
+    fn remove(&mut self, who: &str) -> Reply {
+        self.change("it", who, UserChange::Removed { reason: reason() }, None)
+    }
+
+    fn confirm(&mut self, by: &str, who: &str) -> Reply {
+        let change = UserChange::Confirmed {
+            revision: 0,
+            by_root: by == "root",
+            reason: reason(),
+        };
+        self.change(by, who, change, None)
+    }
+
+    fn grant(&mut self, who: &str, role: Role) {
+        let (grant, reason) = (grant_of(who, role), reason());
+        self.ask("it", ExternalBody::GrantRole { grant, reason }).unwrap();
+    }
+
+    fn log_in_by_link(&mut self, who: &str) {
+        let link = self.fresh_digest();
+        let made = ExternalBody::MakeLoginLink {
+            link,
+            name: name(who),
+            lasts_ms: DAY,
+            reason: reason(),
+        };
+        self.ask("it", made).unwrap();
+        let used = ExternalBody::BeginSession {
+            session: link,
+            login: Login::Link(link),
+            lasts_ms: DAY,
+            idle_ms: DAY,
+        };
+        self.ask(who, used).unwrap();
+    }
+
+    fn login_of(&self, who: &str, step: Option<u64>, recovery_code: Option<u8>, replaces: bool) -> UserChange {
+        let record = self.ledger.credential_of(&name(who)).unwrap().record;
+        UserChange::Authenticated {
+            record,
+            step,
+            recovery_code,
+            replacement: replaces.then(|| (self.fresh_digest(), None)),
+        }
+    }
+
+    fn log_in(&mut self, who: &str, step: Option<u64>, recovery_code: Option<u8>) -> Reply {
+        self.change(who, who, self.login_of(who, step, recovery_code, false), None)
+    }
+
+    /// Places a hold and requests its lifting. Returns the command that approves it.
+    fn request_lift(&mut self, by: &str) -> ExternalBody {
+        let container = format!("MSKU{:07}", self.ledger.number().0);
+        let hold = TargetingCommand::PlaceHold {
+            equipment: container.parse().unwrap(),
+            note: self.fresh_digest(),
+        };
+        self.ask(by, ExternalBody::Targeting(hold)).unwrap();
+        let action = Action::LiftHold {
+            equipment: container.parse().unwrap(),
+        };
+        let lift = ExternalBody::Targeting(TargetingCommand::Approve {
+            action,
+            reason: reason(),
+            closed: None,
+        });
+        assert_eq!(self.ask(by, lift.clone()), Ok(Answer::AwaitsOfficer));
+        lift
+    }
+
+    /// Also checks that the console is told the same in advance.
+    fn can_lift(&mut self, first: &str, second: &str) -> bool {
+        let lift = self.request_lift(first);
+        let is_same = self
+            .ledger
+            .same_person_as(&name(second))
+            .contains(&name(first).to_string());
+        assert_eq!(
+            self.ask(second, lift),
+            if is_same { Err(OwnRuling) } else { Ok(Answer::Done) }
+        );
+        !is_same
+    }
+
+    fn alarms(&self) -> Vec<String> {
+        self.ledger.alarms().iter().map(|(key, _)| key.to_string()).collect()
+    }
+}
+
+#[test]
+fn officers_after_the_first_two_count_as_their_administrator_until_confirmed() {
+    let mut office = Office::new();
+    assert!(office.can_lift("ana", "ben") && office.alarms().is_empty());
+    office.add("it", "x", Officer);
+    office.add("it", "y", Officer);
+    office.now += 400 * DAY;
+    assert!(!office.can_lift("x", "y") && office.can_lift("x", "ana"));
+    let [x, y] = ["person/x", "person/y"].map(|one| Principal::new(one).unwrap());
+    let why = office.ledger.check_two_people(&x, &y).unwrap_err().detail;
+    assert!(
+        why.starts_with("person/x and person/y count as one person, because person/it"),
+        "{why}"
+    );
+    office.confirm("ana", "x").unwrap();
+    assert!(office.can_lift("x", "y"));
+}
+
+#[test]
+fn removing_officers_does_not_bring_the_exemption_back() {
+    let mut office = Office::new();
+    office.remove("ana").unwrap();
+    office.remove("ben").unwrap();
+    assert_eq!(
+        (
+            office.ledger.users().count(),
+            office.ledger.credential_records().count()
+        ),
+        (1, 1)
+    );
+    office.add("it", "ana", Officer);
+    office.add("it", "x", Officer);
+    assert!(!office.can_lift("ana", "x"));
+}
+
+#[test]
+fn an_administrator_cannot_confirm_through_a_link_another_name_or_a_reset_account() {
+    let mut office = Office::new();
+    office.add("it", "it2", Administrator);
+    office.add("it2", "x", Officer);
+    office.reset("it", "ben");
+    for who in ["it", "it2", "ghost"] {
+        office.grant(who, Officer);
+    }
+    office.log_in_by_link("ana");
+    office.log_in_by_link("ghost");
+    for by in ["it", "it2", "ana", "ghost", "ben", "x"] {
+        for who in ["x", "ben"] {
+            assert_eq!(office.confirm(by, who), Err(NotConfirmable), "{by} confirms {who}");
+        }
+    }
+    assert!(!office.can_lift("x", "ben"));
+}
+
+#[test]
+fn spare_accounts_lose_their_confirmation_when_promoted_and_officers_keep_theirs() {
+    let mut office = Office::new();
+    for (spare, officer) in [("x", "ana"), ("y", "ben")] {
+        office.add("it", spare, Viewer);
+        office.confirm(officer, spare).unwrap();
+        office.grant(spare, Officer);
+        office.grant(officer, ImageAnalyst);
+    }
+    assert!(!office.can_lift("x", "y") && office.can_lift("ana", "ben"));
+}
+
+#[test]
+fn binding_provider_accounts_to_officers_needs_a_confirmation() {
+    let mut office = Office::new();
+    for who in ["ana", "ben"] {
+        let bind = ExternalBody::BindAccount {
+            name: name(who),
+            account: Some(office.fresh_digest()),
+            reason: reason(),
+        };
+        office.ask("it", bind).unwrap();
+        assert_eq!(office.confirm("ben", who), Err(NotConfirmable));
+    }
+    assert!(!office.can_lift("ana", "ben"));
+}
+
+#[test]
+fn a_request_from_a_borrowed_account_stays_the_administrators() {
+    let mut office = Office::new();
+    office.add("it", "x", Officer);
+    office.reset("it", "ben");
+    let lift = office.request_lift("ben");
+    office.reset("it", "ben");
+    office.confirm("ana", "ben").unwrap();
+    assert_eq!(office.ask("x", lift), Err(OwnRuling));
+}
+
+#[test]
+fn a_confirmation_covers_only_the_enrolment_that_the_officer_saw() {
+    let mut office = Office::new();
+    office.add("it", "x", Officer);
+    let revision = office.ledger.known_user(&name("x")).unwrap().revision;
+    let invitation = office.invite("it", "x", None).unwrap();
+    assert_eq!(office.confirm("ana", "x"), Err(NotConfirmable));
+    office.enrol("x", invitation).unwrap();
+    let stale = UserChange::Confirmed {
+        revision,
+        by_root: false,
+        reason: reason(),
+    };
+    assert_eq!(office.change("ana", "x", stale, None), Err(NotConfirmable));
+}
+
+#[test]
+fn root_confirms_with_an_alarm_when_one_officer_has_reset_the_other() {
+    let mut office = Office::new();
+    office.grant("ana", Administrator);
+    office.reset("ana", "ben");
+    assert!(!office.can_lift("ana", "ben"));
+    assert_eq!(office.confirm("ana", "ben"), Err(NotConfirmable));
+    office.confirm("root", "ben").unwrap();
+    assert!(office.can_lift("ana", "ben"));
+    assert_eq!(office.alarms(), ["account:ben"]);
+    let acknowledge = ExternalBody::AcknowledgeAlarm {
+        alarm: "account:ben".parse().unwrap(),
+        reason: reason(),
+    };
+    assert_eq!(office.ask("ben", acknowledge.clone()), Err(OwnRuling));
+    office.ask("ana", acknowledge).unwrap();
+    assert!(office.alarms().is_empty());
+}
+
+#[test]
+fn root_separates_officers_who_have_used_links() {
+    let mut office = Office::new();
+    office.log_in_by_link("ana");
+    office.log_in_by_link("ben");
+    assert!(!office.can_lift("ana", "ben"));
+    office.confirm("root", "ben").unwrap();
+    assert!(office.can_lift("ana", "ben") && !office.ledger.sessions().has_any(&name("ben")));
+}
+
+#[test]
+fn the_exemption_raises_an_alarm_in_a_port_that_has_other_officers() {
+    let mut office = Office {
+        ledger: founded(),
+        now: 1,
+    };
+    office.grant("with-certificate", Officer);
+    office.add("it", "x", Officer);
+    assert_eq!(office.alarms(), ["account:x"]);
+}
+
+#[test]
+fn an_invitation_works_once_for_its_person_and_cannot_take_over_an_account() {
+    let mut office = Office::new();
+    let replaced = office.invite("it", "x", Some(Viewer)).unwrap();
+    let invitation = office.invite("it", "x", Some(Viewer)).unwrap();
+    assert_eq!(office.enrol("x", replaced), Err(UnknownLink));
+    assert_eq!(office.enrol("ana", invitation), Err(UnknownLink));
+    office.enrol("x", invitation).unwrap();
+    assert_eq!(office.enrol("x", invitation), Err(UnknownLink));
+    let expired = office.invite("it", "x", None).unwrap();
+    assert!(!office.ledger.sessions().has_any(&name("x")));
+    office.now += DAY;
+    assert_eq!(office.enrol("x", expired), Err(UnknownLink));
+    for taken in ["ana", "Ana"] {
+        assert_eq!(office.invite("it", taken, Some(Viewer)), Err(UserExists));
+    }
+}
+
+#[test]
+fn each_code_works_once() {
+    let mut office = Office::new();
+    assert_eq!(office.log_in("ana", Some(10), None), Err(CodeRefused));
+    for (step, recovery_code) in [(Some(11), None), (None, Some(3))] {
+        office.log_in("ana", step, recovery_code).unwrap();
+        assert_eq!(office.log_in("ana", step, recovery_code), Err(CodeRefused));
+    }
+    assert_eq!(office.log_in("ana", None, None), Err(CodeRefused));
+    assert_eq!(office.ledger.recovery_codes_left(&name("ana")), Some(9));
+}
+
+#[test]
+fn own_recovery_keeps_the_confirmation_and_ends_old_sessions_and_credentials() {
+    let mut office = Office::new();
+    let overtaken = office.login_of("ana", Some(12), None, false);
+    for who in ["ana", "ben"] {
+        let recovery = office.login_of(who, Some(11), Some(0), true);
+        office.change(who, who, recovery, None).unwrap();
+    }
+    assert_eq!(office.change("ana", "ana", overtaken, None), Err(CodeRefused));
+    assert_eq!(office.ledger.sessions().len(), 3);
+    assert!(office.can_lift("ana", "ben"));
+}
+
+#[test]
+fn guessing_codes_slows_down_and_stops_without_blocking_recovery_codes() {
+    let mut office = Office::new();
+    let attempt = |office: &mut Office, step: u64| {
+        office
+            .change("ana", "ana", UserChange::CodeAttempted { step }, None)
+            .is_ok()
+    };
+    assert_eq!((0..9).filter(|_| attempt(&mut office, 20)).count(), 5);
+    assert_eq!([21, 22, 23].map(|step| attempt(&mut office, step)), [true, false, true]);
+    assert_eq!((1..100_u64).filter(|n| attempt(&mut office, n * 1000)).count(), 93);
+    office.log_in("ana", None, Some(0)).unwrap();
+    assert!(attempt(&mut office, 100_000));
+}
+
+#[test]
+fn removing_the_last_administrator_changes_nothing() {
+    let mut office = Office::new();
+    let entries = office.ledger.log.size();
+    assert_eq!(office.remove("it"), Err(LastAdministrator));
+    assert_eq!(office.ledger.log.size(), entries);
+    office.log_in("it", Some(11), None).unwrap();
+}
+
+#[test]
+fn a_restore_ends_sessions_and_invitations_and_two_officers_can_end_its_freeze() {
+    let mut office = Office::new();
+    let invitation = office.invite("it", "x", Some(Officer)).unwrap();
+    office.ledger = office.ledger.detached();
+    let restore = ClusterCommand::RestoreFrozen {
+        cluster: ClusterId([2; 16]),
+        until: Timestamp(1),
+    };
+    assert!(office.apply(CommandBody::Cluster(restore)).refusal().is_none());
+    assert!(office.ledger.sessions().is_empty());
+    assert_eq!(office.enrol("x", invitation), Err(UnknownLink));
+
+    let confirm = |accepted: &[u16]| {
+        ExternalBody::Recovery(RecoveryCommand::Confirm {
+            reason: reason(),
+            accepted: accepted.to_vec(),
+        })
+    };
+    assert_eq!(office.ask("ana", confirm(&[1, 2])), Err(ControlOutstanding));
+    office.reset("ana", "ben");
+    office.ask("ana", confirm(&[1, 2, 3])).unwrap();
+    assert_eq!(office.ask("ben", confirm(&[1, 2, 3])), Err(OwnRuling));
+    office.confirm("root", "ben").unwrap();
+    office.ask("ben", confirm(&[1, 2, 3])).unwrap();
+    assert!(!office.ledger.is_frozen());
+}
+
+#[test]
+fn older_cluster_versions_have_no_local_accounts() {
+    let mut office = Office {
+        ledger: founded(),
+        now: 1,
+    };
+    office.ledger.version = 5;
+    assert_eq!(
+        office.invite("it", "x", Some(Viewer)),
+        Err(RefusalReason::VersionNotActive)
+    );
+}
