@@ -219,7 +219,7 @@ groups:
           description: "Unacknowledged storage alarms: {{ $value }}."
           runbook_url: docs/runbook.md#portcullisstorageoverdue
       - alert: PortcullisDecidedAlone
-        expr: max(portcullis_alarms{about="alone"}) > 0
+        expr: max(portcullis_alarms{about=~"alone|account"}) > 0
         for: 0m
         labels:
           severity: warning

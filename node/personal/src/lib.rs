@@ -21,7 +21,7 @@ mod traders;
 
 pub use error::Error;
 pub use files::{DIRECTORY, Parts};
-pub use name::{normalize, redact};
+pub use name::{normalize, redact, to_nfc};
 pub use queries::{Cutoffs, KnownHit, Linked, Trader, Visit};
 pub use record::{CONTENT_MAX, Kind, Lookup, Record, SALT_BYTES};
 pub use store::{Change, Cursor, Store};

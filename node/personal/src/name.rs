@@ -86,6 +86,11 @@ pub fn redact(text: &str, names: &[(&str, &str)]) -> String {
     redacted + &text[done..]
 }
 
+/// Converts text to Unicode's composed form, which is the same on every keyboard.
+pub fn to_nfc(text: &str) -> String {
+    unicode_normalization::UnicodeNormalization::nfc(text).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -38,9 +38,11 @@ pub enum Kind {
     LogKey,
     /// The secret of a shared watch list.
     ShareKey,
+    /// The password hash, TOTP key and recovery code hashes of a local account.
+    Credential,
 }
 
-const CODES: [(u8, Kind); 25] = [
+const CODES: [(u8, Kind); 26] = [
     (1, Kind::Hit),
     (2, Kind::Note),
     (3, Kind::Photo),
@@ -49,6 +51,7 @@ const CODES: [(u8, Kind); 25] = [
     (7, Kind::WebhookSecret),
     (9, Kind::ShareKey),
     (12, Kind::LogKey),
+    (13, Kind::Credential),
     (14, Kind::Document),
     (15, Kind::DocumentNames),
     (17, Kind::Party(PartyRole::Importer)),

@@ -229,6 +229,9 @@ Examples:
     /// Manage roles and sessions, and read the access log.
     #[command(subcommand)]
     Access(AccessCommand),
+    /// Invite people and manage their local accounts.
+    #[command(subcommand)]
+    User(super::UserCommand),
     /// Log in without a client certificate.
     ///
     /// Uses the port's identity provider, or a login link from an administrator (`access link`). Writes a session file

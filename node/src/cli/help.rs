@@ -66,6 +66,7 @@ pub(super) const GROUPS: [(&str, &[Entry]); 6] = [
             ("log", "decision log and proofs"),
             ("privacy", "personal data"),
             ("retention", "how long readings are kept"),
+            ("user", "people's local accounts"),
             ("access", "roles and the access log"),
             ("pki", "certificates"),
         ],

@@ -82,6 +82,7 @@ mod this_node;
 mod tiles;
 mod trust;
 mod upgrade;
+mod user;
 mod vessel;
 mod visit;
 mod wait;
@@ -163,6 +164,7 @@ pub use sharing::{Reasoned, SharingCommand};
 pub use shell::ShellCommand;
 pub use trust::TrustArgs;
 pub use upgrade::UpgradeCommand;
+pub use user::{UserChangeArgs, UserCommand, UserInvitationArgs};
 pub use vessel::{CallChangeArgs, VesselCommand};
 pub use visit::{CollectorArgs, VisitCommand};
 pub use wait::WaitArgs;
@@ -312,6 +314,7 @@ async fn run(global: &GlobalOptions, command: ClientCommand, flags: Flags) -> Re
         ClientCommand::Log(command) => Box::pin(log::run(cluster, output, command)).await,
         ClientCommand::Announce(args) => announce::announce(cluster, output, args).await,
         ClientCommand::Access(command) => access::run(cluster, output, command).await,
+        ClientCommand::User(command) => Box::pin(user::run(cluster, output, command)).await,
         ClientCommand::Debug(command) => debug::run(cluster, output, command).await,
         ClientCommand::Drill(command) => Box::pin(drill::run(cluster, output, command)).await,
         ClientCommand::Config(_)

@@ -126,7 +126,15 @@ const OTHERS: &[(&str, &str)] = &[
     ),
     (
         "LOGIN_REFUSED",
-        "The identity provider did not confirm the login; try again.",
+        "The name, password or code is wrong, or the identity provider did not confirm the login; try again.",
+    ),
+    (
+        "LOGIN_THROTTLED",
+        "Too many logins from this address have failed; wait, or use a recovery code.",
+    ),
+    (
+        "WEAK_PASSWORD",
+        "The new password is too short, too long or easy to guess.",
     ),
     (
         "LOOK_NOT_RECORDED",

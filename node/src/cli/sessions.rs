@@ -85,7 +85,7 @@ pub(super) async fn link(cluster: &Cluster, output: &mut Output, args: &LinkArgs
     Ok(Exit::Ok)
 }
 
-fn parse_base_url(url: &str) -> Result<String, &'static str> {
+pub(super) fn parse_base_url(url: &str) -> Result<String, &'static str> {
     match url.starts_with("https://") || url.starts_with("http://") {
         true => Ok(url.trim_end_matches('/').to_owned()),
         false => Err("expected https://HOST or https://HOST:PORT"),
@@ -128,10 +128,15 @@ pub(super) async fn bind(
 
 /// Where a browser uses a link.
 pub(crate) fn link_of(node: &str, secret: &str) -> String {
+    format!("{}/login?link={secret}", console_url(node))
+}
+
+/// The base URL of a node's web console.
+pub(super) fn console_url(node: &str) -> String {
     let node = node.trim_end_matches('/');
     let place = node.split_once("://").map_or(node, |(_, place)| place);
     let scheme = if is_encrypted() { "https" } else { "http" };
-    format!("{scheme}://{place}/login?link={secret}")
+    format!("{scheme}://{place}")
 }
 
 pub(super) async fn list(cluster: &Cluster, output: &mut Output, name: Option<&Name>) -> Result<Exit, Failure> {

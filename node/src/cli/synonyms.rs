@@ -4,7 +4,7 @@
 use std::ffi::OsString;
 
 /// Another name of a group of commands, the group, and the subcommand that applies if none follows.
-const GROUPS: [(&str, &str, &str); 16] = [
+const GROUPS: [(&str, &str, &str); 17] = [
     ("alarms", "alarm", "ls"),
     ("approval", "approvals", "ls"),
     ("case", "inspection", "show"),
@@ -18,6 +18,7 @@ const GROUPS: [(&str, &str, &str); 16] = [
     ("policies", "policy", "ls"),
     ("rules", "rule", "ls"),
     ("scanners", "scanner", "ls"),
+    ("users", "user", "ls"),
     ("vessels", "vessel", "ls"),
     ("watchlists", "watchlist", "ls"),
     ("webhooks", "webhook", "ls"),

@@ -218,6 +218,7 @@ impl Audience {
             | E::DrillApproved { .. }
             | E::DrillRulesSet { .. }
             | E::AccountBound { .. }
+            | E::UserChanged { .. }
             | E::RemovalAuthorized { .. }
             | E::CopiesSet { .. }
             | E::LogKeySet { .. }

@@ -60,6 +60,7 @@ pub mod submit;
 pub mod targeting;
 pub mod token;
 pub mod upgrade;
+pub mod user;
 pub mod visit;
 pub mod vocabulary;
 pub mod watch;

@@ -73,6 +73,8 @@ fn kind(reason: RefusalReason) -> Kind {
         R::UnknownModel => Kind::Absent("model"),
         R::UnknownAlarm => Kind::Absent("alarm"),
         R::UnknownLink => Kind::Absent("link"),
+        R::UnknownUser => Kind::Absent("user"),
+        R::UserExists | R::CodeRefused | R::NotConfirmable => Kind::Precondition,
         R::UnknownRule => Kind::Absent("rule"),
         R::UnknownList => Kind::Absent("list"),
         R::UnknownWebhook => Kind::Absent("webhook"),

@@ -11,6 +11,7 @@ use portcullis_domain::command::{
 };
 use portcullis_domain::sharing::ChangeKind;
 use portcullis_domain::targeting::Action;
+use portcullis_domain::user::UserChange;
 use portcullis_domain::visit::Agency;
 
 /// Who may call a method.
@@ -332,6 +333,17 @@ pub const METHODS: &[(&str, Who)] = &[
     ("TargetingService/TestRule", Who::Roles(CUSTOMS)),
     ("TargetingService/WaiveSelection", Who::Roles(JUDGES)),
     ("TargetingService/WithdrawCause", Who::Roles(JUDGES)),
+    ("UserService/AuthenticateUser", Who::Anybody),
+    ("UserService/ConfirmUser", Who::Roles(JUDGES)),
+    ("UserService/EnrolUser", Who::Anybody),
+    ("UserService/GetInvitation", Who::Anybody),
+    ("UserService/InviteUser", Who::Roles(&[Administrator])),
+    (
+        "UserService/ListUsers",
+        Who::Roles(&[Administrator, Auditor, Officer, SeniorOfficer]),
+    ),
+    ("UserService/RemoveUser", Who::Roles(&[Administrator])),
+    ("UserService/ResetUser", Who::Roles(&[Administrator])),
     ("VisitService/AddStandingPermit", Who::Roles(JUDGES)),
     ("VisitService/CancelPermit", Who::Roles(JUDGES)),
     ("VisitService/CancelStandingPermit", Who::Roles(JUDGES)),
@@ -415,11 +427,12 @@ pub(super) fn reads_whole_port(path: &str) -> bool {
 pub fn is_for_nodes(path: &str) -> bool {
     match who(path) {
         Some(Who::Roles(roles)) => {
-            // A link for the administrator that its file names.
-            let first = path.ends_with("/CreateLoginLink");
+            // Root's ways out when no administrator or independent officer is left. The handlers limit each.
+            let for_root = ["/CreateLoginLink", "/ResetUser", "/ConfirmUser", "/AcknowledgeAlarm"];
+            let root = for_root.into_iter().any(|method| path.ends_with(method));
             // Only what the log names by its digest can be imported.
             let import = path.ends_with("/ImportReading") || path.ends_with("/ImportPersonalData");
-            import || roles.contains(&Auditor) || path.starts_with("/portcullis.v1.ClusterService/") || first
+            import || roles.contains(&Auditor) || path.starts_with("/portcullis.v1.ClusterService/") || root
         }
         Some(Who::Devices) => false,
         Some(Who::Anybody | Who::Everybody) | None => true,
@@ -540,6 +553,14 @@ pub fn of_command(body: &ExternalBody) -> Who {
         ExternalBody::SetDrillRules { .. } => "DrillService/SetDrillRules",
         ExternalBody::EndDrill { .. } => "DrillService/EndDrill",
         ExternalBody::BindAccount { .. } => "AccessService/BindAccount",
+        ExternalBody::User(command) => match command.change {
+            UserChange::Invited { reset: false, .. } => "UserService/InviteUser",
+            UserChange::Invited { reset: true, .. } => "UserService/ResetUser",
+            UserChange::Enrolled { .. } => "UserService/EnrolUser",
+            UserChange::CodeAttempted { .. } | UserChange::Authenticated { .. } => "UserService/AuthenticateUser",
+            UserChange::Confirmed { .. } => "UserService/ConfirmUser",
+            UserChange::Removed { .. } => "UserService/RemoveUser",
+        },
         ExternalBody::AuthorizeRemoval { .. } => "InspectionService/AuthorizeRemoval",
         ExternalBody::SetCopies { .. } => "ReadingService/SetReadingCopies",
         ExternalBody::RetireLogKey { .. } => "LogService/RotateLogKey",

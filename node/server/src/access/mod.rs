@@ -122,6 +122,12 @@ impl Caller {
         }
     }
 
+    /// The name in the log, such as `node-1.root`, of a caller with a node's certificate. No role gives access to that key.
+    pub(crate) fn node_principal(&self, capacity: &str) -> Option<Principal> {
+        let Proof::Proved(name) = &self.proof else { return None };
+        Principal::new(format!("{}.{capacity}", name.node()?)).ok()
+    }
+
     /// The name that a person or system has proved.
     pub fn proved(&self) -> Option<&Name> {
         match &self.proof {

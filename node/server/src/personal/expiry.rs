@@ -62,6 +62,7 @@ fn in_force(ledger: &Ledger) -> BTreeSet<Digest> {
         .chain(holds)
         .chain(ledger.stops().map(|record| record.stop.note))
         .chain(ledger.webhooks().secrets())
+        .chain(ledger.credential_records())
         .chain(ledger.shares().map(|(_, share)| share.terms.secret))
         .chain(ledger.draw_key().map(|key| key.secret))
         .chain(ledger.log_keys().next_back().map(|key| key.secret))

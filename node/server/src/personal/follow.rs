@@ -269,6 +269,9 @@ pub(crate) fn changes_of(event: &Event) -> Vec<Change> {
             ChangeKind::Revoke => vec![Change::Ended(format!("share/{}", change.name))],
             _ => Vec::new(),
         },
+        Event::UserChanged { name, change } => {
+            Vec::from_iter(change.new_record().map(|id| standing(id, format!("user/{name}"), None)))
+        }
         Event::LogKeySet { secret, .. } => vec![standing(*secret, "log-key".to_owned(), None)],
         Event::WebhookChanged { name, change } => match (change, change.secret()) {
             (_, Some(secret)) => vec![standing(secret, format!("webhook/{name}"), None)],

@@ -40,6 +40,7 @@ use portcullis_proto::v1::scanner_gateway_service_server::ScannerGatewayServiceS
 use portcullis_proto::v1::search_service_server::SearchServiceServer;
 use portcullis_proto::v1::sharing_service_server::SharingServiceServer;
 use portcullis_proto::v1::targeting_service_server::TargetingServiceServer;
+use portcullis_proto::v1::user_service_server::UserServiceServer;
 use portcullis_proto::v1::visit_service_server::VisitServiceServer;
 use portcullis_proto::v1::watchlist_service_server::WatchlistServiceServer;
 use portcullis_proto::v1::webhook_service_server::WebhookServiceServer;
@@ -142,6 +143,7 @@ pub(super) fn serve(
         .add_service(PersonalRecordsServer::new(ReplicaService(gateway.personal())))
         .add_service(public!(AccessServiceServer))
         .add_service(public!(LoginServiceServer))
+        .add_service(public!(UserServiceServer))
         .add_service(public!(AlarmServiceServer))
         .add_service(public!(DrillServiceServer))
         .add_service(public!(ReadingServiceServer))
@@ -212,7 +214,7 @@ const ALONE: [&str; 7] = [
     VisitServiceServer::<Gateway>::NAME,
 ];
 /// The node as a whole, and services that are of little use without a majority.
-const TOGETHER: [&str; 22] = [
+const TOGETHER: [&str; 23] = [
     "",
     AccessServiceServer::<Gateway>::NAME,
     AlarmServiceServer::<Gateway>::NAME,
@@ -233,6 +235,7 @@ const TOGETHER: [&str; 22] = [
     ScannerGatewayServiceServer::<Gateway>::NAME,
     ReadingRoomServiceServer::<Gateway>::NAME,
     SharingServiceServer::<Gateway>::NAME,
+    UserServiceServer::<Gateway>::NAME,
     WatchlistServiceServer::<Gateway>::NAME,
     WebhookServiceServer::<Gateway>::NAME,
 ];

@@ -1,6 +1,7 @@
 //! Alarms: what is abnormal and wants somebody's answer.
 
 use portcullis_domain::alarm::{Alarm, AlarmKey};
+use portcullis_domain::command::ExternalBody;
 use portcullis_domain::event::{Event, Leaf};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::alarm_service_server::AlarmService;
@@ -8,7 +9,7 @@ use portcullis_wire::alarm::{decode_acknowledge_alarm, decode_shelve_alarm, enco
 use portcullis_wire::audience::WITHHELD;
 use portcullis_wire::reader::{Reader, container_of};
 use portcullis_wire::write::encode_applied;
-use tonic::{Request, Response, Status};
+use tonic::{Code, Request, Response, Status};
 
 use super::{Asked, Core, Gateway, Viewed};
 
@@ -56,8 +57,25 @@ impl AlarmService for Gateway {
         request: Request<pb::AcknowledgeAlarmRequest>,
     ) -> Result<Response<pb::AcknowledgeAlarmResponse>, Status> {
         let asked = Asked::of(&self.core, &request);
-        let command = decode_acknowledge_alarm(request.into_inner())
+        let mut command = decode_acknowledge_alarm(request.into_inner())
             .map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
+        if let Some(root) = asked.caller.node_principal("root") {
+            let is_guarded = match &command.body {
+                ExternalBody::AcknowledgeAlarm { alarm, .. } => {
+                    self.core.consensus.peek(|ledger| ledger.is_guarded(alarm))
+                }
+                _ => false,
+            };
+            if !is_guarded {
+                let why = "a node certificate acknowledges only alarms that need an uninvolved person";
+                return Err(portcullis_wire::status::denied(
+                    Code::PermissionDenied,
+                    "NOT_PERMITTED",
+                    why,
+                ));
+            }
+            command.principal = root;
+        }
         let applied = self.core.write(command, &asked).await?;
         Ok(Response::new(pb::AcknowledgeAlarmResponse {
             applied: Some(encode_applied(&applied)),

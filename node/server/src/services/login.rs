@@ -35,6 +35,10 @@ impl LoginService for Gateway {
             ..Default::default()
         };
         response.methods = self.core.access.methods_of(&caller);
+        response.local_accounts = self
+            .core
+            .consensus
+            .peek(|ledger| ledger.credential_records().next().is_some());
         if let Some(provider) = self.sessions.logins.provider() {
             response.provider = provider.issuer().to_owned();
         }
@@ -43,6 +47,8 @@ impl LoginService for Gateway {
             self.core.consensus.peek(|ledger| {
                 let grants = ledger.grants().filter(|(grant, _)| grant.name == *name);
                 response.grants = grants.map(|(grant, _)| encode_grant(grant)).collect();
+                response.same_person = ledger.same_person_as(name);
+                response.recovery_codes_left = ledger.recovery_codes_left(name);
                 let session = caller
                     .session
                     .as_ref()

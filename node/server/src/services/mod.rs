@@ -45,6 +45,7 @@ mod similar;
 mod submit;
 mod targeting;
 mod traces;
+mod users;
 mod visits;
 mod watch;
 mod watchlists;
@@ -86,6 +87,7 @@ use crate::telemetry::trace::Traces;
 pub struct Gateway {
     core: Arc<Core>,
     access_log: Arc<looks::AccessLog>,
+    authenticator: Arc<users::Authenticator>,
     checkpoints: Arc<checkpoints::Checkpoints>,
     devices: Arc<attach::Devices>,
     documents: Arc<documents::Intake>,
@@ -252,6 +254,7 @@ impl Gateway {
                 core: core(),
                 looks: parts.looks,
             }),
+            authenticator: Arc::new(users::Authenticator::new(core(), parts.logins.clone())),
             checkpoints: checkpoints::Checkpoints::start(core()),
             devices: Arc::new(attach::Devices {
                 core: core(),

@@ -5,6 +5,7 @@ use portcullis_proto::v1::event::{self as of, Details};
 
 use crate::access::encode_grant;
 use crate::announcement::encode_digest;
+use crate::user::encode_user_change;
 
 /// All fields; none for an event of another area.
 pub(super) fn encode_details(event: &Event) -> Option<Details> {
@@ -47,6 +48,7 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             account: account.as_ref().map(encode_digest).unwrap_or_default(),
             reason: reason.clone(),
         }),
+        Event::UserChanged { name, change } => Details::UserChanged(encode_user_change(name, change)),
         events_outside!(Access) => return None,
     })
 }

@@ -124,7 +124,7 @@ fn encode_record(record: &Record, linked: &Linked, legal_hold: bool) -> pb::Pers
         Kind::Note => (Encoded::Note, None, text()),
         Kind::Photo => (Encoded::Photo, None, String::new()),
         Kind::Document | Kind::DocumentNames => (Encoded::Document, None, String::new()),
-        Kind::WatchList | Kind::DrawKey | Kind::WebhookSecret | Kind::LogKey | Kind::ShareKey => {
+        Kind::WatchList | Kind::DrawKey | Kind::WebhookSecret | Kind::LogKey | Kind::ShareKey | Kind::Credential => {
             (Encoded::Unspecified, None, String::new())
         }
     };
@@ -283,7 +283,8 @@ fn count(records: &[Linked]) -> pb::PersonalRecordCounts {
                 | Kind::DrawKey
                 | Kind::WebhookSecret
                 | Kind::LogKey
-                | Kind::ShareKey,
+                | Kind::ShareKey
+                | Kind::Credential,
             )
             | None => {}
         }

@@ -1,0 +1,143 @@
+//! The service for local accounts. `docs/adr/local-accounts.md` explains the design.
+
+mod authenticator;
+mod credential;
+mod password;
+mod throttle;
+mod totp;
+
+use std::time::Duration;
+
+use portcullis_domain::access::Role;
+use portcullis_domain::command::ExternalCommand;
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::user_service_server::UserService;
+use portcullis_wire::status;
+use portcullis_wire::user::{
+    decode_confirm_user, decode_invite_user, decode_remove_user, decode_reset_user, encode_users, parse_user_name,
+};
+use portcullis_wire::write::encode_applied;
+use tonic::{Code, Request, Response, Status};
+
+pub(super) use self::authenticator::Authenticator;
+use super::targeting::invalid;
+use super::{Asked, Gateway, Viewed};
+use crate::access::Peer;
+
+/// NIST SP 800-63B, 4.2, allows this for a recovery code that is sent by email.
+const INVITATION_TTL: Duration = Duration::from_secs(24 * 3600);
+
+#[tonic::async_trait]
+impl UserService for Gateway {
+    async fn list_users(
+        &self,
+        request: Request<pb::ListUsersRequest>,
+    ) -> Result<Response<pb::ListUsersResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let Viewed { view, .. } = self.core.view(pb::Consistency::Quorum.into(), &asked).await?;
+        let users = encode_users(&view.ledger, asked.caller.proved(), self.core.port_time.now());
+        Ok(Response::new(pb::ListUsersResponse { users }))
+    }
+
+    async fn invite_user(
+        &self,
+        request: Request<pb::InviteUserRequest>,
+    ) -> Result<Response<pb::InviteUserResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let lasts_ms = self.sessions.logins.port_ms(INVITATION_TTL);
+        let command = decode_invite_user(request.into_inner(), lasts_ms).map_err(invalid)?;
+        let applied = self.change_user(command, &asked).await?;
+        Ok(Response::new(pb::InviteUserResponse { applied }))
+    }
+
+    async fn reset_user(
+        &self,
+        request: Request<pb::ResetUserRequest>,
+    ) -> Result<Response<pb::ResetUserResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let name = parse_user_name(&request.get_ref().name).ok();
+        let lasts_ms = self.sessions.logins.port_ms(INVITATION_TTL);
+        let mut command = decode_reset_user(request.into_inner(), lasts_ms).map_err(invalid)?;
+        // Not `root`: this name becomes an origin of the account, and root must stay free to answer alarms about it.
+        if let Some(root) = asked.caller.node_principal("access.administrator") {
+            let is_administrator = name.is_some_and(|name| {
+                self.core
+                    .consensus
+                    .peek(|ledger| ledger.grant_for(&name, &[Role::Administrator], None).is_some())
+            });
+            if !is_administrator {
+                let why = "a node certificate resets only administrators, who can then reset the others; see `user ls`";
+                return Err(status::denied(Code::PermissionDenied, "NOT_PERMITTED", why));
+            }
+            command.principal = root;
+        }
+        let applied = self.change_user(command, &asked).await?;
+        Ok(Response::new(pb::ResetUserResponse { applied }))
+    }
+
+    async fn confirm_user(
+        &self,
+        request: Request<pb::ConfirmUserRequest>,
+    ) -> Result<Response<pb::ConfirmUserResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let root = asked.caller.node_principal("root");
+        let mut command = decode_confirm_user(request.into_inner(), root.is_some()).map_err(invalid)?;
+        if let Some(root) = root {
+            command.principal = root;
+        }
+        let applied = self.change_user(command, &asked).await?;
+        Ok(Response::new(pb::ConfirmUserResponse { applied }))
+    }
+
+    async fn remove_user(
+        &self,
+        request: Request<pb::RemoveUserRequest>,
+    ) -> Result<Response<pb::RemoveUserResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let command = decode_remove_user(request.into_inner()).map_err(invalid)?;
+        let applied = self.change_user(command, &asked).await?;
+        Ok(Response::new(pb::RemoveUserResponse { applied }))
+    }
+
+    async fn get_invitation(
+        &self,
+        request: Request<pb::GetInvitationRequest>,
+    ) -> Result<Response<pb::GetInvitationResponse>, Status> {
+        let (asked, peer) = (Asked::of(&self.core, &request), peer_of(&request));
+        let secret = request.into_inner().invitation;
+        let name = self.authenticator.invited(&secret, &peer, &asked).await?.to_string();
+        Ok(Response::new(pb::GetInvitationResponse { name }))
+    }
+
+    async fn enrol_user(
+        &self,
+        request: Request<pb::EnrolUserRequest>,
+    ) -> Result<Response<pb::EnrolUserResponse>, Status> {
+        let (asked, peer) = (Asked::of(&self.core, &request), peer_of(&request));
+        let name = self.authenticator.enrol(request.into_inner(), &peer, &asked).await?;
+        Ok(Response::new(pb::EnrolUserResponse { name: name.to_string() }))
+    }
+
+    async fn authenticate_user(
+        &self,
+        request: Request<pb::AuthenticateUserRequest>,
+    ) -> Result<Response<pb::AuthenticateUserResponse>, Status> {
+        let (asked, peer) = (Asked::of(&self.core, &request), peer_of(&request));
+        let name = self
+            .authenticator
+            .authenticate(request.into_inner(), &peer, &asked)
+            .await?;
+        Ok(Response::new(pb::AuthenticateUserResponse { name: name.to_string() }))
+    }
+}
+
+impl Gateway {
+    async fn change_user(&self, command: ExternalCommand, asked: &Asked) -> Result<Option<pb::Applied>, Status> {
+        let applied = Box::pin(self.core.write(command, asked)).await?;
+        Ok(Some(encode_applied(&applied)))
+    }
+}
+
+fn peer_of<T>(request: &Request<T>) -> Peer {
+    request.extensions().get::<Peer>().cloned().unwrap_or_default()
+}

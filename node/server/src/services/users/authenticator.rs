@@ -1,0 +1,290 @@
+//! Enrolment and login. The node verifies the secrets, and the ledger ensures that each code and invitation works only once.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use portcullis_domain::access::Name;
+use portcullis_domain::command::{CommandBody, ExternalBody, ExternalCommand, NewSession, UserCommand};
+use portcullis_domain::id::{Digest, InvalidId, Principal, RequestId, SourceId};
+use portcullis_domain::outcome::RefusalReason;
+use portcullis_domain::user::{CredentialState, UserChange};
+use portcullis_proto::v1 as pb;
+use portcullis_wire::login::digest_of_secret;
+use portcullis_wire::user::parse_user_name;
+use portcullis_wire::{InvalidField, status};
+use tokio::time::{Instant, sleep_until};
+use tonic::{Code, Status};
+
+use super::credential::{Credential, CredentialUpdate};
+use super::password::PasswordHasher;
+use super::throttle::LoginThrottle;
+use super::totp;
+use crate::access::{LOGIN_SOURCE, Peer};
+use crate::login::Logins;
+use crate::personal::Kind;
+use crate::services::targeting::invalid;
+use crate::services::{Asked, Core};
+
+/// Every refusal takes this long, which hides the commit that follows a correct password.
+const REFUSAL_TIME: Duration = Duration::from_millis(750);
+
+pub(in crate::services) struct Authenticator {
+    core: Arc<Core>,
+    logins: Logins,
+    hasher: PasswordHasher,
+    throttle: LoginThrottle,
+}
+
+/// The same for every cause.
+fn login_refused() -> Status {
+    let why = "the name, password or code is wrong. Each code works once, so wait for the next one; after several wrong codes, \
+               use your password with a recovery code";
+    status::denied(Code::Unauthenticated, "LOGIN_REFUSED", why)
+}
+
+impl Authenticator {
+    pub(in crate::services) fn new(core: Arc<Core>, logins: Logins) -> Self {
+        Self {
+            core,
+            logins,
+            hasher: PasswordHasher::new(),
+            throttle: LoginThrottle::default(),
+        }
+    }
+
+    pub(super) async fn invited(&self, secret: &str, peer: &Peer, asked: &Asked) -> Result<Name, Status> {
+        self.prepare(peer, asked).await?;
+        self.find_invitation(secret, peer).map(|(name, _)| name)
+    }
+
+    pub(super) async fn enrol(
+        &self,
+        request: pb::EnrolUserRequest,
+        peer: &Peer,
+        asked: &Asked,
+    ) -> Result<Name, Status> {
+        let session = digest_of_secret("secret", &request.secret).map_err(invalid)?;
+        self.prepare(peer, asked).await?;
+        if let Some(name) = self.owner_of(session) {
+            return Ok(name);
+        }
+        let (name, invitation) = self.find_invitation(&request.invitation, peer)?;
+        let now = self.step();
+        let update = CredentialUpdate::check(&request.credentials.unwrap_or_default(), name.id.as_str(), true, now)?;
+        let record = self.store(&update, &Credential::random()).await?;
+        let change = UserChange::Enrolled {
+            invitation,
+            record,
+            step: update.step().unwrap_or(now),
+        };
+        self.commit(&name, change, Some(session), asked).await?;
+        Ok(name)
+    }
+
+    pub(super) async fn authenticate(
+        &self,
+        request: pb::AuthenticateUserRequest,
+        peer: &Peer,
+        asked: &Asked,
+    ) -> Result<Name, Status> {
+        let session = digest_of_secret("secret", &request.secret).map_err(invalid)?;
+        let factors = [&request.password, &request.code, &request.recovery_code];
+        if factors.iter().filter(|factor| !factor.is_empty()).count() < 2 {
+            return Err(invalid(InvalidField::new(
+                "code",
+                "two of password, code and recovery code are needed",
+            )));
+        }
+        self.prepare(peer, asked).await?;
+        if let Some(name) = self.owner_of(session) {
+            return Ok(name);
+        }
+        let started = Instant::now();
+        let result = Box::pin(self.verify(&request, session, peer, asked)).await;
+        if result
+            .as_ref()
+            .is_err_and(|status| status.code() == Code::Unauthenticated)
+        {
+            // Without the name: people type their password into that field.
+            self.core
+                .access
+                .monitor()
+                .authentication_failed(peer, "wrong name, password or code");
+            sleep_until(started + REFUSAL_TIME).await;
+        }
+        result
+    }
+
+    async fn verify(
+        &self,
+        request: &pb::AuthenticateUserRequest,
+        session: Digest,
+        peer: &Peer,
+        asked: &Asked,
+    ) -> Result<Name, Status> {
+        let typed = parse_user_name(&request.name).map_err(|_| login_refused())?;
+        let now = self.step();
+        // Checked first, so that a mistake in it neither spends a code nor reveals whether the factors are right.
+        let update = match &request.replacement {
+            Some(new) => Some(CredentialUpdate::check(new, typed.id.as_str(), false, now)?),
+            None => None,
+        };
+        let (name, state) = self.core.consensus.peek(|ledger| match ledger.find_user(&typed) {
+            Some((name, user)) => (name.clone(), user.credential.clone()),
+            None => (typed.clone(), None),
+        });
+        let credential = self.load(&name, state.as_ref()).await?;
+        let recovery_code = credential
+            .position_of_recovery_code(&request.recovery_code)
+            .filter(|at| {
+                state
+                    .as_ref()
+                    .is_some_and(|state| !state.spent_recovery_codes.contains(at))
+            });
+
+        // New credentials get a new counter on every node.
+        let counter = state.as_ref().map_or_else(
+            || name.to_string().to_ascii_lowercase(),
+            |state| state.record.to_string(),
+        );
+        // The owner of a recovery code has separate counters, which a stranger at the same address cannot raise.
+        let address = peer
+            .address
+            .filter(|_| recovery_code.is_none())
+            .map(|address| address.ip().to_canonical());
+        if let Err(wait) = self.throttle.admit(address, &counter, Instant::now()) {
+            let why = format!(
+                "too many failed logins; try again in {} s, or use a recovery code",
+                wait.as_secs() + 1
+            );
+            return Err(status::denied(Code::Unauthenticated, "LOGIN_THROTTLED", &why));
+        }
+
+        let password_fits =
+            request.password.is_empty() || self.hasher.verify(credential.password, &request.password).await?;
+        let recovery_code_fits = request.recovery_code.is_empty() || recovery_code.is_some();
+        let record = state
+            .filter(|_| password_fits && recovery_code_fits)
+            .ok_or_else(login_refused)?
+            .record;
+        let mut step = None;
+        if !request.code.is_empty() {
+            self.commit(&name, UserChange::CodeAttempted { step: now }, None, asked)
+                .await?;
+            step = Some(totp::verify(&credential.totp_key, &request.code, now).ok_or_else(login_refused)?);
+        }
+        let replacement = match &update {
+            Some(update) => Some((self.store(update, &credential).await?, update.step())),
+            None => None,
+        };
+        let change = UserChange::Authenticated {
+            record,
+            step,
+            recovery_code,
+            replacement,
+        };
+        self.commit(&name, change, Some(session), asked).await?;
+        self.throttle.clear(address, &counter);
+        Ok(name)
+    }
+
+    /// Refuses an unencrypted connection, and brings this node's ledger up to date.
+    async fn prepare(&self, peer: &Peer, asked: &Asked) -> Result<(), Status> {
+        if !peer.is_private() {
+            return Err(status::denied(
+                Code::Unauthenticated,
+                "NOT_ENCRYPTED",
+                "credentials must not be sent unencrypted; use https://",
+            ));
+        }
+        self.catch_up(asked).await
+    }
+
+    async fn catch_up(&self, asked: &Asked) -> Result<(), Status> {
+        Box::pin(self.core.view(pb::Consistency::Quorum.into(), asked))
+            .await
+            .map(drop)
+    }
+
+    /// By real time, which is what phones have.
+    fn step(&self) -> u64 {
+        totp::step_at(self.core.port_time.unix_ms())
+    }
+
+    fn owner_of(&self, session: Digest) -> Option<Name> {
+        let now = self.core.port_time.now();
+        self.core
+            .consensus
+            .peek(|ledger| ledger.session(&session, now).map(|session| session.name.clone()))
+    }
+
+    fn find_invitation(&self, secret: &str, peer: &Peer) -> Result<(Name, Digest), Status> {
+        let incomplete = |_| {
+            invalid(InvalidField::new(
+                "invitation",
+                "the link is incomplete; copy all of it",
+            ))
+        };
+        let invitation = digest_of_secret("invitation", secret).map_err(incomplete)?;
+        let now = self.core.port_time.now();
+        match self
+            .core
+            .consensus
+            .peek(|ledger| ledger.invited_by(invitation, now).cloned())
+        {
+            Ok(name) => Ok((name, invitation)),
+            Err(refusal) => {
+                self.core
+                    .access
+                    .monitor()
+                    .authentication_failed(peer, "unknown invitation");
+                Err(status::refused(&refusal))
+            }
+        }
+    }
+
+    async fn load(&self, name: &Name, state: Option<&CredentialState>) -> Result<Credential, Status> {
+        let Some(state) = state else {
+            return Ok(Credential::random());
+        };
+        let record = Box::pin(self.core.personal.record(state.record)).await?.found();
+        let credential = record.and_then(|record| serde_json::from_slice::<Credential>(record.content()).ok());
+        Ok(credential.unwrap_or_else(|| {
+            tracing::warn!(user = %name, "no node has this account's credentials; run `portcullis user reset`");
+            Credential::random()
+        }))
+    }
+
+    async fn store(&self, update: &CredentialUpdate, old: &Credential) -> Result<Digest, Status> {
+        let credential = update.apply(old, &self.hasher).await?;
+        let content = serde_json::to_vec(&credential).map_err(|_| status::internal("cannot encode the credentials"))?;
+        Box::pin(self.core.personal.put(Kind::Credential, content)).await
+    }
+
+    async fn commit(
+        &self,
+        name: &Name,
+        change: UserChange,
+        session: Option<Digest>,
+        asked: &Asked,
+    ) -> Result<(), Status> {
+        let (lasts_ms, idle_ms) = self.logins.lasts();
+        let mut body = UserCommand::new(name.clone(), change);
+        body.session = session.map(|id| NewSession { id, lasts_ms, idle_ms });
+        let label = |error: InvalidId| status::internal(&error.to_string());
+        let command = ExternalCommand {
+            source: SourceId::new(LOGIN_SOURCE).map_err(label)?,
+            // Random, because an attempt that is answered from the response cache would not be counted.
+            request: RequestId::new(format!("user-{:032x}", rand::random::<u128>())).map_err(label)?,
+            principal: Principal::new(name.to_string()).map_err(label)?,
+            body: ExternalBody::User(Box::new(body)),
+        };
+        match Box::pin(self.core.propose(CommandBody::External(command), asked)).await {
+            Err(status) if status.message().starts_with(RefusalReason::CodeRefused.as_str()) => Err(login_refused()),
+            Err(status) => Err(status),
+            // The caller's next request must find the session on this node.
+            Ok(_) if session.is_some() => self.catch_up(asked).await,
+            Ok(_) => Ok(()),
+        }
+    }
+}

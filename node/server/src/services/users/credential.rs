@@ -1,0 +1,111 @@
+//! The credential record of a local account. None of these types implements `Debug`, so that they cannot reach a log.
+
+use std::collections::BTreeSet;
+
+use portcullis_domain::id::Digest;
+use portcullis_domain::user::RECOVERY_CODES;
+use portcullis_proto::v1 as pb;
+use portcullis_wire::{InvalidField, status};
+use serde::{Deserialize, Serialize};
+use tonic::{Code, Status};
+
+use super::password::{PasswordHash, PasswordHasher, check_strength};
+use super::totp;
+
+const RECOVERY_CODE_BYTES: usize = 10;
+type RecoveryCode = [u8; RECOVERY_CODE_BYTES];
+
+/// Stored as JSON in the personal data store.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Credential {
+    pub(super) password: PasswordHash,
+    pub(super) totp_key: [u8; totp::KEY_BYTES],
+    recovery_salt: [u8; 16],
+    recovery_hashes: Vec<[u8; 32]>,
+}
+
+impl Credential {
+    /// Matches nothing. Checked in place of an unknown account, so that both take the same work.
+    pub(super) fn random() -> Self {
+        Self {
+            password: PasswordHash::random(),
+            totp_key: rand::random(),
+            recovery_salt: rand::random(),
+            recovery_hashes: Vec::new(),
+        }
+    }
+
+    pub(super) fn position_of_recovery_code(&self, typed: &str) -> Option<u8> {
+        let hash = hash_recovery_code(&self.recovery_salt, &totp::parse_base32::<RECOVERY_CODE_BYTES>(typed)?);
+        u8::try_from(self.recovery_hashes.iter().position(|known| *known == hash)?).ok()
+    }
+}
+
+/// 80 random bits need no slow hash.
+fn hash_recovery_code(salt: &[u8], code: &[u8]) -> [u8; 32] {
+    Digest::of(&[salt, code].concat()).0
+}
+
+/// New credentials that have passed all checks.
+pub(super) struct CredentialUpdate {
+    password: Option<String>,
+    /// With the step of the code that proved it.
+    totp_key: Option<([u8; totp::KEY_BYTES], u64)>,
+    recovery_codes: BTreeSet<RecoveryCode>,
+}
+
+impl CredentialUpdate {
+    /// `is_first` requires both a password and a key. `now` is the current TOTP step.
+    pub(super) fn check(new: &pb::NewCredentials, user: &str, is_first: bool, now: u64) -> Result<Self, Status> {
+        let invalid = |field: &str, why: &str| status::invalid(&InvalidField::new(field, why));
+        let password = (is_first || !new.password.is_empty()).then(|| new.password.clone());
+        if let Some(password) = &password {
+            check_strength(password, user)?;
+        }
+        let mut totp_key = None;
+        if is_first || !new.totp_key.is_empty() || !new.code.is_empty() {
+            let key: [u8; totp::KEY_BYTES] = totp::parse_base32(&new.totp_key)
+                .ok_or_else(|| invalid("totp_key", "expected 32 characters of base32"))?;
+            let why = "the code does not match the new key; enter the app's current code, and compare the clocks of phone and server";
+            let step = totp::verify(&key, &new.code, now)
+                .ok_or_else(|| status::denied(Code::InvalidArgument, "CODE_REFUSED", why))?;
+            totp_key = Some((key, step));
+        }
+        let codes = new.recovery_codes.iter();
+        let recovery_codes =
+            BTreeSet::from_iter(codes.filter_map(|code| totp::parse_base32::<RECOVERY_CODE_BYTES>(code)));
+        if recovery_codes.len() != RECOVERY_CODES || new.recovery_codes.len() != RECOVERY_CODES {
+            return Err(invalid(
+                "recovery_codes",
+                "expected ten different codes, each with 16 characters of base32",
+            ));
+        }
+        Ok(Self {
+            password,
+            totp_key,
+            recovery_codes,
+        })
+    }
+
+    pub(super) fn step(&self) -> Option<u64> {
+        self.totp_key.map(|(_, step)| step)
+    }
+
+    pub(super) async fn apply(&self, old: &Credential, hasher: &PasswordHasher) -> Result<Credential, Status> {
+        let password = match &self.password {
+            Some(password) => hasher.hash(password).await?,
+            None => old.password,
+        };
+        let recovery_salt: [u8; 16] = rand::random();
+        Ok(Credential {
+            password,
+            totp_key: self.totp_key.map_or(old.totp_key, |(key, _)| key),
+            recovery_salt,
+            recovery_hashes: self
+                .recovery_codes
+                .iter()
+                .map(|code| hash_recovery_code(&recovery_salt, code))
+                .collect(),
+        })
+    }
+}

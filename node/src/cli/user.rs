@@ -1,0 +1,215 @@
+//! `portcullis user`: local accounts.
+
+use portcullis_domain::access::{Name, Role};
+use portcullis_proto::v1;
+use portcullis_wire::access::{decode_role, encode_role};
+use portcullis_wire::context::Context;
+use portcullis_wire::login::encode_secret;
+use portcullis_wire::user::parse_user_name;
+use serde_json::json;
+
+use super::json::to_json;
+use super::request::{RequestOptions, context, encode, entry_text, receipt, report};
+use super::sessions::{console_url, parse_base_url};
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::layout::{Column, Layout};
+use crate::output::Output;
+
+/// `portcullis user`.
+#[derive(Debug, Clone, clap::Subcommand)]
+pub enum UserCommand {
+    /// Invite a person. Prints a single-use link, with which they choose a password and a second factor.
+    #[command(
+        visible_alias = "invite",
+        after_help = "Examples:\n  portcullis user add ana --role officer --role image-analyst"
+    )]
+    Add {
+        /// Role at all terminals, such as officer, senior-officer, image-analyst or administrator. Repeatable.
+        #[arg(long = "role", value_name = "ROLE", required = true, value_delimiter = ',')]
+        roles: Vec<Role>,
+        /// The invitation.
+        #[command(flatten)]
+        invitation: UserInvitationArgs,
+    },
+    /// List accounts with their roles and state.
+    #[command(visible_alias = "list")]
+    Ls,
+    /// Disable a person's password and second factor, log them out, and print a new invitation.
+    ///
+    /// The account then needs a confirmation. If no administrator can log in, root on a node resets one with that node's
+    /// certificate as --identity.
+    #[command(
+        after_help = "Examples:\n  portcullis user reset ana\n  portcullis user reset admin --identity /etc/portcullis/node.pem"
+    )]
+    Reset(UserInvitationArgs),
+    /// Confirm that an account is in its owner's hands, so that it counts as a separate person in four-eyes rules.
+    ///
+    /// This takes a confirmed officer who had no part in the invitation, reset or promotion. If there is none, root on a
+    /// node confirms with that node's certificate as --identity, which raises an alarm.
+    #[command(
+        after_help = "Examples:\n  portcullis user confirm ben --reason \"saw him log in\" --identity /etc/portcullis/node.pem"
+    )]
+    Confirm(UserChangeArgs),
+    /// Remove an account with its roles and sessions.
+    #[command(visible_alias = "rm")]
+    Remove(UserChangeArgs),
+}
+
+/// The arguments of a command that prints an invitation.
+#[derive(Debug, Clone, clap::Args)]
+pub struct UserInvitationArgs {
+    /// User name, such as ana or person/ana.
+    #[arg(value_parser = parse_user_name)]
+    name: Name,
+    /// Public URL of the web console if it differs from the endpoint, such as `https://customs.port.example`.
+    #[arg(long, value_name = "URL", value_parser = parse_base_url)]
+    base_url: Option<String>,
+    /// Reason, kept in the log.
+    #[arg(long, default_value = "invited from the command line")]
+    reason: String,
+    /// Request options.
+    #[command(flatten)]
+    options: RequestOptions,
+}
+
+/// The arguments of a confirmation or a removal.
+#[derive(Debug, Clone, clap::Args)]
+pub struct UserChangeArgs {
+    /// User name, such as ana or person/ana.
+    #[arg(value_parser = parse_user_name)]
+    name: Name,
+    /// Reason, kept in the log.
+    #[arg(long)]
+    reason: String,
+    /// Request options.
+    #[command(flatten)]
+    options: RequestOptions,
+}
+
+pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: UserCommand) -> Result<Exit, Failure> {
+    match command {
+        UserCommand::Add { roles, invitation } => {
+            let (context, secret) = (context(&invitation.options, None)?, encode_secret(rand::random()));
+            let request = v1::InviteUserRequest {
+                context: encode(&context),
+                name: invitation.name.to_string(),
+                roles: roles.into_iter().map(|role| i32::from(encode_role(role))).collect(),
+                secret: secret.clone(),
+                reason: invitation.reason.clone(),
+            };
+            let applied = cluster.ask(&request).await?.applied;
+            print_invitation(cluster, output, &invitation, &secret, applied, &context)
+        }
+        UserCommand::Reset(invitation) => {
+            let (context, secret) = (context(&invitation.options, None)?, encode_secret(rand::random()));
+            let request = v1::ResetUserRequest {
+                context: encode(&context),
+                name: invitation.name.to_string(),
+                secret: secret.clone(),
+                reason: invitation.reason.clone(),
+            };
+            let applied = cluster.ask(&request).await?.applied;
+            print_invitation(cluster, output, &invitation, &secret, applied, &context)
+        }
+        UserCommand::Ls => {
+            let listed = cluster.ask(&v1::ListUsersRequest {}).await?;
+            output.document(
+                || to_json("ListUsersResponse", &listed),
+                |layout| table(&listed.users, layout),
+            )?;
+            Ok(Exit::Ok)
+        }
+        UserCommand::Confirm(args) => {
+            let (context, name) = (context(&args.options, None)?, args.name.to_string());
+            let request = v1::ConfirmUserRequest {
+                context: encode(&context),
+                name: name.clone(),
+                revision: 0,
+                reason: args.reason,
+            };
+            let applied = cluster.ask(&request).await?.applied;
+            report(
+                output,
+                applied,
+                &context,
+                json!({ "name": name }),
+                &format!("{name} is confirmed"),
+            )
+        }
+        UserCommand::Remove(args) => {
+            let (context, name) = (context(&args.options, None)?, args.name.to_string());
+            let request = v1::RemoveUserRequest {
+                context: encode(&context),
+                name: name.clone(),
+                reason: args.reason,
+            };
+            let applied = cluster.ask(&request).await?.applied;
+            report(
+                output,
+                applied,
+                &context,
+                json!({ "name": name }),
+                &format!("{name} is removed"),
+            )
+        }
+    }
+}
+
+fn print_invitation(
+    cluster: &Cluster,
+    output: &mut Output,
+    args: &UserInvitationArgs,
+    secret: &str,
+    applied: Option<v1::Applied>,
+    context: &Context,
+) -> Result<Exit, Failure> {
+    let base = args
+        .base_url
+        .clone()
+        .unwrap_or_else(|| console_url(&cluster.first_address()));
+    let (name, url) = (args.name.to_string(), format!("{base}/enrol?invitation={secret}"));
+    output.document(
+        || {
+            let mut json = receipt(applied, context);
+            json["name"] = json!(name);
+            json["url"] = json!(url);
+            json
+        },
+        |_| {
+            format!(
+                "{url}\nlets {name} enrol once, within 24 hours ({})",
+                entry_text(applied)
+            )
+        },
+    )?;
+    Ok(Exit::Ok)
+}
+
+fn table(users: &[v1::User], layout: Layout) -> String {
+    const COLUMNS: [Column<'_>; 3] = [Column::key("NAME"), Column::main("ROLES"), Column::main("STATE")];
+    if users.is_empty() && !layout.is_csv() {
+        return "No local accounts. Invite somebody: portcullis user add NAME --role officer".to_owned();
+    }
+    let role = |grant: &v1::Grant| {
+        let role = decode_role(grant.role()).map_or("unknown", Role::as_str);
+        match grant.terminal.as_str() {
+            "" => role.to_owned(),
+            terminal => format!("{role} at {terminal}"),
+        }
+    };
+    let rows = users.iter().map(|user| {
+        let state = match user.invited_until_ms {
+            0 if user.confirmed => "confirmed".to_owned(),
+            0 if user.enrolled => format!("unconfirmed, counts as {}", user.counts_as.join(", ")),
+            0 => "needs a new invitation".to_owned(),
+            until => format!("invited until {}", layout.time(until)),
+        };
+        vec![
+            user.name.clone(),
+            Vec::from_iter(user.grants.iter().map(role)).join(", "),
+            state,
+        ]
+    });
+    layout.table(&COLUMNS, rows.collect())
+}
