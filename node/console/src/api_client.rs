@@ -7,6 +7,8 @@ use std::time::Duration;
 use axum::extract::{FromRef, FromRequestParts};
 use axum::http::request::Parts;
 use axum::http::{Extensions, HeaderValue};
+use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use portcullis_proto::v1::alarm_service_client::AlarmServiceClient;
 use portcullis_proto::v1::casework_service_client::CaseworkServiceClient;
 use portcullis_proto::v1::cluster_service_client::ClusterServiceClient;
@@ -24,6 +26,7 @@ use portcullis_proto::v1::recovery_service_client::RecoveryServiceClient;
 use portcullis_proto::v1::scan_service_client::ScanServiceClient;
 use portcullis_proto::v1::search_service_client::SearchServiceClient;
 use portcullis_proto::v1::targeting_service_client::TargetingServiceClient;
+use portcullis_proto::v1::user_service_client::UserServiceClient;
 use portcullis_proto::v1::visit_service_client::VisitServiceClient;
 use tokio::time::{Instant, sleep};
 use tonic::body::Body;
@@ -63,6 +66,10 @@ impl ApiClient {
 
     pub(crate) fn login(&self) -> LoginServiceClient<Self> {
         LoginServiceClient::new(self.clone())
+    }
+
+    pub(crate) fn users(&self) -> UserServiceClient<Self> {
+        UserServiceClient::new(self.clone())
     }
 
     pub(crate) fn cluster(&self) -> ClusterServiceClient<Self> {
@@ -204,6 +211,11 @@ async fn call_with_retries(backend: Backend, request: Request<Body>, deadline: I
         }
         sleep(RETRY_DELAY).await;
     }
+}
+
+/// Generates the secret of a session or an invitation.
+pub(crate) fn new_secret() -> String {
+    URL_SAFE_NO_PAD.encode(rand::random::<[u8; 32]>())
 }
 
 /// Whether a retry may succeed once the cluster has a leader again.

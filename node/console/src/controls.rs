@@ -238,7 +238,7 @@ pub(crate) fn address(path: &str, query: &[(&str, &str)]) -> String {
     address
 }
 
-fn push_encoded(address: &mut String, value: &str) {
+pub(crate) fn push_encoded(address: &mut String, value: &str) {
     for byte in value.bytes() {
         match byte {
             b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'_' | b'.' => address.push(char::from(byte)),

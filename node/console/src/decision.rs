@@ -78,6 +78,11 @@ pub(crate) async fn panel(
         (awaited.is_none() || ruled) && *action != Action::EmergencyRelease && (by_policy || by_gate)
     };
     let two: Vec<_> = actions.iter().copied().filter(takes_two).collect();
+    let theirs = awaited.and_then(|awaited| awaited.adjudications.iter().find(|one| !frame.is_me(&one.by)));
+    let concession = theirs
+        .filter(|_| ruled && may && taken.is_none() && frame.status.cluster_version >= 6)
+        .and_then(|theirs| actions.iter().find(|one| one.ruling() == Some(theirs.ruling())))
+        .map(|action| form(frame, case, &[*action], &[], &[], sent, entry));
     let form = || form(frame, case, &actions, &two, &selection.approvals, sent, entry);
     let signed = signed(frame, case);
     let handover = match may {
@@ -116,6 +121,7 @@ pub(crate) async fn panel(
             @if ruled {
                 p.m { (say!("not-second-on-own-case")) (change_officer(frame, case)) }
                 @if taken.is_none() && sealed { details { summary { (say!("decide-otherwise")) } (form()) } }
+                @if let Some(concession) = &concession { details #concede { summary { (say!("concede")) } (concession) } }
             } @else if let Some(reserved) = taken {
                 p {
                     (phrase!("works-on-it", who = html! { b { (person(&reserved.by)) } }, time = span(reserved.ends_at_ms - now)))
@@ -168,6 +174,7 @@ fn history(frame: &Frame, case: &pb::Inspection, selection: &pb::GetSelectionRes
             @if !awaited.adjudications.is_empty() { p { (say!("two-differ")) } }
             @else if !has_ruled(frame, case) {
                 p { (say!("first-has-decided", who = person(awaited.by.first().map_or("", String::as_str)))) }
+                @for by in &awaited.by { (frame.same_person_notice(by)) }
             }
             @for one in &awaited.adjudications { p { (decided(one)) } }
         }
@@ -177,6 +184,7 @@ fn history(frame: &Frame, case: &pb::Inspection, selection: &pb::GetSelectionRes
                     (phrase!("approval-is-pending", who = html! { b { (person(&request.requested_by)) } }, action = action.label(), reason = reason(&request.reason)))
                     @if frame.is_me(&request.requested_by) { (change_officer(frame, case)) }
                 }
+                (frame.same_person_notice(&request.requested_by))
             }
         }
     }

@@ -56,6 +56,10 @@ pub(crate) struct Frame {
     claimed: String,
     /// The roles of that name.
     pub(crate) grants: Vec<pb::Grant>,
+    /// Other names that count as the reader in four-eyes rules.
+    pub(crate) same_person: Vec<String>,
+    /// None without a local account.
+    pub(crate) recovery_codes_left: Option<u32>,
     /// What it may call.
     methods: Vec<String>,
     can_leave: bool,
@@ -105,6 +109,8 @@ impl Frame {
             name,
             claimed,
             grants: about.grants,
+            same_person: about.same_person,
+            recovery_codes_left: about.recovery_codes_left,
             methods: about.methods,
             can_leave: about.ends_at_ms > 0,
             status,
@@ -143,6 +149,16 @@ impl Frame {
         // The node prefixes a claimed name that looks like an authenticated one.
         let claimed = by.strip_prefix("claimed/").filter(|_| self.name.is_empty());
         !by.is_empty() && (by == self.officer() || claimed == Some(self.officer()))
+    }
+
+    /// Whether another name counts as the reader, who therefore cannot be its second officer.
+    pub(crate) fn counts_as(&self, by: &str) -> bool {
+        self.same_person.iter().any(|name| name == by)
+    }
+
+    /// Explains that; empty for an independent name.
+    pub(crate) fn same_person_notice(&self, by: &str) -> Markup {
+        html! { @if self.counts_as(by) { p.m { (say!("same-person", who = person(by))) } } }
     }
 
     /// The form field `officer`, which only a node without authentication needs.

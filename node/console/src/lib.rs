@@ -8,6 +8,7 @@
 //! | `frame` | what all pages have in common |
 //! | `words` | how containers, times, chances and the port's own words are written |
 //! | `login` | logging in and out |
+//! | `account`, `people` | one's own local account; the administration of all of them |
 //! | `language` | texts and times as whoever reads is used to them; `texts/` has a file for each language |
 //! | `today`, `lanes`, `queue`, `case`, `cluster`, `policies`, `log`, `alarms` | one view each |
 //! | `examinations`, `targeting`, `search`, `rollout`, `reports`, `vessels`, `bills`, `recovery` | one area each, with its own routes |
@@ -31,6 +32,7 @@
 //! zoom. What changes while a page is open comes from `/live/...`, asked for once a second: a browser has few connections to one
 //! address, and eight open pages must not wait for each other.
 
+mod account;
 mod air;
 mod alarms;
 mod api_client;
@@ -63,6 +65,7 @@ mod login;
 mod material;
 mod me;
 mod notes;
+mod people;
 mod policies;
 mod practice;
 mod queue;
@@ -146,6 +149,8 @@ pub fn pages(backend: Backend) -> Router {
         .route("/log/{entry}", get(log::entry))
         .route("/log/{entry}/proof", get(log::proof))
         .route("/login", get(login::page).post(login::with_link))
+        .merge(account::routes())
+        .route("/people", get(people::page).post(people::change))
         .route("/login/provider", post(login::at_provider))
         .route("/login/done", get(login::from_provider))
         .route("/logout", post(login::out))

@@ -11,7 +11,7 @@ use portcullis_proto::v1::begin_login_request::Way;
 use portcullis_proto::v1::finish_login_request::Login;
 use tonic::{Code, Status};
 
-use crate::api_client::{ApiClient, SESSION, is_retryable};
+use crate::api_client::{ApiClient, SESSION, is_retryable, new_secret};
 use crate::browser::{cookie, is_encrypted, keep, own_address};
 use crate::frame::{alone, failed, languages, said};
 use crate::language::say;
@@ -57,6 +57,15 @@ fn form(about: &pb::GetLoginResponse, link: &str, wrong: Option<Markup>) -> Mark
         true => "/login".to_owned(),
         false => format!("/login?link={link}"),
     };
+    let with_link = html! {
+        form.gap method="post" action="/login" {
+            label {
+                span { (say!("link-or-code")) }
+                input name="link" autocomplete="off" spellcheck="false" required;
+            }
+            button.go { (say!("log-in")) }
+        }
+    };
     let content = html! {
         h1 { "Portcullis" }
         @if let Some(wrong) = wrong {
@@ -77,13 +86,10 @@ fn form(about: &pb::GetLoginResponse, link: &str, wrong: Option<Markup>) -> Mark
                     button.go autofocus { (say!("log-in-at", provider = host(&about.provider))) }
                 }
             }
-            form.gap method="post" action="/login" {
-                label {
-                    span { (say!("link-or-code")) }
-                    input name="link" autocomplete="off" spellcheck="false" required;
-                }
-                button.go { (say!("log-in")) }
-            }
+            @if about.local_accounts {
+                (crate::account::login_form())
+                details.gap { summary { (say!("account-use-link")) } (with_link) }
+            } @else { (with_link) }
         }
         p.s.m.gap { (say!("under-your-name")) }
         p.gap { (languages(&back)) }
@@ -143,7 +149,7 @@ pub(crate) async fn from_provider(
 }
 
 async fn finish(api: &ApiClient, about: &Extensions, login: Login) -> Response {
-    let secret = URL_SAFE_NO_PAD.encode(rand::random::<[u8; 32]>());
+    let secret = new_secret();
     let request = pb::FinishLoginRequest {
         secret: secret.clone(),
         login: Some(login.clone()),

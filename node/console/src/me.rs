@@ -48,6 +48,7 @@ pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
                     }
                 }
             }
+            @if let Some(left) = frame.recovery_codes_left { (crate::account::section(&frame.name, left)) }
             @if let Some(figures) = &figures { (decided(figures)) }
         }
     };
@@ -68,7 +69,7 @@ pub(crate) async fn rename(frame: Frame, Form(sent): Form<Vec<(String, String)>>
     Redirect::to(own_page(sent.get("back"))).into_response()
 }
 
-fn role(role: pb::Role) -> String {
+pub(crate) fn role(role: pb::Role) -> String {
     match role {
         pb::Role::Viewer => say!("role-viewer"),
         pb::Role::Officer => say!("role-officer"),

@@ -120,7 +120,10 @@ fn content(frame: &Frame, recovery: &pb::GetRecoveryResponse, draft: &Draft) -> 
         return html! { h1 { (say!("recovery-title")) } p.gap { (say!("recovery-never")) } };
     }
     let (open, settled): (Vec<_>, Vec<_>) = recovery.entries.iter().partition(|one| one.state() == State::Open);
-    let has_confirmed = recovery.confirmations.iter().any(|one| frame.is_me(&one.by));
+    let has_confirmed = recovery
+        .confirmations
+        .iter()
+        .any(|one| frame.is_me(&one.by) || frame.counts_as(&one.by));
     // Without authentication, the second officer may use the same browser.
     let confirms = recovery.frozen && frame.may(CONFIRM) && (!has_confirmed || frame.name.is_empty());
     let accepted = numbers(draft, "accept").unwrap_or_default();
@@ -134,6 +137,7 @@ fn content(frame: &Frame, recovery: &pb::GetRecoveryResponse, draft: &Draft) -> 
     html! {
         h1 { (say!("recovery-title")) }
         (notice(news))
+        @if recovery.frozen { @for one in &recovery.confirmations { (frame.same_person_notice(&one.by)) } }
         @if let Some(problem) = draft.problem.as_ref().filter(|_| !confirms) { (problem.show()) }
         p.gap { (phrase!("recovery-restored", until = dated(recovery.restored_until_ms))) }
         @if confirms && !recovery.confirmations.is_empty() {

@@ -232,7 +232,10 @@ pub(super) fn offered(frame: &Frame, case: &pb::Inspection, selection: &pb::GetS
         one.outstanding().any(|one| one == pb::Channel::Scan)
             && one.grounds.iter().all(|ground| ground.kind != "everything")
     });
-    let seized_by_reader = case.adjudications.last().is_some_and(|one| frame.is_me(&one.by));
+    let seized_by_reader = case
+        .adjudications
+        .last()
+        .is_some_and(|one| frame.is_me(&one.by) || frame.counts_as(&one.by));
     let open = |kind: &str| gate::has(case, kind);
     let can_rescan = frame.status.cluster_version >= 6
         && case.conclusion.is_some()
@@ -281,7 +284,9 @@ pub(super) fn offered(frame: &Frame, case: &pb::Inspection, selection: &pb::GetS
     ];
     let requested = |action: Action| {
         let mut approvals = selection.approvals.iter();
-        approvals.any(|one| one.action == action.value() && frame.is_me(&one.requested_by))
+        approvals.any(|one| {
+            one.action == action.value() && (frame.is_me(&one.requested_by) || frame.counts_as(&one.requested_by))
+        })
     };
     let actions = actions
         .into_iter()

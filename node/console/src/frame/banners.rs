@@ -176,6 +176,7 @@ pub(crate) fn remedy(alarm: &pb::Alarm) -> String {
         "lost" | "lost-personal" => say!("remedy-lost"),
         "archive" => say!("remedy-archive"),
         "security" => say!("remedy-security"),
+        "account" => say!("remedy-account"),
         "list" => say!("remedy-list"),
         "partner" => say!("remedy-partner"),
         "webhook" => say!("remedy-webhook"),

@@ -17,6 +17,7 @@ pub(crate) enum View {
     Examinations,
     Targeting,
     Vessels,
+    People,
     Lanes,
     Alarms,
     Policies,
@@ -33,7 +34,7 @@ pub(crate) enum View {
 type Entry = (View, &'static str, &'static str, &'static str);
 
 #[rustfmt::skip]
-const VIEWS: [Entry; 13] = [
+const VIEWS: [Entry; 14] = [
     (View::Today, "/today", "TargetingService/GetSelectionStatus", "CaseworkService/ReassignInspection"),
     (View::Queue, "/queue", "InspectionService/ListCases", "InspectionService/Adjudicate"),
     (View::Reading, "/reading", "ReadingRoomService/GetReadingRoom", "ReadingRoomService/EndDuty"),
@@ -43,6 +44,7 @@ const VIEWS: [Entry; 13] = [
     (View::Alarms, "/alarms", "AlarmService/ListAlarms", "AlarmService/AcknowledgeAlarm"),
     (View::Reports, "/reports", "ReportService/GetReport", "TargetingService/TestRule"),
     (View::Vessels, "/vessels", "VisitService/ListVesselCalls", "TargetingService/PlaceHold"),
+    (View::People, "/people", "UserService/ListUsers", "UserService/InviteUser"),
     (View::Policies, "/policies", "PolicyService/ListPolicies", "PolicyService/ActivatePolicy"),
     (View::Rollout, "/rollout", "RolloutService/GetRollout", "PolicyService/ActivatePolicy"),
     (View::Cluster, "/cluster", "ClusterService/GetStatus", "ClusterService/DrainNode"),
@@ -70,6 +72,7 @@ fn name(view: View) -> String {
         View::Examinations => say!("view-examinations"),
         View::Targeting => say!("view-targeting"),
         View::Vessels => say!("view-vessels"),
+        View::People => say!("people-title"),
         View::Lanes => say!("lanes"),
         View::Alarms => say!("alarms"),
         View::Policies => say!("policies"),

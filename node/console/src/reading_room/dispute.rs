@@ -54,6 +54,7 @@ async fn content(api: &ApiClient, frame: &Frame, number: u64, id: u64) -> Result
         (station::heading(&case, &scans))
         section #readings {
             header { h2 { (say!("room-disagree")) } }
+            @if review.readings.iter().any(|one| frame.is_me(&one.by)) { p.m { (say!("concede-reading")) } }
             @for one in &review.readings {
                 p { (person(&one.by)) ": " b { (station::verdict_name(one.verdict())) } }
                 @if !one.remark.is_empty() { p.typed.m { (one.remark) } }

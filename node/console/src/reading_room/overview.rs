@@ -64,7 +64,8 @@ async fn state(api: &ApiClient, frame: &Frame) -> Result<Markup, Status> {
 }
 
 fn dispute(frame: &Frame, one: &pb::get_reading_room_response::Dispute) -> Markup {
-    let may_settle = frame.may(ARBITRATE) && one.readings.iter().all(|reading| !frame.is_me(&reading.by));
+    let may_settle = frame.may(ARBITRATE)
+        && (frame.status.cluster_version >= 6 || one.readings.iter().all(|reading| !frame.is_me(&reading.by)));
     html! {
         tr {
             td { (case_link(&one.equipment_id, Some(one.inspection))) }

@@ -63,7 +63,7 @@ pub(super) fn answer(
     // Without TLS a name is only claimed, and the next officer may use the same browser.
     let is_own = frame.name == request.requested_by;
     let buttons = html! {
-        @if let Some(label) = approve.filter(|_| !is_own) { button { (label) } }
+        @if let Some(label) = approve.filter(|_| !is_own && !frame.counts_as(&request.requested_by)) { button { (label) } }
         @if frame.status.cluster_version >= 5 {
             button name="reject" value="1" { @if is_own { (say!("approvals-retract")) } @else { (say!("approvals-reject")) } }
         }
@@ -72,6 +72,7 @@ pub(super) fn answer(
     let guarded = html! { button hidden disabled {} (buttons) };
     html! {
         @if is_own { p.m { (say!("approvals-own")) } }
+        (frame.same_person_notice(&request.requested_by))
         @if !buttons.0.is_empty() { (reason_form_with(frame, "/targeting/approvals", &[&hidden[..], more].concat(), &guarded)) }
     }
 }
@@ -259,4 +260,22 @@ async fn call(api: ApiClient, frame: &Frame, draft: &Draft) -> Result<bool, Stat
         }
         _ => return Err(Status::invalid_argument(say!("approvals-unknown"))),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reader_who_counts_as_the_requester_gets_the_reason_instead_of_the_button() {
+        let request = pb::PendingApproval {
+            requested_by: "person/ana".to_owned(),
+            ..pb::PendingApproval::default()
+        };
+        let shown = |frame: &Frame| answer(frame, &request, &[], Some("Approve".to_owned())).into_string();
+        let mut frame = Frame::of("person/ben", &[]);
+        assert!(shown(&frame).contains("Approve"));
+        frame.same_person.push("person/ana".to_owned());
+        assert!(!shown(&frame).contains("Approve") && shown(&frame).contains("count as one person"));
+    }
 }

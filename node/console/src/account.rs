@@ -1,0 +1,268 @@
+//! A person's own local account: enrolment, login, recovery and new credentials. No form relies on a session, so an unattended
+//! browser cannot change anything.
+
+mod secrets;
+
+use axum::Router;
+use axum::extract::{Form, Query};
+use axum::http::Extensions;
+use axum::response::{IntoResponse as _, Redirect, Response};
+use axum::routing::get;
+use maud::{Markup, html};
+use portcullis_proto::v1 as pb;
+
+use crate::Backend;
+use crate::api_client::{ApiClient, SESSION, new_secret};
+use crate::browser::{is_encrypted, keep};
+use crate::controls::{Draft, Problem, address};
+use crate::frame::{alone, languages, refused};
+use crate::language::say;
+use crate::words::{person, utc};
+
+type Pairs = Vec<(String, String)>;
+
+/// A recovery code has this many characters, and an app's code six.
+const RECOVERY_CODE_CHARACTERS: usize = 16;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Task {
+    Enrol,
+    LogIn,
+    ForgottenPassword,
+    LostPhone,
+    NewPassword,
+    NewPhone,
+    NewRecoveryCodes,
+}
+
+use Task::{Enrol, ForgottenPassword, LogIn, LostPhone, NewPassword, NewPhone, NewRecoveryCodes};
+
+impl Task {
+    fn path(self) -> &'static str {
+        match self {
+            Enrol => "/enrol",
+            LogIn => "/login/password",
+            ForgottenPassword => "/login/forgotten-password",
+            LostPhone => "/login/lost-phone",
+            NewPassword => "/me/password",
+            NewPhone => "/me/phone",
+            NewRecoveryCodes => "/me/recovery-codes",
+        }
+    }
+
+    fn title(self) -> String {
+        match self {
+            Enrol => say!("account-enrol"),
+            LogIn => say!("log-in"),
+            ForgottenPassword => say!("account-forgotten-password"),
+            LostPhone => say!("account-lost-phone"),
+            NewPassword => say!("account-change-password"),
+            NewPhone => say!("account-change-phone"),
+            NewRecoveryCodes => say!("account-change-codes"),
+        }
+    }
+
+    fn sets_password(self) -> bool {
+        matches!(self, Enrol | ForgottenPassword | NewPassword)
+    }
+
+    fn sets_key(self) -> bool {
+        matches!(self, Enrol | LostPhone | NewPhone)
+    }
+}
+
+pub(crate) fn routes() -> Router<Backend> {
+    let tasks = [
+        Enrol,
+        LogIn,
+        ForgottenPassword,
+        LostPhone,
+        NewPassword,
+        NewPhone,
+        NewRecoveryCodes,
+    ];
+    tasks.into_iter().fold(Router::new(), |router, task| {
+        let on_get = move |api: ApiClient, Query(query): Query<Pairs>| show(task, api, query);
+        let on_post = move |api: ApiClient, about: Extensions, Form(sent): Form<Pairs>| submit(task, api, about, sent);
+        router.route(task.path(), get(on_get).post(on_post))
+    })
+}
+
+/// The form on the login page.
+pub(crate) fn login_form() -> Markup {
+    form(LogIn, &Draft::new(Vec::new()))
+}
+
+/// The section on a person's own page.
+pub(crate) fn section(name: &str, recovery_codes_left: u32) -> Markup {
+    html! {
+        section.rule #account {
+            header { h2 { (say!("account-yours")) } }
+            p { (say!("account-codes-left", count = recovery_codes_left)) }
+            p.tags.gap {
+                @for task in [NewPassword, NewPhone, NewRecoveryCodes] {
+                    a.btn href=(address(task.path(), &[("name", person(name))])) { (task.title()) }
+                }
+            }
+        }
+    }
+}
+
+async fn show(task: Task, api: ApiClient, mut query: Pairs) -> Response {
+    // A link must not be able to choose the TOTP key.
+    query.retain(|(key, _)| key == "name" || key == "invitation");
+    let mut draft = Draft::new(query);
+    if task == Enrol {
+        let invitation = draft.get("invitation").to_owned();
+        match api
+            .users()
+            .get_invitation(pb::GetInvitationRequest { invitation })
+            .await
+        {
+            Ok(found) => draft
+                .fields
+                .0
+                .insert(0, ("name".to_owned(), person(&found.get_ref().name).to_owned())),
+            Err(status) => return refused(&status, "/login"),
+        }
+    }
+    page(task, &draft)
+}
+
+fn page(task: Task, draft: &Draft) -> Response {
+    let here = address(
+        task.path(),
+        &[("invitation", draft.get("invitation")), ("name", draft.get("name"))],
+    );
+    let content = html! {
+        h1 { (task.title()) }
+        @if let Some(problem) = &draft.problem { (problem.show()) }
+        (form(task, draft))
+        @if matches!(task, ForgottenPassword | LostPhone) { p.m.gap { (say!("account-ask-for-reset")) } }
+        p.s.m.gap { (say!("account-server-time", time = utc(jiff::Timestamp::now().as_millisecond().unsigned_abs()))) }
+        div.tags.gap { @if task != Enrol { a href="/me" { (say!("back")) } } (languages(&here)) }
+    };
+    draft.respond(alone(&task.title(), &content).into_response())
+}
+
+/// Passwords and codes are never sent back to the browser.
+fn form(task: Task, draft: &Draft) -> Markup {
+    let password = |name: &str, text: String, purpose: &str| html! { label { span { (text) } input type="password" name=(name) autocomplete=(purpose) required; } };
+    let code = |name: &str, text: String| html! { label { span { (text) } input name=(name) autocomplete="one-time-code" spellcheck="false" required; } };
+    html! {
+        form.gap method="post" action=(task.path()) {
+            label {
+                span { (say!("account-name")) }
+                input name="name" value=(draft.get("name")) autocomplete="username" autocapitalize="none" spellcheck="false" readonly[task == Enrol] autofocus[task == LogIn] required;
+            }
+            @if task == Enrol { input type="hidden" name="invitation" value=(draft.get("invitation")); }
+            @if !matches!(task, Enrol | ForgottenPassword) { (password("password", say!("account-password"), "current-password")) }
+            @if matches!(task, ForgottenPassword | LostPhone) { (code("recovery", say!("account-recovery-code"))) }
+            @if task == ForgottenPassword { (code("code", say!("account-app-code"))) }
+            @else if !matches!(task, Enrol | LostPhone) { (code("code", say!("account-any-code"))) }
+            @if task.sets_password() {
+                (password("new-password", say!("account-new-password"), "new-password"))
+                (password("repeated", say!("account-repeat-password"), "new-password"))
+            }
+            @if task.sets_key() {
+                (secrets::key_field(draft.get("name"), draft.get("key")))
+                (code("new-code", say!("account-new-code")))
+            }
+            button.go { @if task == LogIn { (say!("log-in")) } @else { (say!("account-save")) } }
+        }
+        @if task == LogIn {
+            p.tags.gap { @for other in [ForgottenPassword, LostPhone] { a href=(other.path()) { (other.title()) } } }
+        }
+    }
+}
+
+async fn submit(task: Task, api: ApiClient, about: Extensions, sent: Pairs) -> Response {
+    let (mut draft, secret, codes) = (Draft::new(sent), new_secret(), secrets::recovery_codes());
+    let result = call(task, &api, &draft, &secret, &codes).await;
+    if let Err(problem) = result {
+        draft.problem = Some(problem);
+        return page(task, &draft);
+    }
+    let cookie = [keep(SESSION, &secret, is_encrypted(&about))];
+    if task == LogIn {
+        return (cookie, Redirect::to("/")).into_response();
+    }
+    let content = html! {
+        h1 { (say!("account-codes-title")) }
+        p { (say!("account-codes-keep")) }
+        @if task != Enrol { p.gap { (say!("account-codes-replaced")) } }
+        ul.gap #recovery-codes { @for one in &codes { li { code { (one) } } } }
+        p.gap { a.btn href="/" { (say!("account-codes-saved")) } }
+    };
+    (cookie, alone(&say!("account-codes-title"), &content)).into_response()
+}
+
+/// A field with its leading and trailing spaces, which are part of a password.
+fn verbatim(draft: &Draft, name: &str) -> String {
+    let found = draft.fields.0.iter().find(|(key, _)| key == name);
+    found.map(|(_, value)| value.clone()).unwrap_or_default()
+}
+
+async fn call(task: Task, api: &ApiClient, draft: &Draft, secret: &str, codes: &[String]) -> Result<(), Problem> {
+    let password = verbatim(draft, "new-password");
+    if task.sets_password() && (password.is_empty() || password != verbatim(draft, "repeated")) {
+        return Err(Problem::Input(say!("account-passwords-differ")));
+    }
+    let credentials = (task != LogIn).then(|| pb::NewCredentials {
+        password,
+        totp_key: draft.get("key").to_owned(),
+        code: draft.get("new-code").to_owned(),
+        recovery_codes: codes.to_vec(),
+    });
+    if task == Enrol {
+        let request = pb::EnrolUserRequest {
+            invitation: draft.get("invitation").to_owned(),
+            credentials,
+            secret: secret.to_owned(),
+        };
+        api.users().enrol_user(request).await?;
+        return Ok(());
+    }
+    let (code, recovery_code) = match (draft.get("code"), draft.get("recovery")) {
+        (typed, "") if typed.len() >= RECOVERY_CODE_CHARACTERS => ("", typed),
+        both => both,
+    };
+    let request = pb::AuthenticateUserRequest {
+        name: draft.get("name").to_owned(),
+        password: verbatim(draft, "password"),
+        code: code.to_owned(),
+        recovery_code: recovery_code.to_owned(),
+        secret: secret.to_owned(),
+        replacement: credentials,
+    };
+    api.users().authenticate_user(request).await?;
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_change_asks_for_two_factors_and_echoes_none() {
+        let fields = ["password", "code", "recovery", "new-password", "repeated", "new-code"];
+        let draft = Draft::new(Vec::from(
+            fields.map(|name| (name.to_owned(), "confidential".to_owned())),
+        ));
+        for task in [
+            LogIn,
+            ForgottenPassword,
+            LostPhone,
+            NewPassword,
+            NewPhone,
+            NewRecoveryCodes,
+        ] {
+            let shown = form(task, &draft).into_string();
+            let factors = fields[..3]
+                .iter()
+                .filter(|name| shown.contains(&format!(" name=\"{name}\"")));
+            assert_eq!(factors.count(), 2, "{task:?}");
+            assert!(!shown.contains("confidential"), "{task:?}");
+        }
+    }
+}

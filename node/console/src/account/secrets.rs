@@ -1,0 +1,89 @@
+//! Generates and displays TOTP keys and recovery codes.
+
+use maud::{Markup, html};
+use qrcodegen::{QrCode, QrCodeEcc};
+
+use crate::controls::push_encoded;
+use crate::language::say;
+
+const BASE32: &[u8; 32] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
+const KEY_CHARACTERS: usize = 32;
+/// The margin that ISO/IEC 18004 requires, in modules.
+const QUIET_ZONE: i32 = 4;
+
+fn random_base32(length: usize) -> String {
+    (0..length)
+        .map(|_| char::from(BASE32[usize::from(rand::random::<u8>() % 32)]))
+        .collect()
+}
+
+fn grouped(text: &str, separator: &str) -> String {
+    Vec::from_iter(text.as_bytes().chunks(4).map(String::from_utf8_lossy)).join(separator)
+}
+
+pub(super) fn recovery_codes() -> Vec<String> {
+    (0..10).map(|_| grouped(&random_base32(16), "-")).collect()
+}
+
+/// A TOTP key as QR code, text and hidden field. A refused form keeps its key, which the phone already has.
+pub(super) fn key_field(user: &str, sent: &str) -> Markup {
+    let key = match sent.len() == KEY_CHARACTERS && sent.bytes().all(|byte| BASE32.contains(&byte)) {
+        true => sent.to_owned(),
+        false => random_base32(KEY_CHARACTERS),
+    };
+    html! {
+        p { (say!("account-scan")) }
+        (qr_code(&key_uri(user, &key)))
+        p.s { (say!("account-type-key")) br; code #totp-key { (grouped(&key, " ")) } }
+        input type="hidden" name="key" value=(key);
+    }
+}
+
+fn key_uri(user: &str, key: &str) -> String {
+    let mut uri = "otpauth://totp/Portcullis".to_owned();
+    if !user.is_empty() {
+        uri.push(':');
+        push_encoded(&mut uri, user);
+    }
+    format!("{uri}?secret={key}&issuer=Portcullis")
+}
+
+/// Black on white in every colour scheme, since not all apps read an inverted code.
+fn qr_code(text: &str) -> Markup {
+    let Ok(code) = QrCode::encode_text(text, QrCodeEcc::Medium) else {
+        return Markup::default();
+    };
+    let mut modules = String::new();
+    for y in 0..code.size() {
+        for x in (0..code.size()).filter(|x| code.get_module(*x, y)) {
+            modules += &format!("M{} {}h1v1h-1z", x + QUIET_ZONE, y + QUIET_ZONE);
+        }
+    }
+    let side = code.size() + 2 * QUIET_ZONE;
+    html! {
+        svg width=(4 * side) height=(4 * side) viewBox=(format!("0 0 {side} {side}")) shape-rendering="crispEdges" role="img" aria-label=(say!("account-qr-code")) {
+            rect width=(side) height=(side) fill="#fff" {}
+            path d=(modules) fill="#000" {}
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_cannot_add_parameters_to_the_key() {
+        assert_eq!(
+            key_uri("a?secret=B", "K"),
+            "otpauth://totp/Portcullis:a%3Fsecret%3DB?secret=K&issuer=Portcullis"
+        );
+    }
+
+    #[test]
+    fn a_refused_form_keeps_only_a_valid_key() {
+        let key = random_base32(KEY_CHARACTERS);
+        assert!(key_field("ana", &key).into_string().contains(&key));
+        assert!(!key_field("ana", "not-a-key").into_string().contains("not-a-key"));
+    }
+}

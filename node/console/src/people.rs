@@ -1,0 +1,297 @@
+//! The People page: administrators invite, reset and remove accounts and set their roles, and officers confirm them.
+
+use axum::extract::Form;
+use axum::http::{Extensions, HeaderMap};
+use axum::response::Response;
+use maud::{Markup, html};
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::access_service_client::AccessServiceClient;
+use tonic::Status;
+
+use crate::api_client::{ApiClient, new_secret};
+use crate::browser::{is_encrypted, own_address};
+use crate::controls::{Draft, REASON_MAX, done, forbidden, form_page, notice, reason_form};
+use crate::frame::{Frame, View, failed, refused, request_field};
+use crate::language::{phrase, say};
+use crate::me::role;
+use crate::words::{dated, person};
+
+const PEOPLE: &str = "/people";
+const INVITE: &str = "UserService/InviteUser";
+const MACHINE_ROLES: [&str; 4] = ["ROLE_SYSTEM", "ROLE_DEVICE", "ROLE_MONITOR", "ROLE_WORKER"];
+
+pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
+    if !frame.may("UserService/ListUsers") {
+        return forbidden(&frame, View::People, &say!("people-title"));
+    }
+    let users = match api.users().list_users(pb::ListUsersRequest {}).await {
+        Ok(listed) => listed.into_inner().users,
+        Err(status) => return failed(&status),
+    };
+    let content = html! {
+        h1 { (say!("people-title")) }
+        (notice((frame.parameter("done") == "saved").then(|| say!("people-saved"))))
+        div.desk {
+            div {
+                section.rule #people {
+                    header { h2 { (say!("people-accounts")) } }
+                    @if users.is_empty() { p.m { (say!("people-none")) } }
+                    ul.entries { @for user in &users { (entry(&frame, user)) } }
+                }
+            }
+            @if frame.may(INVITE) {
+                div {
+                    section.rule #invite {
+                        header { h2 { (say!("people-invite")) } }
+                        (invite_form(&frame, &Draft::new(Vec::new())))
+                    }
+                }
+            }
+        }
+    };
+    frame.page(View::People, &say!("people-title"), "", &content)
+}
+
+fn roles_for_people() -> impl Iterator<Item = pb::Role> {
+    // Roles are numbered by one byte.
+    let all = (1..=255_i32).filter_map(|number| pb::Role::try_from(number).ok());
+    all.filter(|one| !MACHINE_ROLES.contains(&one.as_str_name()))
+}
+
+fn roles_in(draft: &Draft, field: &str) -> Vec<pb::Role> {
+    let values = draft.fields.0.iter().filter(|(name, _)| name == field);
+    values.filter_map(|(_, value)| pb::Role::from_str_name(value)).collect()
+}
+
+fn role_boxes(chosen: &[pb::Role]) -> Markup {
+    html! {
+        fieldset {
+            legend { (say!("people-roles")) }
+            @for one in roles_for_people() {
+                label { input type="checkbox" name="role" value=(one.as_str_name()) checked[chosen.contains(&one)]; " " (role(one)) }
+            }
+        }
+    }
+}
+
+/// The secret is part of the form, so that sending it twice shows the same link.
+fn invite_form(frame: &Frame, draft: &Draft) -> Markup {
+    html! {
+        form.stacked method="post" action=(PEOPLE) {
+            @if let Some(problem) = &draft.problem { (problem.show()) }
+            (request_field())
+            input type="hidden" name="what" value="invite";
+            input type="hidden" name="secret" value=(new_secret());
+            (draft.text("name", &say!("people-name"), 57, true))
+            (role_boxes(&roles_in(draft, "role")))
+            (frame.name_field())
+            div.row { button.go { (say!("people-create-link")) } }
+        }
+    }
+}
+
+fn roles_form(frame: &Frame, user: &pb::User) -> Markup {
+    let has = |one: &pb::Role| user.grants.iter().any(|grant| grant.role() == *one);
+    let held = Vec::from_iter(roles_for_people().filter(has));
+    html! {
+        form.stacked method="post" action=(PEOPLE) {
+            (request_field())
+            input type="hidden" name="what" value="roles";
+            input type="hidden" name="name" value=(user.name);
+            @for one in &held { input type="hidden" name="held" value=(one.as_str_name()); }
+            (role_boxes(&held))
+            (frame.name_field())
+            label { span { (say!("input-reason-for-the-log")) } input name="reason" maxlength=(REASON_MAX) required autocomplete="off"; }
+            div.row { button { (say!("people-save-roles")) } }
+        }
+    }
+}
+
+fn entry(frame: &Frame, user: &pb::User) -> Markup {
+    let action = |what: &str, button: String, effect: String| {
+        let hidden = [
+            ("what", what.to_owned()),
+            ("name", user.name.clone()),
+            ("revision", user.revision.to_string()),
+            ("secret", new_secret()),
+        ];
+        html! { details data-action=(what) { summary { (button) } p.m { (effect) } (reason_form(frame, PEOPLE, &hidden, &button)) } }
+    };
+    let roles = Vec::from_iter(user.grants.iter().map(|grant| match grant.terminal.as_str() {
+        "" => role(grant.role()),
+        terminal => format!("{} ({terminal})", role(grant.role())),
+    }));
+    let sponsors = Vec::from_iter(user.counts_as.iter().map(|name| person(name))).join(", ");
+    html! {
+        li data-user=(person(&user.name)) {
+            header {
+                h3 { (person(&user.name)) }
+                span.tag {
+                    @if user.invited_until_ms > 0 { (phrase!("people-invited", until = dated(user.invited_until_ms))) }
+                    @else if user.confirmed { (say!("people-confirmed")) }
+                    @else if user.enrolled { (say!("people-unconfirmed")) }
+                    @else { (say!("people-lapsed")) }
+                }
+            }
+            p { (roles.join(", ")) }
+            @if user.enrolled && !user.confirmed {
+                p.m {
+                    (say!("people-counts-as", names = &sponsors))
+                    @if !user.confirmable { " " (phrase!("people-root-confirms", command = html! { code { "portcullis user confirm --help" } })) }
+                }
+            }
+            @if user.confirmable { (action("confirm", say!("people-confirm"), say!("people-confirm-effect"))) }
+            @if frame.may(INVITE) {
+                details data-action="roles" { summary { (say!("people-change-roles")) } (roles_form(frame, user)) }
+                @if !frame.is_me(&user.name) {
+                    (action("reset", say!("people-reset"), say!("people-reset-effect")))
+                    (action("remove", say!("people-remove"), say!("people-remove-effect")))
+                }
+            }
+        }
+    }
+}
+
+pub(crate) async fn change(
+    api: ApiClient,
+    frame: Frame,
+    about: Extensions,
+    headers: HeaderMap,
+    Form(sent): Form<Vec<(String, String)>>,
+) -> Response {
+    let mut draft = Draft::new(sent);
+    let result = call(&api, &frame, &draft).await;
+    match result {
+        Ok(()) if matches!(draft.get("what"), "invite" | "reset") => {
+            // Shown only to the administrator whose browser sent this host name.
+            let base = own_address(&headers, is_encrypted(&about)).unwrap_or_default();
+            let content = html! {
+                label { span { (say!("people-link-hint")) } input #invitation readonly value=(format!("{base}/enrol?invitation={}", draft.get("secret"))); }
+                p.gap { a href=(PEOPLE) { (say!("back")) } }
+            };
+            form_page(
+                &frame,
+                View::People,
+                &say!("people-link-title", name = person(draft.get("name"))),
+                &content,
+            )
+        }
+        Ok(()) => done(PEOPLE, "saved"),
+        Err(status) if draft.get("what") == "invite" => {
+            draft.problem = Some(status.into());
+            draft.respond(form_page(
+                &frame,
+                View::People,
+                &say!("people-invite"),
+                &invite_form(&frame, &draft),
+            ))
+        }
+        Err(status) => refused(&status, PEOPLE),
+    }
+}
+
+async fn call(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<(), Status> {
+    let (mut users, context) = (api.users(), draft.context(frame));
+    let [name, secret, reason] = ["name", "secret", "reason"].map(|field| draft.get(field).to_owned());
+    match draft.get("what") {
+        "invite" => {
+            let roles = Vec::from_iter(roles_in(draft, "role").into_iter().map(i32::from));
+            let request = pb::InviteUserRequest {
+                context,
+                name,
+                roles,
+                secret,
+                reason: "invited on the People page".to_owned(),
+            };
+            users.invite_user(request).await.map(drop)
+        }
+        "reset" => {
+            let request = pb::ResetUserRequest {
+                context,
+                name,
+                secret,
+                reason,
+            };
+            users.reset_user(request).await.map(drop)
+        }
+        "confirm" => {
+            let request = pb::ConfirmUserRequest {
+                context,
+                name,
+                revision: draft.get("revision").parse().unwrap_or(0),
+                reason,
+            };
+            users.confirm_user(request).await.map(drop)
+        }
+        "remove" => users
+            .remove_user(pb::RemoveUserRequest { context, name, reason })
+            .await
+            .map(drop),
+        "roles" => set_roles(api, frame, draft).await,
+        _ => Err(Status::invalid_argument(say!("approvals-unknown"))),
+    }
+}
+
+/// Grants before it revokes, so that an officer who changes rank stays confirmed and logged in.
+async fn set_roles(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<(), Status> {
+    let (mut held, wanted) = (roles_in(draft, "held"), roles_in(draft, "role"));
+    if wanted.is_empty() {
+        return Err(Status::invalid_argument(say!("people-needs-role")));
+    }
+    // That revocation can be refused, which would leave the other changes applied.
+    let administrator = pb::Role::Administrator;
+    if frame.is_me(draft.get("name")) && held.contains(&administrator) && !wanted.contains(&administrator) {
+        return Err(Status::invalid_argument(say!("people-own-administrator")));
+    }
+    let added = Vec::from_iter(wanted.iter().copied().filter(|one| !held.contains(one)));
+    held.retain(|one| !wanted.contains(one));
+    let parts = |one: pb::Role| {
+        let id = format!("{}-{}", draft.get("request"), i32::from(one));
+        let grant = pb::Grant {
+            name: draft.get("name").to_owned(),
+            role: one.into(),
+            terminal: String::new(),
+        };
+        (
+            frame.context(&id, draft.get("officer")),
+            Some(grant),
+            draft.get("reason").to_owned(),
+        )
+    };
+    let mut access = AccessServiceClient::new(api.clone());
+    for one in added {
+        let (context, grant, reason) = parts(one);
+        access
+            .grant_role(pb::GrantRoleRequest { context, grant, reason })
+            .await?;
+    }
+    for one in held {
+        let (context, grant, reason) = parts(one);
+        access
+            .revoke_role(pb::RevokeRoleRequest { context, grant, reason })
+            .await?;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn readers_are_offered_only_what_they_can_do_and_names_stay_text() {
+        let mut user = pb::User {
+            name: "person/<b>".to_owned(),
+            enrolled: true,
+            ..pb::User::default()
+        };
+        let shown = entry(&Frame::of("person/it", &[INVITE]), &user).into_string();
+        assert!(
+            shown.contains("\"reset\"") && !shown.contains("\"confirm\"") && !shown.contains("<b>"),
+            "{shown}"
+        );
+        user.confirmable = true;
+        let shown = entry(&Frame::of("person/ana", &[]), &user).into_string();
+        assert!(shown.contains("\"confirm\"") && !shown.contains("\"reset\""), "{shown}");
+    }
+}
