@@ -5,6 +5,7 @@
 mod support;
 
 mod access;
+mod accounts;
 mod announcements;
 mod archive;
 mod audit;

@@ -1,0 +1,422 @@
+//! Local accounts on three nodes with TLS, through the console's forms and the command line.
+
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex};
+
+use portcullis_client::identity::session_file;
+use rustix::process::{Pid, Signal, kill_process};
+use serde_json::Value;
+use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::process::Command;
+
+use crate::certified::{Port, refused, run};
+use crate::security::{curl, has};
+use crate::support::{Finished, eventually};
+
+const PASSWORD: &str = "gulls over the quay";
+const NEW_PASSWORD: &str = "cranes in the fog";
+const ADMINISTRATOR: &str = "person-ana";
+const ROOT: &str = "node-1";
+
+/// An independent authenticator app. Its arguments are the key and an offset in steps.
+const APP: &str = "import base64, hmac, sys, time
+step = int(time.time()) // 30 + int(sys.argv[2])
+mac = hmac.digest(base64.b32decode(sys.argv[1]), step.to_bytes(8, 'big'), 'sha1')
+print('%06d' % (int.from_bytes(mac[mac[19] & 15:][:4], 'big') % 2**31 % 10**6), end='')";
+
+async fn app_code(key: &str, offset: &str) -> String {
+    let output = Command::new("python3").args(["-c", APP, key, offset]).output().await;
+    String::from_utf8(output.unwrap().stdout).unwrap()
+}
+
+fn between(text: &str, start: &str, end: char) -> Vec<String> {
+    text.split(start)
+        .skip(1)
+        .map(|rest| rest.split(end).next().unwrap().to_owned())
+        .collect()
+}
+
+struct Person {
+    key: String,
+    recovery_codes: Vec<String>,
+}
+
+struct Office {
+    port: Port,
+    /// The index of the node whose console is used.
+    console: usize,
+    secrets: Vec<String>,
+}
+
+impl Office {
+    async fn by(&self, who: &str, line: &str) -> Finished {
+        self.port.by(who, &Vec::from_iter(line.split(' '))).await
+    }
+
+    async fn until(&self, who: &str, line: &str) -> Value {
+        eventually(line, async || {
+            let done = self.by(who, line).await;
+            if done.code == Some(0) {
+                Ok(done.json())
+            } else {
+                Err(done.stderr)
+            }
+        })
+        .await
+    }
+
+    async fn open(&self, path: &str, fields: &[(&str, &str)]) -> String {
+        let mut words = vec![format!("https://{}{path}", self.port.addresses[self.console])];
+        for (name, value) in fields {
+            words.extend(["--data-urlencode".to_owned(), format!("{name}={value}")]);
+        }
+        curl(&self.port, &Vec::from_iter(words.iter().map(String::as_str))).await
+    }
+
+    /// Sends a form that logs in, and saves the session for the command line. Returns the page in either case.
+    async fn submit(&self, name: &str, path: &str, fields: &[(&str, &str)]) -> Result<String, String> {
+        let page = self.open(path, &[fields, &[("name", name)]].concat()).await;
+        let Some(secret) = between(&page, "portcullis-session=", ';').pop() else {
+            return Err(page);
+        };
+        let authorities = std::fs::read_to_string(self.port.path("authorities.pem")).unwrap();
+        let mut file = tempfile::NamedTempFile::new_in(self.port.path("")).unwrap();
+        std::io::Write::write_all(&mut file, session_file(&secret, &authorities).as_bytes()).unwrap();
+        file.persist(self.port.path(&format!("{name}.pem"))).unwrap();
+        self.until(name, "access sessions").await;
+        Ok(page)
+    }
+
+    async fn log_in(&self, name: &str, password: &str, code: &str) -> Result<String, String> {
+        self.submit(name, "/login/password", &[("password", password), ("code", code)])
+            .await
+    }
+
+    async fn invite(&mut self, by: &str, line: &str) -> String {
+        let invited = self.by(by, line).await.good();
+        let (_, secret) = invited["url"]
+            .as_str()
+            .unwrap()
+            .split_once("/enrol?invitation=")
+            .unwrap();
+        self.secrets.push(secret.to_owned());
+        secret.to_owned()
+    }
+
+    /// Runs `user add NAME` or `user reset NAME`, and follows its link.
+    async fn enrol(&mut self, by: &str, line: &str) -> Person {
+        let invitation = self.invite(by, line).await;
+        let page = self.open(&format!("/enrol?invitation={invitation}"), &[]).await;
+        let key = between(&page, "name=\"key\" value=\"", '"').pop().expect(&page);
+        let code = app_code(&key, "0").await;
+        let fields = [
+            ("invitation", invitation.as_str()),
+            ("new-password", PASSWORD),
+            ("repeated", PASSWORD),
+            ("key", key.as_str()),
+            ("new-code", code.as_str()),
+        ];
+        let page = self
+            .submit(line.split(' ').nth(2).unwrap(), "/enrol", &fields)
+            .await
+            .unwrap();
+        let recovery_codes = between(&page, "<li><code>", '<');
+        assert_eq!(recovery_codes.len(), 10, "{page}");
+        self.secrets.push(key.clone());
+        self.secrets.push(recovery_codes[0].clone());
+        Person { key, recovery_codes }
+    }
+
+    async fn can_lift(&self, first: &str, second: &str, container: &str) -> bool {
+        self.by(first, &format!("hold place {container} --reason tip"))
+            .await
+            .good();
+        let lift = format!("hold lift {container} --reason checked");
+        self.by(first, &lift).await.good();
+        let approval = self.by(second, &lift).await;
+        let lifted = approval.code == Some(0);
+        assert!(lifted || approval.stderr.contains("OWN_RULING"), "{approval:?}");
+        lifted
+    }
+
+    async fn cannot_confirm(&self, by: &str, name: &str) {
+        let tried = self.by(by, &format!("user confirm {name} --reason seen")).await;
+        assert!(tried.stderr.contains("NOT_CONFIRMABLE"), "{tried:?}");
+    }
+
+    async fn stop(&mut self) {
+        for mut node in std::mem::take(&mut self.port.nodes) {
+            if let Some(id) = node.id() {
+                kill_process(Pid::from_raw(id as i32).unwrap(), Signal::TERM).unwrap();
+            }
+            node.wait().await.unwrap();
+        }
+    }
+}
+
+/// Stores the bodies of the OTLP/HTTP requests on one connection.
+async fn collect(stream: TcpStream, received: Arc<Mutex<Vec<u8>>>) -> std::io::Result<()> {
+    let (mut stream, mut line, mut length) = (BufReader::new(stream), String::new(), 0_usize);
+    while stream.read_line(&mut line).await? > 0 {
+        if let Some(value) = line.to_ascii_lowercase().strip_prefix("content-length:") {
+            length = value.trim().parse().unwrap();
+        } else if line == "\r\n" {
+            let mut body = vec![0_u8; length];
+            stream.read_exact(&mut body).await?;
+            received.lock().unwrap().extend(body);
+            stream
+                .write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n")
+                .await?;
+        }
+        line.clear();
+    }
+    Ok(())
+}
+
+fn files_under(path: &Path) -> Vec<PathBuf> {
+    match std::fs::read_dir(path) {
+        Ok(entries) => entries.flat_map(|entry| files_under(&entry.unwrap().path())).collect(),
+        Err(_) => Vec::from_iter(path.is_file().then(|| path.to_owned())),
+    }
+}
+
+/// Hex makes binary content searchable as text. Preallocated space at the end is left out.
+fn hex_of(file: &Path) -> String {
+    let bytes = std::fs::read(file).unwrap();
+    let used = bytes
+        .chunks(4096)
+        .rposition(|chunk| chunk != [0_u8; 4096])
+        .map_or(0, |last| (last + 1) * 4096);
+    hex::encode(&bytes[..used.min(bytes.len())])
+}
+
+/// Searches a node's data directory, its output, its telemetry, an audit pack and the exports. Only the personal store has credentials.
+fn assert_no_secrets(office: &Office) {
+    let node = office.console + 1;
+    let store = PathBuf::from(office.port.path(&format!("data-{node}"))).join(portcullis_personal::DIRECTORY);
+    let mut needles = Vec::from_iter(office.secrets.iter().map(hex::encode));
+    for file in files_under(&store) {
+        let text = String::from_utf8_lossy(&std::fs::read(file).unwrap()).into_owned();
+        assert!(!text.contains(PASSWORD));
+        for list in [between(&text, "\"hash\":[", ']'), between(&text, "\"totp_key\":[", ']')].concat() {
+            if let Ok(bytes) = serde_json::from_str::<Vec<u8>>(&format!("[{list}]")) {
+                needles.extend([
+                    hex::encode(&list),
+                    hex::encode(&bytes),
+                    hex::encode(hex::encode(&bytes)),
+                ]);
+            }
+        }
+    }
+    assert!(needles.len() > office.secrets.len(), "the store has no credentials");
+    needles.sort_unstable();
+    needles.dedup();
+    for place in [
+        format!("data-{node}").as_str(),
+        format!("log-{node}").as_str(),
+        "pack",
+        "lake",
+        "events",
+        "telemetry",
+    ] {
+        let files = files_under(Path::new(&office.port.path(place)));
+        assert!(!files.is_empty(), "{place}");
+        for file in files.iter().filter(|file| !file.starts_with(&store)) {
+            let content = hex_of(file);
+            assert!(
+                !needles.iter().any(|needle| content.contains(needle.as_str())),
+                "{} has a secret",
+                file.display()
+            );
+        }
+    }
+}
+
+/// The administrator tries to become two officers: with new accounts, a second administrator name, and a promoted spare account.
+async fn takeovers_fail(office: &mut Office) {
+    office.enrol(ADMINISTRATOR, "user add it2 --role administrator").await;
+    office.enrol("it2", "user add x --role officer").await;
+    office.enrol(ADMINISTRATOR, "user add spare --role viewer").await;
+    office.by("eva", "user confirm spare --reason seen").await.good();
+    office.port.grant("person/spare", "officer", &[]).await;
+    office.until("spare", "user ls").await;
+    assert!(!office.can_lift("x", "spare", "CSQU3054383").await);
+    let page = office.open("/targeting", &[]).await;
+    assert!(
+        page.contains("count as one person") && !page.contains(">Approve<"),
+        "{page}"
+    );
+    refused(&office.by("it2", "user confirm x --reason seen").await, "NOT_PERMITTED");
+    office.cannot_confirm("spare", "x").await;
+    office.cannot_confirm("x", "x").await;
+
+    office.port.grant("person/ghost", "officer", &[]).await;
+    let link = office
+        .by(ADMINISTRATOR, "access link person/ghost --reason test")
+        .await
+        .good();
+    office
+        .submit("ghost", "/login", &[("link", link["link"].as_str().unwrap())])
+        .await
+        .unwrap();
+    office.cannot_confirm("ghost", "x").await;
+}
+
+async fn codes_stay_spent_after_a_failover(office: &mut Office, eva: &Person, kim: &Person) {
+    let code = app_code(&eva.key, "1").await;
+    office.log_in("eva", PASSWORD, &code).await.unwrap();
+    office.log_in("eva", PASSWORD, &eva.recovery_codes[0]).await.unwrap();
+    let leader = office.by(ADMINISTRATOR, "cluster status").await.json()["leader"]
+        .as_u64()
+        .unwrap() as usize;
+    office.port.nodes[leader - 1].kill().await.unwrap();
+    office.console = leader % 3;
+    office.until(ADMINISTRATOR, "users").await;
+
+    let mut answers = Vec::new();
+    for (name, password, code) in [
+        ("eva", PASSWORD, &code),
+        ("eva", PASSWORD, &eva.recovery_codes[0]),
+        ("eva", "not her password", &code),
+        ("nobody", PASSWORD, &code),
+    ] {
+        let page = office.log_in(name, password, code).await.unwrap_err();
+        answers.push(between(&page, "role=\"alert\">", '<').concat());
+    }
+    assert!(
+        answers[0].contains("is wrong") && answers.iter().all(|one| *one == answers[0]),
+        "{answers:?}"
+    );
+
+    let code = app_code(&kim.key, "1").await;
+    let fields = [
+        ("recovery", kim.recovery_codes[0].as_str()),
+        ("code", code.as_str()),
+        ("new-password", NEW_PASSWORD),
+        ("repeated", NEW_PASSWORD),
+    ];
+    office.submit("kim", "/me/password", &fields[1..]).await.unwrap_err();
+    let page = office
+        .submit("kim", "/login/forgotten-password", &fields)
+        .await
+        .unwrap();
+    let codes = between(&page, "<li><code>", '<');
+    office.log_in("kim", PASSWORD, &codes[0]).await.unwrap_err();
+    office.log_in("kim", NEW_PASSWORD, &codes[0]).await.unwrap();
+    assert!(office.can_lift("eva", "kim", "MSKU1234565").await);
+    assert!(!office.can_lift("x", "spare", "TSTU2044032").await);
+}
+
+async fn two_officers_recover_from_a_restore(office: &mut Office, eva: &Person, invitation: &str) {
+    let node = office.console + 1;
+    let [data, config, backup] =
+        [format!("data-{node}"), format!("node-{node}.toml"), "backup".to_owned()].map(|name| office.port.path(&name));
+    run(&["cluster", "backup", "--data-dir", &data, "--to", &backup])
+        .await
+        .good();
+    std::fs::remove_dir_all(&data).unwrap();
+    run(&["cluster", "restore", "--config", &config, "--from", &backup])
+        .await
+        .good();
+    office.port.nodes = vec![office.port.node(node, true)];
+    let listed = eventually("the freeze lists the accounts", async || {
+        let shown = office.by(ADMINISTRATOR, "recovery show").await;
+        if shown.stdout.contains("account person/eva") {
+            Ok(shown.json())
+        } else {
+            Err(format!("{shown:?}"))
+        }
+    })
+    .await;
+    refused(&office.by("eva", "user ls").await, "SESSION_ENDED");
+    let page = office.open(&format!("/enrol?invitation={invitation}"), &[]).await;
+    assert!(page.contains("has expired"), "{page}");
+    office.log_in("eva", PASSWORD, &eva.recovery_codes[1]).await.unwrap();
+
+    // One officer is an administrator and resets the other, so only root can confirm.
+    office.enrol("eva", "user reset kim").await;
+    office.cannot_confirm("eva", "kim").await;
+    let entries = Vec::from_iter((1..=listed["entries"].as_array().unwrap().len()).map(|number| number.to_string()));
+    let confirm = format!("recovery confirm --reason checked --accept {}", entries.join(","));
+    office.by("eva", &confirm).await.good();
+    assert!(office.by("kim", &confirm).await.stderr.contains("OWN_RULING"));
+    office.by(ROOT, "user confirm kim --reason seen").await.good();
+    refused(
+        &office.by(ROOT, "alarm ack recovery:frozen --reason seen").await,
+        "NOT_PERMITTED",
+    );
+    assert_eq!(office.by("kim", &confirm).await.good()["frozen"], false);
+    office.by(ROOT, "alarm ack account:kim --reason seen").await.good();
+
+    refused(&office.by(ROOT, "user reset kim").await, "NOT_PERMITTED");
+    office.enrol(ROOT, "user reset it2").await;
+    for name in ["eva", "kim"] {
+        office
+            .by("it2", &format!("user remove {name} --reason left"))
+            .await
+            .good();
+    }
+    office
+        .log_in("eva", PASSWORD, &eva.recovery_codes[2])
+        .await
+        .unwrap_err();
+    office.enrol("it2", "user add eva --role officer").await;
+    office.enrol("it2", "user add y --role officer").await;
+    assert!(!office.can_lift("eva", "y", "MSKU1234565").await);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: accounts"]
+async fn four_eyes_and_secrets_hold_across_a_failover_and_a_restore() {
+    if !has("curl").await || !has("python3").await {
+        return;
+    }
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let telemetry = format!(
+        "[telemetry]\ncollector = \"http://{}\"\nprotocol = \"http/protobuf\"\nreleases_percent = 100\n",
+        listener.local_addr().unwrap()
+    );
+    let received = Arc::new(Mutex::new(Vec::<u8>::new()));
+    let sink = Arc::clone(&received);
+    tokio::spawn(async move {
+        while let Ok((stream, _)) = listener.accept().await {
+            tokio::spawn(collect(stream, Arc::clone(&sink)));
+        }
+    });
+    let office = &mut Office {
+        port: Port::found_with(&telemetry).await,
+        console: 0,
+        secrets: vec![PASSWORD.to_owned(), NEW_PASSWORD.to_owned()],
+    };
+    office.port.grant("person/ana", "auditor", &[]).await;
+    let eva = office
+        .enrol(ADMINISTRATOR, "user add eva --role officer --role administrator")
+        .await;
+    let kim = office.enrol(ADMINISTRATOR, "user add kim --role officer").await;
+    Box::pin(takeovers_fail(office)).await;
+    Box::pin(codes_stay_spent_after_a_failover(office, &eva, &kim)).await;
+    let invitation = office.invite(ADMINISTRATOR, "user add late --role officer").await;
+
+    let (pack, lake) = (office.port.path("pack"), office.port.path("lake"));
+    office
+        .port
+        .by(ADMINISTRATOR, &["audit", "export", "--to", &pack])
+        .await
+        .good();
+    run(&["audit", "verify", &pack]).await.good();
+    office.port.by(ADMINISTRATOR, &["export", "--to", &lake]).await.good();
+    let events = office.by(ADMINISTRATOR, "events tail --no-follow").await.stdout;
+    assert!(events.contains("credentials_replaced"), "{events}");
+    std::fs::write(office.port.path("events"), events).unwrap();
+    eventually("telemetry arrives", async || {
+        let arrived = !received.lock().unwrap().is_empty();
+        arrived.then_some(()).ok_or_else(String::new)
+    })
+    .await;
+    office.stop().await;
+    std::fs::write(office.port.path("telemetry"), received.lock().unwrap().as_slice()).unwrap();
+    assert_no_secrets(office);
+
+    Box::pin(two_officers_recover_from_a_restore(office, &eva, &invitation)).await;
+}
