@@ -3,7 +3,6 @@
 mod air_form;
 mod briefing;
 mod history;
-mod multipart;
 mod photos;
 mod result;
 mod work_list;

@@ -64,6 +64,7 @@ mod log;
 mod login;
 mod material;
 mod me;
+mod multipart;
 mod notes;
 mod people;
 mod policies;

@@ -13,11 +13,11 @@ use portcullis_proto::v1::examination_service_client::ExaminationServiceClient;
 use tokio::time::timeout;
 use tonic::Code;
 
-use super::multipart::{self, Part, Unreadable};
 use crate::api_client::ApiClient;
 use crate::controls::{FRESH, Problem, done, forbidden};
 use crate::frame::{Frame, View, failed, refused, request_field};
 use crate::language::say;
+use crate::multipart::{self, Part, Unreadable};
 use crate::words::hex;
 
 /// The API's limits for one photo, in bytes, and for the photos of an inspection.

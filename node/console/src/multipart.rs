@@ -11,21 +11,21 @@ const PARTS_MAX: usize = 80;
 const HEADERS_MAX: usize = 4096;
 
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Part {
-    pub(super) name: String,
+pub(crate) struct Part {
+    pub(crate) name: String,
     /// Set for a file field, and empty if no file was chosen.
-    pub(super) file_name: Option<String>,
-    pub(super) content: Bytes,
+    pub(crate) file_name: Option<String>,
+    pub(crate) content: Bytes,
 }
 
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Unreadable {
+pub(crate) enum Unreadable {
     /// Not such a body, or cut short.
     Malformed,
     TooManyParts,
 }
 
-pub(super) fn parts(content_type: &str, body: &Bytes) -> Result<Vec<Part>, Unreadable> {
+pub(crate) fn parts(content_type: &str, body: &Bytes) -> Result<Vec<Part>, Unreadable> {
     let delimiter = format!("\r\n--{}", boundary(content_type).ok_or(Unreadable::Malformed)?);
     let (next, opening) = (memmem::Finder::new(&delimiter), &delimiter.as_bytes()[2..]);
     let mut rest = body.strip_prefix(opening).ok_or(Unreadable::Malformed)?;
