@@ -187,6 +187,9 @@ impl Cli {
     pub(crate) fn read_with_flags() -> (Self, Flags) {
         let command = Self::command();
         let line = synonyms::resolve(&command, std::env::args_os().collect());
+        if let Some(error) = synonyms::ambiguous(&line) {
+            error.exit();
+        }
         let matches = command.get_matches_from(line);
         let flags = Flags::of(&matches).unwrap_or_else(|error| error.exit());
         if matches.subcommand_name() == Some("version") {

@@ -60,6 +60,22 @@ pub(super) fn resolve(root: &clap::Command, mut line: Vec<OsString>) -> Vec<OsSt
     line
 }
 
+const SENDING_FILES: &str = "each kind of file has its own command:
+
+  list or manifest   portcullis announce --declaration FILE
+  scan               portcullis scanner submit PATH
+  watch list         portcullis watchlist import NAME FILE
+  gate-out           portcullis inspection exit CONTAINER
+
+In the console, a clerk sends lists, scans and lists of gate-outs on the page Uploads.
+";
+
+/// The usage error for a word that could mean several commands.
+pub(super) fn ambiguous(line: &[OsString]) -> Option<clap::Error> {
+    matches!(line[next_word(line, 1)?].to_str()?, "import" | "upload")
+        .then(|| clap::Error::raw(clap::error::ErrorKind::InvalidSubcommand, SENDING_FILES))
+}
+
 /// Skips global options, all of which take a value.
 fn next_word(line: &[OsString], mut at: usize) -> Option<usize> {
     loop {
@@ -88,6 +104,15 @@ mod tests {
                 "{word}"
             );
         }
+    }
+
+    #[test]
+    fn import_and_upload_name_the_commands_for_each_kind_of_file() {
+        let hint = |line: &str| ambiguous(&Vec::from_iter(line.split(' ').map(OsString::from)));
+        for line in ["portcullis import list.xlsx", "portcullis -o json upload"] {
+            assert!(hint(line).unwrap().to_string().contains("announce --declaration"));
+        }
+        assert!(hint("portcullis watchlist import un un.xml").is_none());
     }
 
     #[test]
