@@ -5,6 +5,7 @@
 //! - [`declaration`]: WCO Data Model declarations to manifests
 //! - [`container_list`]: CSV and xlsx lists of containers to manifests
 //! - [`container_numbers`]: the containers that a refused file names
+//! - [`number_list`]: the container numbers in pasted text or a spreadsheet
 //! - [`xml`]: a hardened, lenient XML parser
 //! - [`table`]: CSV and xlsx tables
 //! - [`decimal`]: numbers with a decimal point or comma and thousands separators
@@ -19,6 +20,7 @@ pub mod declaration;
 pub mod file_type;
 mod goods_codes;
 mod identifiers;
+pub mod number_list;
 #[cfg(test)]
 mod planted;
 mod salvage;

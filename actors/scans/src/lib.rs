@@ -20,5 +20,6 @@ pub mod recording;
 pub mod scan_file;
 mod subject;
 mod trailer;
+pub mod upload;
 
 pub use evidence::{evidence_of, numbered, sensor_evidence};

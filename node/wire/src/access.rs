@@ -119,6 +119,7 @@ pub fn encode_role(role: Role) -> pb::Role {
         Role::FoodSafety => pb::Role::FoodSafety,
         Role::Police => pb::Role::Police,
         Role::ImageAnalyst => pb::Role::ImageAnalyst,
+        Role::Clerk => pb::Role::Clerk,
     }
 }
 

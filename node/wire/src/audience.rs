@@ -515,7 +515,8 @@ mod tests {
                 "observer",
                 "food-safety",
                 "police",
-                "image-analyst"
+                "image-analyst",
+                "clerk"
             ]
         );
     }

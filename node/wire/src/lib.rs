@@ -61,6 +61,7 @@ pub mod targeting;
 pub mod token;
 pub mod upgrade;
 pub mod user;
+pub mod upload;
 pub mod visit;
 pub mod vocabulary;
 pub mod watch;

@@ -21,7 +21,7 @@ use crate::audience::{Audience, WITHHELD_TEXT};
 use crate::inspection::{InspectionView, encode_status_headline, encode_with_policy};
 
 /// The roles outside customs that read containers.
-const LOGISTICS_ROLES: [Role; 3] = [Role::System, Role::Operator, Role::Observer];
+const LOGISTICS_ROLES: [Role; 4] = [Role::System, Role::Operator, Role::Observer, Role::Clerk];
 
 /// The read permissions of a caller, or of the subscriber of a webhook.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -58,7 +58,9 @@ impl Reader {
         }
         Self {
             audience: Audience::Logistics,
-            status_only: reading.iter().all(|grant| grant.role == Role::System),
+            status_only: reading
+                .iter()
+                .all(|grant| matches!(grant.role, Role::System | Role::Clerk)),
             terminals: reading.iter().map(|grant| grant.terminal.clone()).collect(),
         }
     }

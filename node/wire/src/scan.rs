@@ -210,6 +210,7 @@ pub(crate) fn encode_scan(scan: &Scan) -> pb::Scan {
         joined: scan.is_joined(),
         scanner_lane: lane.filter(|_| is_installed),
         signed_by_gateway: scan.origin.is_signed_by_gateway(),
+        uploaded_by: scan.uploader().unwrap_or_default().to_owned(),
         captured_at_ms: scan.captured_at.0,
         named: scan.named.to_string(),
         containers: scan.containers.into(),

@@ -135,6 +135,7 @@ roles! {
     13 FoodSafety "food-safety" "Places and lifts the holds of the food safety authority.",
     14 Police "police" "Places and lifts the holds of the police.",
     15 ImageAnalyst "image-analyst" "Reads the X-ray images that are allocated to them, and gives a verdict.",
+    16 Clerk "clerk" "Uploads lists, manifests and scans, and reports gate-outs.",
 }
 
 impl Role {
@@ -144,6 +145,7 @@ impl Role {
             Self::Monitor | Self::Observer | Self::PrivacyOfficer => Version::V3,
             Self::FoodSafety | Self::Police => Version::V4,
             Self::ImageAnalyst => Version::V5,
+            Self::Clerk => Version::V6,
             _ => Version::V2,
         }
     }

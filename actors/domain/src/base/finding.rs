@@ -140,6 +140,7 @@ finding_codes! {
     155 RecordDamaged "RECORD_DAMAGED" "A scanner's record could be read only in part, so it may have lost an alarm.",
     156 NumberMentioned "NUMBER_MENTIONED" "The text or path of a record mentions this container number.",
     157 ScanUnassigned "SCAN_UNASSIGNED" "A suspicious or damaged scan without a valid number may be of this container.",
+    158 ScanUploaded "SCAN_UPLOADED" "A person uploaded the scan, so no scanner or gateway vouches for it.",
     // About quadrupole resonance.
     160 NqrUnusable "NQR_UNUSABLE" "A quadrupole resonance (NQR) reading is unusable.",
     161 NqrMetalLoad "NQR_METAL_LOAD" "Metal in the coil lowered its quality factor, so goods may be shielded.",
@@ -244,7 +245,7 @@ impl FindingCode {
             | Self::OnHold => Version::V3,
             Self::ReleaseBlocked | Self::TextUnread | Self::GoodsVague | Self::DepartureUnreported => Version::V4,
             Self::Unannounced | Self::ScanUnreadable | Self::ImageCopied | Self::SharedImage => Version::V5,
-            Self::RecordDamaged | Self::NumberMentioned | Self::ScanUnassigned => Version::V6,
+            Self::RecordDamaged | Self::NumberMentioned | Self::ScanUnassigned | Self::ScanUploaded => Version::V6,
             Self::SealChanged | Self::MassChanged | Self::GoodsCorrected | Self::RouteChanged => Version::V5,
             Self::DocumentRefused | Self::SameLoad => Version::V5,
             Self::TraceUncalibrated | Self::CarbonDioxideHigh => Version::V5,
@@ -504,6 +505,7 @@ mod tests {
             F::RecordDamaged,
             F::NumberMentioned,
             F::ScanUnassigned,
+            F::ScanUploaded,
             // Only the ledger of version 5 finds these.
             F::SealChanged,
             F::MassChanged,

@@ -117,6 +117,7 @@ rules! {
     V6 OfficersConcede "Either of two officers who disagree can adopt the other's decision.",
     V6 AlarmsAreJoined "A portal alarm without a container number stops the containers that passed its lane at that time, and a clean record opens no case.",
     V6 LanesInterpretRecords "A submitted record waits in an inbox until its lane has interpreted it, and fusion shards compare scans with later documents.",
+    V6 UploadsNeedSecondPerson "An uploaded scan needs an officer's decision, and its uploader neither reads it nor releases its container.",
     V6 AllPassesCount "Any lane scans an unannounced container, a live repeat pass can satisfy a selection, and a second look can follow any pass.",
     V6 GasRemarksAreKept "A remark about fumigation or gas-emitting goods adds their UN number to the references of its document.",
     V6 CandidatesAreStopped "A suspicious scan or damaged record without a valid number stops its likely containers until it is assigned.",

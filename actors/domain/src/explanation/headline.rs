@@ -102,6 +102,8 @@ pub enum Control {
     ReadSuspicious,
     /// An image analyst could not read its scan.
     ReadUnreadable,
+    /// A person uploaded its scan, and no other officer has decided yet.
+    ScanUploaded,
 }
 
 /// Who reads a headline.
@@ -251,6 +253,7 @@ fn control(case: &Inspection, reader: Reader, flagged: bool) -> Option<Control> 
         }
         None if waits && case.findings.iter().any(is_contradiction) => Control::GoodsChanged,
         None if waits && reader == Reader::Customs && case.has_related_find() => Control::RelatedFind,
+        None if waits && is_customs && !flagged && case.has_only_clean_uploads_open() => Control::ScanUploaded,
         None if waits && reader == Reader::Customs && case.suspicion() > Tier::Release && !flagged => {
             Control::ScanRevised
         }

@@ -240,6 +240,7 @@ fn control(control: Control, grounds: &[&str]) -> String {
         Control::SeizureReversed => "Two officers reversed its seizure",
         Control::Unannounced => "It was scanned, and no document has named it yet",
         Control::Unidentified => "Its number is missing or misread",
+        Control::ScanUploaded => "Its scan was uploaded by hand",
         Control::ScanRevised => "An earlier analysis of its scan was suspicious",
         Control::AwaitsReading => "An image analyst has still to read its scan",
         Control::ReadSuspicious => "An image analyst found its scan suspicious",

@@ -191,7 +191,7 @@ impl Ledger {
 
     /// Whether a caller reports exits for some terminals only, and not for this container's.
     pub(super) fn is_of_other_terminal(&self, by: &Principal, case: &Inspection) -> bool {
-        const GATES: &[Role] = &[Role::System, Role::Operator];
+        const GATES: &[Role] = &[Role::System, Role::Operator, Role::Clerk];
         let own = Scope::Terminal(case.terminal.clone());
         let is_limited = |name: Name| {
             self.grant_for(&name, GATES, None).is_some() && self.grant_for(&name, GATES, Some(&own)).is_none()

@@ -170,7 +170,7 @@ impl Ledger {
             ExternalBody::Visit(command) => self.decide_visit(principal, command),
             ExternalBody::Recovery(command) => self.decide_recovery(principal, command),
             ExternalBody::ImageReview(command) => self.decide_image_review(principal, command),
-            ExternalBody::Scan(command) => self.decide_scan(command),
+            ExternalBody::Scan(command) => self.decide_scan(principal, command),
             ExternalBody::Webhook { name, command } => self.decide_webhook(name, command),
         }
     }

@@ -134,6 +134,11 @@ impl Ledger {
             let why = format!("{by} has read the image of review {review} already; somebody else has to");
             return refuse(RefusalReason::OwnRuling, "context.principal", why);
         }
+        if report.verdict == ImageVerdict::Clear && self.is_own_upload(by, review) {
+            let why =
+                format!("{by} counts as the uploader of the image of review {review}; somebody else has to clear it");
+            return refuse(RefusalReason::OwnRuling, "context.principal", why);
+        }
         let reading = ImageReading {
             by: by.clone(),
             at: self.now,

@@ -29,6 +29,7 @@ impl Ledger {
         check_reason(&asked.reason)?;
         self.may_be_ruled(inspection, asked.ruling)?;
         if asked.ruling == Ruling::Release {
+            self.check_not_uploader(by, inspection)?;
             self.check_release(inspection, asked.alone)?;
         }
         if asked.seen.0 != 0 && asked.seen != inspection.facts() {

@@ -13,6 +13,7 @@ mod plates;
 mod registry;
 mod traffic;
 mod trailers;
+mod uploads;
 mod visits;
 
 use std::sync::Arc;
@@ -27,7 +28,7 @@ use super::validation::{invalid, refuse};
 use super::{Decision, Ledger};
 use crate::base::codec::to_bytes;
 use crate::base::finding::{Finding, FindingCode};
-use crate::base::id::{DeviceId, Digest, InspectionNo, LaneId, PassNo};
+use crate::base::id::{DeviceId, Digest, InspectionNo, LaneId, PassNo, Principal};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::base::version::Rule;
 use crate::cluster::alarm::AlarmKey;
@@ -50,7 +51,7 @@ const SCANS_MAX: usize = 32;
 const EVIDENCE_MAX: usize = 160;
 
 impl Ledger {
-    pub(super) fn decide_scan(&self, command: ScanCommand) -> Result<Decision, Refusal> {
+    pub(super) fn decide_scan(&self, by: &Principal, command: ScanCommand) -> Result<Decision, Refusal> {
         match command {
             ScanCommand::Define(spec) => self.define_scanner(spec),
             ScanCommand::Install {
@@ -86,7 +87,12 @@ impl Ledger {
                 scan,
                 numbers,
                 same_plate,
-            } => self.receive_record((inspection, equipment), scan, numbers, same_plate),
+            } => self.receive_record(
+                (inspection, equipment),
+                uploads::attributed(scan, by),
+                numbers,
+                same_plate,
+            ),
             ScanCommand::Record {
                 inspection,
                 equipment,
@@ -334,7 +340,7 @@ impl Ledger {
             |case: &Inspection| case.conclusion.is_some() || (case.is_on_documents() && !case.is_unannounced());
         let may_hide_alarm =
             scan.is_damaged() && case.is_some_and(|case| is_decided(case) && case.scan(scan.id).is_none());
-        let suspicion = if may_hide_alarm {
+        let suspicion = if may_hide_alarm || case.is_some_and(|case| self.is_undecided_upload(case, &scan)) {
             suspicion.max(Tier::Review)
         } else {
             suspicion

@@ -71,7 +71,11 @@ fn causes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> BTreeMap<Ala
             undeclared.push(&**case);
         }
         let is_judged_next = || case.scan_to_reanalyse().is_some() || ledger.is_satisfied_by_scans(case);
-        if case.is_before_pass() && case.suspicion() > Tier::Release && !is_judged_next() {
+        if case.is_before_pass()
+            && case.suspicion() > Tier::Release
+            && !case.has_only_clean_uploads_open()
+            && !is_judged_next()
+        {
             let (equipment, no) = (&case.equipment, case.no);
             let detail =
                 format!("{equipment} ({no}) has a suspicious scan, and still waits for its manifest or another scan");

@@ -189,6 +189,9 @@ blockers! {
     MissingEvidence "missing_evidence" Officer Closes
         "A required sensor has delivered no usable record."
         "Wait for its record, order a rescan (`inspection refer --scan`), or decide without it.";
+    UploadedScan "uploaded_scan" Officer Closes
+        "One of its scans was uploaded by a person."
+        "An officer other than the uploader has to check that it shows this container, and decide.";
 }
 
 impl Blocker {
@@ -361,8 +364,15 @@ impl Inspection {
             Blocker::Stop => !self.visit.stops.is_empty(),
             Blocker::Identity => self.is_unidentified(),
             Blocker::SuspiciousScan => {
-                self.scans.iter().any(|one| one.suspicion > Tier::Release) || self.has_answered_verdict()
+                self.scans
+                    .iter()
+                    .any(|one| one.suspicion > Tier::Release && !one.is_clean_upload())
+                    || self.has_answered_verdict()
             }
+            Blocker::UploadedScan => self
+                .scans
+                .iter()
+                .any(|one| one.suspicion > Tier::Release && one.scan.uploader().is_some()),
             Blocker::SuspiciousImage => self.has_unanswered(ImageVerdict::Suspicious),
             Blocker::UnreadableImage => self.has_unanswered(ImageVerdict::Unreadable),
             Blocker::ImageReview => self.awaits_analyst(),

@@ -181,6 +181,11 @@ pub(crate) fn judge(policy: &Policy, scan: &Scan, case: &Case<'_>, is_copy: bool
 }
 
 impl RecordedScan {
+    /// Whether nothing but its upload can be the reason that it needs an officer.
+    pub(crate) fn is_clean_upload(&self) -> bool {
+        self.scan.uploader().is_some() && self.verdict.tier == Tier::Release && self.suspicion <= Tier::Review
+    }
+
     /// The suspicion after another analysis of this scan. Only the first declared goods lower it, and only a new reason raises it.
     pub(crate) fn suspicion_after(&self, scan: &Scan, verdict: &Verdict, is_undecided: bool) -> Tier {
         let same_input = self.scan.readings().eq(scan.readings()) && self.scan.findings == scan.findings;
@@ -291,6 +296,14 @@ impl Inspection {
         each.chain(adverse.then_some(Tier::Review))
             .max()
             .unwrap_or(Tier::Release)
+    }
+
+    /// Whether scans need an officer, and only because they were uploaded.
+    pub(crate) fn has_only_clean_uploads_open(&self) -> bool {
+        let mut open = self.scans.iter().filter(|one| one.suspicion > Tier::Release).peekable();
+        open.peek().is_some()
+            && open.all(RecordedScan::is_clean_upload)
+            && !self.image_reviews.iter().any(|one| one.is_adverse())
     }
 
     /// What the sensors of a scan say.

@@ -305,6 +305,7 @@ impl Scan {
             || self.has_file(FileKind::Weighing)
             || self.has_file(FileKind::Recognition)
             || self.is_damaged()
+            || self.uploader().is_some()
             || self.has_finding(FindingCode::NumberMentioned)
     }
 
@@ -352,6 +353,20 @@ impl Scan {
                 .files
                 .iter()
                 .any(|file| file.kind == FileKind::Image && file.stored.is_none())
+    }
+
+    /// The person who uploaded it; none if a gateway or lane delivered it.
+    pub fn uploader(&self) -> Option<&str> {
+        let mark = self.findings.iter().find(|one| one.code == FindingCode::ScanUploaded)?;
+        Some(&mark.detail)
+    }
+
+    /// Marks it as uploaded. The mark is the first finding, so that the limit never cuts it.
+    pub fn set_uploader(&mut self, name: &str) {
+        self.findings.retain(|one| one.code != FindingCode::ScanUploaded);
+        self.findings
+            .insert(0, Finding::new(FindingCode::ScanUploaded, "record", name));
+        self.findings.truncate(FINDINGS_MAX);
     }
 
     pub(crate) fn is_damaged(&self) -> bool {

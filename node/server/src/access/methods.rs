@@ -61,6 +61,7 @@ const WATCHERS: &[Role] = &[
     Analyst,
     Administrator,
     Observer,
+    Role::Clerk,
     Monitor,
     ImageAnalyst,
 ];
@@ -87,6 +88,8 @@ const HOLD_READERS: &[Role] = &[Officer, SeniorOfficer, Analyst, Auditor, FoodSa
 const TARGETERS: &[Role] = &[Analyst, SeniorOfficer];
 const NAME_READERS: &[Role] = &[Officer, SeniorOfficer, Analyst, Auditor, PrivacyOfficer];
 const GATES: &[Role] = &[System, Operator];
+const GATES_AND_CLERKS: &[Role] = &[System, Operator, Role::Clerk];
+pub(crate) const CLERKS: &[Role] = &[Role::Clerk];
 /// Who moves and cancels vessel calls.
 const PLANNERS: &[Role] = &[System, Operator, Officer, SeniorOfficer];
 /// Who submits the records of installed scanners.
@@ -136,7 +139,7 @@ pub const METHODS: &[(&str, Who)] = &[
     ("ClusterService/WriteState", Who::Roles(RUNS)),
     ("DocumentService/GetDocument", Who::Roles(NAME_READERS)),
     ("DocumentService/ListDocuments", Who::Roles(NAME_READERS)),
-    ("DocumentService/SubmitDocument", Who::Roles(GATES)),
+    ("DocumentService/SubmitDocument", Who::Roles(GATES_AND_CLERKS)),
     (
         "DrillService/ApproveDrill",
         Who::Roles(&[Operator, SeniorOfficer, Administrator]),
@@ -167,7 +170,7 @@ pub const METHODS: &[(&str, Who)] = &[
     ("InspectionService/ListCases", Who::Roles(READERS)),
     ("InspectionService/ListInspections", Who::Roles(READERS)),
     ("InspectionService/ListSimilarCases", Who::Roles(POLICY_READERS)),
-    ("InspectionService/RecordExit", Who::Roles(GATES)),
+    ("InspectionService/RecordExit", Who::Roles(GATES_AND_CLERKS)),
     ("InspectionService/ReportDeparture", Who::Roles(GATES)),
     ("InspectionService/ReserveInspection", Who::Roles(JUDGES)),
     // Each command in it is looked at by itself.
@@ -305,6 +308,7 @@ pub const METHODS: &[(&str, Who)] = &[
             Analyst,
             Administrator,
             Device,
+            Role::Clerk,
         ]),
     ),
     ("ScanService/RemoveScanner", Who::Roles(RUNS)),
@@ -344,6 +348,10 @@ pub const METHODS: &[(&str, Who)] = &[
     ),
     ("UserService/RemoveUser", Who::Roles(&[Administrator])),
     ("UserService/ResetUser", Who::Roles(&[Administrator])),
+    ("UploadService/PreviewDocument", Who::Roles(CLERKS)),
+    ("UploadService/PreviewGateOuts", Who::Roles(CLERKS)),
+    ("UploadService/ReportGateOuts", Who::Roles(CLERKS)),
+    ("UploadService/UploadScan", Who::Roles(CLERKS)),
     ("VisitService/AddStandingPermit", Who::Roles(JUDGES)),
     ("VisitService/CancelPermit", Who::Roles(JUDGES)),
     ("VisitService/CancelStandingPermit", Who::Roles(JUDGES)),

@@ -41,6 +41,7 @@ use portcullis_proto::v1::search_service_server::SearchServiceServer;
 use portcullis_proto::v1::sharing_service_server::SharingServiceServer;
 use portcullis_proto::v1::targeting_service_server::TargetingServiceServer;
 use portcullis_proto::v1::user_service_server::UserServiceServer;
+use portcullis_proto::v1::upload_service_server::UploadServiceServer;
 use portcullis_proto::v1::visit_service_server::VisitServiceServer;
 use portcullis_proto::v1::watchlist_service_server::WatchlistServiceServer;
 use portcullis_proto::v1::webhook_service_server::WebhookServiceServer;
@@ -136,6 +137,7 @@ pub(super) fn serve(
         .add_service(public!(ExaminationServiceServer))
         .add_service(public!(AuditServiceServer))
         .add_service(public!(DocumentServiceServer))
+        .add_service(public!(UploadServiceServer))
         .add_service(public!(CaseworkServiceServer))
         .add_service(public!(WebhookServiceServer))
         .add_service(public!(PracticeServiceServer))
@@ -236,6 +238,7 @@ const TOGETHER: [&str; 23] = [
     ReadingRoomServiceServer::<Gateway>::NAME,
     SharingServiceServer::<Gateway>::NAME,
     UserServiceServer::<Gateway>::NAME,
+    UploadServiceServer::<Gateway>::NAME,
     WatchlistServiceServer::<Gateway>::NAME,
     WebhookServiceServer::<Gateway>::NAME,
 ];

@@ -7,6 +7,7 @@ mod gas_remarks;
 mod interchange;
 mod list;
 mod omitted;
+mod preview;
 mod read;
 mod refusals;
 
@@ -185,6 +186,15 @@ async fn submit(
     }
 }
 
+fn port_of(core: &Core) -> read::Port<'_> {
+    read::Port {
+        locodes: &core.config.cluster.locodes,
+        now: core.port_time.now(),
+        time_zone: jiff::tz::TimeZone::get(&core.config.time_zone).unwrap_or(jiff::tz::TimeZone::UTC),
+        cluster_version: core.consensus.peek(Ledger::version),
+    }
+}
+
 async fn read_and_apply(
     core: &Core,
     lists: &Lists,
@@ -193,13 +203,7 @@ async fn read_and_apply(
     original: Arc<Record>,
     begin: ExternalCommand,
 ) -> Result<pb::SubmitDocumentResponse, Status> {
-    let port = read::Port {
-        locodes: &core.config.cluster.locodes,
-        now: core.port_time.now(),
-        time_zone: jiff::tz::TimeZone::get(&core.config.time_zone).unwrap_or(jiff::tz::TimeZone::UTC),
-        cluster_version: core.consensus.peek(Ledger::version),
-    };
-    let document = block_in_place(|| read::read(submission, &port));
+    let document = block_in_place(|| read::read(submission, &port_of(core)));
     let mut document = match document {
         Ok(document) => document,
         Err(invalid) => {

@@ -46,6 +46,7 @@ mod submit;
 mod targeting;
 mod traces;
 mod users;
+mod uploads;
 mod visits;
 mod watch;
 mod watchlists;

@@ -9,6 +9,7 @@ mod plates;
 mod reanalysis;
 mod records;
 mod stored;
+mod upload;
 
 use std::sync::{Arc, Mutex};
 
@@ -90,7 +91,7 @@ impl ScanService for Gateway {
         request: Request<pb::SubmitScanRequest>,
     ) -> Result<Response<pb::SubmitScanResponse>, Status> {
         let asked = Asked::of(&self.core, &request);
-        Box::pin(self.scans.submit(&asked, request.into_inner()))
+        Box::pin(self.scans.submit(&asked, request.into_inner(), intake::Sender::Gateway))
             .await
             .map(Response::new)
     }

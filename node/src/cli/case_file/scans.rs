@@ -13,6 +13,7 @@ pub(in crate::cli) fn text(case: &v1::Inspection, records: &[v1::ScanRecord], la
             scan.verdict.clone().unwrap_or_default(),
         );
         let source = match (scan.lane, scan.signed_by_gateway) {
+            _ if !scan.uploaded_by.is_empty() => format!("{}, uploaded by {}", scan.scanner, scan.uploaded_by),
             (Some(lane), _) => format!("lane-{lane}"),
             (None, true) => format!("{}, signed by its gateway", scan.scanner),
             (None, false) => format!("{}, unsigned", scan.scanner),

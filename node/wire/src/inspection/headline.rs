@@ -120,6 +120,7 @@ fn encode_control(control: Control) -> pb::headline::Control {
         Control::SeizureReversed => To::SeizureReversed,
         Control::Unannounced => To::Unannounced,
         Control::Unidentified => To::Unidentified,
+        Control::ScanUploaded => To::ScanUploaded,
         Control::ScanRevised => To::ScanRevised,
         Control::AwaitsReading => To::AwaitsReading,
         Control::ReadSuspicious => To::ReadSuspicious,

@@ -69,7 +69,9 @@ impl Ledger {
             .iter()
             .filter(|(queue, _)| self.serves(analyst, duty, queue))
         {
-            let free = ids.iter().filter(|id| !taken.contains(*id));
+            let free = ids
+                .iter()
+                .filter(|id| !taken.contains(*id) && !self.is_own_upload(analyst, **id));
             oldest.extend(free.take(DRAWN_AMONG).map(|id| (queue.ended, *id)));
         }
         // Containers that wait go before those that have left.
@@ -99,7 +101,7 @@ impl Ledger {
 
     fn may_take(&self, analyst: &Principal, duty: &Duty, id: EntryNo) -> bool {
         let queue = self.open_review(id).and_then(OpenReview::queue);
-        queue.is_some_and(|queue| self.serves(analyst, duty, &queue))
+        queue.is_some_and(|queue| self.serves(analyst, duty, &queue)) && !self.is_own_upload(analyst, id)
     }
 
     fn has_timed_out(&self, duty: &Duty, now: Timestamp) -> bool {

@@ -55,7 +55,11 @@ impl Ledger {
                     .traffic
                     .inbox
                     .push((*inspection, equipment), scan, numbers, spot.at);
-                self.scans.note_delivery(scan, spot.at);
+                // An upload does not show that the scanner's link works.
+                match scan.uploader() {
+                    Some(_) => self.note_upload(scan, spot.at),
+                    None => self.scans.note_delivery(scan, spot.at),
+                }
                 self.note_same_plate(scan, same_plate);
                 self.follow(spot, *inspection, actor, event);
             }

@@ -6,9 +6,10 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use imbl::Vector;
+use imbl::{OrdMap, Vector};
 
 use super::plates::SAME_PLATE_MAX;
+use super::uploads::Upload;
 use super::visits::ScanTarget;
 use super::{SCANS_MAX, check_record, has_room, overflow_alarm};
 use crate::base::codec::canonical;
@@ -41,11 +42,13 @@ pub struct RecordTask {
 pub(super) struct Inbox {
     /// Of all lanes, in order of receipt.
     parts: Vector<Part>,
+    /// The recent records that people uploaded, by id. They stay here after their interpretation.
+    pub(super) uploads: OrdMap<Digest, Upload>,
     /// The visits that a new revision of a record no longer names. Empty between commands.
     misattached: Vector<(Digest, InspectionNo, EquipmentId)>,
 }
 
-canonical!(struct Inbox { parts } besides { misattached });
+canonical!(struct Inbox { parts, uploads } besides { misattached });
 
 /// One container's part in a record.
 #[derive(Debug, Clone, PartialEq)]

@@ -94,7 +94,7 @@ pub(in crate::ledger) struct Ended {
     pub(in crate::ledger) declarations: Vec<PackedManifest>,
     pub(in crate::ledger) reports: Vec<RecordedReport>,
     pub(in crate::ledger) baseline: Option<Baseline>,
-    terminal: Option<TerminalId>,
+    pub(in crate::ledger) terminal: Option<TerminalId>,
 }
 
 impl Ended {

@@ -3,6 +3,7 @@
 mod allocation;
 mod properties;
 mod release;
+mod uploads;
 
 use portcullis_domain::casework::ImageMark;
 use portcullis_domain::command::{AllocationCommand, ImageReviewCommand, VisitCommand};

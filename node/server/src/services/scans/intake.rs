@@ -28,7 +28,7 @@ use tonic_types::StatusExt as _;
 use super::analysis::{add_decoded, read_originals};
 use super::stored::{Original, copy_files};
 use super::{Scans, check_terminal};
-use crate::access::methods::SUBMITTERS;
+use crate::access::methods::{CLERKS, SUBMITTERS};
 use crate::closed::deletion;
 use crate::personal::Kind;
 use crate::services::targeting::invalid;
@@ -48,6 +48,14 @@ pub(super) struct Intake<'a> {
     pub(super) route: Route,
 }
 
+/// Who submits a record.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Sender {
+    Gateway,
+    /// A person, who cannot sign with the gateway's key.
+    Clerk,
+}
+
 /// Where a record is interpreted.
 pub(super) enum Route {
     /// By its lane.
@@ -64,6 +72,7 @@ impl Scans {
         &self,
         asked: &Asked,
         mut request: pb::SubmitScanRequest,
+        sender: Sender,
     ) -> Result<pb::SubmitScanResponse, Status> {
         let deadline = Instant::now() + asked.within;
         let context = asked.context(&mut request.context)?;
@@ -76,8 +85,9 @@ impl Scans {
         }
         let scanner = ledger.known_scanner(&submission.scanner);
         let spec = &scanner.map_err(|refusal| status::refused(&refusal))?.spec;
-        check_terminal(&ledger, asked, SUBMITTERS, &spec.terminal)?;
-        let signed = check_signature(spec, &submission, &request.signature)?;
+        let roles = if sender == Sender::Clerk { CLERKS } else { SUBMITTERS };
+        check_terminal(&ledger, asked, roles, &spec.terminal)?;
+        let signed = sender == Sender::Gateway && check_signature(spec, &submission, &request.signature)?;
 
         let files = submission
             .files
@@ -89,8 +99,11 @@ impl Scans {
         named.extend(named.is_empty().then(|| placeholder(submission.id, 0)));
         let (mut scan, personal) = self.scan_of(&submission, signed, &request.signature);
         scan.containers = named.len() as u8;
+        if sender == Sender::Clerk {
+            scan.set_uploader(context.principal.as_str());
+        }
         let is_limited = |name| {
-            let has = |scope| ledger.grant_for(name, SUBMITTERS, scope).is_some();
+            let has = |scope| ledger.grant_for(name, roles, scope).is_some();
             has(None) && !has(Some(&Scope::Port))
         };
         scan.limited_to = asked

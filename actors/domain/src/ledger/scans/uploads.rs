@@ -1,0 +1,100 @@
+//! Scans that a person uploaded. Anybody can upload a clean image, so a second person has to read it and to decide (P15).
+
+use std::sync::Arc;
+
+use crate::base::codec::canonical;
+use crate::base::id::{Digest, EntryNo, Principal, Timestamp};
+use crate::base::refusal::{Refusal, RefusalReason};
+use crate::base::version::Rule;
+use crate::ledger::Ledger;
+use crate::screening::image_review::ImageSource;
+use crate::screening::inspection::Inspection;
+use crate::screening::policy::Tier;
+use crate::sensing::scan::Scan;
+
+/// 90 days, which outlasts the review of an ended visit. An open visit names the uploader in its scan for good.
+const UPLOAD_KEPT_MS: u64 = 90 * 24 * 3600 * 1000;
+
+/// The uploader's origins at the time of an upload. Those of a login would otherwise lapse within a day or two.
+#[derive(Debug, Clone, PartialEq)]
+pub(super) struct Upload {
+    at: Timestamp,
+    origins: Vec<String>,
+}
+
+canonical!(struct Upload { at, origins });
+
+/// Makes an upload name the principal of its command.
+pub(super) fn attributed(mut scan: Arc<Scan>, by: &Principal) -> Arc<Scan> {
+    if scan.uploader().is_some() {
+        Arc::make_mut(&mut scan).set_uploader(by.as_str());
+    }
+    scan
+}
+
+impl Ledger {
+    pub(super) fn note_upload(&mut self, scan: &Scan, at: Timestamp) {
+        let origins = self.uploader_origins(scan.id, Some(scan));
+        let uploads = &mut self.scans.traffic.inbox.uploads;
+        let expired = uploads
+            .iter()
+            .filter(|(_, one)| at.millis_since(one.at) > UPLOAD_KEPT_MS);
+        for id in Vec::from_iter(expired.map(|(id, _)| *id)) {
+            uploads.remove(&id);
+        }
+        uploads.insert(scan.id, Upload { at, origins });
+    }
+
+    /// Whether a scan is an upload that no officer's release has covered yet.
+    pub(super) fn is_undecided_upload(&self, case: &Inspection, scan: &Scan) -> bool {
+        self.holds(Rule::UploadsNeedSecondPerson)
+            && scan.uploader().is_some()
+            && case
+                .scan(scan.id)
+                .is_none_or(|known| known.suspicion > Tier::Release || known.scan.revision != scan.revision)
+    }
+
+    /// Refuses a release by somebody who can have uploaded one of the container's scans, also in an emergency.
+    pub(in crate::ledger) fn check_not_uploader(&self, by: &Principal, case: &Inspection) -> Result<(), Refusal> {
+        let recorded = case.scans.iter().map(|one| &*one.scan);
+        for scan in recorded.chain(self.scans.traffic.inbox.records_of(case.no)) {
+            if self.may_have_uploaded(by, scan.id, Some(scan)) {
+                let why = format!(
+                    "{by} uploaded a scan of {}, or counts as the same person as its uploader; another officer has to release it",
+                    case.no
+                );
+                return Err(Refusal::new(RefusalReason::OwnRuling, "context.principal", why));
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether somebody can have uploaded the image of an open review.
+    pub(in crate::ledger) fn is_own_upload(&self, by: &Principal, review: EntryNo) -> bool {
+        self.open_review(review)
+            .is_some_and(|open| match open.review.task.source {
+                ImageSource::Scan(id) => {
+                    let recorded = self.cases.get(open.inspection).and_then(|case| case.scan(id));
+                    self.may_have_uploaded(by, id, recorded.map(|one| &*one.scan))
+                }
+                ImageSource::Pass(_) => false,
+            })
+    }
+
+    fn may_have_uploaded(&self, by: &Principal, id: Digest, scan: Option<&Scan>) -> bool {
+        let origins = self.uploader_origins(id, scan);
+        !origins.is_empty() && self.origins_of(by).iter().any(|origin| origins.contains(origin))
+    }
+
+    /// The origins then and now; empty unless the scan was uploaded. `scan` is none once its visit has ended.
+    fn uploader_origins(&self, id: Digest, scan: Option<&Scan>) -> Vec<String> {
+        let uploader = scan.and_then(|scan| scan.uploader()?.parse::<Principal>().ok());
+        let mut origins = uploader.map(|name| self.origins_of(&name)).unwrap_or_default();
+        if let Some(upload) = self.scans.traffic.inbox.uploads.get(&id) {
+            origins.extend_from_slice(&upload.origins);
+        }
+        origins.sort_unstable();
+        origins.dedup();
+        origins
+    }
+}

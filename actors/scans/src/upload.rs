@@ -1,0 +1,183 @@
+//! Reads the files that a person uploads for one vehicle. A gateway has to deliver whatever it finds, but a person can correct a
+//! mistake, so an incomplete or ambiguous upload is refused.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use portcullis_domain::scan::FileKind;
+use portcullis_domain::text_file;
+
+use crate::originals::{ViewFinder, portal_start_ms};
+use crate::record::{Mapping, Record, RecordError, kind_of, matches, numbers_in};
+use crate::scan_file::dimensions;
+
+/// The contents of an upload.
+#[derive(Debug)]
+pub struct Upload {
+    /// The scanner's record, completed from the files and the typed numbers.
+    pub record: Record,
+    /// The position and kind of each file, the main image first.
+    pub files: Vec<(usize, FileKind)>,
+}
+
+/// Reads files by name and content. A TOML file is the record's mapping; without one, local times are in `time_zone`.
+///
+/// # Errors
+/// A message for the uploader, when a file is unreadable or missing, or the container numbers are missing or contradictory.
+pub fn read(files: &[(&str, &[u8])], typed_numbers: &str, time_zone: &str) -> Result<Upload, String> {
+    let mut kinds = Vec::from_iter(files.iter().map(|(name, _)| kind_of(name)));
+    let mut record = find_record(files, &mut kinds, time_zone)?;
+    let mut sorted: Vec<(usize, FileKind)> = Vec::new();
+    for (path, kind) in &record.files {
+        let wanted = path.rsplit(['/', '\\']).next().unwrap_or_default();
+        match files.iter().position(|(name, _)| name.eq_ignore_ascii_case(wanted)) {
+            Some(at) if sorted.iter().all(|(known, _)| *known != at) => {
+                sorted.push((at, if *kind == FileKind::Record { kinds[at] } else { *kind }));
+            }
+            None if kind.is_interpreted() => return Err(format!("the record names {wanted}; choose that file too")),
+            _ => {}
+        }
+    }
+    // Beside a record, several pictures may be photos and previews.
+    let pictures = kinds.iter().filter(|kind| **kind == FileKind::Image).count();
+    let may_be_photos = !record.measurements.is_empty() || (pictures > 1 && record != Record::default());
+    for (at, kind) in kinds.into_iter().enumerate() {
+        let kind = match kind {
+            _ if sorted.iter().any(|(known, _)| *known == at) => continue,
+            FileKind::Image if may_be_photos => FileKind::Photo,
+            FileKind::Portal if matches("*background*", files[at].0) => FileKind::Background,
+            kind => kind,
+        };
+        sorted.push((at, kind));
+    }
+    let main = record
+        .measurements
+        .is_empty()
+        .then(|| find_main_image(files, &mut sorted))
+        .flatten();
+    let (mut finder, mut in_names) = (ViewFinder::new(main.unwrap_or_default()), BTreeSet::new());
+    for (at, kind) in &mut sorted {
+        let (name, content) = files[*at];
+        match *kind {
+            FileKind::Photo if main.is_some() && finder.is_view(name, content) => *kind = FileKind::Image,
+            FileKind::Image | FileKind::LowEnergyImage => {
+                dimensions(content).map_err(|error| format!("{name}: {error}"))?;
+            }
+            FileKind::Portal => record.captured_at_ms = record.captured_at_ms.or_else(|| portal_start_ms(content)),
+            _ => {}
+        }
+        in_names.extend(Some(numbers_in(name)).filter(|numbers| kind.is_interpreted() && !numbers.is_empty()));
+    }
+    if record.measurements.is_empty() && !sorted.iter().any(|(_, kind)| kind.is_interpreted()) {
+        return Err("there is no X-ray image or N42 record; choose a JPEG, PNG, TIFF, PGM or N42 file".to_owned());
+    } else if in_names.len() > 1 {
+        return Err("the file names have different container numbers; upload one vehicle at a time".to_owned());
+    }
+    record.containers = choose_numbers(&record, typed_numbers, in_names.pop_first())?;
+    Ok(Upload { record, files: sorted })
+}
+
+/// Moves the main image to the front and returns it: the first known image, or else the largest X-ray among the pictures.
+fn find_main_image<'a>(files: &[(&str, &'a [u8])], sorted: &mut [(usize, FileKind)]) -> Option<&'a [u8]> {
+    sorted.sort_by_key(|&(at, kind)| (kind == FileKind::Photo).then_some(Reverse(files[at].1.len())));
+    let mut finder = ViewFinder::new(&[]);
+    let position = sorted.iter().position(|&(at, kind)| {
+        kind == FileKind::Image || (kind == FileKind::Photo && finder.is_view(files[at].0, files[at].1))
+    })?;
+    sorted[..=position].rotate_right(1);
+    sorted[0].1 = FileKind::Image;
+    Some(files[sorted[0].0].1)
+}
+
+/// Returns an empty record if there is none. Corrects the kind of N42 files that are named like a record.
+fn find_record(files: &[(&str, &[u8])], kinds: &mut [FileKind], time_zone: &str) -> Result<Record, String> {
+    let mapping = match files.iter().find(|(name, _)| matches("*.toml", name)) {
+        Some((name, content)) => {
+            let text = text_file::decode(content).map_err(|error| format!("{name}: {error}"))?;
+            Some(Mapping::parse(&text).map_err(|error| format!("{name}: {error}"))?)
+        }
+        None => Mapping::parse(&format!("time_zone = {time_zone:?}")).ok(),
+    };
+    let (mut found, mut unknown) = (None, None);
+    for ((name, content), kind) in files.iter().zip(kinds) {
+        if !matches("*.xml", name) && !matches("*.json", name) {
+            continue;
+        }
+        match Record::read(content, mapping.as_ref()) {
+            Ok(_) if found.is_some() => return Err(format!("{name} is a second record; upload one vehicle at a time")),
+            Ok(record) => found = Some(record),
+            Err(RecordError::N42) => *kind = FileKind::Portal,
+            Err(RecordError::UnknownLayout) => unknown = Some(name),
+            Err(error) => return Err(format!("{name}: {error}; export it again")),
+        }
+    }
+    match (found, unknown) {
+        (None, Some(name)) => Err(format!(
+            "{name} has an unknown layout; choose the scanner's mapping file too"
+        )),
+        (found, _) => Ok(found.unwrap_or_default()),
+    }
+}
+
+fn choose_numbers(record: &Record, text: &str, in_names: Option<Vec<String>>) -> Result<Vec<String>, String> {
+    let (typed, recorded) = (numbers_in(text), numbers_in(&record.containers.join(",")));
+    if text.chars().filter(|c| c.is_alphanumeric()).count() != typed.concat().len() {
+        Err("a typed container number is incomplete; write it like MSKU1234565".to_owned())
+    } else if typed.is_empty() {
+        let known = Some(record.containers.clone()).filter(|numbers| !numbers.is_empty());
+        known
+            .or(in_names)
+            .ok_or_else(|| "no record or file name has a container number; type it".to_owned())
+    } else if record.lacks_number() && typed.len() >= record.containers.len() {
+        Ok(typed)
+    } else if BTreeSet::from_iter(&typed) == BTreeSet::from_iter(&recorded) {
+        Ok(record.containers.clone())
+    } else {
+        Err(format!(
+            "the record is of {}; check the files and the typed number",
+            record.containers.join(" and ")
+        ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const IMAGE: &[u8] = include_bytes!("../../../docs/samples/honest.png");
+    const RECORD: &[u8] = br#"<manifest><accession>7</accession><createdate>2026-03-01T13:00:00</createdate>
+        <attribute name="Container1">MSKU1234565</attribute><file type="XRAYJPEG">D:\scans\A.PNG</file>
+        <searchfound>1</searchfound></manifest>"#;
+
+    #[test]
+    fn a_record_gives_the_number_the_local_time_and_the_vendors_alarm() {
+        let Upload { record, files } = read(&[("7.xml", RECORD), ("a.png", IMAGE)], "", "Europe/Berlin").unwrap();
+        assert_eq!(files, [(1, FileKind::Image), (0, FileKind::Record)]);
+        assert_eq!(record.containers, ["MSKU1234565"]);
+        assert_eq!(
+            (record.captured_at_ms, record.alarms.len()),
+            (Some(1_772_366_400_000), 1)
+        );
+    }
+
+    #[test]
+    fn a_bare_image_has_the_typed_number_or_that_of_its_name() {
+        for (name, typed) in [("a.png", "msku 123456-5"), ("MSKU1234565.png", "")] {
+            assert_eq!(
+                read(&[(name, IMAGE)], typed, "UTC").unwrap().record.containers,
+                ["MSKU1234565"]
+            );
+        }
+    }
+
+    #[test]
+    fn an_incomplete_or_ambiguous_upload_is_refused_with_its_cause() {
+        let refused = |files: &[(&str, &[u8])], typed: &str| read(files, typed, "UTC").unwrap_err();
+        assert!(refused(&[("7.xml", RECORD)], "").contains("A.PNG"));
+        assert!(refused(&[("7.xml", RECORD), ("a.png", IMAGE)], "TCLU7654320").contains("is of MSKU1234565"));
+        assert!(refused(&[("a.png", IMAGE)], "").contains("type it"));
+        assert!(refused(&[("a.png", IMAGE)], "MSKU1234565, TCLU76").contains("incomplete"));
+        assert!(refused(&[("a.png", RECORD)], "MSKU1234565").starts_with("a.png: "));
+        assert!(refused(&[("MSKU1234565.png", IMAGE), ("TCLU7654320.png", IMAGE)], "").contains("one vehicle"));
+    }
+}

@@ -1,0 +1,56 @@
+//! Reads a document without applying it.
+
+use std::collections::BTreeSet;
+
+use portcullis_actors::block_in_place;
+use portcullis_domain::command::ExternalBody;
+use portcullis_personal::Record;
+use portcullis_proto::v1 as pb;
+use portcullis_wire::document::{add_findings, decode_submission};
+use portcullis_wire::upload::encode_previewed;
+use tokio::time::timeout;
+use tonic::Status;
+
+use super::{Intake, port_of, read};
+use crate::services::targeting::invalid;
+use crate::services::{Asked, Core, full};
+
+const CONTAINERS_SHOWN: usize = 500;
+const FINDINGS_SHOWN: usize = 100;
+
+impl Intake {
+    pub(in crate::services) async fn preview(
+        &self,
+        core: &Core,
+        asked: &Asked,
+        request: pb::SubmitDocumentRequest,
+    ) -> Result<pb::PreviewDocumentResponse, Status> {
+        let submission = decode_submission(request).map_err(invalid)?;
+        let original = block_in_place(|| Record::document(submission.content.to_vec()));
+        let begin = ExternalBody::Document(submission.begin(original.id()));
+        core.access
+            .sign(&asked.caller, &mut submission.context.clone().command(begin))?;
+        let Ok(Some(_permits)) = timeout(asked.within, self.admit(&original)).await else {
+            return Err(full("OVERLOADED", "this node is busy with other documents; try again"));
+        };
+        let document = block_in_place(|| read::read(&submission, &port_of(core))).map_err(invalid)?;
+        let mut response = pb::PreviewDocumentResponse::default();
+        add_findings(&mut response.findings, &document.findings);
+        let (mut items, mut types) = (Vec::<read::Item>::new(), BTreeSet::new());
+        for message in document.messages {
+            response.cancels_unlisted |= message.supersedes.is_some();
+            response.findings.extend(message.header.findings);
+            types.insert(message.header.r#type);
+            items.extend(message.items);
+        }
+        response.findings.truncate(FINDINGS_SHOWN);
+        response.message_types = Vec::from_iter(types);
+        response.total = items.len() as u32;
+        items.sort_by_key(|item| item.result.outcome() != pb::ContainerOutcome::Refused);
+        let shown = items.into_iter().take(CONTAINERS_SHOWN);
+        response.containers = shown
+            .map(|item| encode_previewed(item.result, item.command.as_ref()))
+            .collect();
+        Ok(response)
+    }
+}

@@ -1,0 +1,108 @@
+//! Turns the files that a person uploads into a record, and submits it like a gateway's.
+
+use bytes::Bytes;
+use portcullis_actors::block_in_place;
+use portcullis_domain::id::Digest;
+use portcullis_domain::outcome::RefusalReason;
+use portcullis_domain::scan::FILES_MAX;
+use portcullis_domain::version::Rule;
+use portcullis_proto::v1 as pb;
+use portcullis_scans::upload::{self, Upload};
+use portcullis_wire::InvalidField;
+use portcullis_wire::scan::{FILE_BYTES_MAX, REMARKS_MAX, encode_file_kind};
+use prost::Message as _;
+use tonic::Status;
+
+use super::Scans;
+use super::intake::{QUORUM, Sender};
+use crate::services::targeting::invalid;
+use crate::services::{Asked, absent};
+
+impl Scans {
+    pub(in crate::services) async fn upload(
+        &self,
+        asked: &Asked,
+        request: pb::UploadScanRequest,
+    ) -> Result<pb::UploadScanResponse, Status> {
+        if !self
+            .core
+            .view(QUORUM, asked)
+            .await?
+            .view
+            .ledger
+            .holds(Rule::UploadsNeedSecondPerson)
+        {
+            let why =
+                "uploads need cluster version 6; upgrade every node, then run `portcullis cluster upgrade finish`";
+            return Err(absent(RefusalReason::VersionNotActive, "", why.to_owned()));
+        }
+        let record = {
+            let _slot = self.slots.acquire().await;
+            block_in_place(|| record_of(&request, &self.core.config.time_zone)).map_err(invalid)?
+        };
+        let captured_at_ms = record.captured_at_ms;
+        let request = pb::SubmitScanRequest {
+            context: request.context,
+            record: Some(record),
+            signature: Bytes::new(),
+        };
+        let parts = Box::pin(self.submit(asked, request, Sender::Clerk)).await?.parts;
+        Ok(pb::UploadScanResponse { parts, captured_at_ms })
+    }
+}
+
+fn record_of(request: &pb::UploadScanRequest, time_zone: &str) -> Result<pb::ScanRecord, InvalidField> {
+    if request.files.len() > FILES_MAX {
+        return Err(InvalidField::new(
+            "files",
+            format!("a scan has at most {FILES_MAX} files"),
+        ));
+    } else if let Some(file) = request.files.iter().find(|file| file.content.len() > FILE_BYTES_MAX) {
+        let why = format!(
+            "{:.100} has more than {} MiB; compress it, or leave it out",
+            file.name,
+            FILE_BYTES_MAX >> 20
+        );
+        return Err(InvalidField::new("files", why));
+    }
+    let named = Vec::from_iter(request.files.iter().map(|file| (file.name.as_str(), &file.content[..])));
+    let Upload { record, files } =
+        upload::read(&named, &request.containers, time_zone).map_err(|why| InvalidField::new("files", why))?;
+    let file = |name: &str, kind, content: Bytes| pb::ScanFile {
+        name: name.to_owned(),
+        kind: encode_file_kind(kind).into(),
+        content,
+        ..Default::default()
+    };
+    let uploaded = files
+        .into_iter()
+        .map(|(at, kind)| file(named[at].0, kind, request.files[at].content.clone()));
+    let generated = record
+        .measurements
+        .into_iter()
+        .map(|one| file(one.name, one.kind, one.content.into()));
+    let remarks = |all: Vec<String>| Vec::from_iter(all.into_iter().take(REMARKS_MAX));
+    let no_time = || {
+        InvalidField::new(
+            "captured_at_ms",
+            "the files do not say when the scan was made; enter that time",
+        )
+    };
+    let mut submitted = pb::ScanRecord {
+        scanner: request.scanner.clone(),
+        captured_at_ms: record.captured_at_ms.or(request.captured_at_ms).ok_or_else(no_time)?,
+        containers: record.containers,
+        plates: record.plates,
+        staff: record.staff,
+        files: uploaded.chain(generated).collect(),
+        alarms: remarks(record.alarms),
+        failures: remarks(record.failures),
+        problems: remarks(record.problems),
+        mentioned_containers: record.mentioned,
+        damaged: record.is_damaged,
+        ..Default::default()
+    };
+    // The id covers the whole content, so that an upload can never revise another record.
+    submitted.record_id = format!("upload/{}", Digest::of(&submitted.encode_to_vec()));
+    Ok(submitted)
+}

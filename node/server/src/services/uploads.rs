@@ -1,0 +1,139 @@
+//! The upload service: documents, scans and gate-out lists that a person sends.
+
+use futures::future::try_join_all;
+use portcullis_actors::block_in_place;
+use portcullis_documents::number_list::{self, NumberRow};
+use portcullis_domain::command::ExternalCommand;
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::upload_service_server::UploadService;
+use portcullis_wire::upload::{decode_gate_out, encode_gate_out_result, encode_gate_out_row};
+use portcullis_wire::{InvalidField, status};
+use tonic::{Request, Response, Status};
+
+use super::targeting::invalid;
+use super::{Asked, Core, Gateway};
+
+const LIST_BYTES_MAX: usize = 2 << 20;
+const LIST_ROWS_MAX: usize = 1000;
+const CONCURRENT_WRITES: usize = 64;
+
+#[tonic::async_trait]
+impl UploadService for Gateway {
+    async fn preview_document(
+        &self,
+        request: Request<pb::PreviewDocumentRequest>,
+    ) -> Result<Response<pb::PreviewDocumentResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let document = request
+            .into_inner()
+            .document
+            .ok_or_else(|| invalid(InvalidField::missing("document")))?;
+        self.documents
+            .preview(&self.core, &asked, document)
+            .await
+            .map(Response::new)
+    }
+
+    async fn upload_scan(
+        &self,
+        request: Request<pb::UploadScanRequest>,
+    ) -> Result<Response<pb::UploadScanResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        Box::pin(self.scans.upload(&asked, request.into_inner()))
+            .await
+            .map(Response::new)
+    }
+
+    async fn preview_gate_outs(
+        &self,
+        request: Request<pb::PreviewGateOutsRequest>,
+    ) -> Result<Response<pb::PreviewGateOutsResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let listed = block_in_place(|| read_list(&request.get_ref().content))
+            .map_err(|why| invalid(InvalidField::new("content", why)))?;
+        let view = self.core.view(pb::Consistency::Quorum.into(), &asked).await?.view;
+        let reader = self.core.reader(&asked.caller);
+        let preview = |number: EquipmentId| {
+            encode_gate_out_row(
+                &number,
+                view.ledger.preview_exit(&number, &|terminal| reader.covers(terminal)),
+            )
+        };
+        let rows = listed.into_iter().map(|row| pb::GateOutRow {
+            line: row.line,
+            text: row.text,
+            ..row.number.map(preview).unwrap_or_default()
+        });
+        Ok(Response::new(pb::PreviewGateOutsResponse { rows: rows.collect() }))
+    }
+
+    async fn report_gate_outs(
+        &self,
+        request: Request<pb::ReportGateOutsRequest>,
+    ) -> Result<Response<pb::ReportGateOutsResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let mut request = request.into_inner();
+        let context = asked.context(&mut request.context)?;
+        if !(1..=LIST_ROWS_MAX).contains(&request.gate_outs.len()) {
+            return Err(invalid(InvalidField::new(
+                "gate_outs",
+                format!("select 1 to {LIST_ROWS_MAX} containers"),
+            )));
+        }
+        let view = self.core.view(pb::Consistency::Quorum.into(), &asked).await?.view;
+        let reader = self.core.reader(&asked.caller);
+        let mut writes = Vec::new();
+        for seen in request.gate_outs {
+            let command = decode_gate_out(&context, &seen, |number| {
+                view.ledger.preview_exit(number, &|terminal| reader.covers(terminal))
+            });
+            writes.push(record_gate_out(
+                &self.core,
+                &asked,
+                seen.equipment_id,
+                command.map_err(invalid)?,
+            ));
+        }
+        let mut results = Vec::new();
+        while !writes.is_empty() {
+            let rest = writes.split_off(writes.len().min(CONCURRENT_WRITES));
+            results.extend(try_join_all(std::mem::replace(&mut writes, rest)).await?);
+        }
+        Ok(Response::new(pb::ReportGateOutsResponse { results }))
+    }
+}
+
+fn read_list(content: &[u8]) -> Result<Vec<NumberRow>, String> {
+    if content.len() > LIST_BYTES_MAX {
+        return Err(format!("the list has more than {} MiB; split it", LIST_BYTES_MAX >> 20));
+    } else if portcullis_edifact::is_interchange(content) {
+        return Err("this is an EDIFACT interchange, which may also report arrivals; send it as a document".to_owned());
+    }
+    let rows = number_list::read(content, LIST_ROWS_MAX).map_err(|error| error.to_string())?;
+    if rows.len() > LIST_ROWS_MAX {
+        Err(format!("the list has more than {LIST_ROWS_MAX} rows; split it"))
+    } else if rows.iter().all(|row| row.number.is_none()) {
+        Err("the list has no container number such as MSKU1234565".to_owned())
+    } else {
+        Ok(rows)
+    }
+}
+
+async fn record_gate_out(
+    core: &Core,
+    asked: &Asked,
+    equipment_id: String,
+    command: Option<ExternalCommand>,
+) -> Result<pb::ContainerResult, Status> {
+    let Some(command) = command else {
+        return Ok(encode_gate_out_result(equipment_id, None));
+    };
+    match Box::pin(core.write(command, asked)).await {
+        Ok(applied) => Ok(encode_gate_out_result(equipment_id, Some(&applied))),
+        Err(error) => Err(status::unknown(&format!(
+            "the list may be partly recorded ({})",
+            error.message()
+        ))),
+    }
+}

@@ -1,0 +1,164 @@
+//! Previews of documents, and lists of gate-outs.
+
+use portcullis_domain::command::{DocumentCommand, ExternalBody, ExternalCommand};
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::id::Digest;
+use portcullis_domain::ledger::ExitPreview;
+use portcullis_domain::manifest::{Manifest, PartyDetails, PartyRole, Personal};
+use portcullis_domain::outcome::Applied;
+use portcullis_domain::report::ReportKind;
+use portcullis_proto::v1 as pb;
+
+use crate::announcement::decode_equipment;
+use crate::context::Context;
+use crate::invalid::{self, InvalidField};
+use crate::write::encode_record_exit;
+
+/// The most goods, parties, seals, bills and findings of a previewed container.
+const PREVIEW_ITEMS_MAX: usize = 5;
+
+/// Summarises the command that a document has for one container.
+pub fn encode_previewed(mut result: pb::ContainerResult, command: Option<&DocumentCommand>) -> pb::PreviewedContainer {
+    let nothing = Manifest::default();
+    let (kind, manifest): (&str, &Manifest) = match command {
+        Some(DocumentCommand::Declare { announcement, .. }) => match ReportKind::of(&announcement.manifest) {
+            ReportKind::Document => ("declaration", &*announcement.manifest),
+            kind => (kind.as_str(), &*announcement.manifest),
+        },
+        Some(DocumentCommand::Report(command)) => (command.report.kind.as_str(), &*command.report.content),
+        Some(DocumentCommand::Cancel { .. } | DocumentCommand::CancelBills { .. }) => ("cancellation", &nothing),
+        Some(DocumentCommand::Exit { .. } | DocumentCommand::GateOut { .. }) => ("gate_out", &nothing),
+        Some(DocumentCommand::Restow(_)) => ("restow", &nothing),
+        _ => ("", &nothing),
+    };
+    let parties = manifest.parties.iter().filter_map(|party| match &party.identity {
+        Personal::Open { value, .. } if party.role != PartyRole::Other => Some(PartyDetails::of(value).name),
+        _ => None,
+    });
+    let masses = manifest.goods.iter().filter_map(|item| item.gross_mass_g);
+    result.findings.truncate(PREVIEW_ITEMS_MAX);
+    pb::PreviewedContainer {
+        result: Some(result),
+        kind: kind.to_owned(),
+        goods: first_items(
+            manifest
+                .goods
+                .iter()
+                .map(|item| format!("{} {}", item.commodity_code, item.description)),
+        ),
+        parties: first_items(parties),
+        seals: first_items(manifest.seals.iter()),
+        bills: first_items(manifest.routing.bills.iter().map(|bill| bill.number.as_str())),
+        gross_mass_g: manifest.gross_mass_g.or(masses.reduce(u64::saturating_add)),
+        empty: manifest.empty,
+    }
+}
+
+fn first_items(items: impl Iterator<Item = impl ToString>) -> Vec<String> {
+    items
+        .take(PREVIEW_ITEMS_MAX)
+        .map(|item| item.to_string().trim().to_owned())
+        .collect()
+}
+
+/// A row of a gate-out list, without its line and text.
+pub fn encode_gate_out_row(equipment: &EquipmentId, preview: ExitPreview) -> pb::GateOutRow {
+    pb::GateOutRow {
+        gate_out: Some(pb::GateOut {
+            equipment_id: equipment.to_string(),
+            inspection: preview.inspection.map(|no| no.0),
+            left_before: preview.left_before,
+        }),
+        may_leave: preview.may_leave,
+        mistyped: preview.inspection.is_none() && !equipment.findings().is_empty(),
+        ..pb::GateOutRow::default()
+    }
+}
+
+/// The command for one container of a list, with a request id of its own; none if the container has changed since the preview.
+///
+/// # Errors
+/// When the number is invalid.
+pub fn decode_gate_out(
+    context: &Context,
+    seen: &pb::GateOut,
+    preview: impl FnOnce(&EquipmentId) -> ExitPreview,
+) -> Result<Option<ExternalCommand>, InvalidField> {
+    let equipment = decode_equipment("gate_outs.equipment_id", &seen.equipment_id)?;
+    let current = preview(&equipment);
+    let is_unchanged =
+        current.inspection.map(|no| no.0) == seen.inspection && (seen.left_before || !current.left_before);
+    let digest = Digest::of(format!("{} {equipment}", context.request).as_bytes()).to_string();
+    let context = Context {
+        request: invalid::parse("context.request_id", &format!("exit-{digest:.32}"))?,
+        ..context.clone()
+    };
+    let gate = String::new();
+    Ok(is_unchanged.then(|| context.command(ExternalBody::RecordExit { equipment, gate })))
+}
+
+/// The result of one gate-out. `applied` is none if it was skipped.
+pub fn encode_gate_out_result(equipment_id: String, applied: Option<&Applied>) -> pb::ContainerResult {
+    let mut result = pb::ContainerResult {
+        equipment_id,
+        ..Default::default()
+    };
+    let Some(exit) = applied.map(encode_record_exit) else {
+        let why = "its exit was recorded or another visit began since the preview; preview the list again";
+        crate::document::decline(
+            &mut result,
+            pb::ContainerOutcome::Skipped,
+            "CASE_CHANGED",
+            why.to_owned(),
+        );
+        return result;
+    };
+    result.set_outcome(match (exit.moving, exit.was_free) {
+        (true, _) => pb::ContainerOutcome::Moving,
+        (false, true) => pb::ContainerOutcome::Departed,
+        (false, false) => pb::ContainerOutcome::LeftUnreleased,
+    });
+    (result.inspection, result.applied) = (exit.inspection, exit.applied);
+    result
+}
+
+#[cfg(test)]
+mod tests {
+    use portcullis_domain::id::InspectionNo;
+
+    use super::*;
+    use crate::context::decode_context;
+
+    #[test]
+    fn a_gate_out_ends_only_the_visit_that_was_previewed() {
+        let [source, request_id, principal] = ["console", "r1", "kim"].map(str::to_owned);
+        let context = decode_context(Some(pb::RequestContext {
+            source,
+            request_id,
+            principal,
+        }))
+        .unwrap();
+        let returned = ExitPreview {
+            inspection: Some(InspectionNo(9)),
+            may_leave: true,
+            left_before: true,
+        };
+        for (inspection, left_before, is_sent) in [
+            (Some(9), true, true),
+            (Some(9), false, false),
+            (Some(4), true, false),
+            (None, true, false),
+        ] {
+            let seen = pb::GateOut {
+                equipment_id: "MSKU1234565".to_owned(),
+                inspection,
+                left_before,
+            };
+            assert_eq!(
+                decode_gate_out(&context, &seen, |_| returned).unwrap().is_some(),
+                is_sent,
+                "{seen:?}"
+            );
+        }
+    }
+}
