@@ -155,7 +155,7 @@ fn link(frame: &Frame, case: &pb::Inspection, kind: &str) -> Option<(String, Str
         "frozen" if frame.is_customs() => (RECOVERY.to_owned(), say!("recovery-link")),
         "image_review" => ("#image-reviews".to_owned(), say!("verdicts-title")),
         "identity" => ("#scans".to_owned(), say!("scan-identify")),
-        "suspicious_scan" => ("#scans".to_owned(), say!("scans-title", count = case.scans.len())),
+        "suspicious_scan" | "uploaded_scan" => ("#scans".to_owned(), say!("scans-title", count = case.scans.len())),
         "related_find" => {
             let find = case.visit.as_ref()?.related_find.as_ref()?;
             (format!("/case/{}", find.inspection), say!("release-gate-find"))

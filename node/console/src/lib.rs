@@ -12,6 +12,7 @@
 //! | `language` | texts and times as whoever reads is used to them; `texts/` has a file for each language |
 //! | `today`, `lanes`, `queue`, `case`, `cluster`, `policies`, `log`, `alarms` | one view each |
 //! | `examinations`, `targeting`, `search`, `rollout`, `reports`, `vessels`, `bills`, `recovery` | one area each, with its own routes |
+//! | `uploads`, `multipart` | uploading lists, scans, gate-outs and watch lists; forms with files |
 //! | `controls`, `typed` | forms that keep their input; dates and numbers as people type them |
 //! | `reading_room`, `station` | the pages of image analysts, and the workstation that they share |
 //! | `me` | who I am, and what I may do |
@@ -84,6 +85,7 @@ mod station;
 mod targeting;
 mod today;
 mod typed;
+mod uploads;
 mod verdict;
 mod vessels;
 mod viewer;
@@ -162,6 +164,7 @@ pub fn pages(backend: Backend) -> Router {
         .merge(bills::routes())
         .merge(visit::routes())
         .merge(scans::routes())
+        .merge(uploads::routes())
         .merge(reading_room::routes())
         .merge(viewer::images::routes())
         .merge(recovery::routes())

@@ -1,7 +1,12 @@
-//! Reads a `multipart/form-data` body (RFC 7578) that is already in memory. Parts are not copied.
+//! Receives a `multipart/form-data` body (RFC 7578) into memory, and splits it. Parts are not copied.
 
-use axum::body::Bytes;
+use std::time::Duration;
+
+use axum::body::{Body, Bytes, to_bytes};
+use axum::http::header::CONTENT_LENGTH;
+use axum::http::{HeaderMap, StatusCode};
 use memchr::memmem;
+use tokio::time::timeout;
 
 /// The longest boundary (RFC 2046).
 const BOUNDARY_MAX: usize = 70;
@@ -9,6 +14,8 @@ const BOUNDARY_MAX: usize = 70;
 const PARTS_MAX: usize = 80;
 /// The longest headers of a part, in bytes.
 const HEADERS_MAX: usize = 4096;
+/// Less than a node's default call timeout, after which the browser would get no page.
+const RECEIVED_WITHIN: Duration = Duration::from_secs(8);
 
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Part {
@@ -23,6 +30,20 @@ pub(crate) enum Unreadable {
     /// Not such a body, or cut short.
     Malformed,
     TooManyParts,
+}
+
+/// Fails with 413 or 408. A body that states a length over `limit` bytes is not read at all.
+pub(crate) async fn receive(headers: &HeaderMap, body: Body, limit: usize) -> Result<Bytes, StatusCode> {
+    let stated = headers
+        .get(CONTENT_LENGTH)
+        .and_then(|value| value.to_str().ok()?.parse::<usize>().ok());
+    if stated.is_some_and(|length| length > limit) {
+        return Err(StatusCode::PAYLOAD_TOO_LARGE);
+    }
+    match timeout(RECEIVED_WITHIN, to_bytes(body, limit)).await {
+        Ok(body) => body.map_err(|_| StatusCode::PAYLOAD_TOO_LARGE),
+        Err(_) => Err(StatusCode::REQUEST_TIMEOUT),
+    }
 }
 
 pub(crate) fn parts(content_type: &str, body: &Bytes) -> Result<Vec<Part>, Unreadable> {

@@ -162,6 +162,11 @@ pub(crate) async fn section(api: &ApiClient, frame: &Frame, case: &pb::Inspectio
 
 fn source(scan: &pb::Scan) -> String {
     match (scan.lane, scan.signed_by_gateway) {
+        _ if !scan.uploaded_by.is_empty() => say!(
+            "upload-scan-source",
+            scanner = &scan.scanner,
+            name = crate::words::person(&scan.uploaded_by)
+        ),
         (Some(lane), _) => say!("scan-by-lane", lane = lane),
         (None, true) => say!("scan-signed", scanner = &scan.scanner),
         (None, false) => say!("scan-unsigned", scanner = &scan.scanner),

@@ -190,6 +190,7 @@ fn control(headline: &pb::Headline) -> Option<String> {
         Control::SeizureReversed => say!("control-seizure-reversed"),
         Control::Unannounced => say!("control-unannounced"),
         Control::Unidentified => say!("control-unidentified"),
+        Control::ScanUploaded => say!("control-scan-uploaded"),
         Control::ScanRevised => say!("control-scan-revised"),
         Control::ScanDetached => say!("control-scan-detached"),
         Control::AwaitsReading => say!("control-awaits-reading"),

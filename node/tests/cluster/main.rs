@@ -71,6 +71,7 @@ mod targeting;
 mod three_nodes;
 mod unannounced;
 mod upgrade;
+mod uploads;
 mod watchlists;
 mod webhooks;
 mod week;

@@ -1,16 +1,13 @@
 //! The photos of an examination: showing and uploading them.
 
-use std::time::Duration;
-
-use axum::body::{Body, Bytes, to_bytes};
+use axum::body::{Body, Bytes};
 use axum::extract::Path;
-use axum::http::header::{CONTENT_LENGTH, CONTENT_TYPE};
+use axum::http::header::CONTENT_TYPE;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse as _, Response};
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::examination_service_client::ExaminationServiceClient;
-use tokio::time::timeout;
 use tonic::Code;
 
 use crate::api_client::ApiClient;
@@ -25,8 +22,6 @@ const PHOTO_MAX: usize = 16 << 20;
 const PHOTOS_MAX: usize = 64;
 /// The largest upload request, in bytes.
 const UPLOAD_MAX: usize = 32 << 20;
-/// Less than a node's default call timeout, after which the browser would get no page.
-const RECEIVED_WITHIN: Duration = Duration::from_secs(8);
 
 pub(super) fn gallery(examination: &pb::GetExaminationResponse) -> Markup {
     html! {
@@ -132,19 +127,13 @@ pub(super) async fn upload(
     }
 }
 
-/// A body that announces a size over the limit is not read at all.
 async fn receive(headers: &HeaderMap, body: Body) -> Result<Bytes, (StatusCode, String)> {
-    let too_large = || (StatusCode::PAYLOAD_TOO_LARGE, say!("photo-upload-too-large"));
-    let announced = headers
-        .get(CONTENT_LENGTH)
-        .and_then(|value| value.to_str().ok()?.parse::<usize>().ok());
-    if announced.is_some_and(|length| length > UPLOAD_MAX) {
-        return Err(too_large());
-    }
-    match timeout(RECEIVED_WITHIN, to_bytes(body, UPLOAD_MAX)).await {
-        Ok(body) => body.map_err(|_| too_large()),
-        Err(_) => Err((StatusCode::REQUEST_TIMEOUT, say!("photo-too-slow"))),
-    }
+    multipart::receive(headers, body, UPLOAD_MAX)
+        .await
+        .map_err(|code| match code {
+            StatusCode::REQUEST_TIMEOUT => (code, say!("photo-too-slow")),
+            _ => (code, say!("photo-upload-too-large")),
+        })
 }
 
 /// The form, with every file checked.
@@ -219,6 +208,8 @@ async fn store(api: &ApiClient, frame: &Frame, inspection: u64, upload: Upload) 
 
 #[cfg(test)]
 mod tests {
+    use axum::http::header::CONTENT_LENGTH;
+
     use super::*;
 
     fn read(files: &[(&str, &[u8])]) -> Result<usize, String> {

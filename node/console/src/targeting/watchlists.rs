@@ -94,7 +94,8 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &Draft, checked: Option<pb:
                 section.panel #lists {
                     h2 { (say!("hits-lists")) }
                     @for one in &lists { (list(one)) (traders::removal(frame, &one.name)) }
-                    p.s.m { (say!("hits-import")) " " code { "portcullis watchlist import" } }
+                    @if frame.may("WatchlistService/ImportWatchlist") { p { a.btn href="/uploads/watchlist" { (say!("upload-watchlist")) } } }
+                    @else { p.s.m { (say!("hits-import")) } }
                 }
             }
         }

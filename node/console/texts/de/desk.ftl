@@ -332,7 +332,7 @@ hits-found = { $count ->
    *[other] { $count } Treffer
 }
 hits-lists = Verwendete Listen
-hits-import = Dieser Befehl lädt oder erneuert eine Liste:
+hits-import = Listen importiert die Leitung oder die Risikoanalyse.
 hits-list-stale = Veraltet
 hits-list-loading = Wird geladen
 hits-list-unreadable = Nicht lesbar

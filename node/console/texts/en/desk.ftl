@@ -332,7 +332,7 @@ hits-found = { $count ->
    *[other] { $count } hits
 }
 hits-lists = Lists in use
-hits-import = This command adds or updates a list:
+hits-import = A senior officer or risk analyst imports lists.
 hits-list-stale = Out of date
 hits-list-loading = Loading
 hits-list-unreadable = Unreadable

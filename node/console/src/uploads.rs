@@ -1,0 +1,93 @@
+//! The Uploads page: lists and manifests, gate-outs, scans and watch lists.
+//!
+//! A preview keeps nothing on the node. Its form carries what is to be confirmed, so any node can take the confirmation.
+
+mod document;
+mod gate_outs;
+mod received;
+mod results;
+mod scan;
+mod watchlist;
+
+use axum::Router;
+use axum::response::Response;
+use axum::routing::get;
+use maud::{Markup, html};
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::upload_service_client::UploadServiceClient;
+
+use crate::Backend;
+use crate::api_client::ApiClient;
+use crate::controls::{Draft, forbidden};
+use crate::frame::{Frame, View, failed};
+use crate::language::say;
+
+/// The methods of the upload service all need the same role.
+const UPLOAD: &str = "UploadService/PreviewDocument";
+
+pub(crate) fn routes() -> Router<Backend> {
+    Router::new()
+        .route("/uploads", get(overview))
+        .route("/uploads/list", get(overview).post(document::preview))
+        .route("/uploads/list/confirm", get(overview).post(document::confirm))
+        .route("/uploads/gate-outs", get(overview).post(gate_outs::preview))
+        .route("/uploads/gate-outs/confirm", get(overview).post(gate_outs::confirm))
+        .route("/uploads/scan", get(overview).post(scan::upload))
+        .route("/uploads/watchlist", get(watchlist::show).post(watchlist::import))
+}
+
+async fn overview(api: ApiClient, frame: Frame) -> Response {
+    let title = say!("upload-title");
+    if !frame.may(UPLOAD) {
+        return forbidden(&frame, View::Uploads, &title);
+    }
+    let scanners = match scanners(&api).await {
+        Ok(scanners) => scanners,
+        Err(status) => return failed(&status),
+    };
+    let granted = frame.grants.iter().filter(|grant| grant.role() == pb::Role::Clerk);
+    let mut terminals = granted
+        .map(|grant| &grant.terminal)
+        .chain(scanners.iter().map(|one| &one.terminal));
+    let draft = Draft::new(vec![
+        (
+            "terminal".to_owned(),
+            terminals.find(|name| !name.is_empty()).cloned().unwrap_or_default(),
+        ),
+        ("captured".to_owned(), scan::default_time()),
+    ]);
+    let content = html! {
+        h1 { (title) }
+        div.cards {
+            section.panel { h2 { (say!("upload-list")) } (document::form(&draft)) }
+            section.panel { h2 { (say!("upload-exits")) } (gate_outs::form(&draft)) }
+            section.panel { h2 { (say!("upload-scan")) } (scan::form(&frame, &draft, &scanners)) }
+        }
+        @if frame.may(watchlist::IMPORT) { p.gap { a.btn href="/uploads/watchlist" { (say!("upload-watchlist")) } } }
+    };
+    frame.page(View::Uploads, &title, "", &content)
+}
+
+async fn scanners(api: &ApiClient) -> Result<Vec<pb::ScannerDefinition>, tonic::Status> {
+    let listed = api.scans().list_scanners(pb::ListScannersRequest::default()).await?;
+    Ok(listed
+        .into_inner()
+        .scanners
+        .into_iter()
+        .filter_map(|one| one.definition)
+        .collect())
+}
+
+fn client(api: &ApiClient) -> UploadServiceClient<ApiClient> {
+    UploadServiceClient::new(api.clone()).max_decoding_message_size(32 << 20)
+}
+
+/// The page of a preview, result or error, with the way back.
+fn step_page(frame: &Frame, title: &str, content: &Markup) -> Response {
+    let (view, back) = match frame.may(UPLOAD) {
+        true => (View::Uploads, "/uploads"),
+        false => (View::Targeting, "/targeting/watchlists"),
+    };
+    let content = html! { h1 { (title) } div.stacked.gap.free { (content) p { a href=(back) { (say!("back")) } } } };
+    frame.page(view, title, "", &content)
+}

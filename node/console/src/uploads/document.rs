@@ -1,0 +1,185 @@
+//! Uploading a list or manifest: its preview, and the confirmation that applies it.
+
+use axum::extract::Request;
+use axum::response::Response;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use maud::{Markup, html};
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::document_service_client::DocumentServiceClient;
+
+use super::received::Received;
+use super::{UPLOAD, client, results, step_page};
+use crate::api_client::ApiClient;
+use crate::controls::{Draft, Problem, form_page};
+use crate::frame::{Frame, View, sentence};
+use crate::language::{number, say};
+use crate::words::container;
+
+/// The API's limit, and the same in Base64.
+const FILE_MIB: usize = 32;
+const ENCODED_MIB: usize = 43;
+
+pub(super) fn form(draft: &Draft) -> Markup {
+    html! {
+        form.stacked #upload-list method="post" action="/uploads/list" enctype="multipart/form-data" {
+            (draft.head())
+            p.s.m { (say!("upload-list-help", limit = FILE_MIB)) }
+            label { span { (say!("upload-list-file")) } input type="file" name="file" required; }
+            (draft.text("terminal", &say!("terminal"), 64, true))
+            label { span { (say!("upload-mapping")) } input type="file" name="mapping"; }
+            div { button { (say!("upload-list-preview")) } }
+        }
+    }
+}
+
+pub(super) async fn preview(api: ApiClient, frame: Frame, request: Request) -> Result<Response, Response> {
+    let mut sent = Received::read(&frame, UPLOAD, request, FILE_MIB).await?;
+    match read(&api, &frame, &sent).await {
+        Ok(content) => return Ok(step_page(&frame, &say!("upload-list"), &content)),
+        Err(problem) => sent.draft.problem = Some(problem),
+    }
+    Err(sent.draft.respond(form_page(
+        &frame,
+        View::Uploads,
+        &say!("upload-list"),
+        &form(&sent.draft),
+    )))
+}
+
+async fn read(api: &ApiClient, frame: &Frame, sent: &Received) -> Result<Markup, Problem> {
+    let ((name, content), (_, column_mapping)) = (sent.file("file")?, sent.file("mapping")?);
+    let terminal = sent.draft.get("terminal");
+    let carried = Draft::new(vec![
+        ("terminal".to_owned(), terminal.to_owned()),
+        ("content".to_owned(), STANDARD.encode(&content)),
+        ("mapping".to_owned(), STANDARD.encode(&column_mapping)),
+    ]);
+    let document = Some(pb::SubmitDocumentRequest {
+        context: sent.draft.context(frame),
+        content,
+        column_mapping,
+        terminal: terminal.to_owned(),
+        ..Default::default()
+    });
+    let found = client(api)
+        .preview_document(sent.request(pb::PreviewDocumentRequest { document }))
+        .await?
+        .into_inner();
+    Ok(html! {
+        p.notice role="status" {
+            (say!("upload-list-read", name = name, types = found.message_types.join(", "), count = found.total, terminal = terminal))
+            " " (say!("upload-not-yet"))
+        }
+        @if found.cancels_unlisted { p.caution { (say!("upload-list-cancels")) } }
+        (results::findings(&found.findings))
+        (confirmation(frame, &carried))
+        @if found.containers.len() < (found.total as usize) { p.m { (say!("upload-first-rows", count = found.containers.len())) } }
+        (table(&found.containers))
+    })
+}
+
+fn table(containers: &[pb::PreviewedContainer]) -> Markup {
+    let headings = [
+        say!("container"),
+        say!("documents-what"),
+        say!("goods"),
+        say!("parties"),
+        say!("documents-mass"),
+        say!("documents-seals"),
+        say!("visit-bills"),
+        say!("upload-remarks"),
+    ];
+    let lines = |texts: &[String]| html! { @for text in texts { div { (text) } } };
+    let kind = |kind: &str| match kind {
+        "" | "restow" => say!("upload-row-skipped"),
+        "cancellation" => say!("upload-cancellation"),
+        kind => say!("documents-kind", kind = kind),
+    };
+    html! {
+        table.compact #upload-preview {
+            thead { tr { @for heading in &headings { th { (heading) } } } }
+            tbody {
+                @for one in containers {
+                    @let result = one.result.clone().unwrap_or_default();
+                    tr {
+                        td { (container(&result.equipment_id)) }
+                        td { (kind(&one.kind)) }
+                        td { @if one.empty { (say!("documents-empty")) } (lines(&one.goods)) }
+                        td { (lines(&one.parties)) }
+                        td.nw { @if let Some(grams) = one.gross_mass_g { (number(grams / 1000)) " kg" } }
+                        td { (lines(&one.seals)) }
+                        td { (lines(&one.bills)) }
+                        td { (results::remarks(&result)) }
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn confirmation(frame: &Frame, draft: &Draft) -> Markup {
+    html! {
+        form.stacked #confirm-list method="post" action="/uploads/list/confirm" enctype="multipart/form-data" {
+            (draft.head())
+            @for name in ["terminal", "content", "mapping"] { input type="hidden" name=(name) value=(draft.get(name)); }
+            (frame.name_field())
+            div { button { (say!("upload-list-confirm")) } }
+        }
+    }
+}
+
+pub(super) async fn confirm(api: ApiClient, frame: Frame, request: Request) -> Result<Response, Response> {
+    let mut sent = Received::read(&frame, UPLOAD, request, ENCODED_MIB).await?;
+    let content = apply(api, &frame, &sent).await;
+    let content = content.unwrap_or_else(|problem| {
+        sent.draft.problem = Some(problem);
+        confirmation(&frame, &sent.draft)
+    });
+    Ok(sent.draft.respond(step_page(&frame, &say!("upload-list"), &content)))
+}
+
+async fn apply(api: ApiClient, frame: &Frame, sent: &Received) -> Result<Markup, Problem> {
+    let decode = |name: &str| {
+        STANDARD
+            .decode(sent.draft.get(name))
+            .map_err(|_| Problem::Input(say!("photo-incomplete")))
+    };
+    let request = sent.request(pb::SubmitDocumentRequest {
+        context: sent.draft.context(frame),
+        content: decode("content")?.into(),
+        column_mapping: decode("mapping")?.into(),
+        terminal: sent.draft.get("terminal").to_owned(),
+        ..Default::default()
+    });
+    let applied = DocumentServiceClient::new(api)
+        .submit_document(request)
+        .await?
+        .into_inner();
+    let rows = Vec::from_iter(applied.messages.iter().flat_map(|message| message.containers.clone()));
+    Ok(html! {
+        @for refusal in applied.messages.iter().filter_map(|message| message.refusal.as_ref()) {
+            p.problem lang="en" { (sentence(&refusal.detail)) }
+        }
+        (results::findings(&applied.findings))
+        (results::table(frame, rows))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_uploaded_value_stays_text() {
+        let texts = || vec!["<img src=x>".to_owned()];
+        let one = pb::PreviewedContainer {
+            goods: texts(),
+            parties: texts(),
+            seals: texts(),
+            bills: texts(),
+            ..Default::default()
+        };
+        assert_eq!(table(&[one]).into_string().matches("&lt;img src=x&gt;").count(), 4);
+    }
+}

@@ -1,0 +1,193 @@
+//! Reporting gate-outs in bulk. A row that may repeat an earlier report is recorded only if the user ticks it.
+
+use axum::extract::{Form, Request};
+use axum::response::Response;
+use maud::{Markup, html};
+use portcullis_proto::v1 as pb;
+
+use super::received::Received;
+use super::{UPLOAD, client, results, step_page};
+use crate::api_client::ApiClient;
+use crate::controls::{Draft, Problem, forbidden, form_page};
+use crate::frame::{Frame, View, request_field};
+use crate::language::say;
+use crate::words::container;
+
+const LIST_MIB: usize = 2;
+const CONFIRM: &str = "/uploads/gate-outs/confirm";
+
+pub(super) fn form(draft: &Draft) -> Markup {
+    html! {
+        form.stacked #upload-gate-outs method="post" action="/uploads/gate-outs" enctype="multipart/form-data" {
+            (draft.head())
+            p.s.m { (say!("upload-exits-help", limit = LIST_MIB)) }
+            (draft.area("numbers", &say!("upload-exits-numbers"), LIST_MIB << 20, false))
+            label { span { (say!("upload-exits-file")) } input type="file" name="file"; }
+            div { button { (say!("upload-exits-preview")) } }
+        }
+    }
+}
+
+pub(super) async fn preview(api: ApiClient, frame: Frame, request: Request) -> Result<Response, Response> {
+    let mut sent = Received::read(&frame, UPLOAD, request, LIST_MIB).await?;
+    match read(&api, &sent).await {
+        Ok(rows) => return Ok(step_page(&frame, &say!("upload-exits"), &selection(&frame, rows))),
+        Err(problem) => sent.draft.problem = Some(problem),
+    }
+    Err(sent.draft.respond(form_page(
+        &frame,
+        View::Uploads,
+        &say!("upload-exits"),
+        &form(&sent.draft),
+    )))
+}
+
+async fn read(api: &ApiClient, sent: &Received) -> Result<Vec<pb::GateOutRow>, Problem> {
+    let ((name, file), pasted) = (sent.file("file")?, sent.draft.lines("numbers"));
+    let content = match (name.is_empty(), pasted.is_empty()) {
+        (false, true) => file,
+        (true, false) => pasted.into(),
+        _ => return Err(Problem::Input(say!("upload-exits-one-source"))),
+    };
+    Ok(client(api)
+        .preview_gate_outs(pb::PreviewGateOutsRequest { content })
+        .await?
+        .into_inner()
+        .rows)
+}
+
+fn is_preselected(row: &pb::GateOutRow) -> bool {
+    row.gate_out
+        .as_ref()
+        .is_some_and(|one| !one.left_before && !row.mistyped)
+}
+
+fn selection(frame: &Frame, mut rows: Vec<pb::GateOutRow>) -> Markup {
+    rows.sort_by_key(|row| (is_preselected(row), row.may_leave));
+    let unticked = rows
+        .iter()
+        .filter(|row| row.gate_out.is_some() && !is_preselected(row))
+        .count();
+    html! {
+        form.stacked #confirm-gate-outs method="post" action=(CONFIRM) {
+            (request_field())
+            p.notice role="status" { (say!("upload-not-yet")) }
+            @if unticked > 0 { p.caution { (say!("upload-exits-unticked", count = unticked)) } }
+            table.compact #upload-preview {
+                thead { tr { th { (say!("container")) } th { (say!("upload-remarks")) } th { (say!("upload-line")) } } }
+                tbody {
+                    @for row in &rows {
+                        tr {
+                            td.nw {
+                                @if let Some(one) = &row.gate_out {
+                                    label { span { input type="checkbox" name="exit" value=(to_field(one)) checked[is_preselected(row)]; " " (container(&one.equipment_id)) } }
+                                }
+                            }
+                            td { (prospect(row)) }
+                            td.m { (row.line) ": " (row.text) }
+                        }
+                    }
+                }
+            }
+            (frame.name_field())
+            div { button { (say!("upload-exits-confirm")) } }
+        }
+    }
+}
+
+fn prospect(row: &pb::GateOutRow) -> String {
+    let clearance = if row.may_leave {
+        say!("upload-exit-cleared")
+    } else {
+        say!("upload-exit-unreleased")
+    };
+    match row
+        .gate_out
+        .as_ref()
+        .map(|one| (one.inspection.is_some(), one.left_before))
+    {
+        None => say!("upload-exit-no-number"),
+        Some((true, false)) => clearance,
+        Some((true, true)) => format!("{} {clearance}", say!("upload-exit-returned")),
+        Some((false, true)) => say!("upload-exit-repeated"),
+        Some((false, false)) if row.mistyped => say!("upload-exit-mistyped"),
+        Some((false, false)) => say!("upload-exit-unknown"),
+    }
+}
+
+fn to_field(one: &pb::GateOut) -> String {
+    let inspection = one.inspection.map(|no| no.to_string()).unwrap_or_default();
+    format!("{}:{inspection}:{}", one.equipment_id, one.left_before)
+}
+
+fn from_field(value: &str) -> Option<pb::GateOut> {
+    let (equipment, rest) = value.split_once(':')?;
+    let (inspection, left_before) = rest.split_once(':')?;
+    Some(pb::GateOut {
+        equipment_id: equipment.to_owned(),
+        inspection: inspection.parse().ok(),
+        left_before: left_before.parse().ok()?,
+    })
+}
+
+pub(super) async fn confirm(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
+    let title = say!("upload-exits");
+    if !frame.may(UPLOAD) {
+        return forbidden(&frame, View::Uploads, &title);
+    }
+    let ticked = Vec::from_iter(
+        sent.iter()
+            .filter(|(name, _)| name == "exit")
+            .map(|(_, value)| value.clone()),
+    );
+    let mut draft = Draft::new(sent);
+    let gate_outs: Option<Vec<_>> = ticked.iter().map(|value| from_field(value)).collect();
+    draft.problem = Some(match gate_outs.filter(|all| !all.is_empty()) {
+        None => Problem::Input(say!("upload-exits-none")),
+        Some(gate_outs) => {
+            let request = pb::ReportGateOutsRequest {
+                context: draft.context(&frame),
+                gate_outs,
+            };
+            match client(&api).report_gate_outs(request).await {
+                Ok(done) => return step_page(&frame, &title, &results::table(&frame, done.into_inner().results)),
+                Err(status) => status.into(),
+            }
+        }
+    });
+    let retry = html! {
+        form.stacked method="post" action=(CONFIRM) {
+            (draft.head())
+            @for value in &ticked { input type="hidden" name="exit" value=(value); }
+            @if draft.is_interrupted() { div { button { (say!("upload-exits-confirm")) } } }
+        }
+    };
+    draft.respond(step_page(&frame, &title, &retry))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_container_that_left_before_is_not_ticked_and_its_line_stays_text() {
+        for left_before in [false, true] {
+            let one = pb::GateOut {
+                equipment_id: "MSKU1234565".to_owned(),
+                inspection: Some(7),
+                left_before,
+            };
+            assert_eq!(from_field(&to_field(&one)).as_ref(), Some(&one));
+            let row = pb::GateOutRow {
+                text: "<img src=x>".to_owned(),
+                gate_out: Some(one),
+                may_leave: true,
+                ..Default::default()
+            };
+            let shown = selection(&Frame::of("person/kim", &[]), vec![row]).into_string();
+            assert_eq!(shown.contains(" checked"), !left_before, "{shown}");
+            assert_eq!(shown.contains("only if it has left again"), left_before, "{shown}");
+            assert!(shown.contains("&lt;img src=x&gt;"), "{shown}");
+        }
+    }
+}

@@ -1,0 +1,122 @@
+//! Receives a form with files, and bounds the time that its page waits for the node.
+
+use std::time::Duration;
+
+use axum::body::Bytes;
+use axum::extract::Request;
+use axum::http::StatusCode;
+use axum::http::header::CONTENT_TYPE;
+use axum::response::{IntoResponse as _, Response};
+use tokio::time::Instant;
+
+use super::step_page;
+use crate::controls::{Draft, Problem, forbidden};
+use crate::frame::{Frame, View};
+use crate::language::say;
+use crate::multipart::{self, Part, Unreadable};
+
+/// Less than a node's default call timeout, after which the browser would get no page.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(9);
+/// Room for the fields and boundaries around the files.
+const OVERHEAD_BYTES: usize = 128 << 10;
+
+pub(super) struct Received {
+    pub(super) draft: Draft,
+    files: Vec<Part>,
+    /// When the page has to be sent.
+    pub(super) deadline: Instant,
+}
+
+impl Received {
+    /// Reads the body only if the user may call `method`. The error is the page to send.
+    pub(super) async fn read(
+        frame: &Frame,
+        method: &str,
+        request: Request,
+        limit_mib: usize,
+    ) -> Result<Self, Response> {
+        if !frame.may(method) {
+            return Err(forbidden(frame, View::Uploads, &say!("upload-title")));
+        }
+        let deadline = Instant::now() + RESPONSE_TIMEOUT;
+        let refuse = |code: StatusCode, why: String| {
+            (
+                code,
+                step_page(frame, &say!("upload-refused"), &Problem::Input(why).show()),
+            )
+                .into_response()
+        };
+        let (head, body) = request.into_parts();
+        let body = multipart::receive(&head.headers, body, (limit_mib << 20) + OVERHEAD_BYTES).await;
+        let body = body.map_err(|code| match code {
+            StatusCode::REQUEST_TIMEOUT => refuse(code, say!("upload-too-slow")),
+            _ => refuse(code, say!("upload-too-large", limit = limit_mib)),
+        })?;
+        let content_type = head.headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
+        let parts = multipart::parts(content_type.unwrap_or_default(), &body).map_err(|why| match why {
+            Unreadable::Malformed => refuse(StatusCode::BAD_REQUEST, say!("photo-incomplete")),
+            Unreadable::TooManyParts => refuse(StatusCode::PAYLOAD_TOO_LARGE, say!("upload-too-many")),
+        })?;
+        let (files, fields): (Vec<_>, Vec<_>) = parts.into_iter().partition(|part| part.file_name.is_some());
+        let fields = fields
+            .into_iter()
+            .map(|part| (part.name, String::from_utf8_lossy(&part.content).into_owned()));
+        Ok(Self {
+            draft: Draft::new(fields.collect()),
+            files,
+            deadline,
+        })
+    }
+
+    /// The name and content of each file that was chosen in a field.
+    pub(super) fn files(&self, field: &str) -> Vec<(String, Bytes)> {
+        let chosen = |part: &Part| {
+            let name = part
+                .file_name
+                .clone()
+                .filter(|name| part.name == field && !name.is_empty())?;
+            Some((name, part.content.clone()))
+        };
+        self.files.iter().filter_map(chosen).collect()
+    }
+
+    /// The file of a field that takes one; empty if none was chosen.
+    pub(super) fn file(&self, field: &str) -> Result<(String, Bytes), Problem> {
+        let mut files = self.files(field);
+        match files.len() {
+            0 | 1 => Ok(files.pop().unwrap_or_default()),
+            _ => Err(Problem::Input(say!("upload-too-many"))),
+        }
+    }
+
+    /// A request that the node responds to in time for the page.
+    pub(super) fn request<T>(&self, message: T) -> tonic::Request<T> {
+        let mut request = tonic::Request::new(message);
+        request.set_timeout(self.deadline.saturating_duration_since(Instant::now()));
+        request
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use axum::body::Body;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn another_role_and_a_stated_length_past_the_limit_are_refused_before_the_body_is_read() {
+        for (method, length, code) in [
+            ("other", 9, 403),
+            ("upload", 3 << 20, 413),
+            ("upload", 2_usize << 20, 408_u16),
+        ] {
+            let stalled = Body::from_stream(tonic::codegen::tokio_stream::pending::<std::io::Result<Bytes>>());
+            let request = axum::http::Request::post("/")
+                .header("content-length", length)
+                .body(stalled)
+                .unwrap();
+            let received = Received::read(&Frame::of("person/kim", &[method]), "upload", request, 2).await;
+            assert_eq!(received.err().map(|page| page.status().as_u16()), Some(code));
+        }
+    }
+}

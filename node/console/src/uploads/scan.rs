@@ -1,0 +1,88 @@
+//! Uploading the files of one scan.
+
+use axum::extract::Request;
+use axum::response::Response;
+use maud::{Markup, html};
+use portcullis_proto::v1 as pb;
+
+use super::received::Received;
+use super::{UPLOAD, client, results, scanners, step_page};
+use crate::api_client::ApiClient;
+use crate::controls::{Draft, Problem, form_page};
+use crate::frame::{Frame, View};
+use crate::language::{say, zone};
+use crate::typed;
+
+/// Leaves room within the API's 64 MiB.
+const FILES_MIB: usize = 63;
+
+/// The real time, which capture times use also in a simulated port. Without seconds, it could precede the order of a rescan.
+pub(super) fn default_time() -> String {
+    zone()
+        .to_datetime(jiff::Timestamp::now())
+        .strftime("%Y-%m-%dT%H:%M:%S")
+        .to_string()
+}
+
+pub(super) fn form(frame: &Frame, draft: &Draft, scanners: &[pb::ScannerDefinition]) -> Markup {
+    let options = Vec::from_iter(scanners.iter().map(|one| (one.name.as_str(), one.name.clone())));
+    html! {
+        form.stacked #upload-scan method="post" action="/uploads/scan" enctype="multipart/form-data" {
+            (draft.head())
+            @if options.is_empty() { p { (say!("upload-no-scanner")) } } @else {
+                p.s.m { (say!("upload-scan-help", limit = FILES_MIB)) " " (say!("upload-scan-second-person")) }
+                label { span { (say!("upload-scan-files")) } input type="file" name="file" multiple required; }
+                (draft.select("scanner", &say!("upload-scanner"), &options))
+                (draft.text("containers", &say!("upload-scan-numbers"), 160, false))
+                label { span { (say!("upload-scan-time")) } input type="datetime-local" step="1" name="captured" value=(draft.get("captured")); }
+                (frame.name_field())
+                div { button { (say!("upload-scan-send")) } }
+            }
+        }
+    }
+}
+
+pub(super) async fn upload(api: ApiClient, frame: Frame, request: Request) -> Result<Response, Response> {
+    let mut sent = Received::read(&frame, UPLOAD, request, FILES_MIB).await?;
+    let title = say!("upload-scan");
+    match submit(&api, &frame, &sent).await {
+        Ok(content) => return Ok(step_page(&frame, &title, &content)),
+        Err(problem) => sent.draft.problem = Some(problem),
+    }
+    let chosen = pb::ScannerDefinition {
+        name: sent.draft.get("scanner").to_owned(),
+        ..Default::default()
+    };
+    let offered = scanners(&api).await.unwrap_or_else(|_| vec![chosen]);
+    Err(sent.draft.respond(form_page(
+        &frame,
+        View::Uploads,
+        &title,
+        &form(&frame, &sent.draft, &offered),
+    )))
+}
+
+async fn submit(api: &ApiClient, frame: &Frame, sent: &Received) -> Result<Markup, Problem> {
+    let draft = &sent.draft;
+    let request = sent.request(pb::UploadScanRequest {
+        context: draft.context(frame),
+        scanner: draft.get("scanner").to_owned(),
+        files: sent
+            .files("file")
+            .into_iter()
+            .map(|(name, content)| pb::UploadedFile { name, content })
+            .collect(),
+        containers: draft.get("containers").to_owned(),
+        captured_at_ms: draft.read("captured", typed::date_and_time, || say!("upload-bad-time"))?,
+    });
+    let stored = client(api).upload_scan(request).await?.into_inner();
+    Ok(html! {
+        div.notice #upload-summary role="status" {
+            p { (say!("upload-scan-stored", time = typed::short_date(stored.captured_at_ms))) }
+            @for part in &stored.parts {
+                p { (results::link(frame, &part.equipment_id, Some(part.inspection))) @if part.known { ": " (say!("upload-row-duplicate")) } }
+            }
+        }
+        p { (say!("upload-scan-second-person")) }
+    })
+}

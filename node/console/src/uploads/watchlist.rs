@@ -1,0 +1,92 @@
+//! Importing a watch list.
+
+use axum::extract::Request;
+use axum::response::Response;
+use maud::{Markup, html};
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::watchlist_service_client::WatchlistServiceClient;
+use tokio::time::timeout_at;
+
+use super::received::Received;
+use crate::api_client::ApiClient;
+use crate::controls::{Draft, Problem, forbidden, form_page};
+use crate::frame::{Frame, View};
+use crate::language::say;
+
+pub(super) const IMPORT: &str = "WatchlistService/ImportWatchlist";
+/// The API's limit.
+const FILES_MIB: usize = 127;
+
+pub(super) async fn show(frame: Frame) -> Response {
+    match frame.may(IMPORT) {
+        true => page(&frame, &form(&frame, &Draft::new(Vec::new()))),
+        false => forbidden(&frame, View::Targeting, &say!("upload-watchlist")),
+    }
+}
+
+fn page(frame: &Frame, content: &Markup) -> Response {
+    let content = html! { (content) p.gap { a href="/targeting/watchlists" { (say!("hits-tab")) } } };
+    form_page(frame, View::Targeting, &say!("upload-watchlist"), &content)
+}
+
+fn form(frame: &Frame, draft: &Draft) -> Markup {
+    html! {
+        form.stacked #upload-watchlist method="post" action="/uploads/watchlist" enctype="multipart/form-data" {
+            (draft.head())
+            p.m { (say!("upload-watchlist-help", limit = FILES_MIB)) }
+            (draft.text("name", &say!("upload-watchlist-name"), 64, true))
+            label { span { (say!("upload-watchlist-files")) } input type="file" name="file" multiple required; }
+            (draft.number("max_age_days", &say!("upload-watchlist-age"), "1"))
+            (draft.number("threshold", &say!("upload-watchlist-threshold"), "1"))
+            div.ticks { label { input type="checkbox" name="allow_shrink" value="1"; (say!("upload-watchlist-shrink")) } }
+            (frame.name_field())
+            div { button { (say!("upload-watchlist-send")) } }
+        }
+    }
+}
+
+pub(super) async fn import(api: ApiClient, frame: Frame, request: Request) -> Result<Response, Response> {
+    let mut sent = Received::read(&frame, IMPORT, request, FILES_MIB).await?;
+    let content = submit(api, &frame, &sent).await;
+    let content = content.unwrap_or_else(|problem| {
+        sent.draft.problem = Some(problem);
+        form(&frame, &sent.draft)
+    });
+    Ok(sent.draft.respond(page(&frame, &content)))
+}
+
+async fn submit(api: ApiClient, frame: &Frame, sent: &Received) -> Result<Markup, Problem> {
+    let draft = &sent.draft;
+    let number = |name: &str| {
+        draft.read(
+            name,
+            |text| text.parse::<u32>().ok(),
+            || say!("upload-bad-number", text = draft.get(name)),
+        )
+    };
+    let request = pb::ImportWatchlistRequest {
+        context: draft.context(frame),
+        name: draft.get("name").to_owned(),
+        files: sent
+            .files("file")
+            .into_iter()
+            .map(|(name, content)| pb::WatchlistFile { name, content })
+            .collect(),
+        max_age_days: number("max_age_days")?,
+        threshold: number("threshold")?,
+        allow_shrink: !draft.get("allow_shrink").is_empty(),
+    };
+    // Reading a large list can outlast the page, and must not be cancelled with it.
+    let task = tokio::spawn(async move { WatchlistServiceClient::new(api).import_watchlist(request).await });
+    let Ok(Ok(imported)) = timeout_at(sent.deadline, task).await else {
+        return Ok(html! { p.caution role="status" { (say!("upload-watchlist-running")) } });
+    };
+    let imported = imported?.into_inner();
+    Ok(html! {
+        p.notice #upload-summary role="status" {
+            (say!("upload-watchlist-done", name = draft.get("name"), count = imported.entries))
+            @if let Some(before) = imported.previous_entries { " " (say!("upload-watchlist-before", count = before)) }
+        }
+        @for warning in &imported.warnings { p.caution.gap lang="en" { (warning) } }
+    })
+}

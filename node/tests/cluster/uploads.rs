@@ -1,0 +1,153 @@
+//! A clerk's day in the console, over HTTPS on three nodes.
+
+use tokio::process::Command;
+
+use crate::certified::Port;
+use crate::scanners::{Site, by};
+use crate::security::has;
+use crate::support::eventually;
+
+const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
+const CONTAINER: &str = "TEMU3412100";
+
+/// Sends curl's `arguments` to a page below `/uploads`, and returns the response, which must have the status `code`.
+async fn send(port: &Port, who: &str, page: &str, arguments: &[&str], code: u16) -> String {
+    // Another node than that of the preview takes the confirmation.
+    let address = &port.addresses[usize::from(page.ends_with("confirm"))];
+    let output = Command::new("curl")
+        .args([
+            "-sS",
+            "--noproxy",
+            "*",
+            "-w",
+            "%{http_code}",
+            "--cacert",
+            &port.path("authorities.pem"),
+        ])
+        .args(["--cert", &port.path(&format!("person-{who}.pem"))])
+        .args(arguments)
+        .arg(format!("https://{address}/uploads{page}"))
+        .output()
+        .await
+        .unwrap();
+    let text = String::from_utf8_lossy(&output.stdout).into_owned();
+    assert!(text.ends_with(&code.to_string()), "{page}: {output:?}");
+    text
+}
+
+/// A field of a page's form, as `name=value`.
+fn field(page: &str, name: &str) -> String {
+    let (_, rest) = page.split_once(&format!("name=\"{name}\" value=\"")).unwrap();
+    format!("{name}={}", rest.split('"').next().unwrap())
+}
+
+fn file(port: &Port, name: &str, content: &str) -> String {
+    std::fs::write(port.path(name), content).unwrap();
+    format!("file=@{}", port.path(name))
+}
+
+async fn send_list(port: &Port, goods: &str, voyage: &str) {
+    let rows = format!("Container;Goods;Consignee;Vessel;Voyage\n{CONTAINER};{goods};<i>Nordlicht;Aurora;{voyage}\n");
+    let list = file(port, "list.csv", &rows);
+    let preview = send(
+        port,
+        "kim",
+        "/list",
+        &["-F", &list, "-Fterminal=T1", "-Frequest=p"],
+        200,
+    )
+    .await;
+    assert!(
+        preview.contains(goods) && preview.contains("&lt;i&gt;Nordlicht"),
+        "{preview}"
+    );
+    let [request, content] = ["request", "content"].map(|name| field(&preview, name));
+    let result = send(
+        port,
+        "kim",
+        "/list/confirm",
+        &["-F", &request, "-F", &content, "-Fterminal=T1"],
+        200,
+    )
+    .await;
+    assert!(result.contains("New case"), "{result}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: scanners"]
+async fn a_clerk_uploads_a_list_a_scan_and_gate_outs_and_cannot_release_the_scan() {
+    if !has("curl").await {
+        return;
+    }
+    let port = Port::found().await;
+    port.issue(&port.path("pki"), "person", "kim").await;
+    port.grant("person/kim", "clerk", &[]).await;
+    port.grant("person/ben", "senior-officer", &[]).await;
+    let policy = format!("{ROOT}/cluster-config/policies/x-ray-only.toml");
+    port.by("person-ana", &["policy", "activate", &policy, "--reason", "test"])
+        .await
+        .good();
+    Site::register(&port, "north", "T1").await;
+
+    assert!(send(&port, "kim", "", &[], 200).await.contains("Upload scan"));
+    let pasted = format!("-Fnumbers={CONTAINER}");
+    send(&port, "ben", "/gate-outs", &[&pasted], 403).await;
+    send(
+        &port,
+        "kim",
+        "/gate-outs",
+        &[&pasted, "-HSec-Fetch-Site: cross-site"],
+        403,
+    )
+    .await;
+    send(
+        &port,
+        "kim",
+        "/list",
+        &["--http1.1", "-dx", "-HContent-Length: 99000000"],
+        413,
+    )
+    .await;
+    send_list(&port, "Green coffee", "101N").await;
+
+    let image = format!("-Ffile=@{ROOT}/docs/samples/honest.png;filename={CONTAINER}.png");
+    let captured = field(&send(&port, "kim", "", &[], 200).await, "captured");
+    send(
+        &port,
+        "kim",
+        "/scan",
+        &[&image, "-F", &captured, "-Fscanner=north", "-Frequest=s"],
+        200,
+    )
+    .await;
+    port.grant("person/kim", "officer", &[]).await;
+    let release = format!("inspection release {CONTAINER} --reason checked --alone");
+    eventually("the uploader's release is refused", async || {
+        let refusal = by(&port, "person-kim", &release).await.stderr;
+        refusal.contains("uploaded a scan").then_some(()).ok_or(refusal)
+    })
+    .await;
+    by(&port, "person-ben", &release).await.good();
+
+    let preview = send(&port, "kim", "/gate-outs", &[&pasted], 200).await;
+    assert!(preview.contains(" checked>"), "{preview}");
+    let exit = field(&preview, "exit");
+    let result = send(&port, "kim", "/gate-outs/confirm", &["-d", &exit, "-drequest=e1"], 200).await;
+    assert!(result.contains("Gate-out recorded"), "{result}");
+
+    // The container returns. Neither the old form nor the old list ends its new visit.
+    send_list(&port, "Ceramic tiles", "102N").await;
+    let result = send(&port, "kim", "/gate-outs/confirm", &["-d", &exit, "-drequest=e2"], 200).await;
+    assert!(result.contains("Skipped"), "{result}");
+    let preview = send(&port, "kim", "/gate-outs", &[&pasted], 200).await;
+    assert!(
+        preview.contains("has an open visit") && !preview.contains(" checked>"),
+        "{preview}"
+    );
+
+    let names = file(&port, "local.csv", "Name\nExample Trading Ltd\n");
+    let import = ["-F", &names, "-Fname=local", "-Frequest=w"];
+    send(&port, "kim", "/watchlist", &import, 403).await;
+    let result = send(&port, "ben", "/watchlist", &import, 200).await;
+    assert!(result.contains("local is imported. Entries: 1."), "{result}");
+}
