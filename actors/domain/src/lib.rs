@@ -16,7 +16,7 @@
 //! | `freight` | Containers and their documents | [`document`], [`equipment`], [`exchange`], [`manifest`], [`packed`], [`routing`] |
 //! | `sensing` | Lanes and their devices, raw readings, and the evidence derived from them | [`barrier`], [`evidence`], [`gas`], [`lane`], [`model`], [`reading`], [`scan`] |
 //! | `screening` | Policies, selection, fusion, drift, scheduling, inspections, rulings and retention | [`air`], [`approval`], [`drift`], [`examination`], [`fusion`], [`gate`], [`image_review`], [`inspection`], [`instruction`], [`policy`], [`privacy`], [`report`], [`retention`], [`rollout`], [`ruling`], [`scans`], [`schedule`], [`search`], [`rescan`], [`selection`], [`sharing`], [`targeting`], [`visit`] |
-//! | `cluster` | Nodes, actor placement, messages, readiness, alarms and drills | [`alarm`], [`drill`], [`message`], [`placement`], [`readiness`], [`recovery`], [`roster`], [`store_fault`] |
+//! | `cluster` | Nodes, actor placement, messages, readiness, alarms and drills | [`alarm`], [`drill`], [`job`], [`message`], [`placement`], [`readiness`], [`recovery`], [`roster`], [`store_fault`] |
 //! | `auth` | Identities, roles, accounts, sessions and webhook subscriptions | [`access`], [`account`], [`session`], [`user`], [`webhook`] |
 //! | `log` | Commands, their outcomes, and the events of the decision log | [`command`], [`event`], [`outcome`], [`rebuilding`] |
 //! | `ledger` | The replicated state machine | [`ledger`] |
@@ -44,7 +44,7 @@ mod sensing;
 
 pub use auth::{access, account, session, user, webhook};
 pub use base::{backoff, codec, finding, id, merkle, text, text_file, version};
-pub use cluster::{alarm, drill, message, placement, readiness, recovery, roster, store_fault};
+pub use cluster::{alarm, drill, job, message, placement, readiness, recovery, roster, store_fault};
 pub use freight::{document, equipment, exchange, manifest, manifest::packed, routing};
 pub use log::{command, event, outcome, rebuilding};
 pub use operations::{calls, health_alarms, overdue, replica_placement};

@@ -88,6 +88,7 @@ pub fn is_administrative(event: &Event) -> bool {
         | Event::Reported { .. }
         | Event::DeliveryConfirmed { .. }
         | Event::DrillMarked { .. }
+        | Event::JobChanged { .. }
         | Event::DutyStarted { .. }
         | Event::ImageAllocated { .. }
         | Event::ShadowCompared { .. } => false,

@@ -111,6 +111,7 @@ pub fn encode_role(role: Role) -> pb::Role {
         Role::System => pb::Role::System,
         Role::Device => pb::Role::Device,
         Role::Auditor => pb::Role::Auditor,
+        Role::Worker => pb::Role::Worker,
         Role::Analyst => pb::Role::Analyst,
         Role::Administrator => pb::Role::Administrator,
         Role::Monitor => pb::Role::Monitor,

@@ -46,6 +46,7 @@ impl Audience {
         Role::SeniorOfficer,
         Role::Auditor,
         Role::Analyst,
+        Role::Worker,
         Role::Administrator,
         Role::PrivacyOfficer,
     ];
@@ -140,6 +141,7 @@ impl Audience {
             | E::DrawKeySet { .. }
             | E::WebhookChanged { .. }
             | E::WebhooksAdvanced { .. }
+            | E::JobChanged { .. }
             | E::SharingChanged { .. }
             | E::ShareQueried { .. }
             | E::PersonalDataErased { .. }

@@ -115,6 +115,7 @@ fn encode_details(entry: EntryNo, leaf: &Leaf, audience: Audience) -> Option<pb:
             grantee,
             identifiers,
         } => Some(crate::sharing::encode_query(share, grantee, *identifiers)),
+        Event::JobChanged { change } => Some(crate::job::encode_change(change)),
         Event::WebhookChanged { name, change } => Some(crate::webhook::encode_change(entry, name, change)),
         Event::WebhooksAdvanced { cursors } => Some(crate::webhook::encode_cursors(cursors)),
     }

@@ -27,6 +27,7 @@ pub mod heartbeat;
 pub mod inspection;
 pub mod instruction;
 pub mod invalid;
+pub mod job;
 mod json;
 pub mod kept;
 pub mod lane;

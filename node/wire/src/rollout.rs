@@ -27,20 +27,22 @@ type Decoded = Result<ExternalCommand, InvalidField>;
 /// Names the first invalid field.
 pub fn decode_propose_policy(request: pb::ProposePolicyRequest) -> Decoded {
     let context = decode_context(request.context)?;
-    let evaluation = request.evaluation.map(|one| {
-        Ok::<_, InvalidField>(Evaluation {
-            report: invalid::digest("evaluation.report_sha256", &one.report_sha256)?,
-            honest: one.honest,
-            held: one.held,
-            interval: decode_band("evaluation.interval", one.interval)?,
-            threats: one.threats,
-            detected: one.detected,
-        })
-    });
+    let evaluation = request.evaluation.as_ref().map(decode_evaluation);
     Ok(context.command(ExternalBody::Rollout(RolloutCommand::Propose {
         policy: decode_tried_policy(request.policy)?.into(),
         evaluation: evaluation.transpose()?,
     })))
+}
+
+pub(crate) fn decode_evaluation(one: &pb::PolicyEvaluation) -> Result<Evaluation, InvalidField> {
+    Ok(Evaluation {
+        report: invalid::digest("evaluation.report_sha256", &one.report_sha256)?,
+        honest: one.honest,
+        held: one.held,
+        interval: decode_band("evaluation.interval", one.interval)?,
+        threats: one.threats,
+        detected: one.detected,
+    })
 }
 
 /// Reads a request to approve a candidate.

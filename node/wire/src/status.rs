@@ -78,6 +78,8 @@ fn kind(reason: RefusalReason) -> Kind {
         R::UnknownRule => Kind::Absent("rule"),
         R::UnknownList => Kind::Absent("list"),
         R::UnknownWebhook => Kind::Absent("webhook"),
+        R::UnknownJob => Kind::Absent("job"),
+        R::JobConflict => Kind::Precondition,
         R::UnknownScanner => Kind::Absent("scanner"),
         R::DestinationNotAllowed => Kind::Precondition,
         R::TooMany | R::QuotaSpent => Kind::Limit,

@@ -136,12 +136,14 @@ roles! {
     14 Police "police" "Places and lifts the holds of the police.",
     15 ImageAnalyst "image-analyst" "Reads the X-ray images that are allocated to them, and gives a verdict.",
     16 Clerk "clerk" "Uploads lists, manifests and scans, and reports gate-outs.",
+    17 Worker "worker" "Runs backups and training, and proposes policies. It cannot activate one.",
 }
 
 impl Role {
     /// The cluster version from which it can be granted.
     pub fn since(self) -> Version {
         match self {
+            Self::Worker => Version::V6,
             Self::Monitor | Self::Observer | Self::PrivacyOfficer => Version::V3,
             Self::FoodSafety | Self::Police => Version::V4,
             Self::ImageAnalyst => Version::V5,

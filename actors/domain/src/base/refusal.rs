@@ -89,6 +89,8 @@ reasons! {
     51 CheckpointUnmet "CHECKPOINT_UNMET" "The policy has not passed a checkpoint that the port requires.",
     58 QuotaSpent "QUOTA_SPENT" "The daily quota of a shared watch list is spent.",
     55 UnknownWebhook "UNKNOWN_WEBHOOK" "There is no such webhook.",
+    69 UnknownJob "UNKNOWN_JOB" "There is no such job, or it has no report.",
+    70 JobConflict "JOB_CONFLICT" "A job of this kind is still open, or the job has ended or belongs to another worker.",
     56 DestinationNotAllowed "DESTINATION_NOT_ALLOWED" "The URL is not on the allow list for webhooks.",
     59 OtherAgency "OTHER_AGENCY" "The hold belongs to an agency that the caller does not work for.",
     60 UnknownScanner "UNKNOWN_SCANNER" "There is no such scanner.",

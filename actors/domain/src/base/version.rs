@@ -116,6 +116,7 @@ rules! {
     V6 AccountsAreLocal "People enrol local accounts, which count as their sponsors until confirmed, and a restore ends all sessions.",
     V6 OfficersConcede "Either of two officers who disagree can adopt the other's decision.",
     V6 AlarmsAreJoined "A portal alarm without a container number stops the containers that passed its lane at that time, and a clean record opens no case.",
+    V6 WorkersRunJobs "Backups, test restores and training are jobs that a worker runs, and a failed or overdue backup raises an alarm.",
     V6 LanesInterpretRecords "A submitted record waits in an inbox until its lane has interpreted it, and fusion shards compare scans with later documents.",
     V6 UploadsNeedSecondPerson "An uploaded scan needs an officer's decision, and its uploader neither reads it nor releases its container.",
     V6 AllPassesCount "Any lane scans an unannounced container, a live repeat pass can satisfy a selection, and a second look can follow any pass.",

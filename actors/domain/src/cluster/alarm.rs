@@ -108,6 +108,8 @@ pub enum AlarmKey {
     },
     /// Images are not being read.
     ImageReview(ReviewAlarm),
+    /// The worker's backups need attention.
+    Backup(BackupAlarm),
 }
 
 /// Why images are not being read.
@@ -150,6 +152,19 @@ impl ReviewAlarm {
         }
     }
 }
+
+/// The fault of the worker's backups.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum BackupAlarm {
+    /// The last backup failed.
+    Failed,
+    /// The nightly backup is overdue.
+    Overdue,
+    /// The last test restore failed.
+    TestFailed,
+}
+
+canonical!(enum BackupAlarm { 1 => Failed, 2 => Overdue, 3 => TestFailed });
 
 /// What needs attention after a restore.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -215,6 +230,7 @@ canonical!(enum AlarmKey {
     16 => Radiation(equipment),
     20 => Witness(name), 32 => Revocation(node),
     18 => Webhook(name),
+    65 => Backup(what),
     39 => Recovery(what),
     12 => List(name),
     22 => Late(equipment), 23 => Manifest(equipment), 24 => Storage(equipment), 25 => Transit(equipment),
@@ -236,6 +252,7 @@ impl AlarmKey {
             Self::Alone(_) => "alone",
             Self::Lost(_) => "lost",
             Self::Archive(_) => "archive",
+            Self::Backup(_) => "backup",
             Self::Security(_) => "security",
             Self::Account(_) => "account",
             Self::Draw => "draw",
@@ -312,6 +329,7 @@ impl AlarmKey {
             Self::Revocation(_) | Self::LostPersonal(_) => Version::V4,
             Self::Webhook(_) => Version::V3,
             Self::Witness(_) => Version::V3,
+            Self::Backup(_) => Version::V6,
             Self::Fairness => Version::V3,
             Self::Late(_) | Self::Manifest(_) | Self::Storage(_) => Version::V4,
             Self::Transit(_) | Self::Collector(_) | Self::Selection => Version::V4,
@@ -338,6 +356,9 @@ impl fmt::Display for AlarmKey {
             Self::Recovery(RecoveryAlarm::Exits) => f.write_str("exits"),
             Self::ImageReview(what) => f.write_str(what.as_str()),
             Self::Selection => f.write_str("stalled"),
+            Self::Backup(BackupAlarm::Failed) => f.write_str("failed"),
+            Self::Backup(BackupAlarm::Overdue) => f.write_str("overdue"),
+            Self::Backup(BackupAlarm::TestFailed) => f.write_str("test-failed"),
             Self::Drift(chart) => write!(f, "{chart}"),
             Self::Node(node) | Self::Clock(node) | Self::Disk(node) | Self::Archive(node) | Self::Algorithm(node) => {
                 write!(f, "{}", node.0)
@@ -365,6 +386,7 @@ impl FromStr for AlarmKey {
         let invalid = || {
             let why = "expected exit:<container>, alone:<container>, drift:<chart>, node:<id>, clock:<id>, disk:<id>, archive:<id>, \
                        lane:<id>, lost:<count>, security:<kind>, list:<name>, algorithm:<id>, observe:<lane>, rollout:canary, \
+                       backup:<kind>, \
                        rollout:checkpoints, witness:<name>, partner:<name>, webhook:<name>, revocation:<id>, radiation:<container>, \
                        late:<container>, manifest:<container>, storage:<container>, transit:<container>, collector:<container>, \
                        scan:<container>, scanner:<name>, record:<scanner>, refused:<terminal>, undelivered:<terminal>, \
@@ -403,6 +425,9 @@ impl FromStr for AlarmKey {
             Some(("disk", node)) => node.parse().map(Self::Disk),
             Some(("lane", lane)) => lane.parse().map(Self::Lane),
             Some(("archive", node)) => node.parse().map(Self::Archive),
+            Some(("backup", "failed")) => Ok(Self::Backup(BackupAlarm::Failed)),
+            Some(("backup", "overdue")) => Ok(Self::Backup(BackupAlarm::Overdue)),
+            Some(("backup", "test-failed")) => Ok(Self::Backup(BackupAlarm::TestFailed)),
             Some(("lost", readings)) => readings.parse().map(Self::Lost).map_err(|_| invalid()),
             Some(("lost-personal", records)) => records.parse().map(Self::LostPersonal).map_err(|_| invalid()),
             Some(("account", user)) => user.parse().map(Self::Account),

@@ -2,6 +2,7 @@
 
 pub mod alarm;
 pub mod drill;
+pub mod job;
 pub mod message;
 pub mod placement;
 pub mod readiness;

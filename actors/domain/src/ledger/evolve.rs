@@ -62,6 +62,7 @@ impl Ledger {
             events_in!(Rollout) => self.evolve_rollout(spot, actor, event),
             Event::SharingChanged { change } => self.evolve_sharing(change),
             Event::ShareQueried { share, identifiers, .. } => self.count_query(&share, identifiers, spot.at),
+            Event::JobChanged { change } => self.evolve_job(spot, actor, change),
             Event::WebhookChanged { name, change } => self.evolve_webhook(spot, name, change),
             Event::WebhooksAdvanced { cursors } => self.evolve_webhook_cursors(cursors),
         }

@@ -164,6 +164,7 @@ impl Ledger {
             ExternalBody::SetCopies { copies, reason } => self.set_copies(copies, reason),
             ExternalBody::RetireLogKey { lost, reason } => self.retire_log_key(lost, reason),
             ExternalBody::MarkDrill { mark } => self.mark_drill(mark),
+            ExternalBody::Job(change) => self.decide_job(principal, change),
             ExternalBody::Targeting(command) => self.decide_targeting(principal, command),
             ExternalBody::Rollout(command) => self.decide_rollout(principal, command),
             ExternalBody::Document(command) => self.decide_document(source, principal, command),

@@ -30,6 +30,7 @@ mod gate;
 mod idempotency;
 mod image_review;
 mod instructions;
+mod jobs;
 mod leaves;
 mod log_keys;
 mod policies;

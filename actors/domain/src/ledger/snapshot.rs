@@ -19,6 +19,7 @@ use crate::base::codec::{Canonical, CodecError, Reader};
 use crate::base::version::{Rule, Version, unreadable};
 use crate::cluster::alarm::Alarms;
 use crate::cluster::drill::Drills;
+use crate::cluster::job::Jobs;
 use crate::screening::retention::Swept;
 
 /// The format at cluster version 1, and before a cluster is founded.
@@ -155,6 +156,9 @@ impl Canonical for Ledger {
         if self.holds(Rule::ReleasesCoverOneLoad) {
             self.reconciliation.releases.put(out);
         }
+        if self.holds(Rule::WorkersRunJobs) {
+            self.jobs.put(out);
+        }
         if self.holds(Rule::ScannersBelongToLanes) {
             self.scans.put_installations(out);
             self.cases.put_lane_work(out);
@@ -226,6 +230,7 @@ impl Canonical for Ledger {
             sharing: Sharing::default(),
             rollout: Rollout::default(),
             log_keys: imbl::Vector::new(),
+            jobs: Jobs::default(),
             webhooks: Webhooks::default(),
             stops: AgencyHolds::default(),
             history: History::default(),
@@ -331,6 +336,9 @@ impl Canonical for Ledger {
         }
         if ledger.holds(Rule::ReleasesCoverOneLoad) {
             ledger.reconciliation.releases = Canonical::take(from)?;
+        }
+        if ledger.holds(Rule::WorkersRunJobs) {
+            ledger.jobs = Canonical::take(from)?;
         }
         if ledger.holds(Rule::ScannersBelongToLanes) {
             ledger.scans.take_installations(from)?;

@@ -23,6 +23,7 @@ use crate::base::id::{
 use crate::base::merkle::Frontier;
 use crate::cluster::alarm::Alarms;
 use crate::cluster::drill::Drills;
+use crate::cluster::job::Jobs;
 use crate::cluster::placement::{ActorKey, NodeRecord, Placement};
 use crate::cluster::roster::Enrolment;
 use crate::freight::equipment::EquipmentId;
@@ -104,6 +105,7 @@ pub struct Ledger {
     pub(super) sharing: Sharing,
     pub(super) rollout: Rollout,
     pub(super) log_keys: Vector<LogKey>,
+    pub(super) jobs: Jobs,
     pub(super) webhooks: Webhooks,
     /// Only from cluster version 4 on.
     pub(super) stops: AgencyHolds,

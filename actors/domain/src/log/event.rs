@@ -23,6 +23,7 @@ use crate::base::id::{
 };
 use crate::cluster::alarm::AlarmKey;
 use crate::cluster::drill::DrillVerdict;
+use crate::cluster::job::JobChange;
 use crate::cluster::placement::ActorKey;
 use crate::cluster::recovery::Lost;
 use crate::freight::equipment::EquipmentId;
@@ -865,6 +866,13 @@ events! {
         },
     }
 
+    Job {
+        /// A job was requested, cancelled or reported on, or the backup schedule changed.
+        235 => JobChanged as "job_changed" about [] personal [change] {
+            /// The change.
+            change: JobChange,
+        },
+    }
     Drill {
         /// A fault-injection drill began.
         71 => DrillBegan as "drill_began" about [] {

@@ -37,10 +37,10 @@ pub struct Deadlines {
 pub fn alarm_changes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> Vec<ClusterCommand> {
     let causes = causes(ledger, deadlines, now);
     let over = ledger.alarms().iter().filter(|(key, _)| {
-        use AlarmKey::{ImageReview, Manifest, Scan, Scanner, Storage, Transit, Undelivered};
+        use AlarmKey::{Backup, ImageReview, Manifest, Scan, Scanner, Storage, Transit, Undelivered};
         let own = matches!(
             key,
-            Manifest(_) | Storage(_) | Transit(_) | Scan(_) | Scanner(_) | Undelivered(_) | ImageReview(_)
+            Manifest(_) | Storage(_) | Transit(_) | Scan(_) | Scanner(_) | Undelivered(_) | ImageReview(_) | Backup(_)
         );
         own && !key.is_incident() && ledger.alarms().stands(key) && !causes.contains_key(key)
     });
@@ -63,6 +63,7 @@ fn causes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> BTreeMap<Ala
     if !ledger.holds(Rule::ReleasesAreGated) {
         return causes;
     }
+    causes.extend(ledger.jobs().alarm_causes(now));
     let (mut undeclared, mut stored) = (Vec::new(), Vec::new());
     for case in ledger.inspections_from(InspectionNo(0)) {
         let ready_at = case.ready_at.max(case.announced_at);

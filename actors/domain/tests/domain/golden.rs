@@ -26,6 +26,7 @@ use portcullis_domain::id::{
     Principal, RequestId, SampleNo, Sequence, SourceId, TerminalId, Timestamp,
 };
 use portcullis_domain::inspection::{Adjudication, Ruling};
+use portcullis_domain::job::{JobChange, JobSpec};
 use portcullis_domain::lane::{DeviceKind, DeviceSpec, LaneSpec};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::manifest::{Amount, Announcement, Document, GoodsItem, Manifest, Party, PartyRole, Personal};
@@ -638,6 +639,12 @@ fn events() -> Vec<Event> {
             incarnation: INCARNATION,
             address: "127.0.0.1:7404".to_owned(),
         },
+        Event::JobChanged {
+            change: JobChange::Request(JobSpec::Training {
+                hold_rate_ppm: 100_000,
+                quick: true,
+            }),
+        },
     ]
 }
 
@@ -895,6 +902,7 @@ fn external_body(index: usize) -> Option<(&'static str, ExternalBody)> {
         ExternalBody::BeginDrill { .. } => "begin_drill",
         ExternalBody::EndDrill { .. } => "end_drill",
         ExternalBody::MarkDrill { .. } => "mark_drill",
+        ExternalBody::Job(_) => unreachable!("its content is pinned by the leaf job_changed"),
         ExternalBody::ApproveDrill { .. } => "approve_drill",
         ExternalBody::SetDrillRules { .. } => "set_drill_rules",
         ExternalBody::BindAccount { .. } => "bind_account",

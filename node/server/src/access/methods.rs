@@ -9,6 +9,7 @@ use portcullis_domain::command::{
     ExternalBody, ImageReviewCommand, RecoveryCommand, RolloutCommand, ScanCommand, TargetingCommand, VisitCommand,
     WebhookCommand,
 };
+use portcullis_domain::job::{JobChange, JobKind};
 use portcullis_domain::sharing::ChangeKind;
 use portcullis_domain::targeting::Action;
 use portcullis_domain::user::UserChange;
@@ -98,6 +99,25 @@ pub(crate) const SUBMITTERS: &[Role] = &[Device, Operator];
 pub(crate) const TRAINEES: &[Role] = &[Officer, SeniorOfficer, Auditor, Analyst, Role::ImageAnalyst];
 const RUNS: &[Role] = &[Operator, Administrator];
 const ANSWERS: &[Role] = &[Operator, Officer, SeniorOfficer];
+const TRAINERS: &[Role] = &[Analyst, Administrator];
+
+/// These roles and the worker, for a method that a backup or training calls.
+macro_rules! with_worker {
+    ($roles:expr) => {{
+        const OTHERS: &[Role] = $roles;
+        const ALL: [Role; OTHERS.len() + 1] = pad_with_worker(OTHERS);
+        Who::Roles(&ALL)
+    }};
+}
+
+const fn pad_with_worker<const N: usize>(roles: &[Role]) -> [Role; N] {
+    let (mut all, mut at) = ([Role::Worker; N], 0);
+    while at < roles.len() {
+        all[at] = roles[at];
+        at += 1;
+    }
+    all
+}
 
 /// Every method of the contract, and who may call it.
 pub const METHODS: &[(&str, Who)] = &[
@@ -105,10 +125,10 @@ pub const METHODS: &[(&str, Who)] = &[
     ("AccessService/ExplainAccess", Who::Everybody),
     ("AccessService/GrantRole", Who::Roles(&[Administrator])),
     ("AccessService/ListGrants", Who::Roles(&[Administrator, Auditor])),
-    ("AccessService/ListLooks", Who::Roles(&[Administrator, Auditor])),
+    ("AccessService/ListLooks", with_worker!(&[Administrator, Auditor])),
     ("AccessService/RevokeRole", Who::Roles(&[Administrator])),
     ("AlarmService/AcknowledgeAlarm", Who::Roles(ANSWERS)),
-    ("AlarmService/ListAlarms", Who::Roles(READERS)),
+    ("AlarmService/ListAlarms", with_worker!(READERS)),
     ("AlarmService/ShelveAlarm", Who::Roles(ANSWERS)),
     ("AuditService/BeginAuditExport", Who::Roles(&[Auditor, SeniorOfficer])),
     (
@@ -131,12 +151,12 @@ pub const METHODS: &[(&str, Who)] = &[
     ("ClusterService/FinishUpgrade", Who::Roles(&[Administrator])),
     ("ClusterService/GetDiagnostics", Who::Roles(RUNS)),
     ("ClusterService/GetNodeStatus", Who::Roles(WATCHERS)),
-    ("ClusterService/GetStatus", Who::Roles(WATCHERS)),
+    ("ClusterService/GetStatus", with_worker!(WATCHERS)),
     ("ClusterService/InitCluster", Who::Roles(&[Administrator])),
     ("ClusterService/RemoveNode", Who::Roles(&[Administrator])),
     ("ClusterService/TransferLeader", Who::Roles(RUNS)),
     ("ClusterService/UndrainNode", Who::Roles(RUNS)),
-    ("ClusterService/WriteState", Who::Roles(RUNS)),
+    ("ClusterService/WriteState", with_worker!(RUNS)),
     ("DocumentService/GetDocument", Who::Roles(NAME_READERS)),
     ("DocumentService/ListDocuments", Who::Roles(NAME_READERS)),
     ("DocumentService/SubmitDocument", Who::Roles(GATES_AND_CLERKS)),
@@ -155,7 +175,7 @@ pub const METHODS: &[(&str, Who)] = &[
     ("ExaminationService/GetExamination", Who::Roles(CUSTOMS)),
     ("ExaminationService/GetPhoto", Who::Roles(CUSTOMS)),
     ("ExaminationService/ListDueExaminations", Who::Roles(CUSTOMS)),
-    ("ExaminationService/ListOutcomes", Who::Roles(CUSTOMS)),
+    ("ExaminationService/ListOutcomes", with_worker!(CUSTOMS)),
     ("ExaminationService/RecordAir", Who::Roles(JUDGES)),
     ("ExaminationService/RecordExamination", Who::Roles(JUDGES)),
     ("ExaminationService/ReferInspection", Who::Roles(JUDGES)),
@@ -165,7 +185,7 @@ pub const METHODS: &[(&str, Who)] = &[
     ("InspectionService/AmendAnnouncement", Who::Roles(GATES)),
     ("InspectionService/Announce", Who::Roles(GATES)),
     ("InspectionService/AuthorizeRemoval", Who::Roles(JUDGES)),
-    ("InspectionService/GetInspection", Who::Roles(READERS)),
+    ("InspectionService/GetInspection", with_worker!(READERS)),
     ("InspectionService/GetOwnFigures", Who::Roles(JUDGES)),
     ("InspectionService/ListCases", Who::Roles(READERS)),
     ("InspectionService/ListInspections", Who::Roles(READERS)),
@@ -180,6 +200,24 @@ pub const METHODS: &[(&str, Who)] = &[
     ),
     ("InspectionService/Watch", Who::Roles(LOG_READERS)),
     ("InspectionService/WithdrawAnnouncement", Who::Roles(GATES)),
+    ("JobService/CancelJob", Who::Roles(&[Operator, Analyst, Administrator])),
+    ("JobService/GetJobReport", Who::Roles(CUSTOMS)),
+    (
+        "JobService/ListJobs",
+        with_worker!(&[
+            Viewer,
+            Officer,
+            SeniorOfficer,
+            Operator,
+            Auditor,
+            Analyst,
+            Administrator
+        ]),
+    ),
+    ("JobService/RequestBackup", with_worker!(RUNS)),
+    ("JobService/RequestTraining", Who::Roles(TRAINERS)),
+    ("JobService/SetBackupSchedule", Who::Roles(&[Role::Worker])),
+    ("JobService/UpdateJob", Who::Roles(&[Role::Worker])),
     ("LaneService/Attach", Who::Devices),
     ("LaneService/CloseLane", Who::Roles(RUNS)),
     ("LaneService/DefineLane", Who::Roles(RUNS)),
@@ -200,11 +238,11 @@ pub const METHODS: &[(&str, Who)] = &[
     ("LoginService/GetLogin", Who::Anybody),
     ("LoginService/ListSessions", Who::Everybody),
     ("PolicyService/ActivatePolicy", Who::Roles(&[Analyst, Administrator])),
-    ("PolicyService/AddModel", Who::Roles(&[Analyst, Administrator])),
-    ("PolicyService/GetModel", Who::Roles(POLICY_READERS)),
-    ("PolicyService/GetPolicy", Who::Roles(POLICY_READERS)),
+    ("PolicyService/AddModel", with_worker!(&[Analyst, Administrator])),
+    ("PolicyService/GetModel", with_worker!(POLICY_READERS)),
+    ("PolicyService/GetPolicy", with_worker!(POLICY_READERS)),
     ("PolicyService/ListCharts", Who::Roles(POLICY_READERS)),
-    ("PolicyService/ListModels", Who::Roles(POLICY_READERS)),
+    ("PolicyService/ListModels", with_worker!(POLICY_READERS)),
     ("PolicyService/ListPolicies", Who::Roles(POLICY_READERS)),
     ("PolicyService/ResetChart", Who::Roles(&[Analyst, Operator])),
     ("PolicyService/TryPolicy", Who::Roles(&[Analyst, Administrator])),
@@ -214,7 +252,7 @@ pub const METHODS: &[(&str, Who)] = &[
     ("PrivacyService/ErasePersonalData", Who::Roles(&[PrivacyOfficer])),
     ("PrivacyService/ExportPersonalData", Who::Roles(&[PrivacyOfficer])),
     ("PrivacyService/GetParties", Who::Roles(NAME_READERS)),
-    ("PrivacyService/GetPersonalDataCopies", Who::Roles(WATCHERS)),
+    ("PrivacyService/GetPersonalDataCopies", with_worker!(WATCHERS)),
     (
         "PrivacyService/GetPrivacySettings",
         Who::Roles(&[PrivacyOfficer, SeniorOfficer, Auditor, Administrator]),
@@ -239,7 +277,7 @@ pub const METHODS: &[(&str, Who)] = &[
     ("ReadingRoomService/ListReferenceImages", Who::Roles(IMAGE_READERS)),
     ("ReadingRoomService/StartDuty", Who::Roles(&[ImageAnalyst])),
     ("ReadingRoomService/SubmitImageVerdict", Who::Roles(&[ImageAnalyst])),
-    ("ReadingService/GetReading", Who::Roles(IMAGE_READERS)),
+    ("ReadingService/GetReading", with_worker!(IMAGE_READERS)),
     ("ReadingService/GetReadingCopies", Who::Roles(WATCHERS)),
     ("ReadingService/GetRetention", Who::Roles(READERS)),
     ("ReadingService/ImportReading", Who::Roles(RUNS)),
@@ -282,7 +320,7 @@ pub const METHODS: &[(&str, Who)] = &[
         "RolloutService/GetRollout",
         Who::Roles(&[Viewer, Officer, SeniorOfficer, Analyst, Auditor, Administrator]),
     ),
-    ("RolloutService/ProposePolicy", Who::Roles(&[Analyst, Administrator])),
+    ("RolloutService/ProposePolicy", with_worker!(&[Analyst, Administrator])),
     (
         "RolloutService/SetLaneMode",
         Who::Roles(&[SeniorOfficer, Administrator]),
@@ -314,7 +352,7 @@ pub const METHODS: &[(&str, Who)] = &[
     ("ScanService/RemoveScanner", Who::Roles(RUNS)),
     ("ScanService/SubmitScan", Who::Roles(SUBMITTERS)),
     ("ScannerGatewayService/SendHeartbeat", Who::Roles(SUBMITTERS)),
-    ("SearchService/SearchInspections", Who::Roles(READERS)),
+    ("SearchService/SearchInspections", with_worker!(READERS)),
     ("SharingService/AddPartner", Who::Roles(TARGETERS)),
     // The share names its one caller, who needs no role.
     ("SharingService/EvaluateBlinded", Who::Everybody),
@@ -573,6 +611,17 @@ pub fn of_command(body: &ExternalBody) -> Who {
         ExternalBody::SetCopies { .. } => "ReadingService/SetReadingCopies",
         ExternalBody::RetireLogKey { .. } => "LogService/RotateLogKey",
         ExternalBody::MarkDrill { .. } => "DrillService/MarkDrill",
+        ExternalBody::Job(change) => match change {
+            JobChange::Request(spec) if spec.kind() == JobKind::Training => "JobService/RequestTraining",
+            JobChange::Request(_) => "JobService/RequestBackup",
+            JobChange::Cancel {
+                kind: JobKind::Training,
+                ..
+            } => return Who::Roles(TRAINERS),
+            JobChange::Cancel { .. } => return Who::Roles(RUNS),
+            JobChange::Update { .. } => "JobService/UpdateJob",
+            JobChange::Schedule(_) => "JobService/SetBackupSchedule",
+        },
         ExternalBody::Targeting(command) => match command {
             TargetingCommand::AddRule(_) => "TargetingService/AddRule",
             TargetingCommand::RetireRule { .. } => "TargetingService/RetireRule",
@@ -671,6 +720,26 @@ mod tests {
             let used = |who: Who| matches!(who, Who::Roles(roles) if roles.contains(role));
             assert!(METHODS.iter().any(|(_, who)| used(*who)), "{role}");
         }
+    }
+
+    #[test]
+    fn a_worker_can_propose_a_policy_but_not_put_one_into_effect() {
+        let allowed = METHODS
+            .iter()
+            .filter(|(_, who)| matches!(who, Who::Roles(roles) if roles.contains(&Role::Worker)));
+        let names = allowed.map(|(method, _)| method.split_once('/').unwrap().1);
+        let writes = names.filter(|name| !["Get", "List", "Search"].iter().any(|read| name.starts_with(read)));
+        assert_eq!(
+            Vec::from_iter(writes),
+            [
+                "WriteState",
+                "RequestBackup",
+                "SetBackupSchedule",
+                "UpdateJob",
+                "AddModel",
+                "ProposePolicy"
+            ]
+        );
     }
 
     #[test]

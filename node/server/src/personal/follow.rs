@@ -257,6 +257,11 @@ pub(crate) fn changes_of(event: &Event) -> Vec<Change> {
             Action::Waive { .. } => Vec::new(),
         },
         Event::RuleAdded { rule, spec } => vec![standing(spec.note, format!("rule/{}", rule.0), spec.until)],
+        Event::JobChanged { change } => Vec::from_iter(
+            change
+                .result()
+                .map(|result| standing(result.report, "training".to_owned(), None)),
+        ),
         Event::RuleRetired { rule, .. } => vec![Change::Ended(format!("rule/{}", rule.0))],
         Event::ListImported { list } => vec![standing(list.record, format!("list/{}", list.name), None)],
         Event::ListRemoved { name, .. }

@@ -24,6 +24,7 @@ use portcullis_proto::v1::document_service_server::DocumentServiceServer;
 use portcullis_proto::v1::drill_service_server::DrillServiceServer;
 use portcullis_proto::v1::examination_service_server::ExaminationServiceServer;
 use portcullis_proto::v1::inspection_service_server::InspectionServiceServer;
+use portcullis_proto::v1::job_service_server::JobServiceServer;
 use portcullis_proto::v1::lane_service_server::LaneServiceServer;
 use portcullis_proto::v1::log_service_server::LogServiceServer;
 use portcullis_proto::v1::login_service_server::LoginServiceServer;
@@ -124,6 +125,7 @@ pub(super) fn serve(
         .add_service(public!(LogServiceServer))
         .add_service(public!(PolicyServiceServer))
         .add_service(public!(RecoveryServiceServer))
+        .add_service(public!(JobServiceServer))
         .add_service(public!(ReportServiceServer))
         .add_service(public!(RolloutServiceServer))
         .add_service(public!(ScanServiceServer))
@@ -232,6 +234,7 @@ const TOGETHER: [&str; 23] = [
     PracticeServiceServer::<Gateway>::NAME,
     PrivacyServiceServer::<Gateway>::NAME,
     RecoveryServiceServer::<Gateway>::NAME,
+    JobServiceServer::<Gateway>::NAME,
     RolloutServiceServer::<Gateway>::NAME,
     ScanServiceServer::<Gateway>::NAME,
     ScannerGatewayServiceServer::<Gateway>::NAME,

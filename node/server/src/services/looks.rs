@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
-use portcullis_domain::access::NameKind;
+use portcullis_domain::access::{NameKind, Role};
 use portcullis_domain::id::InspectionNo;
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::store_fault::{StoreCondition, StoreKind};
@@ -47,7 +47,15 @@ impl AccessLog {
         let Some(name) = caller.proved() else { return Ok(()) };
         // A terminal's system reads every case as its work, and an open queue page polls the approvals.
         let is_polled = what == "list" && detail == APPROVALS;
-        if (name.kind == NameKind::Person && !is_polled) || what == "readings" {
+        // Reading in bulk is what a job does, and the job is in the decision log.
+        let is_job = || {
+            self.core.access.has_role(caller, &[Role::Worker])
+                && self
+                    .core
+                    .consensus
+                    .peek(|ledger| ledger.jobs().any_running(self.core.now(ledger)))
+        };
+        if (name.kind == NameKind::Person && !is_polled) || (what == "readings" && !is_job()) {
             self.core
                 .access
                 .monitor()

@@ -18,6 +18,7 @@ mod drills;
 mod examinations;
 mod holds;
 mod inspections;
+mod jobs;
 mod lane_routing;
 mod lanes;
 mod log;

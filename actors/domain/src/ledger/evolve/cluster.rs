@@ -137,6 +137,7 @@ impl Ledger {
                 self.standbys.clear();
                 self.alarms.forget_nodes();
                 self.restore_users();
+                self.jobs.note_restore(spot.at);
                 self.restore_webhooks(spot, former);
                 self.scans.note_restore();
             }

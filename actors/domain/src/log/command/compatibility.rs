@@ -115,6 +115,7 @@ impl CommandBody {
             Self::External(ExternalCommand { body: E::User(_), .. }) => Version::V6,
             // Its proposer is the only member.
             Self::Cluster(C::RestoreFrozen { .. }) => Version::V1,
+            Self::External(ExternalCommand { body: E::Job(_), .. }) => Version::V6,
             Self::External(ExternalCommand {
                 body: E::Recovery(_), ..
             }) => Version::V5,

@@ -353,6 +353,8 @@ pub enum ExternalBody {
     Document(super::DocumentCommand),
     /// A command about a container's movements, stops or the end of its visit.
     Visit(VisitCommand),
+    /// A command about a job.
+    Job(crate::cluster::job::JobChange),
     /// A command about a scanner or a scan.
     Scan(super::ScanCommand),
     /// A command about a disaster recovery.
@@ -386,6 +388,7 @@ canonical!(enum ExternalBody {
     38 => BindAccount { name, account, reason }, 39 => AuthorizeRemoval { inspection, reason }, 40 => SetCopies { copies, reason },
     61 => User(command),
     47 => Webhook { name, command },
+    62 => Job(change),
     49 => RetireLogKey { lost, reason },
     58 => AddStandby { wanted, above, incarnation, address },
     41 => Targeting(command), 42 => Rollout(command), 45 => Document(command), 50 => Visit(command),

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use crate::auth::user::UserChange;
 use crate::auth::webhook::WebhookChange;
 use crate::base::id::{Digest, InspectionNo};
+use crate::cluster::job::JobChange;
 use crate::cluster::recovery::HOLD_NOTE;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{Announcement, Party, Personal};
@@ -106,6 +107,12 @@ impl PersonalRecords for ImageReading {
 impl PersonalRecords for Arc<RuleSpec> {
     fn add_records(&self, inspection: Option<InspectionNo>, records: &mut Vec<Record>) {
         self.note.add_records(inspection, records);
+    }
+}
+
+impl PersonalRecords for JobChange {
+    fn add_records(&self, inspection: Option<InspectionNo>, records: &mut Vec<Record>) {
+        records.extend(self.result().map(|result| (inspection, result.report)));
     }
 }
 

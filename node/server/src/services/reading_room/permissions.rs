@@ -103,7 +103,9 @@ pub(in crate::services) fn holds(ledger: &Ledger, caller: &Caller, inspection: u
 
 /// Whether the guard has admitted the caller only as an image analyst.
 pub(in crate::services) fn is_only_analyst(core: &Core, caller: &Caller) -> bool {
-    caller.proved().is_some() && !core.access.has_role(caller, CUSTOMS)
+    caller.proved().is_some()
+        && !core.access.has_role(caller, CUSTOMS)
+        && !core.access.has_role(caller, &[Role::Worker])
 }
 
 /// Refuses to look up readings by inspection for a mere image analyst, who learns digests only from the reading room.

@@ -1,0 +1,335 @@
+//! Jobs: backups, test restores and training that a worker runs outside the nodes (`docs/adr/jobs.md`).
+
+use std::ops::RangeInclusive;
+
+use imbl::OrdMap;
+
+use crate::base::codec::canonical;
+use crate::base::id::{Digest, EntryNo, Principal, Timestamp};
+use crate::cluster::alarm::{AlarmKey, BackupAlarm};
+use crate::screening::rollout::Evaluation;
+
+/// The hold rates that training accepts, in millionths.
+pub(crate) const HOLD_RATES_PPM: RangeInclusive<u32> = 100..=500_000;
+/// A running job is lost after this long without a report.
+const LEASE_MS: u64 = 3 * 60_000;
+/// A day, plus time for a slow backup and a change to winter time.
+const BACKUP_OVERDUE_HOURS: u64 = 30;
+const HISTORY_PER_KIND: usize = 10;
+
+/// The kind of a job. At most one of each kind is open.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum JobKind {
+    /// A backup with raw readings.
+    Backup,
+    /// A restore of the newest backup into a temporary directory.
+    TestRestore,
+    /// Commissioning from the stored readings.
+    Training,
+}
+
+canonical!(enum JobKind { 1 => Backup, 2 => TestRestore, 3 => Training });
+
+/// The requested work. It has no text, so it cannot carry a path or a command.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum JobSpec {
+    /// See [`JobKind::Backup`].
+    Backup,
+    /// See [`JobKind::TestRestore`].
+    TestRestore,
+    /// See [`JobKind::Training`].
+    Training {
+        /// The share of compliant containers that may be held, in millionths.
+        hold_rate_ppm: u32,
+        /// Use fewer examples and tests.
+        quick: bool,
+    },
+}
+
+canonical!(enum JobSpec { 1 => Backup, 2 => TestRestore, 3 => Training { hold_rate_ppm, quick } });
+
+impl JobSpec {
+    /// Its kind.
+    pub fn kind(self) -> JobKind {
+        match self {
+            Self::Backup => JobKind::Backup,
+            Self::TestRestore => JobKind::TestRestore,
+            Self::Training { .. } => JobKind::Training,
+        }
+    }
+}
+
+/// The state of a job.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum JobState {
+    /// Waiting for a worker.
+    Queued,
+    /// Claimed by a worker.
+    Running,
+    /// Completed.
+    Succeeded,
+    /// Ended with an error.
+    Failed,
+    /// Cancelled by a person or by a restore.
+    Cancelled,
+    /// Its worker has stopped reporting.
+    Lost,
+}
+
+canonical!(enum JobState { 1 => Queued, 2 => Running, 3 => Succeeded, 4 => Failed, 5 => Cancelled, 6 => Lost });
+
+impl JobState {
+    pub(crate) fn is_open(self) -> bool {
+        matches!(self, Self::Queued | Self::Running)
+    }
+}
+
+/// The output of training.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct TrainingResult {
+    /// The proposed policy.
+    pub policy: Digest,
+    /// Its measured rates.
+    pub evaluation: Evaluation,
+    /// The commitment to the HTML report in the personal data store.
+    pub report: Digest,
+}
+
+canonical!(struct TrainingResult { policy, evaluation, report });
+
+/// A command about jobs. An accepted one is logged unchanged.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum JobChange {
+    /// Queues a job, whose id is the log entry.
+    Request(JobSpec),
+    /// Cancels an open job.
+    Cancel {
+        /// The job's id.
+        job: EntryNo,
+        /// Its kind, which determines the required role.
+        kind: JobKind,
+    },
+    /// A worker's report.
+    Update {
+        /// The job's id.
+        job: EntryNo,
+        /// The report.
+        update: JobUpdate,
+    },
+    /// Sets whether a backup is expected every night.
+    Schedule(bool),
+}
+
+canonical!(enum JobChange { 1 => Request(spec), 2 => Cancel { job, kind }, 3 => Update { job, update }, 4 => Schedule(nightly) });
+
+impl JobChange {
+    /// The training result that it reports, if any.
+    pub fn result(&self) -> Option<&TrainingResult> {
+        match self {
+            Self::Update {
+                update: JobUpdate::Success(result),
+                ..
+            } => result.as_ref(),
+            _ => None,
+        }
+    }
+}
+
+/// A worker's report on a job.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum JobUpdate {
+    /// Takes a queued job.
+    Claim,
+    /// Renews the lease.
+    Progress {
+        /// The current step; may be empty.
+        step: String,
+        /// Progress of that step, 0 to 100.
+        percent: u32,
+    },
+    /// The job failed for this cause.
+    Failure(String),
+    /// The job succeeded. Only training has a result.
+    Success(Option<TrainingResult>),
+}
+
+canonical!(enum JobUpdate { 1 => Claim, 2 => Progress { step, percent }, 3 => Failure(cause), 4 => Success(result) });
+
+/// One job.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Job {
+    /// The log entry that requested it.
+    pub id: EntryNo,
+    /// The requested work.
+    pub spec: JobSpec,
+    /// The requester.
+    pub requested_by: Principal,
+    /// The time of the request.
+    pub requested_at: Timestamp,
+    /// The time of the latest change.
+    pub updated_at: Timestamp,
+    /// The current step, or the cause of a failure.
+    pub detail: String,
+    /// Progress of the current step.
+    pub percent: u32,
+    /// The result of successful training.
+    pub result: Option<TrainingResult>,
+    /// Ignores the lease, unlike [`Self::state_at`].
+    pub(crate) state: JobState,
+    pub(crate) worker: Option<Principal>,
+}
+
+canonical!(struct Job { id, spec, requested_by, requested_at, updated_at, detail, percent, result, state, worker });
+
+impl Job {
+    /// Its state. An expired lease needs no event, so a worker can resume after an outage of the cluster.
+    pub fn state_at(&self, now: Timestamp) -> JobState {
+        match self.state {
+            JobState::Running if now.millis_since(self.updated_at) > LEASE_MS => JobState::Lost,
+            state => state,
+        }
+    }
+
+    fn enter(&mut self, state: JobState, detail: String, at: Timestamp) {
+        (self.state, self.detail, self.updated_at, self.percent) = (state, detail, at, 0);
+    }
+
+    fn update(&mut self, update: JobUpdate, worker: Principal, at: Timestamp) {
+        self.worker = Some(worker);
+        match update {
+            JobUpdate::Claim => self.enter(JobState::Running, String::new(), at),
+            JobUpdate::Progress { step, percent } => {
+                self.enter(JobState::Running, step, at);
+                self.percent = percent;
+            }
+            JobUpdate::Failure(cause) => self.enter(JobState::Failed, cause, at),
+            JobUpdate::Success(result) => {
+                self.enter(JobState::Succeeded, String::new(), at);
+                self.result = result;
+            }
+        }
+    }
+}
+
+/// The last ten jobs of each kind, and its last successful one.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Jobs {
+    recent: OrdMap<EntryNo, Job>,
+    nightly_since: Option<Timestamp>,
+}
+
+canonical!(struct Jobs { recent, nightly_since });
+
+impl Jobs {
+    /// The job with this id.
+    pub fn get(&self, id: EntryNo) -> Option<&Job> {
+        self.recent.get(&id)
+    }
+
+    /// All jobs.
+    pub fn newest_first(&self) -> impl Iterator<Item = &Job> {
+        self.recent.values().rev()
+    }
+
+    pub(crate) fn of_kind(&self, kind: JobKind) -> impl Iterator<Item = &Job> {
+        self.newest_first().filter(move |job| job.spec.kind() == kind)
+    }
+
+    /// The last successful job of a kind.
+    pub fn last_good(&self, kind: JobKind) -> Option<&Job> {
+        self.of_kind(kind).find(|job| job.state == JobState::Succeeded)
+    }
+
+    /// Whether a worker is running a job.
+    pub fn any_running(&self, now: Timestamp) -> bool {
+        self.newest_first().any(|job| job.state_at(now) == JobState::Running)
+    }
+
+    /// Whether a backup is expected every night.
+    pub fn is_nightly(&self) -> bool {
+        self.nightly_since.is_some()
+    }
+
+    /// The backup alarms whose cause is present, each with its text.
+    pub(crate) fn alarm_causes(&self, now: Timestamp) -> Vec<(AlarmKey, String)> {
+        let mut causes = Vec::new();
+        for (kind, alarm, name) in [
+            (JobKind::Backup, BackupAlarm::Failed, "backup"),
+            (JobKind::TestRestore, BackupAlarm::TestFailed, "test restore"),
+        ] {
+            let mut since_success = self.of_kind(kind).take_while(|job| job.state != JobState::Succeeded);
+            let cause = since_success.find_map(|job| match job.state_at(now) {
+                JobState::Failed => Some(job.detail.as_str()),
+                JobState::Lost => Some("its worker stopped responding"),
+                _ => None,
+            });
+            // 120 characters fit the size limit of an alarm's text in any script.
+            causes
+                .extend(cause.map(|cause| (AlarmKey::Backup(alarm), format!("the last {name} failed: {cause:.120}"))));
+        }
+        let last_good = self
+            .last_good(JobKind::Backup)
+            .map_or(Timestamp::ZERO, |job| job.updated_at);
+        if let Some(since) = self.nightly_since
+            && now.millis_since(since.max(last_good)) > BACKUP_OVERDUE_HOURS * 3_600_000
+        {
+            let detail = format!("no backup has succeeded for more than {BACKUP_OVERDUE_HOURS} hours");
+            causes.push((AlarmKey::Backup(BackupAlarm::Overdue), detail));
+        }
+        causes
+    }
+
+    pub(crate) fn apply(&mut self, change: JobChange, by: Principal, entry: EntryNo, at: Timestamp) {
+        match change {
+            JobChange::Request(spec) => {
+                self.make_room(spec.kind());
+                let job = Job {
+                    id: entry,
+                    spec,
+                    requested_by: by,
+                    requested_at: at,
+                    updated_at: at,
+                    detail: String::new(),
+                    percent: 0,
+                    result: None,
+                    state: JobState::Queued,
+                    worker: None,
+                };
+                self.recent.insert(entry, job);
+            }
+            JobChange::Cancel { job, .. } => self.edit(job, |job| job.enter(JobState::Cancelled, String::new(), at)),
+            JobChange::Update { job, update } => self.edit(job, |job| job.update(update, by, at)),
+            JobChange::Schedule(nightly) => self.nightly_since = nightly.then_some(at),
+        }
+    }
+
+    /// Cancels the open jobs, which include the backup that was restored.
+    pub(crate) fn note_restore(&mut self, at: Timestamp) {
+        let open = Vec::from_iter(self.newest_first().filter(|job| job.state.is_open()).map(|job| job.id));
+        for id in open {
+            self.edit(id, |job| {
+                job.enter(JobState::Cancelled, "the cluster was restored".to_owned(), at)
+            });
+        }
+        self.nightly_since = self.nightly_since.and(Some(at));
+    }
+
+    /// Fences the worker of an expired job, and prunes the history.
+    fn make_room(&mut self, kind: JobKind) {
+        let last_good = self.last_good(kind).map(|job| job.id);
+        let earlier = Vec::from_iter(self.of_kind(kind).map(|job| (job.id, job.state)));
+        for (age, (id, state)) in earlier.into_iter().enumerate() {
+            if state == JobState::Running {
+                self.edit(id, |job| job.state = JobState::Lost);
+            } else if age + 1 >= HISTORY_PER_KIND && Some(id) != last_good {
+                self.recent.remove(&id);
+            }
+        }
+    }
+
+    fn edit(&mut self, id: EntryNo, edit: impl FnOnce(&mut Job)) {
+        if let Some(job) = self.recent.get_mut(&id) {
+            edit(job);
+        }
+    }
+}

@@ -1,0 +1,245 @@
+//! Decides commands about jobs.
+
+use super::validation::refuse;
+use super::{Decision, Ledger};
+use crate::base::id::{EntryNo, Principal};
+use crate::cluster::job::{HOLD_RATES_PPM, Job, JobChange, JobKind, JobSpec, JobState, JobUpdate, Jobs};
+use crate::freight::manifest::TEXT_MAX;
+use crate::log::event::{Actor, Event};
+use crate::log::outcome::RefusalReason::{InvalidArgument, JobConflict, UnknownJob};
+use crate::log::outcome::{Answer, Refusal};
+use crate::log::transitions::Spot;
+
+/// More frequent progress is accepted without a log entry.
+const PROGRESS_INTERVAL_MS: u64 = 5_000;
+
+impl Ledger {
+    /// The recent jobs.
+    pub fn jobs(&self) -> &Jobs {
+        &self.jobs
+    }
+
+    pub(super) fn decide_job(&self, by: &Principal, change: JobChange) -> Result<Decision, Refusal> {
+        let is_logged = match &change {
+            JobChange::Request(spec) => {
+                self.check_job_request(*spec)?;
+                true
+            }
+            JobChange::Cancel { job, kind } => {
+                if self.open_job(*job)?.spec.kind() != *kind {
+                    return refuse(InvalidArgument, "kind", format!("job {} is of another kind", job.0));
+                }
+                true
+            }
+            JobChange::Update { job, update } => {
+                let job = self.open_job(*job)?;
+                self.check_job_update(job, by, update)?;
+                !matches!(update, JobUpdate::Progress { .. })
+                    || self.now.millis_since(job.updated_at) >= PROGRESS_INTERVAL_MS
+            }
+            JobChange::Schedule(nightly) => self.jobs.is_nightly() != *nightly,
+        };
+        match is_logged {
+            true => Decision::event(Event::JobChanged { change }),
+            false => Decision::nothing_new(Answer::Done),
+        }
+    }
+
+    pub(super) fn evolve_job(&mut self, spot: Spot, actor: Actor, change: JobChange) {
+        if let Actor::External { principal, .. } = actor {
+            self.jobs.apply(change, principal, spot.entry, spot.at);
+        }
+    }
+
+    fn open_job(&self, id: EntryNo) -> Result<&Job, Refusal> {
+        match self.jobs.get(id) {
+            Some(job) if job.state.is_open() => Ok(job),
+            Some(_) => refuse(JobConflict, "job", format!("job {} has already ended", id.0)),
+            None => refuse(UnknownJob, "job", format!("no recent job has the id {}", id.0)),
+        }
+    }
+
+    fn check_job_request(&self, spec: JobSpec) -> Result<(), Refusal> {
+        if matches!(spec, JobSpec::Training { hold_rate_ppm, .. } if !HOLD_RATES_PPM.contains(&hold_rate_ppm)) {
+            return refuse(
+                InvalidArgument,
+                "hold_rate_ppm",
+                "expected a hold rate from 0.01 % to 50 %",
+            );
+        }
+        let open = self
+            .jobs
+            .of_kind(spec.kind())
+            .find(|job| job.state_at(self.now).is_open());
+        open.map_or(Ok(()), |job| {
+            let why = format!("job {} of this kind is still open; wait for it or cancel it", job.id.0);
+            refuse(JobConflict, "job", why)
+        })
+    }
+
+    fn check_job_update(&self, job: &Job, by: &Principal, update: &JobUpdate) -> Result<(), Refusal> {
+        match update {
+            JobUpdate::Claim if job.state == JobState::Queued => Ok(()),
+            JobUpdate::Claim => refuse(JobConflict, "job", "a worker has already claimed the job"),
+            _ if job.worker.as_ref() != Some(by) => refuse(JobConflict, "job", format!("{by} has not claimed the job")),
+            JobUpdate::Progress { step, percent } if step.len() > TEXT_MAX || *percent > 100 => refuse(
+                InvalidArgument,
+                "progress",
+                format!("expected at most {TEXT_MAX} bytes and 100 percent"),
+            ),
+            JobUpdate::Failure(cause) if cause.trim().is_empty() || cause.len() > TEXT_MAX => {
+                refuse(InvalidArgument, "failure", format!("expected 1 to {TEXT_MAX} bytes"))
+            }
+            JobUpdate::Success(result) if result.is_some() != (job.spec.kind() == JobKind::Training) => refuse(
+                InvalidArgument,
+                "success.result",
+                "training needs a result, and other jobs have none",
+            ),
+            JobUpdate::Success(Some(result)) if !self.policies.contains_key(&result.policy) => refuse(
+                InvalidArgument,
+                "success.result.policy_sha256",
+                "propose the policy first",
+            ),
+            _ => Ok(()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::base::codec::{from_bytes, to_bytes};
+    use crate::base::id::{RequestId, SourceId, Timestamp};
+    use crate::ledger::testing::founded;
+    use crate::log::command::{Command, CommandBody, ExternalBody, ExternalCommand};
+    use crate::log::outcome::{Outcome, RefusalReason};
+
+    const HOUR_S: u64 = 3600;
+    type Written = Result<Option<EntryNo>, RefusalReason>;
+
+    fn send(ledger: &mut Ledger, second: u64, by: &str, change: JobChange) -> Written {
+        let body = CommandBody::External(ExternalCommand {
+            source: SourceId::new("test").unwrap(),
+            request: RequestId::new(format!("r-{second}")).unwrap(),
+            principal: Principal::new(by).unwrap(),
+            body: ExternalBody::Job(change),
+        });
+        let command = Command {
+            at: Timestamp(second * 1000),
+            traceparent: String::new(),
+            body,
+        };
+        match ledger.apply(command).outcome {
+            Outcome::Applied(applied) => Ok(applied.entry),
+            Outcome::Refused(refusal) => Err(refusal.reason),
+        }
+    }
+
+    fn report(ledger: &mut Ledger, second: u64, job: EntryNo, update: JobUpdate) -> Written {
+        send(ledger, second, "worker", JobChange::Update { job, update })
+    }
+
+    fn start(ledger: &mut Ledger, second: u64, spec: JobSpec) -> EntryNo {
+        let job = send(ledger, second, "ana", JobChange::Request(spec)).unwrap().unwrap();
+        report(ledger, second + 1, job, JobUpdate::Claim).unwrap();
+        job
+    }
+
+    fn progress() -> JobUpdate {
+        JobUpdate::Progress {
+            step: "Copying".to_owned(),
+            percent: 40,
+        }
+    }
+
+    fn alarms(ledger: &Ledger, second: u64) -> Vec<String> {
+        let causes = ledger.jobs().alarm_causes(Timestamp(second * 1000));
+        causes.iter().map(|(key, _)| key.to_string()).collect()
+    }
+
+    #[test]
+    fn a_job_has_one_worker_and_frequent_progress_is_not_logged() {
+        let ledger = &mut founded();
+        let job = start(ledger, 1, JobSpec::Backup);
+        assert_eq!(report(ledger, 3, job, progress()), Ok(None));
+        assert_eq!(report(ledger, 4, job, JobUpdate::Claim), Err(JobConflict));
+        assert_eq!(
+            send(ledger, 5, "ana", JobChange::Request(JobSpec::Backup)),
+            Err(JobConflict)
+        );
+        let update = JobUpdate::Success(None);
+        assert_eq!(
+            send(ledger, 6, "other", JobChange::Update { job, update }),
+            Err(JobConflict)
+        );
+        assert!(report(ledger, 7, job, progress()).unwrap().is_some());
+        assert_eq!(from_bytes::<Ledger>(&to_bytes(&*ledger)).unwrap().jobs(), ledger.jobs());
+    }
+
+    #[test]
+    fn a_silent_worker_may_resume_until_the_job_is_requested_again() {
+        let ledger = &mut founded();
+        let job = start(ledger, 1, JobSpec::Backup);
+        assert_eq!(alarms(ledger, 200), ["backup:failed"]);
+        report(ledger, 200, job, progress()).unwrap();
+        assert!(alarms(ledger, 201).is_empty());
+        let next = start(ledger, 400, JobSpec::Backup);
+        assert_eq!(report(ledger, 402, job, JobUpdate::Success(None)), Err(JobConflict));
+        assert_eq!(alarms(ledger, 402), ["backup:failed"]);
+        report(ledger, 403, next, JobUpdate::Success(None)).unwrap();
+        assert!(alarms(ledger, 404).is_empty());
+    }
+
+    #[test]
+    fn cancelling_and_restoring_end_a_job_without_an_alarm() {
+        let ledger = &mut founded();
+        let job = start(ledger, 1, JobSpec::TestRestore);
+        let cancel = |kind| JobChange::Cancel { job, kind };
+        assert_eq!(send(ledger, 3, "ana", cancel(JobKind::Training)), Err(InvalidArgument));
+        send(ledger, 4, "ana", cancel(JobKind::TestRestore)).unwrap();
+        assert_eq!(report(ledger, 5, job, progress()), Err(JobConflict));
+        let backup = start(ledger, 6, JobSpec::Backup);
+        ledger.jobs.note_restore(Timestamp(8000));
+        assert_eq!(report(ledger, 9, backup, progress()), Err(JobConflict));
+        assert!(alarms(ledger, HOUR_S).is_empty());
+    }
+
+    #[test]
+    fn the_last_good_backup_outlives_failures_and_becomes_overdue_only_if_scheduled() {
+        let ledger = &mut founded();
+        send(ledger, 1, "worker", JobChange::Schedule(true)).unwrap();
+        let good = start(ledger, 2, JobSpec::Backup);
+        report(ledger, 4, good, JobUpdate::Success(None)).unwrap();
+        for hour in 1..=20 {
+            let job = start(ledger, hour * HOUR_S, JobSpec::Backup);
+            report(
+                ledger,
+                hour * HOUR_S + 2,
+                job,
+                JobUpdate::Failure("disk full".to_owned()),
+            )
+            .unwrap();
+        }
+        assert_eq!(ledger.jobs().newest_first().count(), 11);
+        assert_eq!(ledger.jobs().last_good(JobKind::Backup).unwrap().id, good);
+        assert_eq!(alarms(ledger, 29 * HOUR_S), ["backup:failed"]);
+        assert_eq!(alarms(ledger, 31 * HOUR_S), ["backup:failed", "backup:overdue"]);
+        send(ledger, 32 * HOUR_S, "worker", JobChange::Schedule(false)).unwrap();
+        assert_eq!(alarms(ledger, 99 * HOUR_S), ["backup:failed"]);
+    }
+
+    #[test]
+    fn training_needs_a_valid_hold_rate_and_a_result() {
+        let ledger = &mut founded();
+        let training = |hold_rate_ppm| JobSpec::Training {
+            hold_rate_ppm,
+            quick: true,
+        };
+        assert_eq!(
+            send(ledger, 1, "ana", JobChange::Request(training(500_001))),
+            Err(InvalidArgument)
+        );
+        let job = start(ledger, 2, training(100_000));
+        assert_eq!(report(ledger, 4, job, JobUpdate::Success(None)), Err(InvalidArgument));
+    }
+}

@@ -1,0 +1,118 @@
+//! Requests for jobs, workers' updates, and training reports.
+
+use portcullis_domain::command::ExternalCommand;
+use portcullis_domain::id::EntryNo;
+use portcullis_domain::outcome::RefusalReason;
+use portcullis_personal::Record;
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::job_service_server::JobService;
+use portcullis_wire::write::encode_applied;
+use portcullis_wire::{InvalidField, job, status, webhook};
+use tonic::{Request, Response, Status};
+
+use super::request::absent;
+use super::{AGAIN_AFTER, Asked, Gateway, Viewed};
+use crate::personal::{Kind, Lookup};
+
+impl Gateway {
+    async fn write_job(
+        &self,
+        asked: &Asked,
+        command: Result<ExternalCommand, InvalidField>,
+    ) -> Result<Option<pb::Applied>, Status> {
+        let command = command.map_err(|invalid| status::invalid(&invalid))?;
+        Ok(Some(encode_applied(&Box::pin(self.core.write(command, asked)).await?)))
+    }
+}
+
+#[tonic::async_trait]
+impl JobService for Gateway {
+    async fn request_backup(
+        &self,
+        request: Request<pb::RequestBackupRequest>,
+    ) -> Result<Response<pb::RequestBackupResponse>, Status> {
+        let (asked, request) = (Asked::of(&self.core, &request), request.into_inner());
+        let applied = self.write_job(&asked, job::decode_request_backup(request)).await?;
+        Ok(Response::new(pb::RequestBackupResponse { applied }))
+    }
+
+    async fn request_training(
+        &self,
+        request: Request<pb::RequestTrainingRequest>,
+    ) -> Result<Response<pb::RequestTrainingResponse>, Status> {
+        let (asked, request) = (Asked::of(&self.core, &request), request.into_inner());
+        let applied = self.write_job(&asked, job::decode_request_training(request)).await?;
+        Ok(Response::new(pb::RequestTrainingResponse { applied }))
+    }
+
+    async fn cancel_job(
+        &self,
+        request: Request<pb::CancelJobRequest>,
+    ) -> Result<Response<pb::CancelJobResponse>, Status> {
+        let (asked, request) = (Asked::of(&self.core, &request), request.into_inner());
+        let applied = self.write_job(&asked, job::decode_cancel_job(request)).await?;
+        Ok(Response::new(pb::CancelJobResponse { applied }))
+    }
+
+    async fn set_backup_schedule(
+        &self,
+        request: Request<pb::SetBackupScheduleRequest>,
+    ) -> Result<Response<pb::SetBackupScheduleResponse>, Status> {
+        let (asked, request) = (Asked::of(&self.core, &request), request.into_inner());
+        let applied = self.write_job(&asked, job::decode_set_backup_schedule(request)).await?;
+        Ok(Response::new(pb::SetBackupScheduleResponse { applied }))
+    }
+
+    async fn update_job(
+        &self,
+        request: Request<pb::UpdateJobRequest>,
+    ) -> Result<Response<pb::UpdateJobResponse>, Status> {
+        let (asked, request) = (Asked::of(&self.core, &request), request.into_inner());
+        // The salt follows from the request id, so that a retry is the same command.
+        let salt = webhook::salt(request.context.as_ref());
+        let mut report: Option<Record> = None;
+        // A report shows cargo, and is stored and expires like a photo.
+        let command = job::decode_update_job(request, |html| report.insert(Record::new(Kind::Photo, salt, html)).id());
+        if let Some(report) = report.filter(|_| command.is_ok()) {
+            Box::pin(self.core.personal.put_record(report)).await?;
+        }
+        let applied = self.write_job(&asked, command).await?;
+        Ok(Response::new(pb::UpdateJobResponse { applied }))
+    }
+
+    async fn list_jobs(&self, request: Request<pb::ListJobsRequest>) -> Result<Response<pb::ListJobsResponse>, Status> {
+        let (asked, request) = (Asked::of(&self.core, &request), request.into_inner());
+        let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
+        let audience = self.core.access.reader(&asked.caller).audience();
+        let now = self.core.now(&view.ledger);
+        Ok(Response::new(job::encode_jobs(
+            view.ledger.jobs(),
+            audience,
+            now,
+            read_point,
+        )))
+    }
+
+    async fn get_job_report(
+        &self,
+        request: Request<pb::GetJobReportRequest>,
+    ) -> Result<Response<pb::GetJobReportResponse>, Status> {
+        let (asked, id) = (Asked::of(&self.core, &request), request.into_inner().job);
+        let view = self.core.view(pb::Consistency::Lease.into(), &asked).await?.view;
+        let not_found = |why: &str| absent(RefusalReason::UnknownJob, "job", format!("job {id} {why}"));
+        let result = view.ledger.jobs().get(EntryNo(id)).and_then(|job| job.result);
+        let result = result.ok_or_else(|| not_found("is not a recent successful training job"))?;
+        let detail = format!("training report of job {id}");
+        self.access_log
+            .record_look(&asked.caller, "readings", 0, detail)
+            .await?;
+        match self.core.personal.get(result.report).await? {
+            Lookup::Found(html) => Ok(Response::new(pb::GetJobReportResponse { html: html.into() })),
+            Lookup::Erased => Err(not_found("no longer has its report, whose retention period has ended")),
+            Lookup::Missing => {
+                let why = format!("no reachable node has the report of job {id}; retry when all nodes are up");
+                Err(status::unavailable("PERSONAL_DATA_UNAVAILABLE", &why, AGAIN_AFTER))
+            }
+        }
+    }
+}

@@ -1,0 +1,188 @@
+//! Jobs: their commands, listing and event.
+
+use portcullis_domain::command::{ExternalBody, ExternalCommand};
+use portcullis_domain::id::{Digest, EntryNo, Timestamp};
+use portcullis_domain::job::{Job, JobChange, JobKind, JobSpec, JobState, JobUpdate, Jobs, TrainingResult};
+use portcullis_domain::manifest::TEXT_MAX;
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::event::Details;
+use portcullis_proto::v1::update_job_request::{Success, Update};
+
+use crate::audience::Audience;
+use crate::context::decode_context;
+use crate::invalid::{self, InvalidField, Within as _};
+use crate::rollout::{decode_evaluation, encode_evaluation};
+
+/// The largest training report.
+pub const REPORT_BYTES_MAX: usize = 8 << 20;
+
+type Decoded = Result<ExternalCommand, InvalidField>;
+
+fn command(context: Option<pb::RequestContext>, change: JobChange) -> Decoded {
+    Ok(decode_context(context)?.command(ExternalBody::Job(change)))
+}
+
+/// Reads a request for a backup or a test restore.
+///
+/// # Errors
+/// Names the first invalid field.
+pub fn decode_request_backup(request: pb::RequestBackupRequest) -> Decoded {
+    let spec = if request.test_restore {
+        JobSpec::TestRestore
+    } else {
+        JobSpec::Backup
+    };
+    command(request.context, JobChange::Request(spec))
+}
+
+/// Reads a request for training.
+///
+/// # Errors
+/// Names the first invalid field.
+pub fn decode_request_training(request: pb::RequestTrainingRequest) -> Decoded {
+    let spec = JobSpec::Training {
+        hold_rate_ppm: request.hold_rate_ppm,
+        quick: request.quick,
+    };
+    command(request.context, JobChange::Request(spec))
+}
+
+/// Reads a cancellation.
+///
+/// # Errors
+/// Names the first invalid field.
+pub fn decode_cancel_job(request: pb::CancelJobRequest) -> Decoded {
+    let kind = invalid::known("kind", request.kind, |kind: pb::JobKind| match kind {
+        pb::JobKind::Unspecified => None,
+        pb::JobKind::Backup => Some(JobKind::Backup),
+        pb::JobKind::TestRestore => Some(JobKind::TestRestore),
+        pb::JobKind::Training => Some(JobKind::Training),
+    })?;
+    let job = EntryNo(request.job);
+    command(request.context, JobChange::Cancel { job, kind })
+}
+
+/// Reads a change of the backup schedule.
+///
+/// # Errors
+/// Names the first invalid field.
+pub fn decode_set_backup_schedule(request: pb::SetBackupScheduleRequest) -> Decoded {
+    command(request.context, JobChange::Schedule(request.nightly))
+}
+
+/// Reads a worker's update. `commit` receives the training report, if there is one, and returns its commitment.
+///
+/// # Errors
+/// Names the first invalid field.
+pub fn decode_update_job(request: pb::UpdateJobRequest, commit: impl FnOnce(&[u8]) -> Digest) -> Decoded {
+    let update = match invalid::required("update", request.update)? {
+        Update::Claim(true) => JobUpdate::Claim,
+        Update::Claim(false) => return Err(InvalidField::new("claim", "must be true if set")),
+        Update::Progress(progress) => JobUpdate::Progress {
+            step: invalid::text("progress.step", progress.step, TEXT_MAX)?,
+            percent: progress.percent,
+        },
+        Update::Failure(cause) => JobUpdate::Failure(invalid::text("failure", cause, TEXT_MAX)?),
+        Update::Success(success) if success == Success::default() => JobUpdate::Success(None),
+        Update::Success(success) => JobUpdate::Success(Some(decode_result(success, commit).within("success")?)),
+    };
+    let job = EntryNo(request.job);
+    command(request.context, JobChange::Update { job, update })
+}
+
+fn decode_result(success: Success, commit: impl FnOnce(&[u8]) -> Digest) -> Result<TrainingResult, InvalidField> {
+    if !(1..=REPORT_BYTES_MAX).contains(&success.report_html.len()) {
+        return Err(InvalidField::new(
+            "report_html",
+            format!("expected 1 to {REPORT_BYTES_MAX} bytes"),
+        ));
+    }
+    let result = invalid::required("result", success.result)?;
+    let evaluation = invalid::required("result.evaluation", result.evaluation)?;
+    Ok(TrainingResult {
+        policy: invalid::digest("result.policy_sha256", &result.policy_sha256)?,
+        evaluation: decode_evaluation(&evaluation).within("result")?,
+        report: commit(&success.report_html),
+    })
+}
+
+/// Writes the jobs that an audience may see.
+pub fn encode_jobs(jobs: &Jobs, audience: Audience, now: Timestamp, read_point: pb::ReadPoint) -> pb::ListJobsResponse {
+    let visible = jobs
+        .newest_first()
+        .filter(|job| audience == Audience::Customs || job.spec.kind() != JobKind::Training);
+    let last_good = |kind| jobs.last_good(kind).map(|job| encode_job(job, now));
+    pb::ListJobsResponse {
+        jobs: visible.map(|job| encode_job(job, now)).collect(),
+        last_good_backup: last_good(JobKind::Backup),
+        last_good_test_restore: last_good(JobKind::TestRestore),
+        nightly_backup: jobs.is_nightly(),
+        now_ms: now.0,
+        read_point: Some(read_point),
+    }
+}
+
+fn encode_job(job: &Job, now: Timestamp) -> pb::Job {
+    let (state, finished_at_ms) = match job.state_at(now) {
+        JobState::Queued => (pb::JobState::Queued, 0),
+        JobState::Running => (pb::JobState::Running, 0),
+        JobState::Lost => (pb::JobState::Lost, 0),
+        JobState::Succeeded => (pb::JobState::Succeeded, job.updated_at.0),
+        JobState::Failed => (pb::JobState::Failed, job.updated_at.0),
+        JobState::Cancelled => (pb::JobState::Cancelled, job.updated_at.0),
+    };
+    let (hold_rate_ppm, quick) = match job.spec {
+        JobSpec::Training { hold_rate_ppm, quick } => (hold_rate_ppm, quick),
+        JobSpec::Backup | JobSpec::TestRestore => (0, false),
+    };
+    pb::Job {
+        id: job.id.0,
+        kind: encode_kind(job.spec.kind()).into(),
+        state: state.into(),
+        requested_by: job.requested_by.to_string(),
+        requested_at_ms: job.requested_at.0,
+        finished_at_ms,
+        detail: job.detail.clone(),
+        percent: job.percent,
+        hold_rate_ppm,
+        quick,
+        result: job.result.as_ref().map(encode_result),
+    }
+}
+
+fn encode_kind(kind: JobKind) -> pb::JobKind {
+    match kind {
+        JobKind::Backup => pb::JobKind::Backup,
+        JobKind::TestRestore => pb::JobKind::TestRestore,
+        JobKind::Training => pb::JobKind::Training,
+    }
+}
+
+fn encode_result(result: &TrainingResult) -> pb::TrainingResult {
+    pb::TrainingResult {
+        policy_sha256: result.policy.0.to_vec().into(),
+        evaluation: Some(encode_evaluation(&result.evaluation)),
+    }
+}
+
+pub(crate) fn encode_change(change: &JobChange) -> Details {
+    let (name, job, kind, detail) = match change {
+        JobChange::Request(spec) => ("requested", None, Some(spec.kind()), ""),
+        JobChange::Cancel { job, kind } => ("cancelled", Some(job.0), Some(*kind), ""),
+        JobChange::Schedule(true) => ("scheduled", None, None, ""),
+        JobChange::Schedule(false) => ("unscheduled", None, None, ""),
+        JobChange::Update { job, update } => match update {
+            JobUpdate::Claim => ("claimed", Some(job.0), None, ""),
+            JobUpdate::Progress { step, .. } => ("progressed", Some(job.0), None, step.as_str()),
+            JobUpdate::Failure(cause) => ("failed", Some(job.0), None, cause.as_str()),
+            JobUpdate::Success(_) => ("succeeded", Some(job.0), None, ""),
+        },
+    };
+    Details::JobChanged(pb::JobChange {
+        change: name.to_owned(),
+        job,
+        kind: kind.map_or(pb::JobKind::Unspecified, encode_kind).into(),
+        detail: detail.to_owned(),
+        result: change.result().map(encode_result),
+    })
+}
