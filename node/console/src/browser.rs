@@ -76,7 +76,10 @@ pub(crate) async fn check(mut request: Request, next: Next) -> Response {
         (CACHE_CONTROL, "no-store"),
     ];
     for (name, value) in rules {
-        response.headers_mut().insert(name, HeaderValue::from_static(value));
+        // A sandboxed page brings its own policy.
+        if name != CONTENT_SECURITY_POLICY || !response.headers().contains_key(&name) {
+            response.headers_mut().insert(name, HeaderValue::from_static(value));
+        }
     }
     response
 }

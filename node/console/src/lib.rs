@@ -13,6 +13,7 @@
 //! | `today`, `lanes`, `queue`, `case`, `cluster`, `policies`, `log`, `alarms` | one view each |
 //! | `examinations`, `targeting`, `search`, `rollout`, `reports`, `vessels`, `bills`, `recovery` | one area each, with its own routes |
 //! | `uploads`, `multipart` | uploading lists, scans, gate-outs and watch lists; forms with files |
+//! | `jobs` | scanners and backups; training and second readings |
 //! | `controls`, `typed` | forms that keep their input; dates and numbers as people type them |
 //! | `reading_room`, `station` | the pages of image analysts, and the workstation that they share |
 //! | `me` | who I am, and what I may do |
@@ -59,6 +60,7 @@ mod handover;
 mod history;
 mod image_verdicts;
 mod inspection;
+mod jobs;
 mod lanes;
 mod language;
 mod log;
@@ -162,6 +164,7 @@ pub fn pages(backend: Backend) -> Router {
         .merge(search::routes())
         .merge(vessels::routes())
         .merge(bills::routes())
+        .merge(jobs::routes())
         .merge(visit::routes())
         .merge(scans::routes())
         .merge(uploads::routes())

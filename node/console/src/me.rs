@@ -78,6 +78,7 @@ pub(crate) fn role(role: pb::Role) -> String {
         pb::Role::System => say!("role-system"),
         pb::Role::Device => say!("role-device"),
         pb::Role::Auditor => say!("role-auditor"),
+        pb::Role::Worker => say!("role-worker"),
         pb::Role::Analyst => say!("role-analyst"),
         pb::Role::Administrator => say!("role-administrator"),
         pb::Role::Monitor => say!("role-monitor"),

@@ -9,7 +9,7 @@ use tonic::Status;
 use crate::api_client::ApiClient;
 use crate::form::Fields;
 use crate::frame::{Frame, View, failed, refused, request_field};
-use crate::language::{phrase, say};
+use crate::language::say;
 use crate::words::{chart_name, container, hex, number, person, source_named, tier, time};
 
 /// Charts that are shown at once.
@@ -53,7 +53,7 @@ async fn content(api: &ApiClient, frame: &Frame) -> Result<Markup, Status> {
             }
         }
         section.rule {
-            header { h2 { (say!("policies")) } span.s.m { (phrase!("policies-how", command = html! { code { "portcullis policy" } })) @if frame.may("RolloutService/GetRollout") { " · " a href="/rollout" { (say!("view-rollout")) } } } }
+            header { h2 { (say!("policies")) } span.s.m { (crate::jobs::policy_links(frame)) @if frame.may("RolloutService/GetRollout") { " · " a href="/rollout" { (say!("view-rollout")) } } } }
             div.wide {
                 table.stack {
                     thead { tr { th { (say!("name")) } th { (say!("since")) } th { (say!("by")) } th { (say!("because")) } th.r { "SHA-256" } } }

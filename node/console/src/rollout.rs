@@ -76,6 +76,20 @@ async fn write(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<&'static
                 .await?;
             return Ok("approved");
         }
+        "activate" => {
+            let request = pb::GetPolicyRequest {
+                sha256,
+                consistency: FRESH,
+            };
+            let policy = api.policies().get_policy(request).await?.into_inner().policy;
+            let request = pb::ActivatePolicyRequest {
+                context,
+                policy,
+                reason,
+            };
+            Box::pin(api.policies().activate_policy(request)).await?;
+            return Ok("activated");
+        }
         "shadow" => None,
         "canary" => Some(candidates::canary(draft)?),
         _ => return Err(outdated()),
@@ -103,6 +117,8 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Response {
         "started" => Some(say!("rollout-done-started")),
         "stopped" => Some(say!("rollout-done-stopped")),
         "approved" => Some(say!("rollout-done-approved")),
+        "activated" => Some(say!("rollout-done-activated")),
+        "proposed" => Some(say!("rollout-done-proposed")),
         _ => None,
     };
     let lanes: Vec<_> = state.observe_only_lanes.iter().map(u32::to_string).collect();

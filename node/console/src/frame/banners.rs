@@ -175,6 +175,7 @@ pub(crate) fn remedy(alarm: &pb::Alarm) -> String {
         "alone" => say!("remedy-alone"),
         "lost" | "lost-personal" => say!("remedy-lost"),
         "archive" => say!("remedy-archive"),
+        "backup" => say!("remedy-backup"),
         "security" => say!("remedy-security"),
         "account" => say!("remedy-account"),
         "list" => say!("remedy-list"),

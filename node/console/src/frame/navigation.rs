@@ -23,6 +23,7 @@ pub(crate) enum View {
     Alarms,
     Policies,
     Rollout,
+    Equipment,
     Reports,
     Cluster,
     Log,
@@ -49,6 +50,7 @@ const VIEWS: [Entry; 14] = [
     (View::People, "/people", "UserService/ListUsers", "UserService/InviteUser"),
     (View::Policies, "/policies", "PolicyService/ListPolicies", "PolicyService/ActivatePolicy"),
     (View::Rollout, "/rollout", "RolloutService/GetRollout", "PolicyService/ActivatePolicy"),
+    (View::Equipment, "/equipment", "JobService/ListJobs", "JobService/RequestBackup"),
     (View::Cluster, "/cluster", "ClusterService/GetStatus", "ClusterService/DrainNode"),
     (View::Log, "/log", "LogService/GetEntry", "AccessService/ListLooks"),
 ];
@@ -80,6 +82,7 @@ fn name(view: View) -> String {
         View::Alarms => say!("alarms"),
         View::Policies => say!("policies"),
         View::Rollout => say!("view-rollout"),
+        View::Equipment => say!("view-equipment"),
         View::Reports => say!("view-reports"),
         View::Cluster => say!("cluster"),
         View::Log => say!("log"),

@@ -19,7 +19,6 @@ pub(super) fn all(frame: &Frame, state: &pb::GetRolloutResponse, draft: &Draft) 
             @if required == pb::RolloutRequirements::default() { p { (say!("rollout-no-checkpoints")) } }
             dl.kv.s {
                 dt { (say!("rollout-how-propose")) } dd { code { "portcullis policy propose" } }
-                dt { (say!("rollout-how-activate")) } dd { code { "portcullis policy activate" } }
                 dt { (say!("rollout-checkpoints")) } dd { code { "portcullis policy require" } }
             }
         }
@@ -103,7 +102,7 @@ fn panel(frame: &Frame, state: &pb::GetRolloutResponse, candidate: &pb::PolicyCa
     let hidden = |action: &str| [("do", action.to_owned()), ("policy", digest.clone())];
     let sent = Some(draft).filter(|draft| draft.get("do") == "canary" && draft.get("policy") == digest);
     html! {
-        section.panel.candidate {
+        section.panel.candidate id=(format!("policy-{digest}")) {
             h2.free { (say!("rollout-candidate", name = &candidate.policy_name)) " " code.m { (digest[..digest.len().min(12)]) } }
             ul.checkpoints aria-label=(say!("rollout-checkpoints")) {
                 @for checkpoint in checkpoints(&state.requirements.unwrap_or_default(), candidate) {
@@ -128,6 +127,9 @@ fn panel(frame: &Frame, state: &pb::GetRolloutResponse, candidate: &pb::PolicyCa
                     summary { (say!("rollout-run-canary")) }
                     (canary_form(frame, &hidden("canary"), sent.unwrap_or(&suggested(candidate))))
                 }
+            }
+            @if frame.may("PolicyService/ActivatePolicy") && candidate.unmet.is_empty() {
+                details.more { summary { (say!("rollout-activate")) } (reason_form(frame, PAGE, &hidden("activate"), &say!("rollout-activate-now"))) }
             }
         }
     }

@@ -475,7 +475,6 @@ rollout-done-stopped = Der Lauf ist beendet.
 rollout-done-approved = Ihre Zustimmung ist erfasst.
 rollout-how-title = Auf der Kommandozeile
 rollout-how-propose = Vorschlagen
-rollout-how-activate = Aktivieren
 rollout-no-checkpoints = Dieser Hafen legt keine Voraussetzungen fest, bevor eine Richtlinie gilt.
 
 ## Berichte

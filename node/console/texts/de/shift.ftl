@@ -565,7 +565,6 @@ drift-not-monitored = Drift wird nicht überwacht
 drift-not-measured = Drift ist noch nicht gemessen
 drift-means = ein voller Balken löst einen Alarm aus
 nothing-watched = Noch keine Driftstatistik.
-policies-how = Trainieren, testen und aktivieren mit { $command }
 name = Name
 by = Von
 active = aktiv

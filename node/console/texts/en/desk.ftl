@@ -475,7 +475,6 @@ rollout-done-stopped = The run is stopped.
 rollout-done-approved = Your approval is recorded.
 rollout-how-title = On the command line
 rollout-how-propose = Propose
-rollout-how-activate = Activate
 rollout-no-checkpoints = This port sets no requirements before a policy takes effect.
 
 ## Reports

@@ -502,7 +502,6 @@ drift-not-monitored = Drift is not monitored
 drift-not-measured = Drift is not measured yet
 drift-means = a full bar raises an alarm
 nothing-watched = No drift statistics yet.
-policies-how = Train, test and activate with { $command }
 name = Name
 by = By
 active = active

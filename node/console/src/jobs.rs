@@ -1,0 +1,192 @@
+//! The pages that request jobs, and the table of jobs that they share.
+
+mod equipment;
+mod second_readings;
+mod training;
+
+use axum::Router;
+use axum::routing::get;
+use maud::{Markup, html};
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::job_service_client::JobServiceClient;
+use tonic::Status;
+
+use crate::Backend;
+use crate::api_client::ApiClient;
+use crate::controls::{Draft, FRESH, Problem};
+use crate::frame::{Frame, request_field};
+use crate::language::say;
+use crate::typed::percent;
+use crate::words::{person, time};
+
+/// An idle worker claims a job well within this time.
+const CLAIM_TIMEOUT_MS: u64 = 30_000;
+const RESPONSE_BYTES_MAX: usize = 9 << 20;
+
+pub(crate) fn routes() -> Router<Backend> {
+    Router::new()
+        .route(equipment::PAGE, get(equipment::page).post(equipment::change))
+        .route(equipment::LIVE, get(equipment::live))
+        .route(training::PAGE, get(training::page).post(training::change))
+        .route(training::LIVE, get(training::live))
+        .route("/policies/training/{job}/report", get(training::report))
+        .route(
+            second_readings::PAGE,
+            get(second_readings::page).post(second_readings::change),
+        )
+}
+
+/// The links from the page of policies.
+pub(crate) fn policy_links(frame: &Frame) -> Markup {
+    html! {
+        @if frame.may("RolloutService/GetRollout") { a href=(training::PAGE) { (say!("training-title")) } }
+        @if frame.may("PolicyService/ActivatePolicy") { " · " a href=(second_readings::PAGE) { (say!("second-share-title")) } }
+    }
+}
+
+fn client(api: &ApiClient) -> JobServiceClient<ApiClient> {
+    JobServiceClient::new(api.clone()).max_decoding_message_size(RESPONSE_BYTES_MAX)
+}
+
+async fn list(api: &ApiClient) -> Result<pb::ListJobsResponse, Status> {
+    Ok(client(api)
+        .list_jobs(pb::ListJobsRequest { consistency: FRESH })
+        .await?
+        .into_inner())
+}
+
+async fn cancel(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<(), Problem> {
+    let jobs = list(api).await?.jobs;
+    let job = jobs.iter().find(|job| job.id.to_string() == draft.get("job"));
+    let job = job.ok_or_else(|| Problem::Input(say!("job-page-outdated")))?;
+    let request = pb::CancelJobRequest {
+        context: draft.context(frame),
+        job: job.id,
+        kind: job.kind,
+    };
+    client(api).cancel_job(request).await?;
+    Ok(())
+}
+
+/// The training jobs, or all the others.
+fn table(frame: &Frame, listed: &pb::ListJobsResponse, is_training: bool) -> Markup {
+    let jobs = Vec::from_iter(
+        listed
+            .jobs
+            .iter()
+            .filter(|job| (job.kind() == pb::JobKind::Training) == is_training),
+    );
+    let may_cancel = frame.may(if is_training {
+        "JobService/RequestTraining"
+    } else {
+        "JobService/RequestBackup"
+    });
+    html! {
+        div.wide id="jobs" {
+            @if is_unattended(listed) { p.soon { (say!("job-no-worker")) } }
+            @if jobs.is_empty() { p.m { (say!("job-none")) } } @else {
+                table.stack {
+                    thead { tr { th { (say!("what")) } th { (say!("job-requested")) } th { (say!("by")) } th { (say!("job-state")) } } }
+                    tbody {
+                        @for job in jobs {
+                            tr data-job=(job.id) {
+                                td { (name(job)) }
+                                td data-label=(say!("job-requested")) { (time(job.requested_at_ms, frame.now())) }
+                                td data-label=(say!("by")) { (person(&job.requested_by)) }
+                                td {
+                                    (state(job))
+                                    @if may_cancel && matches!(job.state(), pb::JobState::Queued | pb::JobState::Running) {
+                                        " " button form="cancel-job" name="job" value=(job.id) { (say!("job-cancel")) }
+                                    }
+                                    (training::result(frame, job))
+                                }
+                            }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// The form of the table's buttons. It is outside the table, whose markup must not change with every poll.
+fn cancel_form(page: &str) -> Markup {
+    html! { form id="cancel-job" method="post" action=(page) { (request_field()) input type="hidden" name="do" value="cancel"; } }
+}
+
+fn is_unattended(listed: &pb::ListJobsResponse) -> bool {
+    let has = |state: pb::JobState| listed.jobs.iter().any(|job| job.state() == state);
+    let changes = listed
+        .jobs
+        .iter()
+        .map(|job| job.requested_at_ms.max(job.finished_at_ms));
+    let idle_ms = listed.now_ms.saturating_sub(changes.max().unwrap_or(0));
+    has(pb::JobState::Queued) && !has(pb::JobState::Running) && idle_ms > CLAIM_TIMEOUT_MS
+}
+
+fn name(job: &pb::Job) -> String {
+    match job.kind() {
+        pb::JobKind::Unspecified => String::new(),
+        pb::JobKind::Backup => say!("job-backup"),
+        pb::JobKind::TestRestore => say!("job-test-restore"),
+        pb::JobKind::Training if job.quick => say!("job-quick-training", rate = percent(job.hold_rate_ppm)),
+        pb::JobKind::Training => say!("job-training", rate = percent(job.hold_rate_ppm)),
+    }
+}
+
+fn state(job: &pb::Job) -> Markup {
+    let (text, is_fault) = match job.state() {
+        pb::JobState::Unspecified | pb::JobState::Queued => (say!("job-queued"), false),
+        pb::JobState::Running => (say!("job-running"), false),
+        pb::JobState::Succeeded => (say!("job-succeeded"), false),
+        pb::JobState::Cancelled => (say!("job-cancelled"), false),
+        pb::JobState::Failed => (say!("job-failed"), true),
+        pb::JobState::Lost => (say!("job-lost"), true),
+    };
+    let known_percent = (job.percent > 0).then_some(job.percent);
+    html! {
+        b.tag.warn[is_fault] { (text) } " "
+        @if job.state() == pb::JobState::Running { progress max="100" value=[known_percent] aria-label=(name(job)) {} " " }
+        span lang="en" { (job.detail) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn listed(state: pb::JobState, now_ms: u64) -> pb::ListJobsResponse {
+        let job = pb::Job {
+            kind: pb::JobKind::Backup.into(),
+            state: state.into(),
+            detail: "<script>".to_owned(),
+            percent: 40,
+            ..Default::default()
+        };
+        pb::ListJobsResponse {
+            jobs: vec![job],
+            now_ms,
+            ..Default::default()
+        }
+    }
+
+    #[test]
+    fn an_open_job_can_be_cancelled_by_those_who_may_request_its_kind() {
+        let shown = |method: &str, state| table(&Frame::of("ana", &[method]), &listed(state, 0), false).into_string();
+        let running = shown("JobService/RequestBackup", pb::JobState::Running);
+        assert!(
+            running.contains("cancel-job") && running.contains(r#"value="40""#),
+            "{running}"
+        );
+        assert!(running.contains("&lt;script&gt;"), "{running}");
+        assert!(!shown("JobService/RequestTraining", pb::JobState::Running).contains("cancel-job"));
+        assert!(!shown("JobService/RequestBackup", pb::JobState::Failed).contains("cancel-job"));
+    }
+
+    #[test]
+    fn a_job_that_stays_queued_points_to_the_worker() {
+        assert!(is_unattended(&listed(pb::JobState::Queued, 60_000)));
+        assert!(!is_unattended(&listed(pb::JobState::Queued, 5_000)));
+        assert!(!is_unattended(&listed(pb::JobState::Running, 60_000)));
+    }
+}

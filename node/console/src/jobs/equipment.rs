@@ -1,0 +1,148 @@
+//! The state of each scanner, and the backups.
+
+use axum::extract::{Form, Query};
+use axum::response::{IntoResponse as _, Redirect, Response};
+use maud::{Markup, html};
+use portcullis_proto::v1 as pb;
+use tonic::Status;
+
+use super::{cancel, cancel_form, client, list, table};
+use crate::api_client::ApiClient;
+use crate::controls::{Draft, Problem, forbidden};
+use crate::frame::{Frame, View, failed};
+use crate::language::say;
+use crate::words::{dated, number, time};
+
+pub(super) const PAGE: &str = "/equipment";
+pub(super) const LIVE: &str = "/live/equipment";
+
+pub(super) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
+    show(&api, &frame, &Draft::new(query))
+        .await
+        .unwrap_or_else(|status| failed(&status))
+}
+
+pub(super) async fn change(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
+    let mut draft = Draft::new(sent);
+    match write(&api, &frame, &draft).await {
+        Ok(()) => Redirect::to(PAGE).into_response(),
+        Err(problem) => {
+            draft.problem = Some(problem);
+            draft.respond(
+                show(&api, &frame, &draft)
+                    .await
+                    .unwrap_or_else(|status| failed(&status)),
+            )
+        }
+    }
+}
+
+pub(super) async fn live(api: ApiClient, frame: Frame) -> Response {
+    match (scanners(&api, &frame).await, list(&api).await) {
+        (Ok(scanners), Ok(jobs)) => {
+            html! { (frame.live()) (scanners) (last_good(&jobs)) (table(&frame, &jobs, false)) }.into_response()
+        }
+        (Err(status), _) | (_, Err(status)) => failed(&status),
+    }
+}
+
+async fn write(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<(), Problem> {
+    let test_restore = match draft.get("do") {
+        "backup" => false,
+        "test-restore" => true,
+        "cancel" => return cancel(api, frame, draft).await,
+        _ => return Err(Problem::Input(say!("job-page-outdated"))),
+    };
+    let context = draft.context(frame);
+    client(api)
+        .request_backup(pb::RequestBackupRequest { context, test_restore })
+        .await?;
+    Ok(())
+}
+
+async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Response, Status> {
+    let title = say!("equipment-title");
+    if !frame.may("JobService/ListJobs") {
+        return Ok(forbidden(frame, View::Equipment, &title));
+    }
+    let (scanners, jobs) = (scanners(api, frame).await?, list(api).await?);
+    let content = html! {
+        h1 { (title) }
+        section.rule { header { h2 { (say!("equipment-scanners")) } } (scanners) }
+        section.rule {
+            header { h2 { (say!("equipment-backups")) } }
+            (last_good(&jobs))
+            @if frame.may("JobService/RequestBackup") {
+                form.stacked.gap method="post" action=(PAGE) {
+                    (draft.head())
+                    (frame.name_field())
+                    div.row {
+                        button name="do" value="backup" { (say!("equipment-back-up")) }
+                        button name="do" value="test-restore" { (say!("equipment-test")) }
+                    }
+                }
+                (cancel_form(PAGE))
+            }
+            div.gap { (table(frame, &jobs, false)) }
+        }
+    };
+    Ok(frame.page(View::Equipment, &title, LIVE, &content))
+}
+
+fn last_good(jobs: &pb::ListJobsResponse) -> Markup {
+    let finished = |job: Option<&pb::Job>| match job {
+        Some(job) => dated(job.finished_at_ms),
+        None => html! { (say!("job-none")) },
+    };
+    html! {
+        dl.kv id="last-good" {
+            dt { (say!("equipment-last-backup")) } dd { (finished(jobs.last_good_backup.as_ref())) }
+            dt { (say!("equipment-last-test")) } dd { (finished(jobs.last_good_test_restore.as_ref())) }
+            dt { (say!("equipment-schedule")) }
+            dd { @if jobs.nightly_backup { (say!("equipment-nightly")) } @else { (say!("equipment-unscheduled")) } }
+        }
+    }
+}
+
+async fn scanners(api: &ApiClient, frame: &Frame) -> Result<Markup, Status> {
+    let listed = api
+        .scans()
+        .list_scanners(pb::ListScannersRequest::default())
+        .await?
+        .into_inner();
+    Ok(html! {
+        div.wide id="scanners" {
+            @if listed.scanners.is_empty() { p.m { (say!("equipment-no-scanners")) } } @else {
+                table.stack {
+                    thead {
+                        tr {
+                            th { (say!("name")) } th { (say!("lane")) } th { (say!("job-state")) }
+                            th { (say!("equipment-last-scan")) } th.r { (say!("equipment-scans")) }
+                        }
+                    }
+                    tbody { @for scanner in &listed.scanners { (scanner_row(scanner, frame.now())) } }
+                }
+            }
+        }
+    })
+}
+
+fn scanner_row(scanner: &pb::list_scanners_response::Scanner, now: u64) -> Markup {
+    let definition = scanner.definition.clone().unwrap_or_default();
+    let (state, is_fault) = match scanner.state() {
+        pb::ScannerState::Unspecified | pb::ScannerState::Ok => (say!("equipment-ok"), false),
+        pb::ScannerState::Closed => (say!("equipment-closed"), false),
+        pb::ScannerState::GatewaySilent => (say!("equipment-gateway-silent"), true),
+        pb::ScannerState::FolderUnreadable => (say!("equipment-folder-unreadable"), true),
+        pb::ScannerState::Quiet => (say!("equipment-quiet"), true),
+    };
+    html! {
+        tr {
+            td { b { (definition.name) } " " span.m { (definition.terminal) } }
+            td data-label=(say!("lane")) { @if let Some(lane) = definition.lane { (lane) } }
+            td { b.tag.warn[is_fault] { (state) } }
+            td data-label=(say!("equipment-last-scan")) { @if let Some(at) = scanner.last_scan_at_ms { (time(at, now)) } @else { (say!("job-none")) } }
+            td.r data-label=(say!("equipment-scans")) { (number(scanner.scans_last_day)) }
+        }
+    }
+}

@@ -1,0 +1,149 @@
+//! Changes the share of second readings, as a copy of the active policy that passes the usual checkpoints.
+
+use axum::extract::{Form, Query};
+use axum::response::Response;
+use maud::html;
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::rollout_service_client::RolloutServiceClient;
+use tonic::Status;
+
+use crate::api_client::ApiClient;
+use crate::controls::{Draft, FRESH, Problem, REASON_MAX, done, forbidden, notice};
+use crate::frame::{Frame, View, failed};
+use crate::language::say;
+use crate::typed::{decimal, decimal_field, percent};
+use crate::words::hex;
+
+pub(super) const PAGE: &str = "/policies/second-readings";
+
+pub(super) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
+    show(&api, &frame, &Draft::new(query))
+        .await
+        .unwrap_or_else(|status| failed(&status))
+}
+
+pub(super) async fn change(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
+    let mut draft = Draft::new(sent);
+    match write(&api, &frame, &draft).await {
+        Ok(redirect) => redirect,
+        Err(problem) => {
+            draft.problem = Some(problem);
+            draft.respond(
+                show(&api, &frame, &draft)
+                    .await
+                    .unwrap_or_else(|status| failed(&status)),
+            )
+        }
+    }
+}
+
+/// The active policy and its digest in hex.
+async fn active(api: &ApiClient) -> Result<(pb::Policy, String), Status> {
+    let request = pb::GetPolicyRequest {
+        consistency: FRESH,
+        ..Default::default()
+    };
+    let found = api.policies().get_policy(request).await?.into_inner();
+    Ok((
+        found.policy.unwrap_or_default(),
+        hex(&found.record.unwrap_or_default().sha256),
+    ))
+}
+
+async fn has_checkpoints(api: &ApiClient) -> Result<bool, Status> {
+    let request = pb::GetRolloutRequest { consistency: FRESH };
+    let state = RolloutServiceClient::new(api.clone()).get_rollout(request).await?;
+    Ok(state.into_inner().requirements.unwrap_or_default() != pb::RolloutRequirements::default())
+}
+
+fn edited(mut policy: pb::Policy, digest: &str, draft: &Draft) -> Result<pb::Policy, Problem> {
+    let review = policy.image_review.as_mut().filter(|_| draft.get("policy") == digest);
+    let review = review.ok_or_else(|| Problem::Input(say!("job-page-outdated")))?;
+    let share = decimal(draft.get("share"), 4).and_then(|ppm| u32::try_from(ppm).ok());
+    let invalid = || Problem::Input(say!("rollout-no-percentage", field = say!("second-share-label")));
+    review.second_read_ppm = share.filter(|ppm| *ppm <= 1_000_000).ok_or_else(invalid)?;
+    Ok(policy)
+}
+
+async fn write(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Response, Problem> {
+    let (policy, digest) = active(api).await?;
+    let (context, policy) = (draft.context(frame), Some(edited(policy, &digest, draft)?));
+    if draft.get("do") == "propose" {
+        let request = pb::ProposePolicyRequest {
+            context,
+            policy,
+            evaluation: None,
+        };
+        Box::pin(RolloutServiceClient::new(api.clone()).propose_policy(request)).await?;
+        return Ok(done("/rollout", "proposed"));
+    }
+    let reason = draft.get("reason").to_owned();
+    Box::pin(api.policies().activate_policy(pb::ActivatePolicyRequest {
+        context,
+        policy,
+        reason,
+    }))
+    .await?;
+    Ok(done(PAGE, "activated"))
+}
+
+async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Response, Status> {
+    let title = say!("second-share-title");
+    if !frame.may("PolicyService/ActivatePolicy") {
+        return Ok(forbidden(frame, View::Policies, &title));
+    }
+    let needs_rollout = has_checkpoints(api).await?;
+    let (policy, digest) = active(api).await?;
+    let current = policy.image_review.as_ref().map(|review| review.second_read_ppm);
+    let share = match draft.get("share") {
+        "" => decimal_field(current.unwrap_or(0).into(), 4),
+        typed => typed.to_owned(),
+    };
+    let content = html! {
+        (notice((draft.get("done") == "activated").then(|| say!("rollout-done-activated"))))
+        h1 { (title) }
+        @if let Some(current) = current {
+            p.m { (say!("second-share-current", share = percent(current), policy = &policy.name)) }
+            div.out.gap {
+                form.stacked method="post" action=(PAGE) {
+                    (draft.head())
+                    input type="hidden" name="policy" value=(digest);
+                    label { span { (say!("second-share-label")) } input type="number" name="share" value=(share) min="0" max="100" step="0.0001" required; }
+                    (frame.name_field())
+                    @if needs_rollout {
+                        p.s.m { (say!("second-share-checkpoints")) }
+                        div { button name="do" value="propose" { (say!("rollout-how-propose")) } }
+                    } @else {
+                        (draft.text("reason", &say!("input-reason-for-the-log"), REASON_MAX, true))
+                        div { button name="do" value="activate" { (say!("second-share-save")) } }
+                    }
+                }
+            }
+        } @else { p.gap { (say!("second-share-no-review")) } }
+    };
+    Ok(frame.page(View::Policies, &title, "", &content))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::controls::draft;
+
+    #[test]
+    fn only_the_share_changes_and_only_in_the_policy_that_was_shown() {
+        let policy = |second_read_ppm| pb::Policy {
+            name: "pilot".to_owned(),
+            image_review: Some(pb::PolicyImageReview {
+                share_ppm: 1_000_000,
+                second_read_ppm,
+                ..Default::default()
+            }),
+            ..Default::default()
+        };
+        let edit = |shown, share| edited(policy(0), "ab", &draft(&[("policy", shown), ("share", share)])).ok();
+        assert_eq!(edit("ab", "12.5"), Some(policy(125_000)));
+        for (shown, share) in [("cd", "10"), ("ab", "101"), ("ab", "-1"), ("ab", "")] {
+            assert_eq!(edit(shown, share), None, "{shown} {share}");
+        }
+    }
+}

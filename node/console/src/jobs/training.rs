@@ -1,0 +1,146 @@
+//! Training for a hold rate, with its progress and report.
+
+use axum::extract::{Form, Path, Query};
+use axum::http::header::{CONTENT_SECURITY_POLICY, CONTENT_TYPE};
+use axum::response::{IntoResponse as _, Redirect, Response};
+use maud::{Markup, html};
+use portcullis_proto::v1 as pb;
+use tonic::Status;
+
+use super::{cancel, cancel_form, client, list, table};
+use crate::api_client::ApiClient;
+use crate::controls::{Draft, Problem, forbidden};
+use crate::frame::{Frame, View, failed, refused};
+use crate::language::say;
+use crate::typed::{decimal, percent};
+use crate::words::hex;
+
+pub(super) const PAGE: &str = "/policies/training";
+pub(super) const LIVE: &str = "/live/training";
+const DEFAULT_HOLD_RATE: &str = "10";
+/// The worker wrote the report, so it gets an origin of its own, and no scripts, forms or network.
+const REPORT_SANDBOX: &str =
+    "sandbox; default-src 'none'; img-src data:; style-src 'unsafe-inline'; frame-ancestors 'none'; base-uri 'none'";
+
+pub(super) async fn page(api: ApiClient, frame: Frame, Query(query): Query<Vec<(String, String)>>) -> Response {
+    show(&api, &frame, &Draft::new(query))
+        .await
+        .unwrap_or_else(|status| failed(&status))
+}
+
+pub(super) async fn change(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
+    let mut draft = Draft::new(sent);
+    match write(&api, &frame, &draft).await {
+        Ok(()) => Redirect::to(PAGE).into_response(),
+        Err(problem) => {
+            draft.problem = Some(problem);
+            draft.respond(
+                show(&api, &frame, &draft)
+                    .await
+                    .unwrap_or_else(|status| failed(&status)),
+            )
+        }
+    }
+}
+
+pub(super) async fn live(api: ApiClient, frame: Frame) -> Response {
+    match list(&api).await {
+        Ok(jobs) => html! { (frame.live()) (table(&frame, &jobs, true)) }.into_response(),
+        Err(status) => failed(&status),
+    }
+}
+
+pub(super) async fn report(api: ApiClient, frame: Frame, Path(job): Path<u64>) -> Response {
+    if !frame.may("JobService/GetJobReport") {
+        return forbidden(&frame, View::Policies, &say!("training-title"));
+    }
+    let headers = [
+        (CONTENT_TYPE, "text/html; charset=utf-8"),
+        (CONTENT_SECURITY_POLICY, REPORT_SANDBOX),
+    ];
+    match client(&api).get_job_report(pb::GetJobReportRequest { job }).await {
+        Ok(report) => (headers, report.into_inner().html).into_response(),
+        Err(status) => refused(&status, PAGE),
+    }
+}
+
+async fn write(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<(), Problem> {
+    if draft.get("do") == "cancel" {
+        return cancel(api, frame, draft).await;
+    }
+    let rate = decimal(draft.get("hold_rate"), 4).and_then(|ppm| u32::try_from(ppm).ok());
+    let request = pb::RequestTrainingRequest {
+        context: draft.context(frame),
+        hold_rate_ppm: rate.ok_or_else(|| Problem::Input(say!("training-bad-rate")))?,
+        quick: !draft.get("quick").is_empty(),
+    };
+    client(api).request_training(request).await?;
+    Ok(())
+}
+
+async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Response, Status> {
+    let title = say!("training-title");
+    if !frame.may("RolloutService/GetRollout") {
+        return Ok(forbidden(frame, View::Policies, &title));
+    }
+    let jobs = list(api).await?;
+    let rate = match draft.get("hold_rate") {
+        "" => DEFAULT_HOLD_RATE,
+        typed => typed,
+    };
+    let content = html! {
+        h1 { (title) }
+        p.m { (say!("training-means")) }
+        @if frame.may("JobService/RequestTraining") {
+            div.out.gap {
+                form.stacked method="post" action=(PAGE) {
+                    (draft.head())
+                    label { span { (say!("training-rate")) } input type="number" name="hold_rate" value=(rate) min="0.01" max="50" step="0.01" required; }
+                    (draft.select("quick", &say!("training-depth"), &[("", say!("training-full")), ("1", say!("training-quick"))]))
+                    (frame.name_field())
+                    div { button { (say!("training-start")) } }
+                }
+            }
+            (cancel_form(PAGE))
+        }
+        section.rule { header { h2 { (say!("training-runs")) } } (table(frame, &jobs, true)) }
+    };
+    Ok(frame.page(View::Policies, &title, LIVE, &content))
+}
+
+/// The measured hold rate of a trained policy, and the next steps.
+pub(super) fn result(frame: &Frame, job: &pb::Job) -> Markup {
+    let Some(result) = &job.result else { return html! {} };
+    let evaluation = result.evaluation.clone().unwrap_or_default();
+    let interval = evaluation.interval.unwrap_or_default();
+    let (low, high) = (percent(interval.low_ppm), percent(interval.high_ppm));
+    html! {
+        p { (say!("training-result", held = evaluation.held, total = evaluation.honest, low = low, high = high)) }
+        p {
+            @if frame.may("JobService/GetJobReport") {
+                a href=(format!("{PAGE}/{}/report", job.id)) { (say!("training-report")) }
+            } @else { span.m { (say!("training-report-restricted")) } }
+            " · " a href=(format!("/rollout#policy-{}", hex(&result.policy_sha256))) { (say!("training-roll-out")) }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_report_is_offered_only_to_roles_that_see_scans() {
+        let job = pb::Job {
+            id: 7,
+            result: Some(pb::TrainingResult::default()),
+            ..Default::default()
+        };
+        let is_offered = |method: &str| {
+            result(&Frame::of("ana", &[method]), &job)
+                .into_string()
+                .contains("/policies/training/7/report")
+        };
+        assert!(is_offered("JobService/GetJobReport") && !is_offered("JobService/RequestTraining"));
+    }
+}
