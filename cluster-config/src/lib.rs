@@ -12,6 +12,7 @@
 mod check;
 mod clock;
 mod convert;
+mod daily;
 mod drill;
 mod error;
 mod file;
@@ -33,6 +34,7 @@ mod validate;
 mod validator;
 
 pub use clock::PortClock;
+pub use daily::DailyTime;
 pub use drill::{
     Does, DrillFile, DrillFileError, FAULT_ALARMS, Guards, Holds, Load, Moment, On, PlannedFault, SHIPPED_DRILLS,
     SimulatedLanes, Steady, Wrong, drill_from_toml,

@@ -146,6 +146,17 @@ Examples:
 Example:
   portcullis sample-site --to site --containers 40")]
     SampleSite(super::SampleSiteArgs),
+    /// Have the worker make a backup or test a restore, or show the last ones. With --to, this is `cluster backup`.
+    #[command(after_help = "\
+Examples:
+  portcullis backup
+  portcullis backup status")]
+    Backup(super::BackupJobArgs),
+    /// Run nightly backups, and the backups and training that are requested in the console. Needs the role worker.
+    #[command(after_help = "\
+Example:
+  portcullis worker --identity worker.pem --backup-to /srv/backups --work-dir /var/lib/portcullis-worker")]
+    Worker(super::WorkerArgs),
     /// Prepare scans for external algorithms.
     #[command(subcommand)]
     Algorithm(super::AlgorithmCommand),

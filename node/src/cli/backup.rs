@@ -1,5 +1,6 @@
 //! `portcullis cluster backup`, `list-backups` and `check-backup`.
 
+pub(super) mod jobs;
 mod nodes;
 mod restore_test;
 
@@ -23,7 +24,7 @@ use crate::layout::{Column, Layout};
 use crate::output::{Output, remark};
 use crate::ownership::Owner;
 
-const KEEP_DAYS: u32 = 14;
+pub(super) const KEEP_DAYS: u32 = 14;
 
 /// `portcullis cluster backup`.
 #[derive(Debug, Clone, clap::Args)]

@@ -77,6 +77,8 @@ pub(super) const GROUPS: [(&str, &[Entry]); 6] = [
             ("cluster", "nodes, backups, upgrades"),
             ("node", "run a node"),
             ("lane", "open, close, define lanes"),
+            ("backup", "back up now, or see status"),
+            ("worker", "run backups and training"),
             ("alarm", "list, acknowledge, shelve"),
             ("config", "check a configuration"),
             ("doctor", "check this machine"),

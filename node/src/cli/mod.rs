@@ -90,6 +90,7 @@ mod watchlist;
 mod webhook;
 mod whoami;
 mod words;
+mod worker;
 
 use std::process::ExitCode;
 
@@ -106,6 +107,7 @@ pub use announce::AnnounceArgs;
 pub use approvals::ApprovalsArgs;
 pub use args::{Cli, ClientCommand, Command};
 pub use audit::{AuditCommand, AuditExportArgs, AuditVerifyArgs};
+pub use backup::jobs::BackupJobArgs;
 pub use backup::{BackupArgs, CheckBackupArgs, TestRestoreArgs};
 pub use bill::BillCommand;
 pub use casework::CaseworkCommand;
@@ -170,6 +172,7 @@ pub use visit::{CollectorArgs, VisitCommand};
 pub use wait::WaitArgs;
 pub use watchlist::{EvaluateNamesArgs, WatchlistCommand};
 pub use webhook::WebhookCommand;
+pub use worker::WorkerArgs;
 
 use self::shortcuts::Flags;
 pub use crate::failure::Exit;
@@ -281,6 +284,8 @@ async fn run(global: &GlobalOptions, command: ClientCommand, flags: Flags) -> Re
         ClientCommand::Algorithm(command) => return Box::pin(algorithm::run(global, output, command)).await,
         ClientCommand::Commission(args) => return Box::pin(commission::run(global, output, args)).await,
         ClientCommand::SampleSite(args) => return commission::sample_site(output, args),
+        ClientCommand::Backup(args) => return Box::pin(backup::jobs::run(global, output, args)).await,
+        ClientCommand::Worker(args) => return Box::pin(worker::run(global, args)).await,
         ClientCommand::Evaluate(command) => return learning::evaluate(output, command),
         // Asks a cluster only for what is not in a file.
         ClientCommand::Policy(command) => return Box::pin(policy::run(global, output, command)).await,
@@ -333,6 +338,8 @@ async fn run(global: &GlobalOptions, command: ClientCommand, flags: Flags) -> Re
         | ClientCommand::Algorithm(_)
         | ClientCommand::Commission(_)
         | ClientCommand::SampleSite(_)
+        | ClientCommand::Backup(_)
+        | ClientCommand::Worker(_)
         | ClientCommand::Sharing(_)
         | ClientCommand::Audit(_)
         | ClientCommand::Watchlist(_)

@@ -66,6 +66,7 @@ Example:
         options: RequestOptions,
     },
     /// List the scanners and what they have delivered.
+    #[command(visible_alias = "status")]
     Ls,
     /// Remove a scanner. Its scans stay.
     Remove {

@@ -63,6 +63,7 @@ impl Flags {
         let no_json = match path.as_slice() {
             ["completions"] | ["shell", "completions"] => Some("prints a shell script"),
             ["shell", "man-pages"] => Some("only writes files"),
+            ["worker"] => Some("runs until it is stopped and prints no result"),
             ["debug", "tar"] => Some("prints a tar archive"),
             ["node", "run" | "join"] | ["cluster", "join"] => Some("runs a node and prints no result"),
             _ if toml => Some("prints TOML with --toml"),

@@ -51,9 +51,11 @@ pub(super) fn resolve(root: &clap::Command, mut line: Vec<OsString>) -> Vec<OsSt
         next.and_then(|next| root.find_subcommand(group)?.find_subcommand(next))
             .is_some()
     };
+    let is_destination = |word: &OsString| word.to_string_lossy().split('=').next() == Some("--to");
     let words = match (find(&GROUPS), find(&COMMANDS)) {
         (Some((_, group, _)), _) if names_subcommand(group) => vec![group],
         (Some((_, group, command)), _) | (_, Some((_, group, command))) => vec![group, command],
+        (None, None) if line[at] == *"backup" && line.iter().any(is_destination) => vec!["cluster", "backup"],
         (None, None) => return line,
     };
     line.splice(at..=at, words.into_iter().map(OsString::from));
@@ -121,6 +123,8 @@ mod tests {
         let words = |line: &str| Vec::from_iter(format!("portcullis {line}").split(' ').map(OsString::from));
         for (typed, meant) in [
             ("case 41", "inspection show 41"),
+            ("backup --to=dir", "cluster backup --to=dir"),
+            ("backup status", "backup status"),
             ("case -o json list", "inspection -o json list"),
             ("--identity case -ocsv holds", "--identity case -ocsv hold ls"),
             ("--timeout=1s find release", "--timeout=1s inspection search release"),

@@ -34,6 +34,7 @@ mod freeze;
 mod gateway_recovery;
 mod http_api;
 mod isolation;
+mod jobs;
 mod kubernetes;
 mod lake;
 mod login;

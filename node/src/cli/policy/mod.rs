@@ -21,6 +21,7 @@ use super::search::Period;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
 use lookup::PolicyName;
+pub(super) use rollout::propose_trained;
 use rollout::{Candidate, CandidateArgs, RolloutCommand};
 
 pub(super) use show::{text_of, value};

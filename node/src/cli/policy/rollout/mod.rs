@@ -19,6 +19,24 @@ use crate::client::Cluster;
 use crate::failure::{Exit, Failure};
 use crate::output::{Output, remark};
 
+/// Stores the output directory of `commission` as a candidate, with its models and evaluation. Idempotent.
+pub(in crate::cli) async fn propose_trained(
+    global: &GlobalOptions,
+    directory: &std::path::Path,
+    options: &RequestOptions,
+) -> Result<v1::TrainingResult, Failure> {
+    let args = CandidateArgs {
+        policy: directory.join("policy.toml").display().to_string(),
+        evaluation: Some(directory.join("report.json")),
+    };
+    let candidate = Candidate::read(global, &args).await?;
+    Box::pin(candidate.prepare(&global.cluster()?, options)).await?;
+    Ok(v1::TrainingResult {
+        policy_sha256: candidate.policy.digest().0.to_vec().into(),
+        evaluation: candidate.evaluation,
+    })
+}
+
 /// A candidate as it was read. Nothing has been sent yet.
 pub(super) struct Candidate {
     name: PolicyName,

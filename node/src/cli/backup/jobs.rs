@@ -1,0 +1,155 @@
+//! `portcullis backup`: backups and test restores that the worker runs.
+
+use std::time::{Duration, Instant};
+
+use portcullis_proto::v1::{self, JobKind, JobState};
+use serde_json::{Value, json};
+
+use crate::cli::GlobalOptions;
+use crate::cli::request::{RequestOptions, context, encode};
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::layout::Column;
+use crate::output::{Output, remark};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// An idle worker claims a job well within this time.
+const CLAIM_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// `portcullis backup`.
+#[derive(Debug, Clone, clap::Args)]
+pub struct BackupJobArgs {
+    /// What to do.
+    #[arg(value_enum, default_value = "start")]
+    action: Action,
+}
+
+#[derive(Debug, Clone, Copy, clap::ValueEnum)]
+enum Action {
+    /// Make a backup with readings, and wait for it.
+    #[value(aliases = ["now", "create", "run"])]
+    Start,
+    /// Restore the newest backup into a temporary directory, and wait for the result.
+    #[value(aliases = ["test-restore", "verify"])]
+    Test,
+    /// Show the last good backup and test restore, and recent attempts.
+    #[value(aliases = ["ls", "list"])]
+    Status,
+}
+
+pub(in crate::cli) async fn list(cluster: &Cluster) -> Result<v1::ListJobsResponse, Failure> {
+    let consistency = v1::Consistency::Quorum.into();
+    cluster.ask(&v1::ListJobsRequest { consistency }).await
+}
+
+pub(in crate::cli) fn kind_name(kind: JobKind) -> String {
+    kind.as_str_name().trim_start_matches("JOB_KIND_").to_lowercase()
+}
+
+fn state_name(state: JobState) -> String {
+    state.as_str_name().trim_start_matches("JOB_STATE_").to_lowercase()
+}
+
+fn to_json(job: &v1::Job) -> Value {
+    json!({
+        "id": job.id, "kind": kind_name(job.kind()), "state": state_name(job.state()), "detail": job.detail,
+        "requested_by": job.requested_by, "requested_at_ms": job.requested_at_ms,
+        "finished_at_ms": (job.finished_at_ms > 0).then_some(job.finished_at_ms),
+    })
+}
+
+pub(in crate::cli) async fn run(
+    global: &GlobalOptions,
+    output: &mut Output,
+    args: &BackupJobArgs,
+) -> Result<Exit, Failure> {
+    let cluster = global.cluster()?;
+    let (test_restore, name) = match args.action {
+        Action::Start => (false, "backup"),
+        Action::Test => (true, "test restore"),
+        Action::Status => return status(output, &list(&cluster).await?),
+    };
+    let options = RequestOptions {
+        source: "cli".to_owned(),
+        request_id: None,
+        principal: None,
+    };
+    let context = encode(&context(&options, None)?);
+    let response = cluster.ask(&v1::RequestBackupRequest { context, test_restore }).await?;
+    let id = response.applied.and_then(|applied| applied.entry).unwrap_or_default();
+    remark(format!(
+        "Waiting for the {name} (job {id}). It continues if you interrupt this command."
+    ));
+    let job = wait(&cluster, id).await?;
+    let why = match job.state() {
+        JobState::Succeeded => {
+            output.document(|| to_json(&job), |_| format!("The {name} succeeded."))?;
+            return Ok(Exit::Ok);
+        }
+        JobState::Cancelled => "it was cancelled",
+        JobState::Lost => "its worker stopped responding",
+        _ => job.detail.as_str(),
+    };
+    Err(Failure::new(Exit::Error, format!("the {name} failed: {why}")).next("see journalctl -u portcullis-worker"))
+}
+
+async fn wait(cluster: &Cluster, id: u64) -> Result<v1::Job, Failure> {
+    let mut idle_since = Instant::now();
+    while idle_since.elapsed() < CLAIM_TIMEOUT {
+        for job in list(cluster).await?.jobs {
+            match job.state() {
+                JobState::Running => idle_since = Instant::now(),
+                state if state != JobState::Queued && job.id == id => return Ok(job),
+                _ => {}
+            }
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+    Err(Failure::new(
+        Exit::Precondition,
+        format!("no worker has taken job {id}, which stays queued"),
+    )
+    .next("check the worker: systemctl status portcullis-worker")
+    .next("or back up without it: portcullis backup --config /etc/portcullis/node.toml --to DIR"))
+}
+
+fn status(output: &mut Output, listed: &v1::ListJobsResponse) -> Result<Exit, Failure> {
+    const COLUMNS: [Column<'_>; 5] = [
+        Column::key("JOB"),
+        Column::key("KIND"),
+        Column::key("STATE"),
+        Column::main("REQUESTED"),
+        Column::main("DETAIL"),
+    ];
+    let jobs = || listed.jobs.iter().filter(|job| job.kind() != JobKind::Training);
+    let (backup, test) = (listed.last_good_backup.as_ref(), listed.last_good_test_restore.as_ref());
+    output.document(
+        || {
+            json!({
+                "last_good_backup": backup.map(to_json), "last_good_test_restore": test.map(to_json),
+                "nightly": listed.nightly_backup, "jobs": Vec::from_iter(jobs().map(to_json)),
+            })
+        },
+        |layout| {
+            let finished = |job: Option<&v1::Job>| {
+                job.map_or_else(|| "none by a worker".to_owned(), |job| layout.time(job.finished_at_ms))
+            };
+            let facts = layout.facts(&[
+                ("last good backup", finished(backup)),
+                ("last good test restore", finished(test)),
+                ("nightly", if listed.nightly_backup { "yes" } else { "no" }.to_owned()),
+            ]);
+            let row = |job: &v1::Job| {
+                vec![
+                    job.id.to_string(),
+                    kind_name(job.kind()),
+                    state_name(job.state()),
+                    layout.time(job.requested_at_ms),
+                    job.detail.clone(),
+                ]
+            };
+            format!("{facts}\n\n{}", layout.table(&COLUMNS, jobs().map(row).collect()))
+        },
+    )?;
+    Ok(Exit::Ok)
+}

@@ -1,0 +1,357 @@
+//! `portcullis worker`: claims jobs, runs them one at a time, and requests the nightly backup (`docs/adr/jobs.md`).
+
+mod child;
+mod schedule;
+
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use portcullis_client::signal::asked_to_stop;
+use portcullis_config::DailyTime;
+use portcullis_proto::v1;
+use portcullis_proto::v1::update_job_request::{Progress, Success, Update};
+use portcullis_server::backup::store::Store;
+use rustix::fs::{FlockOperation, flock};
+use tokio::process::Command;
+use tokio::sync::watch;
+use tokio::time::sleep;
+use tokio_util::sync::CancellationToken;
+
+use super::backup::{self, jobs::list};
+use super::request::{RequestOptions, context, encode};
+use super::{GlobalOptions, files, policy, this_node};
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure, WriteAnswer};
+use crate::output::remark;
+
+const DEFAULT_CONFIG: &str = "/etc/portcullis/node.toml";
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
+/// Denied calls count towards a security alarm, so they are repeated slowly.
+const DENIED_RETRY_INTERVAL: Duration = Duration::from_secs(60);
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(6);
+/// Unchanged progress is repeated to renew the job's lease.
+const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(55);
+const JOB_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
+/// Attempts to deliver a result while the cluster is unavailable.
+const DELIVERY_ATTEMPTS: u32 = 60;
+
+/// `portcullis worker`.
+#[derive(Debug, Clone, clap::Args)]
+pub struct WorkerArgs {
+    /// Backup store: an existing directory, or a URL as for `cluster backup`.
+    #[arg(long, value_name = "DIR|URL")]
+    backup_to: PathBuf,
+    /// Directory for temporary files. It needs room for one restored backup.
+    #[arg(long, value_name = "DIR")]
+    work_dir: PathBuf,
+    /// Configuration of the node to back up, which supplies the data directory, endpoint and time zone [default:
+    /// /etc/portcullis/node.toml].
+    #[arg(short, long, value_name = "FILE", conflicts_with = "data_dir")]
+    config: Option<PathBuf>,
+    /// Data directory of that node, instead of --config.
+    #[arg(long, value_name = "DIR")]
+    data_dir: Option<PathBuf>,
+    /// Time of the nightly backup, or `never`. A missed backup is made up for at once.
+    #[arg(long, value_name = "HH:MM", default_value = "02:30")]
+    backup_at: String,
+    /// Time zone of --backup-at, such as Europe/Berlin; by default that of --config, or UTC.
+    #[arg(long, value_name = "TZ")]
+    time_zone: Option<String>,
+    /// Number of days for which the last backup of each day is kept, in addition to the twelve newest.
+    #[arg(long, value_name = "DAYS", default_value_t = backup::KEEP_DAYS)]
+    keep_days: u32,
+}
+
+struct Worker {
+    global: GlobalOptions,
+    cluster: Cluster,
+    options: RequestOptions,
+    /// Resolved at the start, because an upgrade unlinks the running executable.
+    program: PathBuf,
+    data_dir: PathBuf,
+    store_url: String,
+    keep_days: u32,
+    /// Exists only while a job runs.
+    scratch: PathBuf,
+    nightly: Option<DailyTime>,
+    /// The port's time at the first contact with the cluster.
+    started_ms: Option<u64>,
+    stop: CancellationToken,
+}
+
+pub(super) async fn run(global: &GlobalOptions, args: &WorkerArgs) -> Result<Exit, Failure> {
+    backup::write_privately();
+    let mut worker = Worker::new(global, args)?;
+    let _lock = lock(&args.work_dir)?;
+    let (signal, stop) = (asked_to_stop(), worker.stop.clone());
+    tokio::spawn(async move {
+        signal.await;
+        stop.cancel();
+    });
+    remark(format!("Waiting for jobs. Backups go to {}.", worker.store_url));
+    let mut last_error = None;
+    while !worker.stop.is_cancelled() {
+        let failure = Box::pin(worker.poll()).await.err();
+        let denied = failure.as_ref().is_some_and(|failure| failure.exit == Exit::Denied);
+        let error = failure.map(|failure| failure.to_string());
+        if let Some(message) = error.as_ref().filter(|_| error != last_error) {
+            remark(message);
+        }
+        last_error = error;
+        let pause = if denied { DENIED_RETRY_INTERVAL } else { POLL_INTERVAL };
+        _ = tokio::time::timeout(pause, worker.stop.cancelled()).await;
+    }
+    Ok(Exit::Ok)
+}
+
+fn unusable(path: &Path, error: &std::io::Error) -> Failure {
+    files::failure(path, format!("cannot use the directory: {error}"))
+}
+
+fn lock(work_dir: &Path) -> Result<File, Failure> {
+    let file = fs::create_dir_all(work_dir).and_then(|()| File::create(work_dir.join("worker.lock")));
+    let file = file.map_err(|error| unusable(work_dir, &error))?;
+    flock(&file, FlockOperation::NonBlockingLockExclusive)
+        .map_err(|_| files::failure(work_dir, "another worker uses this directory").next("stop it first"))?;
+    Ok(file)
+}
+
+fn store_url(destination: &Path) -> Result<String, Failure> {
+    if let Some(url) = backup::store_url(destination) {
+        // A disk that is not mounted must fail the job, which raises an alarm, and not the start.
+        if !url.starts_with("file:///") {
+            Store::open(url).map_err(|error| backup::failed(&error).field("--backup-to"))?;
+        }
+        return Ok(url.to_owned());
+    }
+    let absolute = std::path::absolute(destination).ok();
+    let url = absolute.and_then(|path| url::Url::from_file_path(path).ok());
+    url.map(String::from)
+        .ok_or_else(|| Failure::usage("--backup-to", "expected a directory or a URL"))
+}
+
+impl Worker {
+    fn new(global: &GlobalOptions, args: &WorkerArgs) -> Result<Self, Failure> {
+        let mut global = global.clone();
+        let (data_dir, node_zone) = match &args.data_dir {
+            Some(data_dir) => (data_dir.clone(), "UTC".to_owned()),
+            None => {
+                let config = this_node::load(args.config.as_deref().unwrap_or(Path::new(DEFAULT_CONFIG)))?;
+                if !global.endpoints_given {
+                    global.endpoints = this_node::endpoints(&config);
+                }
+                (config.node.data_dir, config.time_zone)
+            }
+        };
+        if global.identity.is_none() && portcullis_client::identity::is_encrypted() {
+            return Err(Failure::usage("--identity", "a worker needs its own certificate")
+                .next("issue one for system/worker, and grant that name the role worker"));
+        }
+        let nightly = match (args.backup_at.as_str(), args.time_zone.as_deref()) {
+            ("never", None) => None,
+            ("never", Some(_)) => return Err(Failure::usage("--time-zone", "it has no effect with --backup-at never")),
+            (time, zone) => {
+                let daily = DailyTime::new(time, zone.unwrap_or(&node_zone));
+                Some(daily.map_err(|why| Failure::usage("--backup-at, --time-zone", why))?)
+            }
+        };
+        let work_dir = std::path::absolute(&args.work_dir).map_err(|error| unusable(&args.work_dir, &error))?;
+        Ok(Self {
+            cluster: global.cluster()?,
+            global,
+            options: RequestOptions {
+                source: "worker".to_owned(),
+                request_id: None,
+                principal: Some("system/worker".to_owned()),
+            },
+            program: std::env::current_exe()
+                .map_err(|error| Failure::new(Exit::Error, format!("cannot find this program's file: {error}")))?,
+            data_dir,
+            store_url: store_url(&args.backup_to)?,
+            keep_days: args.keep_days,
+            scratch: work_dir.join("portcullis-job"),
+            nightly,
+            started_ms: None,
+            stop: CancellationToken::new(),
+        })
+    }
+
+    fn context(&self) -> Result<Option<v1::RequestContext>, Failure> {
+        Ok(encode(&context(&self.options, None)?))
+    }
+
+    /// Runs the oldest queued job, or else requests one that is due.
+    async fn poll(&mut self) -> Result<(), Failure> {
+        let jobs = list(&self.cluster).await?;
+        let nightly = self.nightly.is_some();
+        // Switching off happens only at the start, so that two workers with different flags do not alternate.
+        if jobs.nightly_backup != nightly && (nightly || self.started_ms.is_none()) {
+            let context = self.context()?;
+            self.cluster
+                .ask(&v1::SetBackupScheduleRequest { context, nightly })
+                .await?;
+        }
+        let started_ms = *self.started_ms.get_or_insert(jobs.now_ms);
+        if let Some(job) = jobs.jobs.iter().rfind(|job| job.state() == v1::JobState::Queued) {
+            return Box::pin(self.run_job(job)).await;
+        }
+        let slot_ms = self.nightly.as_ref().and_then(|daily| daily.latest_ms(jobs.now_ms));
+        if let Some(kind) = slot_ms.and_then(|slot_ms| schedule::due(&jobs, slot_ms, started_ms)) {
+            let request = v1::RequestBackupRequest {
+                context: self.context()?,
+                test_restore: kind == v1::JobKind::TestRestore,
+            };
+            self.cluster.ask(&request).await?;
+        }
+        Ok(())
+    }
+
+    async fn run_job(&self, job: &v1::Job) -> Result<(), Failure> {
+        self.update(job.id, Update::Claim(true)).await?;
+        remark(format!(
+            "Job {} started: {}.",
+            job.id,
+            backup::jobs::kind_name(job.kind())
+        ));
+        let (progress, latest) = watch::channel(Progress::default());
+        // Dropping `execute` kills the child process.
+        let outcome = tokio::select! {
+            outcome = Box::pin(self.execute(job, &progress)) => Some(outcome),
+            () = Box::pin(self.report_until_ended(job.id, &latest)) => None,
+            () = sleep(JOB_TIMEOUT) => Some(Err(Failure::new(Exit::Error, "it did not finish within 24 hours"))),
+            () = self.stop.cancelled() => Some(Err(Failure::new(Exit::Error, "the worker was stopped"))),
+        };
+        _ = fs::remove_dir_all(&self.scratch);
+        let delivered = match outcome {
+            Some(Ok(success)) => self.update(job.id, Update::Success(success)).await,
+            Some(Err(failure)) => Err(failure),
+            None => {
+                remark(format!("Job {} was cancelled.", job.id));
+                return Ok(());
+            }
+        };
+        match delivered {
+            Ok(()) => remark(format!("Job {} succeeded.", job.id)),
+            Err(failure) => {
+                let cause = child::cause(&failure.to_string());
+                remark(format!("Job {} failed: {cause}", job.id));
+                self.update(job.id, Update::Failure(cause)).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn update(&self, job: u64, update: Update) -> Result<(), Failure> {
+        let request = v1::UpdateJobRequest {
+            context: self.context()?,
+            job,
+            update: Some(update),
+        };
+        self.retry(async || self.cluster.ask(&request).await.map(drop)).await
+    }
+
+    /// Repeats an idempotent write while the cluster is unavailable.
+    async fn retry<T>(&self, write: impl AsyncFn() -> Result<T, Failure>) -> Result<T, Failure> {
+        let mut attempts = 0;
+        loop {
+            let result = Box::pin(write()).await;
+            attempts += 1;
+            let is_transient = result.as_ref().is_err_and(|failure| {
+                failure.exit == Exit::Unreachable || matches!(failure.write, Some(WriteAnswer::Unknown))
+            });
+            if !is_transient || attempts == DELIVERY_ATTEMPTS || self.stop.is_cancelled() {
+                return result;
+            }
+            sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    /// Sends progress, and returns once the job was cancelled or replaced. The job continues through an outage of the cluster.
+    async fn report_until_ended(&self, id: u64, latest: &watch::Receiver<Progress>) {
+        let (mut sent, mut sent_at) = (Progress::default(), Instant::now());
+        loop {
+            sleep(POLL_INTERVAL).await;
+            let Ok(jobs) = list(&self.cluster).await else { continue };
+            let is_running = jobs
+                .jobs
+                .iter()
+                .any(|job| job.id == id && job.state() == v1::JobState::Running);
+            let progress = latest.borrow().clone();
+            let interval = if progress == sent {
+                KEEP_ALIVE_INTERVAL
+            } else {
+                PROGRESS_INTERVAL
+            };
+            if is_running && sent_at.elapsed() < interval {
+                continue;
+            }
+            match self.update(id, Update::Progress(progress.clone())).await {
+                Err(failure) if matches!(failure.reason.as_deref(), Some("JOB_CONFLICT" | "UNKNOWN_JOB")) => return,
+                _ => (sent, sent_at) = (progress, Instant::now()),
+            }
+        }
+    }
+
+    async fn execute(&self, job: &v1::Job, progress: &watch::Sender<Progress>) -> Result<Success, Failure> {
+        // A killed worker leaves its files behind.
+        _ = fs::remove_dir_all(&self.scratch);
+        fs::create_dir_all(&self.scratch).map_err(|error| unusable(&self.scratch, &error))?;
+        let trained = self.scratch.join("trained");
+        child::run(self.command(job, &trained)?, progress).await?;
+        if job.kind() != v1::JobKind::Training {
+            return Ok(Success::default());
+        }
+        let report_html = files::read(&trained.join("report.html"))?.into();
+        let propose = async || policy::propose_trained(&self.global, &trained, &self.options).await;
+        Ok(Success {
+            result: Some(self.retry(propose).await?),
+            report_html,
+        })
+    }
+
+    /// The command line of a job. Only numbers come from the request.
+    fn command(&self, job: &v1::Job, trained: &Path) -> Result<Command, Failure> {
+        let mut command = Command::new(&self.program);
+        match job.kind() {
+            v1::JobKind::Backup => command
+                .args(["cluster", "backup", "--to", self.store_url.as_str()])
+                .arg(format!("--keep-days={}", self.keep_days))
+                .arg("--data-dir")
+                .arg(&self.data_dir),
+            v1::JobKind::TestRestore => command
+                .args([
+                    "cluster",
+                    "test-restore",
+                    "--from",
+                    self.store_url.as_str(),
+                    "--data-dir",
+                ])
+                .arg(&self.data_dir),
+            v1::JobKind::Training => command
+                .args(["commission", "--from-cluster", "--to"])
+                .arg(trained)
+                .arg(format!("--hold-rate={}", f64::from(job.hold_rate_ppm) / 10_000.0))
+                .arg(format!("--name=trained-{}", job.id))
+                .args(job.quick.then_some("--quick")),
+            v1::JobKind::Unspecified => {
+                return Err(Failure::new(Exit::Error, "unknown kind of job; upgrade the worker"));
+            }
+        };
+        command
+            .arg("--output=json")
+            .arg(format!("--endpoint={}", self.global.endpoints.join(",")))
+            .arg(format!("--timeout={}ms", self.global.timeout.as_millis()))
+            .args(
+                self.global
+                    .server_name
+                    .iter()
+                    .map(|name| format!("--server-name={name}")),
+            )
+            .env("TMPDIR", &self.scratch);
+        if let Some(identity) = &self.global.identity {
+            command.arg("--identity").arg(identity);
+        }
+        Ok(command)
+    }
+}

@@ -1,0 +1,103 @@
+//! Runs a job's command as a child process, and reads its progress and errors from stderr.
+
+use std::collections::VecDeque;
+use std::process::Stdio;
+
+use portcullis_domain::manifest::TEXT_MAX;
+use portcullis_proto::v1::update_job_request::Progress;
+use tokio::io::{AsyncBufReadExt as _, BufReader};
+use tokio::process::Command;
+use tokio::sync::watch;
+
+use crate::failure::{Exit, Failure};
+use crate::output::remark;
+
+const KEPT_LINES: usize = 30;
+const ERROR_PREFIX: &str = "error: ";
+
+pub(super) async fn run(mut command: Command, progress: &watch::Sender<Progress>) -> Result<(), Failure> {
+    let failed = |error: std::io::Error| Failure::new(Exit::Error, format!("cannot run the job's process: {error}"));
+    command
+        .stdin(Stdio::null())
+        .stdout(Stdio::null())
+        .stderr(Stdio::piped());
+    let mut child = command.kill_on_drop(true).spawn().map_err(failed)?;
+    let mut messages = VecDeque::new();
+    if let Some(stderr) = child.stderr.take() {
+        let mut lines = BufReader::new(stderr).lines();
+        while let Some(line) = lines.next_line().await.map_err(failed)? {
+            remark(&line);
+            if let Some(step) = parse_progress(&line) {
+                progress.send_replace(step);
+                continue;
+            }
+            if line.starts_with(ERROR_PREFIX) {
+                messages.clear();
+            } else if messages.len() == KEPT_LINES {
+                messages.pop_front();
+            }
+            messages.push_back(line);
+        }
+    }
+    let status = child.wait().await.map_err(failed)?;
+    if status.success() {
+        return Ok(());
+    }
+    if status.code().is_none() || messages.is_empty() {
+        messages.push_front(format!(
+            "its process ended with {status}; check the machine's free memory"
+        ));
+    }
+    Err(Failure::new(Exit::Error, cause(&Vec::from(messages).join("\n"))))
+}
+
+/// Reads a line such as `Copying readings: 12 of 40`, which `commission` prints when stderr is no terminal.
+fn parse_progress(line: &str) -> Option<Progress> {
+    let (step, counts) = line.split_once(": ")?;
+    let (done, total) = counts.split_once(" of ")?;
+    let (done, total) = (done.parse::<u64>().ok()?, total.parse::<u64>().ok()?);
+    Some(Progress {
+        step: step.to_owned(),
+        percent: (done.saturating_mul(100) / total.max(1)).min(100) as u32,
+    })
+}
+
+/// Shortens an error message to one line that the ledger accepts. It keeps the first line and as many of the last ones as fit,
+/// since those say what to do.
+pub(super) fn cause(message: &str) -> String {
+    let lines = message.trim_start_matches(ERROR_PREFIX).lines().map(str::trim);
+    let mut lines = Vec::from_iter(lines.map(|line| line.trim_start_matches("next:").trim_start()));
+    lines.retain(|line| !line.is_empty() && !line.starts_with("where: --"));
+    while lines.len() > 2 && lines.join("; ").len() > TEXT_MAX {
+        lines.remove(1);
+    }
+    let mut cause = lines.join("; ");
+    while cause.len() > TEXT_MAX {
+        cause.pop();
+    }
+    cause
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_step_with_two_counts_is_progress() {
+        let progress = parse_progress("Copying readings: 12 of 40").unwrap();
+        assert_eq!((progress.step.as_str(), progress.percent), ("Copying readings", 30));
+        assert_eq!(parse_progress("Training: 0 of 0").unwrap().percent, 0);
+        assert_eq!(parse_progress("Damage: 3 of 4 packs are missing."), None);
+    }
+
+    #[test]
+    fn a_long_error_keeps_its_cause_and_its_advice() {
+        let long = "ä".repeat(TEXT_MAX);
+        let failure = Failure::new(Exit::Error, "rate missed")
+            .field("--hold-rate")
+            .next(long.clone())
+            .next("ask for 12");
+        assert_eq!(cause(&failure.to_string()), "rate missed; ask for 12");
+        assert_eq!(cause(&long).len(), TEXT_MAX);
+    }
+}

@@ -1,0 +1,162 @@
+//! A worker with its own certificate and role runs the jobs of three nodes.
+
+use std::fs;
+use std::time::{Duration, Instant};
+
+use serde_json::Value;
+
+use crate::certified::{Port, refused};
+use crate::security::{curl, has};
+use crate::support::{eventually, portcullis, program};
+
+const TRAINING_TIMEOUT: Duration = Duration::from_secs(180);
+const POLICY: &str = concat!(
+    env!("CARGO_MANIFEST_DIR"),
+    "/../cluster-config/policies/x-ray-only.toml"
+);
+
+async fn ana(port: &Port, line: &str) -> Value {
+    port.by("person-ana", &Vec::from_iter(line.split(' '))).await.good()
+}
+
+/// Gets a page, or posts a form, on a node other than the worker's.
+async fn console(port: &Port, path: &str, form: Option<&str>) -> String {
+    let (identity, address) = (
+        port.path("person-ana.pem"),
+        format!("https://{}{path}", port.addresses[2]),
+    );
+    let mut words = vec!["--cert", identity.as_str(), address.as_str()];
+    words.extend(form.into_iter().flat_map(|form| ["--data", form]));
+    curl(port, &words).await
+}
+
+async fn post(port: &Port, path: &str, form: &str) {
+    let response = console(port, path, Some(form)).await;
+    assert_eq!(response.split(' ').nth(1), Some("303"), "{response}");
+}
+
+/// The rest of the attribute value that begins with `start`.
+fn attribute<'a>(page: &'a str, start: &str) -> &'a str {
+    page.split_once(start)
+        .and_then(|(_, rest)| rest.split('"').next())
+        .unwrap_or_else(|| panic!("{start}: {page}"))
+}
+
+async fn scan_a_sample_site(port: &Port) {
+    let site = port.path("site");
+    portcullis(&["sample-site", "--to", &site], TRAINING_TIMEOUT)
+        .await
+        .good();
+    port.by("person-ana", &["policy", "activate", POLICY, "--reason", "pilot"])
+        .await
+        .good();
+    ana(port, "scanner add north --terminal T1").await;
+    let files = fs::read_dir(&site).unwrap().map(|entry| entry.unwrap().file_name());
+    let numbers = Vec::from_iter(files.filter_map(|file| Some(file.to_str()?.strip_suffix(".jpg")?.to_owned())));
+    for number in &numbers {
+        ana(
+            port,
+            &format!("announce --declaration {site}/{number}.xml --terminal T1"),
+        )
+        .await;
+        let scan = port.path(&format!("{number}/{number}.jpg"));
+        fs::create_dir(port.path(number)).unwrap();
+        fs::copy(format!("{site}/{number}.jpg"), &scan).unwrap();
+        ana(port, &format!("scanner submit {scan} --scanner north")).await;
+    }
+    for number in &numbers {
+        eventually("the scan is judged", async || {
+            let case = ana(port, &format!("inspection show {number}")).await;
+            case["inspection"]["conclusion"]
+                .is_object()
+                .then_some(())
+                .ok_or_else(|| case.to_string())
+        })
+        .await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: jobs"]
+async fn a_worker_backs_up_and_trains_and_only_a_person_activates() {
+    if !has("curl").await {
+        return;
+    }
+    let port = Port::found().await;
+    port.issue(&port.path("pki"), "system", "worker").await;
+    port.grant("system/worker", "worker", &[]).await;
+    for role in ["analyst", "operator"] {
+        port.grant("person/ana", role, &[]).await;
+    }
+    let mut command = program();
+    command.arg("worker").kill_on_drop(true);
+    for (flag, name) in [
+        ("--config", "node-1.toml"),
+        ("--identity", "system-worker.pem"),
+        ("--backup-to", "backup disk"),
+        ("--work-dir", "work"),
+    ] {
+        command.arg(flag).arg(port.path(name));
+    }
+    let _worker = command.spawn().unwrap();
+    Box::pin(scan_a_sample_site(&port)).await;
+    assert!(ana(&port, "scanner status").await.to_string().contains("north"));
+
+    // The first backup is due at once, and its disk is not mounted.
+    eventually("the failed backup raises an alarm", async || {
+        let alarms = ana(&port, "alarm ls").await.to_string();
+        alarms.contains("backup:failed").then_some(()).ok_or(alarms)
+    })
+    .await;
+    assert!(console(&port, "/equipment", None).await.contains("mount its disk"));
+    fs::create_dir(port.path("backup disk")).unwrap();
+    assert_eq!(ana(&port, "backup").await["state"], "succeeded");
+    eventually("the backup is tested", async || {
+        let status = ana(&port, "backup status").await;
+        status["last_good_test_restore"]
+            .is_object()
+            .then_some(())
+            .ok_or_else(|| status.to_string())
+    })
+    .await;
+
+    post(&port, "/policies/training", "request=train&hold_rate=20&quick=1").await;
+    let started = Instant::now();
+    let page = loop {
+        let page = console(&port, "/policies/training", None).await;
+        if page.contains("Read the report") {
+            break page;
+        }
+        assert!(
+            !page.contains(">Failed<") && started.elapsed() < TRAINING_TIMEOUT,
+            "{page}"
+        );
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    };
+    let (job, digest) = (attribute(&page, "data-job=\""), attribute(&page, "/rollout#policy-"));
+    let report = console(&port, &format!("/policies/training/{job}/report"), None).await;
+    assert!(report.contains("content-security-policy: sandbox;") && report.contains(&format!("trained-{job}")));
+
+    let activate = ["policy", "activate", POLICY, "--reason", "unattended"];
+    refused(&port.by("system-worker", &activate).await, "NOT_PERMITTED");
+    for action in ["shadow", "activate"] {
+        post(
+            &port,
+            "/rollout",
+            &format!("request={action}&do={action}&policy={digest}&reason=trained"),
+        )
+        .await;
+    }
+    // This form is refused unless it names the active policy.
+    let settings = "/policies/second-readings";
+    post(
+        &port,
+        settings,
+        &format!("request=share&policy={digest}&share=25&reason=audit"),
+    )
+    .await;
+    assert_eq!(
+        attribute(&console(&port, settings, None).await, "name=\"share\" value=\""),
+        "25"
+    );
+}
