@@ -73,7 +73,7 @@ pub struct MemorySource {
 }
 
 /// Whether [`Source::events`] has an event: lanes, nodes, policies, models, rules, lists, approvals, alarms, roles, retention and
-/// drills, but nothing that grows with traffic: every report reads all of these.
+/// drills, and a pilot's reference results, but nothing else that grows with traffic: every report reads all of these.
 pub fn is_administrative(event: &Event) -> bool {
     match event {
         Event::UserChanged { change, .. } => !change.is_login(),
@@ -97,6 +97,7 @@ pub fn is_administrative(event: &Event) -> bool {
         Event::NodeUp { .. }
         | Event::NodeDown { .. }
         | Event::LeftUnreleased { .. }
+        | Event::ReferenceResultRecorded { .. }
         | Event::ReadingsDeleted { .. }
         | Event::Approved { .. }
         | Event::Ruled { first: None, .. } => true,

@@ -151,6 +151,6 @@ async fn observed_container_gets_no_barrier_order_even_after_the_lane_enforces_a
     tokio::time::sleep(Duration::from_secs(30)).await;
     assert_eq!(
         (cluster.case(inspection_no).stage, orders.try_recv().ok()),
-        (Stage::Observed, None)
+        (Stage::UnderReview, None)
     );
 }

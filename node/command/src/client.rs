@@ -106,6 +106,19 @@ impl Cluster {
         self.ask(&v1::GetStatusRequest {}).await
     }
 
+    /// Warns someone who connects a terminal if a lane is observe-only. Best effort: the command does not depend on it.
+    pub async fn warn_if_observing(&self) {
+        if let Ok(status) = Box::pin(self.status()).await {
+            for lane in status.observe_only_lanes {
+                crate::output::remark(format!(
+                    "warning: lane {lane} is observe-only. Its containers get no release through the API or webhooks, and \
+                     CUSRES reports them as released by default. The terminal must not rely on either until a senior officer \
+                     switches the lane to enforcement (console: Pilot, or `portcullis lane enforce {lane}`)."
+                ));
+            }
+        }
+    }
+
     fn given_up(&self, unanswered: &Unanswered, call: CallKind<'_>) -> Failure {
         let Unanswered {
             status,

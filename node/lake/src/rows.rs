@@ -338,6 +338,7 @@ impl Decision {
                 decision.automatic = true;
             }
             Event::HoldPlaced { .. }
+            | Event::ObservationEnded { .. }
             | Event::RescanOrdered { .. }
             | Event::RemovalAuthorized { .. }
             | Event::StopApplied { .. }

@@ -178,6 +178,9 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: AccessC
                 reason: args.reason.clone(),
             };
             let applied = cluster.ask(&request).await?.applied;
+            if args.role == Role::System {
+                cluster.warn_if_observing().await;
+            }
             let done = format!("{} is {}{}", args.name, args.role, args.place());
             report(
                 output,

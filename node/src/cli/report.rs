@@ -65,6 +65,8 @@ enum Kind {
     Today = v1::ReportKind::Today as isize,
     /// Each image analyst's volume, time per image, agreement and outcomes.
     Analysts = v1::ReportKind::Analysts as isize,
+    /// How often Portcullis and the port's present process agree, and the containers on which they differ.
+    Agreement = v1::ReportKind::Agreement as isize,
 }
 
 type Renderer = fn(&v1::Report) -> String;

@@ -183,6 +183,7 @@ pub(super) async fn run(cluster: &Cluster, output: &mut Output, command: Webhook
                 .applied;
             let mut json = receipt(applied, &context);
             json["name"] = json!(name);
+            cluster.warn_if_observing().await;
             let done = format!("Webhook {name} is added ({})", entry_text(applied));
             secret.report(output, json, &done, &request.secret)
         }

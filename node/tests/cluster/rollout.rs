@@ -9,6 +9,7 @@ use portcullis_domain::lane::{DeviceKind, LaneSpec};
 use portcullis_domain::message::{FromDevice, ToDevice};
 use portcullis_domain::policy::Policy;
 use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::pilot_service_client::PilotServiceClient;
 use portcullis_simulator::{Outfit, PortOptions, PortPlan, ReadingSource, Visit};
 use serde_json::{Value, json};
 
@@ -158,12 +159,12 @@ async fn a_shadow_changes_no_decision_and_a_bad_canary_rolls_back_across_leader_
         (observed.stage(), decided_by(&observed)),
         (pb::Stage::Observed, released)
     );
-    port.typed("ana", "lane enforce 1 --reason done").await.good();
     let depart = pb::ReportDepartureRequest {
         context: context("gone"),
         equipment_id: observed.equipment_id.clone(),
     };
     port.cluster.inspections(1).report_departure(depart).await.unwrap();
+    port.typed("ana", "lane enforce 1 --reason done").await.good();
     let events = port.cluster.events(1, 0, port.cluster.head().await.size).await;
     assert!(events.iter().any(|event| event.kind == "observed"));
     assert!(
@@ -225,4 +226,64 @@ async fn a_shadow_changes_no_decision_and_a_bad_canary_rolls_back_across_leader_
         .good();
     port.typed("ana", &format!("policy activate {file}")).await.good();
     assert_eq!(image(&port.screened().await), image(&by_canary));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: screening"]
+async fn a_pilot_compares_listed_results_warns_of_observation_and_switches_to_enforcement() {
+    let mut devices = vec![device("lane-1-controller", DeviceKind::Controller)];
+    devices.extend(SENSORS.map(|modality| sensor_of(1, modality)));
+    let mut port = Port {
+        cluster: Cluster::start(1, vec![LaneSpec { devices, ..full_lane() }]).await,
+        visit: PortPlan::new(7, 1, PortOptions::for_terminal("T1").unwrap()).visits()[0].clone(),
+        passes: 0,
+    };
+    port.typed("ana", "lane observe 1 --reason pilot").await.good();
+    let (first, _) = port.pass().await;
+    let depart = pb::ReportDepartureRequest {
+        context: context("gone"),
+        equipment_id: first.equipment_id.clone(),
+    };
+    port.cluster.inspections(1).report_departure(depart).await.unwrap();
+
+    let mut pilot = PilotServiceClient::new(port.cluster.nodes[&1].channel.clone());
+    let content = format!("Container;Result\n{};Found\nTSTU0000000;released\n", first.equipment_id).into();
+    let list = pb::PreviewReferenceResultsRequest { content };
+    let rows = pilot
+        .preview_reference_results(list.clone())
+        .await
+        .unwrap()
+        .into_inner()
+        .rows;
+    assert_eq!(rows[1].problem(), pb::reference_row::Problem::NoVisit);
+    let found = rows[0].result.unwrap();
+    let corrected = pb::ReferenceResult {
+        outcome: pb::ReferenceOutcome::Released.into(),
+        ..found
+    };
+    for (id, result, differs) in [("list", found, true), ("correction", corrected, false)] {
+        let request = pb::RecordReferenceResultsRequest {
+            context: context(id),
+            results: vec![result],
+        };
+        pilot.record_reference_results(request).await.unwrap();
+        let report = port.typed("", "report agreement").await.good().to_string();
+        assert_eq!(report.contains(&first.equipment_id), differs, "{report}");
+    }
+
+    let (second, _) = port.pass().await;
+    let rows = pilot.preview_reference_results(list).await.unwrap().into_inner().rows;
+    assert_eq!(rows[0].problem(), pb::reference_row::Problem::SeveralVisits);
+
+    let granted = port
+        .typed("ana", "access grant system/tos system --reason terminal")
+        .await;
+    assert!(granted.stderr.contains("lane 1 is observe-only"), "{granted:?}");
+    let affected = pilot
+        .preview_enforcement(pb::PreviewEnforcementRequest { lane: 1 })
+        .await
+        .unwrap();
+    assert_eq!(affected.get_ref().containers[0].inspection, second.number);
+    port.typed("ana", "lane enforce 1 --reason done").await.good();
+    port.cluster.at_stage(1, second.number, pb::Stage::UnderReview).await;
 }

@@ -94,9 +94,10 @@ impl Audience {
             {
                 Disclosure::Clearance
             }
-            E::StopApplied { .. } | E::RelatedFindNoted { .. } | E::StopRemoved { released: true, .. } => {
-                Disclosure::Clearance
-            }
+            E::StopApplied { .. }
+            | E::ObservationEnded { .. }
+            | E::RelatedFindNoted { .. }
+            | E::StopRemoved { released: true, .. } => Disclosure::Clearance,
             E::RuleAdded { .. }
             | E::StopPlaced { .. }
             | E::RecoveryReported { .. }
@@ -124,6 +125,7 @@ impl Audience {
             | E::RecordReceived { .. }
             | E::AirMeasured { .. }
             | events_in!(ImageReview)
+            | E::ReferenceResultRecorded { .. }
             | E::NoteAdded { .. }
             | E::NoteRetracted { .. }
             | E::Reassigned { .. }
@@ -459,6 +461,7 @@ mod tests {
                         | Event::RecordReceived { .. }
                         | Event::ScanDetached { .. }
                         | Event::RescanOrdered { .. }
+                        | events_in!(Pilot)
                         | Event::EvidenceCompleted { .. }
                         | events_in!(ImageReview)
                 )
@@ -480,6 +483,7 @@ mod tests {
                     | Event::RecordReceived { .. }
                     | Event::ScanDetached { .. }
                     | Event::RescanOrdered { .. }
+                    | events_in!(Pilot)
                     | Event::EvidenceCompleted { .. }
                     | events_in!(ImageReview)
             ) {

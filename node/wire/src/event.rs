@@ -11,6 +11,7 @@ mod lane;
 mod lane_work;
 mod log_key;
 mod movement;
+mod pilot;
 mod policy;
 mod privacy;
 mod reconciliation;
@@ -108,6 +109,7 @@ fn encode_details(entry: EntryNo, leaf: &Leaf, audience: Audience) -> Option<pb:
         events_in!(Examination) => examination::encode_details(event),
         events_in!(Casework) => casework::encode_details(event),
         events_in!(Privacy) => privacy::encode_details(event),
+        events_in!(Pilot) => pilot::encode_details(event),
         events_in!(Rollout) => rollout::encode_details(entry, leaf, audience),
         Event::SharingChanged { change } => Some(crate::sharing::encode_change(change)),
         Event::ShareQueried {

@@ -36,6 +36,7 @@ pub mod log_key;
 pub mod login;
 pub mod model;
 pub mod photo;
+pub mod pilot;
 pub mod policy;
 pub mod practice;
 pub mod reader;

@@ -8,7 +8,7 @@ use portcullis_domain::lane::DeviceKind;
 use portcullis_proto::v1::{GetReportRequest, ReportKind};
 use portcullis_reports::kpi::{self, Comparison};
 use portcullis_reports::period::{LATEST, Period, format_time};
-use portcullis_reports::{analysts, fairness, forecast, transparency};
+use portcullis_reports::{agreement, analysts, fairness, forecast, transparency};
 
 use crate::invalid::{self, InvalidField};
 
@@ -32,6 +32,8 @@ pub enum ReportRequest {
     Today,
     /// The figures of image analysts.
     Analysts(Period),
+    /// The agreement with the present process.
+    Agreement(Period),
 }
 
 /// Validates a request, and fills in the default period. No period ends after `now`.
@@ -71,7 +73,7 @@ pub fn decode_report_request(request: GetReportRequest, now: Timestamp) -> Resul
         ReportKind::Unspecified => {
             return Err(InvalidField::new(
                 "kind",
-                "expected kpi, fairness, transparency, compliance, forecast, today or analysts",
+                "expected kpi, fairness, transparency, compliance, forecast, today, analysts or agreement",
             ));
         }
         ReportKind::Kpi => {
@@ -94,6 +96,7 @@ pub fn decode_report_request(request: GetReportRequest, now: Timestamp) -> Resul
             ));
         }
         ReportKind::Today => ReportRequest::Today,
+        ReportKind::Agreement => ReportRequest::Agreement(days(agreement::DEFAULT_DAYS)?),
         ReportKind::Analysts => ReportRequest::Analysts(days(analysts::DEFAULT_DAYS)?),
         ReportKind::Fairness => ReportRequest::Fairness(days(fairness::DEFAULT_DAYS)?),
         ReportKind::Transparency => ReportRequest::Transparency(main(&transparency::default_period)?),

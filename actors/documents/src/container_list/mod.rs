@@ -13,6 +13,7 @@ mod masses;
 mod notes;
 mod reader;
 mod references;
+pub mod results;
 #[cfg(test)]
 mod tests;
 mod totals;

@@ -182,6 +182,7 @@ impl Exits {
                 selects_again: true,
                 ..
             }
+            | Event::ObservationEnded { inspection, .. }
             | Event::Disputed { inspection, .. } => {
                 self.free.remove(inspection);
             }

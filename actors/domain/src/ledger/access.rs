@@ -110,6 +110,8 @@ impl Ledger {
                     .and_then(|open| open.review.task.terminal.as_ref()),
                 None,
             ],
+            // The handler checks each terminal, because the ledger no longer knows that of an ended visit.
+            ExternalBody::Rollout(crate::log::command::RolloutCommand::RecordResults(_)) => [None, None],
             ExternalBody::ImageReview(_) => [None, None],
             ExternalBody::DefineLane(spec) => [Some(&spec.terminal), of_lane(spec.id)],
             ExternalBody::Adjudicate { inspection, .. }

@@ -45,6 +45,8 @@ impl Ledger {
             events_in!(Scan) => return self.evolve_scan(spot, actor, event),
             events_in!(Scanner) => self.evolve_scanner(spot, &actor, event),
             Event::LaneAdvised { inspection, .. }
+            | Event::ReferenceResultRecorded { inspection, .. }
+            | Event::ObservationEnded { inspection, .. }
             | Event::RescanOrdered { inspection, .. }
             | Event::EvidenceCompleted { inspection, .. } => self.follow(spot, inspection, &actor, event),
             events_in!(ImageReview) => self.evolve_image_review(spot, &actor, event),

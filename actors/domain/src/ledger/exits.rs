@@ -299,7 +299,8 @@ impl Ledger {
                     "was never announced"
                 };
                 let told = !unnoted && !self.is_new_cause(&AlarmKey::Exit(equipment.clone()), cause);
-                if told || self.alarms.is_full() && case.is_some_and(noted) {
+                let raises_no_alarm = self.alarms.is_full() || case.is_some_and(|case| self.is_exit_expected(case));
+                if told || raises_no_alarm && case.is_some_and(noted) {
                     return Decision::nothing_new(answer);
                 }
                 Decision::answered(

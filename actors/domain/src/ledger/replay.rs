@@ -258,6 +258,12 @@ impl Ledger {
                     false => Err(format!("it selects a container again that is {}", case.stage)),
                 };
             }
+            Event::ObservationEnded { inspection, .. } => {
+                return match self.known_inspection(*inspection).map_err(refused)?.stage {
+                    Stage::Observed => Ok(()),
+                    stage => Err(format!("it ends the observation of a container that is {stage}")),
+                };
+            }
             Event::Adjudicated { inspection, .. } => self.open_seal(*inspection, None)?,
             Event::Ruled { inspection, first, .. } => self.open_seal(*inspection, first.as_ref())?,
             Event::RulingsDiffer { inspection, first, .. } => self.open_seal(*inspection, Some(first))?,

@@ -93,6 +93,12 @@ impl Ledger {
             ExternalBody::Visit(VisitCommand::ChangeCall(change)) => self.change_call(request, &change),
             ExternalBody::Recovery(command) => self.apply_recovery(request, command),
             ExternalBody::User(command) => self.apply_user(request, *command),
+            ExternalBody::Rollout(ref command) => {
+                for event in self.events_before_rollout(command) {
+                    self.log_before(request, event);
+                }
+                self.apply_plainly(request, body)
+            }
             body => self.apply_plainly(request, body),
         };
         if let (Outcome::Refused(_), Some((before, next))) = (&outcome, undo) {

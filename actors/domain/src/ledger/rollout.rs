@@ -4,6 +4,7 @@ mod canary;
 mod evolve;
 mod observing;
 mod promotion_criteria;
+mod reference;
 mod runs;
 
 use imbl::OrdMap;
@@ -13,6 +14,7 @@ use crate::base::codec::canonical;
 use crate::base::id::{Digest, EntryNo, LaneId, Principal, Timestamp};
 use crate::base::refusal::Refusal;
 use crate::log::command::RolloutCommand;
+use crate::log::event::Event;
 use crate::screening::rollout::{BandTest, Canary, Evaluation, FairnessCheck, Requirements, Side, Tally};
 
 pub use promotion_criteria::Checkpoint;
@@ -123,6 +125,29 @@ impl Ledger {
                 observe_only,
                 reason,
             } => self.set_lane_mode(lane, observe_only, reason),
+            RolloutCommand::RecordResults(results) => self.record_results(&results),
+        }
+    }
+
+    /// The events about single inspections that are logged before a command's own event. Empty if the command will be refused.
+    pub(super) fn events_before_rollout(&self, command: &RolloutCommand) -> Vec<Event> {
+        match command {
+            RolloutCommand::SetLaneMode {
+                lane,
+                observe_only: false,
+                reason,
+            } if self.set_lane_mode(*lane, false, reason.clone()).is_ok() => self
+                .reviewed_on_enforcement(*lane)
+                .into_iter()
+                .map(|case| Event::ObservationEnded {
+                    inspection: case.no,
+                    equipment: case.equipment.clone(),
+                })
+                .collect(),
+            RolloutCommand::RecordResults(results) if self.record_results(results).is_ok() => {
+                results[..results.len() - 1].iter().map(reference::event).collect()
+            }
+            _ => Vec::new(),
         }
     }
 }

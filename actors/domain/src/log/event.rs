@@ -43,7 +43,7 @@ use crate::screening::policy::Policy;
 use crate::screening::privacy::{PrivacyRetention, Record};
 use crate::screening::report::Report;
 use crate::screening::retention::{DeletionRule, Fate, Retention};
-use crate::screening::rollout::{Canary, Comparison, Evaluation, FairnessCheck, Requirements, Side};
+use crate::screening::rollout::{Canary, Comparison, Evaluation, FairnessCheck, ReferenceOutcome, Requirements, Side};
 use crate::screening::ruling::FirstRuling;
 use crate::screening::scans::ScanResult;
 use crate::screening::selection::draw::PublicKey;
@@ -1208,6 +1208,25 @@ events! {
             grantee: Principal,
             /// The size of the query.
             identifiers: u32,
+        },
+    }
+
+    Pilot {
+        /// The result of the port's present process was recorded for a visit, open or ended. It decides nothing.
+        240 => ReferenceResultRecorded as "reference_result_recorded" about [inspection, equipment] {
+            /// The inspection.
+            inspection: InspectionNo,
+            /// The container.
+            equipment: EquipmentId,
+            /// `None` retracts the earlier result.
+            outcome: Option<ReferenceOutcome>,
+        },
+        /// An observed container came under review, because its lane starts to enforce.
+        241 => ObservationEnded as "observation_ended" about [inspection, equipment] {
+            /// The inspection.
+            inspection: InspectionNo,
+            /// The container.
+            equipment: EquipmentId,
         },
     }
 

@@ -245,6 +245,7 @@ impl Inspection {
                 (self.stage, self.rollout.observed) = (Stage::Observed, true);
                 self.conclude(spot, policy, evidence, verdict);
             }
+            Event::ObservationEnded { .. } => self.stage = Stage::UnderReview,
             Event::CanaryAssessed {
                 run, policy, evidence, ..
             } => {
@@ -376,7 +377,8 @@ impl Inspection {
                     ends: *ends,
                 });
             }
-            Event::ApprovalRequested { .. } | Event::RequestRejected { .. } => {}
+            Event::ApprovalRequested { .. } | Event::RequestRejected { .. } | Event::ReferenceResultRecorded { .. } => {
+            }
             _ => return false,
         }
         true

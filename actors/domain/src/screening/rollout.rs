@@ -2,6 +2,7 @@
 
 mod band;
 mod comparison;
+mod reference;
 
 use std::borrow::Cow;
 use std::fmt;
@@ -16,6 +17,7 @@ use crate::sensing::evidence::{Evidence, Modality};
 
 pub use band::{Band, BandTest, Side};
 pub use comparison::{Comparison, DISAGREEMENTS_KEPT, Tally};
+pub use reference::{REFERENCE_RESULTS_MAX, ReferenceOutcome, ReferenceResult, RowProblem};
 
 /// Which containers a canary decides, and which hold rates it may have.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -25,10 +25,10 @@ use portcullis_command::time;
 use portcullis_domain::id::ClusterId;
 use portcullis_proto::v1;
 use serde_json::{Value, json};
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 use self::outbox::Outbox;
-use self::partners::Settings;
+use self::partners::{Scope, Settings};
 use self::statuses::Follower;
 use crate::fence::{self, Fence};
 use crate::state::{lock, repeat};
@@ -94,6 +94,15 @@ pub async fn run(global: &GlobalOptions, output: &mut Output, command: &EdiComma
         incomplete: RefCell::default(),
         output: RefCell::new(output),
     };
+    if gateway
+        .settings
+        .partners
+        .iter()
+        .any(|partner| !matches!(partner.statuses, Scope::None))
+    {
+        // The gateway also starts while the cluster is unreachable.
+        let _ = timeout(Duration::from_secs(1), global.cluster()?.warn_if_observing()).await;
+    }
     let work = async {
         if *once {
             gateway.once().await

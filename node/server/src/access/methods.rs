@@ -237,6 +237,16 @@ pub const METHODS: &[(&str, Who)] = &[
     ("LoginService/FinishLogin", Who::Anybody),
     ("LoginService/GetLogin", Who::Anybody),
     ("LoginService/ListSessions", Who::Everybody),
+    (
+        "PilotService/GetPilotProgress",
+        Who::Roles(&[Officer, SeniorOfficer, Analyst, Auditor, Administrator]),
+    ),
+    (
+        "PilotService/PreviewEnforcement",
+        Who::Roles(&[SeniorOfficer, Administrator]),
+    ),
+    ("PilotService/PreviewReferenceResults", Who::Roles(JUDGES)),
+    ("PilotService/RecordReferenceResults", Who::Roles(JUDGES)),
     ("PolicyService/ActivatePolicy", Who::Roles(&[Analyst, Administrator])),
     ("PolicyService/AddModel", with_worker!(&[Analyst, Administrator])),
     ("PolicyService/GetModel", with_worker!(POLICY_READERS)),
@@ -572,6 +582,7 @@ pub fn of_command(body: &ExternalBody) -> Who {
             RolloutCommand::Start { .. } => "RolloutService/StartRollout",
             RolloutCommand::Stop { .. } => "RolloutService/StopRollout",
             RolloutCommand::Require { .. } => "RolloutService/SetRolloutRequirements",
+            RolloutCommand::RecordResults(_) => "PilotService/RecordReferenceResults",
             RolloutCommand::SetLaneMode { .. } => "RolloutService/SetLaneMode",
         },
         ExternalBody::Webhook { command, .. } => match command {

@@ -28,6 +28,7 @@ use portcullis_proto::v1::job_service_server::JobServiceServer;
 use portcullis_proto::v1::lane_service_server::LaneServiceServer;
 use portcullis_proto::v1::log_service_server::LogServiceServer;
 use portcullis_proto::v1::login_service_server::LoginServiceServer;
+use portcullis_proto::v1::pilot_service_server::PilotServiceServer;
 use portcullis_proto::v1::policy_service_server::PolicyServiceServer;
 use portcullis_proto::v1::practice_service_server::PracticeServiceServer;
 use portcullis_proto::v1::privacy_service_server::PrivacyServiceServer;
@@ -127,6 +128,7 @@ pub(super) fn serve(
         .add_service(public!(RecoveryServiceServer))
         .add_service(public!(JobServiceServer))
         .add_service(public!(ReportServiceServer))
+        .add_service(public!(PilotServiceServer))
         .add_service(public!(RolloutServiceServer))
         .add_service(public!(ScanServiceServer))
         .add_service(public!(ScannerGatewayServiceServer))
@@ -235,6 +237,7 @@ const TOGETHER: [&str; 23] = [
     PrivacyServiceServer::<Gateway>::NAME,
     RecoveryServiceServer::<Gateway>::NAME,
     JobServiceServer::<Gateway>::NAME,
+    PilotServiceServer::<Gateway>::NAME,
     RolloutServiceServer::<Gateway>::NAME,
     ScanServiceServer::<Gateway>::NAME,
     ScannerGatewayServiceServer::<Gateway>::NAME,

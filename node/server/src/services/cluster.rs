@@ -129,6 +129,7 @@ impl ClusterService for Gateway {
             has_quorum,
             awaiting_analyst,
             frozen: ledger.is_frozen(),
+            observe_only_lanes: ledger.rollout().observing.keys().map(|lane| lane.0).collect(),
             adrift: portcullis_wire::drift::encode_adrift(ledger),
             upgrade: Some(encode_upgrade(ledger, members.into_keys())),
             time_zone: core.config.time_zone.clone(),

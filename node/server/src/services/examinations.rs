@@ -249,6 +249,19 @@ fn check_reason(field: &str, text: &str) -> Result<(), Status> {
     Ok(())
 }
 
+/// Refuses a caller who is an officer only at other terminals than that of the case.
+pub(super) fn check_officer(view: &View, asked: &Asked, case: &Inspection) -> Result<(), Status> {
+    let (ledger, terminal) = (&view.ledger, Scope::Terminal(case.terminal.clone()));
+    if let Some(name) = asked.caller.proved()
+        && ledger.grant_for(name, OFFICERS, None).is_some()
+        && ledger.grant_for(name, OFFICERS, Some(&terminal)).is_none()
+    {
+        let why = missing(ledger, name, OFFICERS);
+        return Err(status::denied(Code::PermissionDenied, "NOT_PERMITTED", &why));
+    }
+    Ok(())
+}
+
 /// An officer's write to one inspection, open or closed.
 struct Change<'a> {
     core: &'a Core,
@@ -270,19 +283,12 @@ impl<'a> Change<'a> {
         let context = asked.context(context)?;
         let view = core.view(pb::Consistency::Quorum.into(), &asked).await?.view;
         let case = find(core, &view, number).await?;
-        let (ledger, terminal) = (&view.ledger, Scope::Terminal(case.terminal.clone()));
-        if let Some(name) = asked.caller.proved()
-            && ledger.grant_for(name, OFFICERS, None).is_some()
-            && ledger.grant_for(name, OFFICERS, Some(&terminal)).is_none()
-        {
-            let why = missing(ledger, name, OFFICERS);
-            return Err(status::denied(Code::PermissionDenied, "NOT_PERMITTED", &why));
-        }
+        check_officer(&view, &asked, &case)?;
         Ok(Self {
             core,
             asked,
             context,
-            is_open: ledger.inspection(case.no).is_some(),
+            is_open: view.ledger.inspection(case.no).is_some(),
             case,
         })
     }

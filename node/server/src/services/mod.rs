@@ -27,6 +27,7 @@ mod looks;
 mod membership;
 mod metrics;
 mod officer_statistics;
+mod pilot;
 mod policies;
 mod policy_dry_run;
 mod practice;

@@ -11,7 +11,7 @@ use portcullis_proto::v1::report_service_server::ReportService;
 use portcullis_reports::document::Document;
 use portcullis_reports::kpi::{self, CostRates};
 use portcullis_reports::source::{Error, Source};
-use portcullis_reports::{analysts, compliance, fairness, forecast, today, transparency};
+use portcullis_reports::{agreement, analysts, compliance, fairness, forecast, today, transparency};
 use portcullis_wire::report::encode_report;
 use portcullis_wire::report_request::{ReportRequest, decode_report_request};
 use portcullis_wire::{InvalidField, status};
@@ -40,7 +40,9 @@ impl ReportService for Gateway {
         let request = request.into_inner();
         let has = |roles| self.core.access.has_role(&asked.caller, roles);
         let roles = match request.kind() {
-            pb::ReportKind::Kpi | pb::ReportKind::Forecast | pb::ReportKind::Today => Some(CUSTOMS),
+            pb::ReportKind::Kpi | pb::ReportKind::Forecast | pb::ReportKind::Today | pb::ReportKind::Agreement => {
+                Some(CUSTOMS)
+            }
             pb::ReportKind::Fairness => Some(OVERSIGHT),
             pb::ReportKind::Analysts => Some(SUPERVISORS),
             // It lists both grants and targeting rules.
@@ -113,6 +115,7 @@ fn compute(
             )
         }
         ReportRequest::Analysts(period) => analysts::report(source, period),
+        ReportRequest::Agreement(period) => agreement::report(source, period),
         ReportRequest::Today => today::report(source, now),
         ReportRequest::Transparency(period) => transparency::report(source, period, now),
         ReportRequest::Compliance(period) => {

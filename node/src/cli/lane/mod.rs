@@ -124,7 +124,7 @@ Example:
 Example:
   portcullis lane observe 3 --reason \"trial beside the present process\"")]
     Observe(ModeArgs),
-    /// Make an observe-only lane release and hold containers.
+    /// Make an observe-only lane release and hold containers. Its observed containers that are still in the port come under review.
     Enforce(ModeArgs),
     /// Replay a recorded portal pass or X-ray image of a container on an open lane.
     ///

@@ -92,7 +92,9 @@ impl Ledger {
                     "" => what,
                     gate => format!("{what}; gate {gate}"),
                 };
-                self.raise(AlarmKey::Exit(equipment.clone()), entry, at, detail);
+                if !case.is_some_and(|case| self.is_exit_expected(case)) {
+                    self.raise(AlarmKey::Exit(equipment.clone()), entry, at, detail);
+                }
                 if let Some(seizer) = inspection.and_then(|no| self.seizer_of(no)) {
                     self.involve(AlarmKey::Exit(equipment.clone()), &[&seizer]);
                 }

@@ -63,6 +63,7 @@ impl Ledger {
             | Event::Ruled { .. }
             | Event::Adjudicated { .. }
             | Event::Disputed { .. }
+            | Event::ObservationEnded { .. }
             | Event::Amended { .. }
             | Event::Moved { .. }
             | Event::Reported { .. }

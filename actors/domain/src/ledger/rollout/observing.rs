@@ -1,13 +1,14 @@
 //! Observe-only lanes, whose conclusions are proposals.
 
-use crate::base::id::LaneId;
+use crate::base::id::{InspectionNo, LaneId};
 use crate::base::refusal::Refusal;
 use crate::base::version::Rule;
 use crate::ledger::validation::check_reason;
 use crate::ledger::{Decision, Ledger};
 use crate::log::event::Event;
 use crate::log::outcome::Answer;
-use crate::screening::inspection::Inspection;
+use crate::screening::gate::Blocker;
+use crate::screening::inspection::{Inspection, Stage};
 
 impl Ledger {
     /// Whether a lane records and proposes, and sends no barrier orders.
@@ -47,6 +48,55 @@ impl Ledger {
                     && lanes.all(|(id, _)| self.is_observe_only(id))
             }
         }
+    }
+
+    /// The observed containers that come under review if `lane` starts to enforce: those that it has scanned, or all of its
+    /// terminal if it is the last observe-only lane there. No other process decides about them afterwards.
+    pub fn reviewed_on_enforcement(&self, lane: LaneId) -> Vec<&Inspection> {
+        let applies = self.holds(Rule::EnforcementEndsObservation) && self.is_observe_only(lane);
+        let Some(spec) = self.lane(lane).filter(|_| applies).map(|one| &one.spec) else {
+            return Vec::new();
+        };
+        let is_last = self
+            .lanes()
+            .all(|(id, other)| id == lane || other.spec.terminal != spec.terminal || !self.is_observe_only(id));
+        let was_scanned = |case: &Inspection| {
+            let mut scans = case.scans.iter().filter(|one| !one.detached);
+            let mut readings = case.evidence.iter().filter_map(|one| one.evidence.readings.as_ref());
+            scans.any(|one| self.lane_of_scan(&one.scan) == Some(lane))
+                || readings.any(|range| spec.devices.iter().any(|device| device.id == range.device))
+        };
+        self.inspections_from(InspectionNo(0))
+            .map(|case| &**case)
+            .filter(|case| case.stage == Stage::Observed && !case.is_simulated())
+            .filter(|case| (is_last && case.terminal == spec.terminal) || was_scanned(case))
+            .collect()
+    }
+
+    /// Whether only the automatic assessment of observe-only scanners stops a container. The present process lets such containers
+    /// go every day, so the exit raises no alarm. The case stays in the officers' queue.
+    pub(in crate::ledger) fn is_exit_expected(&self, case: &Inspection) -> bool {
+        use Blocker::{ImageReview, SuspiciousScan, UnreleasedExit};
+        let mut scans = case.scans.iter().filter(|one| !one.detached);
+        let only_scan_is_open = || {
+            let gate = self.release_gate(case);
+            gate.contains(&SuspiciousScan)
+                && gate
+                    .iter()
+                    .all(|one| matches!(one, SuspiciousScan | ImageReview | UnreleasedExit))
+        };
+        self.holds(Rule::ObservedExitsAreExpected)
+            && !self.is_frozen()
+            && case.passes.0 == 0
+            && case.conclusion.is_some()
+            && case.adjudications.is_empty()
+            && case.usable_scans().next().is_some()
+            && !case.image_reviews.iter().any(|one| one.is_adverse())
+            && scans.all(|one| {
+                self.lane_of_scan(&one.scan)
+                    .is_some_and(|lane| self.is_observe_only(lane))
+            })
+            && only_scan_is_open()
     }
 
     pub(super) fn set_lane_mode(&self, lane: LaneId, observe_only: bool, reason: String) -> Result<Decision, Refusal> {

@@ -72,6 +72,10 @@ impl CommandBody {
                 ..
             }) if scan.needs_version_6() => Version::V6,
             Self::External(ExternalCommand {
+                body: E::Rollout(super::RolloutCommand::RecordResults(_)),
+                ..
+            }) => Version::V6,
+            Self::External(ExternalCommand {
                 body:
                     E::Announce(_)
                     | E::Adjudicate { .. }

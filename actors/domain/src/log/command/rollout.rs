@@ -5,9 +5,9 @@ use std::sync::Arc;
 use crate::base::codec::canonical;
 use crate::base::id::{Digest, LaneId};
 use crate::screening::policy::Policy;
-use crate::screening::rollout::{Canary, Evaluation, Requirements};
+use crate::screening::rollout::{Canary, Evaluation, ReferenceResult, Requirements};
 
-/// A command about a rollout. All need cluster version 3.
+/// A command about a rollout. All need at least cluster version 3.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RolloutCommand {
     /// Stores a candidate.
@@ -54,6 +54,8 @@ pub enum RolloutCommand {
         /// Why.
         reason: String,
     },
+    /// Records results of the present process: all, or none. Needs cluster version 6.
+    RecordResults(Vec<ReferenceResult>),
 }
 
 canonical!(enum RolloutCommand {
@@ -62,5 +64,6 @@ canonical!(enum RolloutCommand {
     3 => Start { policy, canary, reason },
     4 => Stop { reason },
     5 => Require { requirements, reason },
-    6 => SetLaneMode { lane, observe_only, reason }
+    6 => SetLaneMode { lane, observe_only, reason },
+    70 => RecordResults(results)
 });

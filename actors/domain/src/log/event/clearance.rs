@@ -69,7 +69,7 @@ impl Event {
             Self::CauseRemoved { stage, .. } | Self::ImageReviewSettled { stage, .. } => {
                 stage.map(|stage| stage == Stage::Released)
             }
-            Self::RescanOrdered { .. } => Some(false),
+            Self::RescanOrdered { .. } | Self::ObservationEnded { .. } => Some(false),
             Self::EvidenceCompleted { released, .. } => released.then_some(true),
             Self::ReleaseSuspended { .. } => Some(false),
             Self::ReleaseResumed { observed, .. } => (!observed).then_some(true),
@@ -95,6 +95,7 @@ impl Event {
             | Self::Aborted { .. }
             | Self::SecondLookGranted { .. }
             | Self::Observed { .. }
+            | Self::ReferenceResultRecorded { .. }
             | Self::EvidenceAfterConclusion { .. }
             | Self::ScannerDefined { .. }
             | Self::ScannerInstalled { .. }

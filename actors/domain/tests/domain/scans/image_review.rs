@@ -1,6 +1,7 @@
 //! Analysts read images, and the release gate waits for them (P19).
 
 mod allocation;
+mod pilot;
 mod properties;
 mod release;
 mod uploads;

@@ -1,0 +1,201 @@
+//! Reader of result lists: a row for each container, with the outcome of the port's present process and an optional date.
+
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::id::InspectionNo;
+use portcullis_domain::rollout::{REFERENCE_RESULTS_MAX, ReferenceOutcome, RowProblem};
+
+use super::columns::{Column, Meaning, among, words};
+use super::dates;
+use crate::table::{Table, TableError};
+
+const FILE_BYTES_MAX: usize = 1 << 20;
+const CELL_CHARS_MAX: usize = 40;
+const DAY_MS: u64 = 24 * 3600 * 1000;
+/// A result that is dated longer after the scan is probably about a visit that the cluster never saw.
+const DAYS_AFTER_SCAN_MAX: u64 = 14;
+const OUTCOMES: [(ReferenceOutcome, &str); 3] = [
+    (
+        ReferenceOutcome::Released,
+        "released release clear cleared freigegeben freigabe",
+    ),
+    (
+        ReferenceOutcome::Stopped,
+        "stopped held hold examined nothingfound angehalten beschaut ohnefund",
+    ),
+    (ReferenceOutcome::Found, "found find seized fund beschlagnahmt"),
+];
+
+/// A row of a result list.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ResultRow {
+    /// Its line, from 1.
+    pub line: u64,
+    /// The container, result and date as written, truncated.
+    pub cells: [String; 3],
+    /// The parsed values.
+    pub parsed: Result<ListedResult, RowProblem>,
+}
+
+/// The values of a valid row.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ListedResult {
+    /// The container.
+    pub equipment: EquipmentId,
+    /// The outcome.
+    pub outcome: ReferenceOutcome,
+    /// The local date, in days since 1970.
+    day: Option<u64>,
+}
+
+impl ListedResult {
+    /// Chooses among a container's visits, each with the local time of its scan in milliseconds since 1970: the latest on or before
+    /// the row's date, or without a date the only one.
+    ///
+    /// # Errors
+    /// If none or several match.
+    pub fn visit(&self, visits: &[(InspectionNo, u64)]) -> Result<InspectionNo, RowProblem> {
+        let age = |local_ms: u64| match self.day {
+            Some(day) => day
+                .checked_sub(local_ms / DAY_MS)
+                .filter(|age| *age <= DAYS_AFTER_SCAN_MAX),
+            None => Some(0),
+        };
+        let least = visits
+            .iter()
+            .filter_map(|(_, at)| age(*at))
+            .min()
+            .ok_or(RowProblem::NoVisit)?;
+        match Vec::from_iter(visits.iter().filter(|(_, at)| age(*at) == Some(least)))[..] {
+            [(no, _)] => Ok(*no),
+            _ => Err(RowProblem::SeveralVisits),
+        }
+    }
+}
+
+/// Reads a CSV file or an Excel workbook.
+///
+/// # Errors
+/// A message for the user, if it is no table with the required columns or exceeds a limit.
+pub fn read(bytes: &[u8]) -> Result<Vec<ResultRow>, String> {
+    if bytes.len() > FILE_BYTES_MAX {
+        return Err("the file is larger than 1 MiB; split it".to_owned());
+    }
+    let table = Table::read(bytes, &["Result"]).or_else(|english| {
+        Table::read(bytes, &["Ergebnis"]).map_err(|german| match german {
+            TableError::Header { .. } | TableError::Column { .. } | TableError::SheetColumn { .. } => {
+                english.to_string()
+            }
+            other => other.to_string(),
+        })
+    })?;
+    let find = |title: &str, matches: fn(&str) -> bool| {
+        let mut found = (0..table.header().len()).filter(|at| matches(&table.header()[*at]));
+        match (found.next(), found.next()) {
+            (first, None) => Ok(first),
+            _ => Err(format!("several columns could be the {title}; keep only one")),
+        }
+    };
+    let columns = [
+        find("container", |name| {
+            Meaning::named(name).is_some_and(|one| one.column == Column::Container)
+        })?,
+        find("result", |name| among("result ergebnis", &words(name).concat()))?,
+        find("date", |name| {
+            words(name)
+                .iter()
+                .any(|word| among("date datum scandate scandatum", word))
+        })?,
+    ];
+    if columns[0].is_none() {
+        return Err("there is no column Container; add it to the header".to_owned());
+    }
+    let count = table.rows().count();
+    if !(1..=REFERENCE_RESULTS_MAX).contains(&count) {
+        return Err(format!(
+            "the list has {count} rows; send 1 to {REFERENCE_RESULTS_MAX} at a time"
+        ));
+    }
+    let orders = Vec::from_iter(
+        table
+            .rows()
+            .filter_map(|row| dates::proven_order(row.text(columns[2]?))),
+    );
+    let day_first = orders.first().copied().filter(|first| !orders.contains(&!*first));
+    let rows = table.rows().map(|row| {
+        let cells = columns.map(|at| at.map_or("", |at| row.text(at)));
+        ResultRow {
+            line: row.line,
+            cells: cells.map(|text| text.chars().take(CELL_CHARS_MAX).collect()),
+            parsed: parse(cells, day_first),
+        }
+    });
+    Ok(rows.collect())
+}
+
+fn parse([container, result, date]: [&str; 3], day_first: Option<bool>) -> Result<ListedResult, RowProblem> {
+    let word = words(result).concat();
+    let outcome = OUTCOMES.into_iter().find(|(_, names)| among(names, &word));
+    // Dates with dots always start with the day.
+    let order = dates::proven_order(date)
+        .or(day_first)
+        .or(date.contains('.').then_some(true));
+    let at =
+        dates::read(date, order.unwrap_or(true)).filter(|at| order.is_some() || dates::read(date, false) == Some(*at));
+    Ok(ListedResult {
+        equipment: EquipmentId::new(container).map_err(|_| RowProblem::Container)?,
+        outcome: outcome.ok_or(RowProblem::Outcome)?.0,
+        day: match date {
+            "" => None,
+            _ => Some(at.ok_or(RowProblem::Date)?.0 / DAY_MS),
+        },
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn first_row(text: &str) -> Result<ListedResult, RowProblem> {
+        read(text.as_bytes()).unwrap().remove(0).parsed
+    }
+
+    fn row(cells: &str) -> Result<ListedResult, RowProblem> {
+        first_row(&format!("Container,Result,Date\n{cells}\n"))
+    }
+
+    #[test]
+    fn other_spellings_give_the_clean_result_or_name_the_cell() {
+        let clean = row("MSKU1234565,stopped,2027-02-01").unwrap();
+        let german = "\u{feff}Datum;ERGEBNIS;Containernummer\r\n01.02.2027;Ohne Fund;msku 123456-5\r\n";
+        assert_eq!(first_row(german), Ok(clean.clone()));
+        assert_eq!(
+            row("MSKU1234565,Held,02/01/2027\nTCLU7654320,found,02/13/2027"),
+            Ok(clean)
+        );
+        assert_eq!(row("MSKU1234565,held,02/01/2027"), Err(RowProblem::Date));
+        assert_eq!(row("MSKU1234565,not found,"), Err(RowProblem::Outcome));
+        assert_eq!(row(",found,"), Err(RowProblem::Container));
+        assert!(read(b"Result,Date\nfound,\n").unwrap_err().contains("Container"));
+        let long = format!("Container,Result\n{}", "MSKU1234565,found\n".repeat(1001));
+        assert!(read(long.as_bytes()).unwrap_err().contains("1001 rows"));
+    }
+
+    #[test]
+    fn the_date_chooses_among_the_visits_of_a_returning_container() {
+        let visits = [(1, "2027-02-01 23:00"), (2, "2027-02-05 08:00")]
+            .map(|(no, at)| (InspectionNo(no), dates::read(at, true).unwrap().0));
+        for (date, expected) in [
+            ("2027-01-31", Err(RowProblem::NoVisit)),
+            ("2027-02-04", Ok(InspectionNo(1))),
+            ("2027-02-05", Ok(InspectionNo(2))),
+            ("2027-03-05", Err(RowProblem::NoVisit)),
+            ("", Err(RowProblem::SeveralVisits)),
+        ] {
+            assert_eq!(
+                row(&format!("MSKU1234565,found,{date}")).unwrap().visit(&visits),
+                expected,
+                "{date}"
+            );
+        }
+    }
+}

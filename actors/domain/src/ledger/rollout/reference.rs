@@ -1,0 +1,36 @@
+//! Validates reference results. Only the log keeps them, with one entry for each, so that a case's record names no other container.
+
+use crate::base::refusal::{Refusal, RefusalReason};
+use crate::ledger::validation::refuse;
+use crate::ledger::{Decision, Ledger};
+use crate::log::event::Event;
+use crate::screening::rollout::{REFERENCE_RESULTS_MAX, ReferenceResult};
+
+pub(super) fn event(result: &ReferenceResult) -> Event {
+    Event::ReferenceResultRecorded {
+        inspection: result.inspection,
+        equipment: result.equipment.clone(),
+        outcome: result.outcome,
+    }
+}
+
+impl Ledger {
+    /// Validates all results, and returns the event of the last. [`Self::events_before_rollout`] supplies the others.
+    pub(super) fn record_results(&self, results: &[ReferenceResult]) -> Result<Decision, Refusal> {
+        let Some(last) = results.last().filter(|_| results.len() <= REFERENCE_RESULTS_MAX) else {
+            let why = format!("send 1 to {REFERENCE_RESULTS_MAX} results at a time");
+            return refuse(RefusalReason::InvalidArgument, "results", why);
+        };
+        for result in results {
+            let is_valid = match self.cases.get(result.inspection) {
+                Some(case) => case.equipment == result.equipment,
+                None => result.inspection.0 < self.number.0,
+            };
+            if !is_valid {
+                let why = format!("{} is not a visit of {}", result.inspection, result.equipment);
+                return refuse(RefusalReason::InvalidArgument, "results", why);
+            }
+        }
+        Decision::event(event(last))
+    }
+}

@@ -1,0 +1,266 @@
+//! The agreement between Portcullis and the port's present process, with the containers on which they differ.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::event::Event;
+use portcullis_domain::image_review::ImageVerdict;
+use portcullis_domain::policy::Tier;
+use portcullis_domain::rollout::ReferenceOutcome;
+
+use crate::document::{Cell, Column, Document, Row, Section};
+use crate::facts::Facts;
+use crate::period::{LATEST, Period};
+use crate::source::{Error, Source};
+use crate::stats::Rate;
+
+/// The length of the default period.
+pub const DEFAULT_DAYS: u64 = 30;
+const DISAGREEMENTS_MAX: usize = 1000;
+
+const SCOPE: &str = "Portcullis flags a container if its automatic assessment, an image analyst or a selection asks for a check. A later release by an officer does not change that. Unread images count by their automatic assessment alone.";
+
+/// The comparison of one source of flags with the present process.
+#[derive(Debug, Default)]
+pub(crate) struct Matrix {
+    pub(crate) agreement: Rate,
+    both: u64,
+    only_portcullis: u64,
+    only_present: u64,
+    missed_finds: u64,
+}
+
+impl Matrix {
+    fn add(&mut self, flagged: Option<bool>, outcome: ReferenceOutcome) {
+        let Some(flagged) = flagged else { return };
+        let stopped = outcome != ReferenceOutcome::Released;
+        self.agreement.add(flagged == stopped);
+        self.both += u64::from(flagged && stopped);
+        self.only_portcullis += u64::from(flagged && !stopped);
+        self.only_present += u64::from(!flagged && stopped);
+        self.missed_finds += u64::from(!flagged && outcome == ReferenceOutcome::Found);
+    }
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Comparison {
+    pub(crate) overall: Matrix,
+    automatic: Matrix,
+    analysts: Matrix,
+    without_result: u64,
+    unassessed: u64,
+    /// Newest first.
+    disagreements: VecDeque<Row>,
+}
+
+impl Comparison {
+    pub(crate) fn of(source: &dyn Source, period: Period) -> Result<Self, Error> {
+        let mut results = BTreeMap::new();
+        // A result may be recorded or corrected after the period.
+        source.events(LATEST, &mut |_, leaf| {
+            if let Event::ReferenceResultRecorded {
+                inspection,
+                equipment,
+                outcome,
+            } = &leaf.event
+            {
+                results.insert(*inspection, outcome.map(|outcome| (equipment.clone(), outcome)));
+            }
+        })?;
+        let mut comparison = Self::default();
+        source.inspections(period, &mut |facts| {
+            if !facts.is_withdrawn() {
+                comparison.add(facts, results.remove(&facts.no).flatten());
+            }
+        })?;
+        Ok(comparison)
+    }
+
+    fn add(&mut self, facts: &Facts, result: Option<(EquipmentId, ReferenceOutcome)>) {
+        let automatic = facts.tier.map(|tier| tier > Tier::Release);
+        let upheld = facts.image_readings.iter().filter(|one| !one.overturned);
+        let analysts = upheld.map(|one| one.verdict != ImageVerdict::Clear).max();
+        let selection = facts.selection.filter(|one| one.stop_required || !one.scan);
+        let overall = automatic.max(analysts).max(selection.map(|one| one.stop_required));
+        let Some((equipment, outcome)) = result else {
+            self.without_result += u64::from(overall.is_some());
+            return;
+        };
+        self.unassessed += u64::from(overall.is_none());
+        self.overall.add(overall, outcome);
+        self.automatic.add(automatic, outcome);
+        self.analysts.add(analysts, outcome);
+        if overall == Some(outcome == ReferenceOutcome::Released) {
+            let present = match outcome {
+                ReferenceOutcome::Released => "Released without a check",
+                ReferenceOutcome::Stopped => "Stopped, no find",
+                ReferenceOutcome::Found => "Stopped, with a find",
+            };
+            let mut cells = vec![Cell::Text(present.to_owned())];
+            cells.extend([overall, automatic, analysts].map(|flagged| match flagged {
+                Some(true) => Cell::Text("Flagged".to_owned()),
+                Some(false) => Cell::Text("Not flagged".to_owned()),
+                None => Cell::Empty,
+            }));
+            self.disagreements.push_front(Row::new(
+                facts.no.0.to_string(),
+                format!("{equipment} ({})", facts.no),
+                cells,
+            ));
+            self.disagreements.truncate(DISAGREEMENTS_MAX);
+        }
+    }
+}
+
+/// Compares the containers that were announced in a period.
+///
+/// # Errors
+/// [`Error::Source`].
+pub fn report(source: &dyn Source, period: Period) -> Result<Document, Error> {
+    let comparison = Comparison::of(source, period)?;
+    let columns = vec![
+        Column::new("overall", "Portcullis overall", ""),
+        Column::new("automatic", "Automatic assessment", ""),
+        Column::new("analysts", "Image analysts", ""),
+    ];
+    let matrices = [&comparison.overall, &comparison.automatic, &comparison.analysts];
+    let counts = |id: &str, title: &str, count: fn(&Matrix) -> u64| {
+        Row::new(id, title, matrices.map(|one| Cell::Count(count(one))).to_vec())
+    };
+    let agreement = Section {
+        id: "agreement".to_owned(),
+        title: "Results compared".to_owned(),
+        notes: vec![format!(
+            "Left out: {} without a result of the present process, and {} that Portcullis has not assessed.",
+            comparison.without_result, comparison.unassessed
+        )],
+        columns: columns.clone(),
+        rows: vec![
+            counts("compared", "Containers compared", |one| one.agreement.total),
+            Row::new(
+                "agreement",
+                "Same result",
+                matrices.map(|one| one.agreement.cell()).to_vec(),
+            ),
+            counts("neither", "Neither flagged nor stopped", |one| {
+                one.agreement.events - one.both
+            }),
+            counts("both", "Flagged and stopped", |one| one.both),
+            counts(
+                "only_portcullis",
+                "Flagged, but released by the present process",
+                |one| one.only_portcullis,
+            ),
+            counts(
+                "only_present",
+                "Not flagged, but stopped by the present process",
+                |one| one.only_present,
+            ),
+            counts("missed_finds", "Not flagged, although something was found", |one| {
+                one.missed_finds
+            }),
+        ],
+        ..Section::default()
+    };
+    let is_full = comparison.disagreements.len() == DISAGREEMENTS_MAX;
+    let disagreements = Section {
+        id: "disagreements".to_owned(),
+        title: "Containers with different results".to_owned(),
+        notes: Vec::from_iter(is_full.then(|| {
+            format!("The list ends after {DISAGREEMENTS_MAX} containers. Choose a shorter period to see the others.")
+        })),
+        label: "Container".to_owned(),
+        columns: [vec![Column::new("present", "Present process", "")], columns].concat(),
+        rows: comparison.disagreements.into(),
+        chart: None,
+    };
+    Ok(Document {
+        title: "Agreement with the present process".to_owned(),
+        from: period.from,
+        until: period.until,
+        notes: vec![SCOPE.to_owned()],
+        sections: vec![agreement, disagreements],
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use portcullis_domain::event::{Actor, Leaf};
+    use portcullis_domain::id::{CommandNo, EntryNo, InspectionNo, Timestamp};
+
+    use super::*;
+    use crate::facts::AnalystReading;
+    use crate::source::MemorySource;
+
+    #[test]
+    fn the_latest_result_of_each_visit_is_compared_even_if_it_came_after_the_period() {
+        use ReferenceOutcome::{Found, Released, Stopped};
+        let clean = Some(Tier::Release);
+        let visits = [
+            (clean, false, vec![Some(Found), Some(Released)]),
+            (clean, false, vec![Some(Found)]),
+            (Some(Tier::Exam), false, vec![Some(Released)]),
+            (clean, true, vec![Some(Stopped)]),
+            (clean, false, vec![Some(Found), None]),
+            (None, false, vec![Some(Found)]),
+        ];
+        let mut source = MemorySource::default();
+        for (no, (tier, suspicious, outcomes)) in (1..).zip(visits) {
+            let inspection = InspectionNo(no);
+            let mut facts = Facts::new(inspection, Timestamp(1), "T1".parse().unwrap(), "tos".parse().unwrap());
+            facts.tier = tier;
+            facts.image_readings.extend(suspicious.then(|| AnalystReading {
+                by: "ida".parse().unwrap(),
+                opened_at: Timestamp(1),
+                at: Timestamp(2),
+                verdict: ImageVerdict::Suspicious,
+                viewing_ms: None,
+                agreed: None,
+                overturned: false,
+            }));
+            source.extend([facts]);
+            for outcome in outcomes {
+                let equipment = "MSKU1234565".parse().unwrap();
+                let event = Event::ReferenceResultRecorded {
+                    inspection,
+                    equipment,
+                    outcome,
+                };
+                assert!(crate::source::is_administrative(&event));
+                let leaf = Leaf {
+                    number: CommandNo(no),
+                    at: Timestamp(99),
+                    actor: Actor::Cluster,
+                    event,
+                };
+                source.events.push((EntryNo(no), leaf));
+            }
+        }
+        let document = report(
+            &source,
+            Period {
+                from: Timestamp(0),
+                until: Timestamp(10),
+            },
+        )
+        .unwrap();
+        for row in ["neither", "both", "only_portcullis", "only_present", "missed_finds"] {
+            assert_eq!(
+                document.cell("agreement", row, "overall"),
+                Some(&Cell::Count(1)),
+                "{row}"
+            );
+        }
+        assert_eq!(
+            document.cell("agreement", "only_present", "automatic"),
+            Some(&Cell::Count(2))
+        );
+        assert_eq!(
+            Vec::from_iter(document.sections[1].rows.iter().map(|row| row.id.as_str())),
+            ["3", "2"]
+        );
+
+        let progress = crate::pilot::progress(&source, Timestamp(100)).unwrap();
+        assert_eq!((progress.compared, progress.disagreements), (4, 2));
+    }
+}

@@ -1,0 +1,66 @@
+//! The figures behind the exit criteria of a pilot that only the decision log has.
+
+use portcullis_domain::drill::DrillVerdict;
+use portcullis_domain::event::Event;
+use portcullis_domain::evidence::Modality;
+use portcullis_domain::id::Timestamp;
+use portcullis_domain::inspection::Stage;
+
+use crate::agreement::Comparison;
+use crate::period::Period;
+use crate::source::{Error, Source};
+
+/// Long enough for a pilot that repeats each of its weeks twice.
+const PILOT_DAYS: u64 = 90;
+
+/// The progress of a pilot. Counts cover the last 90 days.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Progress {
+    /// Cases that an officer has ruled on.
+    pub decided: u64,
+    /// Containers with an X-ray image, no find and no pending decision.
+    pub compliant_scans: u64,
+    /// Containers with a result of both processes.
+    pub compared: u64,
+    /// Those of them on which the processes differ.
+    pub disagreements: u64,
+    /// The last switch of a lane to enforcement.
+    pub enforced_at: Option<Timestamp>,
+    /// The name of the last drill that passed.
+    pub passed_drill: Option<String>,
+}
+
+/// Computes the progress up to `now`.
+///
+/// # Errors
+/// [`Error::Source`].
+pub fn progress(source: &dyn Source, now: Timestamp) -> Result<Progress, Error> {
+    let period = Period::last_days(PILOT_DAYS, now.plus_millis(1));
+    let agreement = Comparison::of(source, period)?.overall.agreement;
+    let mut progress = Progress {
+        compared: agreement.total,
+        disagreements: agreement.total - agreement.events,
+        ..Progress::default()
+    };
+    source.inspections(period, &mut |facts| {
+        let has_image = facts
+            .sensors
+            .iter()
+            .any(|(modality, _)| *modality == Modality::Radiography);
+        let is_settled = !matches!(facts.stage, Stage::UnderReview | Stage::Held | Stage::Withdrawn);
+        progress.decided += u64::from(!facts.rulings.is_empty());
+        progress.compliant_scans += u64::from(has_image && is_settled && facts.outcome() != Some(true));
+    })?;
+    source.events(period.until, &mut |_, leaf| match &leaf.event {
+        Event::LaneModeSet {
+            observe_only: false, ..
+        } => progress.enforced_at = Some(leaf.at),
+        Event::DrillEnded {
+            name,
+            verdict: DrillVerdict::Passed,
+            ..
+        } => progress.passed_drill = Some(name.clone()),
+        _ => {}
+    })?;
+    Ok(progress)
+}

@@ -1,0 +1,168 @@
+//! Results of the port's present process, and the progress of a pilot.
+
+use jiff::tz::TimeZone;
+use portcullis_documents::container_list::results;
+use portcullis_domain::command::{ExternalBody, RolloutCommand};
+use portcullis_domain::id::LaneId;
+use portcullis_domain::inspection::{Inspection, Stage};
+use portcullis_domain::rollout::{ReferenceResult, RowProblem};
+use portcullis_domain::search::Query;
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::pilot_service_server::PilotService;
+use portcullis_reports::pilot::progress;
+use portcullis_wire::pilot::{decode_results, encode_enforcement, encode_progress, encode_row};
+use portcullis_wire::write::encode_applied;
+use portcullis_wire::{InvalidField, status};
+use tonic::{Request, Response, Status};
+
+use super::examinations::{check_officer, find};
+use super::search::unanswered;
+use super::{Asked, Gateway};
+
+const QUORUM: i32 = pb::Consistency::Quorum as i32;
+/// The search matches parts of numbers, so a short one could otherwise read the whole index.
+const MATCHES_PER_ROW: usize = 200;
+
+#[tonic::async_trait]
+impl PilotService for Gateway {
+    async fn record_reference_results(
+        &self,
+        request: Request<pb::RecordReferenceResultsRequest>,
+    ) -> Result<Response<pb::RecordReferenceResultsResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let mut request = request.into_inner();
+        let context = asked.context(&mut request.context)?;
+        let decoded = decode_results(request.results).map_err(|invalid| status::invalid(&invalid))?;
+        let view = self.core.view(QUORUM, &asked).await?.view;
+        let mut results = Vec::new();
+        for (inspection, outcome) in decoded {
+            let case = find(&self.core, &view, inspection.0).await?;
+            check_officer(&view, &asked, &case)?;
+            results.push(ReferenceResult {
+                inspection,
+                equipment: case.equipment.clone(),
+                outcome,
+            });
+        }
+        let command = context.command(ExternalBody::Rollout(RolloutCommand::RecordResults(results)));
+        let applied = Some(encode_applied(&self.core.write(command, &asked).await?));
+        Ok(Response::new(pb::RecordReferenceResultsResponse { applied }))
+    }
+
+    async fn preview_reference_results(
+        &self,
+        request: Request<pb::PreviewReferenceResultsRequest>,
+    ) -> Result<Response<pb::PreviewReferenceResultsResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let content = request.into_inner().content;
+        let log_size = self.core.view(QUORUM, &asked).await?.view.log_size;
+        let zone = TimeZone::get(&self.core.config.time_zone).unwrap_or(TimeZone::UTC);
+        let caller = self.core.reader(&asked.caller);
+        // The file is parsed here too: the index limits how many readers run, and keeps them off the async threads.
+        let previewed = self.queries.index.read(log_size, move |index| {
+            let rows = match results::read(&content) {
+                Ok(rows) => rows,
+                Err(why) => return Ok(Err(InvalidField::new("content", why))),
+            };
+            let mut matches = Vec::new();
+            for row in &rows {
+                let (mut visits, mut seen) = (Vec::new(), 0);
+                if let Ok(listed) = &row.parsed
+                    && listed.equipment.as_str().len() >= Query::CONTAINER_MIN
+                {
+                    let query = Query {
+                        container: listed.equipment.as_str().to_owned(),
+                        ..Query::default()
+                    };
+                    index.search(&query, |case| {
+                        let is_real = !case.is_simulated() && case.stage != Stage::Withdrawn;
+                        if is_real && case.equipment == listed.equipment && caller.covers(&case.terminal) {
+                            visits.push((case.no, local_scan_time_ms(&case, &zone)));
+                        }
+                        seen += 1;
+                        seen < MATCHES_PER_ROW
+                    })?;
+                }
+                matches.push(
+                    row.parsed
+                        .clone()
+                        .and_then(|listed| listed.visit(&visits).map(|no| (no, listed.outcome))),
+                );
+            }
+            let encoded = rows.into_iter().zip(&matches).map(|(row, matched)| {
+                let conflicts = matched.is_ok_and(|own| {
+                    matches
+                        .iter()
+                        .flatten()
+                        .any(|other| other.0 == own.0 && other.1 != own.1)
+                });
+                encode_row(
+                    row.line,
+                    row.cells,
+                    if conflicts { Err(RowProblem::Conflict) } else { *matched },
+                )
+            });
+            Ok(Ok(Vec::from_iter(encoded)))
+        });
+        let rows = previewed
+            .await
+            .map_err(unanswered)?
+            .map_err(|invalid| status::invalid(&invalid))?;
+        self.access_log
+            .record_look(&asked.caller, "list", 0, "search".to_owned())
+            .await?;
+        Ok(Response::new(pb::PreviewReferenceResultsResponse { rows }))
+    }
+
+    async fn get_pilot_progress(
+        &self,
+        request: Request<pb::GetPilotProgressRequest>,
+    ) -> Result<Response<pb::GetPilotProgressResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let view = self.core.view(request.into_inner().consistency, &asked).await?.view;
+        let now = self.core.now(&view.ledger);
+        let computed = self
+            .queries
+            .index
+            .report(view.log_size, move |source| progress(source, now));
+        let computed = computed
+            .await
+            .map_err(unanswered)?
+            .map_err(|error| status::internal(&error.to_string()))?;
+        Ok(Response::new(encode_progress(computed)))
+    }
+
+    async fn preview_enforcement(
+        &self,
+        request: Request<pb::PreviewEnforcementRequest>,
+    ) -> Result<Response<pb::PreviewEnforcementResponse>, Status> {
+        let asked = Asked::of(&self.core, &request);
+        let lane = LaneId(request.into_inner().lane);
+        let view = self.core.view(QUORUM, &asked).await?.view;
+        if view.ledger.lane(lane).is_none() {
+            return Err(status::invalid(&InvalidField::new(
+                "lane",
+                format!("there is no {lane}; see `lane ls`"),
+            )));
+        }
+        let caller = self.core.reader(&asked.caller);
+        let mut cases = view.ledger.reviewed_on_enforcement(lane);
+        cases.retain(|case| caller.covers(&case.terminal));
+        Ok(Response::new(encode_enforcement(&cases)))
+    }
+}
+
+/// The wall-clock time of a visit's first scan, or else of its announcement, in milliseconds since 1970.
+fn local_scan_time_ms(case: &Inspection, zone: &TimeZone) -> u64 {
+    let captured = case
+        .scans
+        .iter()
+        .filter(|one| !one.detached)
+        .map(|one| one.scan.captured_at);
+    let at = captured
+        .chain(case.conclusion.iter().map(|one| one.at))
+        .min()
+        .unwrap_or(case.announced_at);
+    let offset_s = jiff::Timestamp::from_millisecond(at.0.cast_signed()).map_or(0, |at| zone.to_offset(at).seconds());
+    at.0.saturating_add_signed(i64::from(offset_s) * 1000)
+}
