@@ -157,6 +157,7 @@ async fn show(api: ApiClient, frame: Frame, inspection: u64, sent: &Fields, refu
                     (crate::air::section(case))
                     (examined.section)
                 }
+                (crate::pilot::case_section(&frame, case, &found.timeline))
                 div data-live="notes" { (notes::section(&frame, case, &casework.notes)) }
                 div data-live="grounds" { @if !selected { (grounds) } }
                 (evidence::all(api, case).await)

@@ -288,22 +288,14 @@ fn switch_form(frame: &Frame, lane: &pb::Lane, number: u32) -> Markup {
 }
 
 fn mode_form(frame: &Frame, lane: &pb::Lane, number: u32) -> Markup {
-    let (action, label, effect) = match lane.observe_only {
-        true => (
-            "enforce",
-            say!("lane-enforce", lane = number),
-            say!("lane-enforce-means"),
-        ),
-        false => (
-            "observe",
-            say!("lane-observe", lane = number),
-            say!("lane-observe-means"),
-        ),
-    };
+    if lane.observe_only {
+        return html! { a href=(format!("/pilot/enforce/{number}")) { (say!("pilot-enforce", lane = number.to_string())) } };
+    }
+    let (label, effect) = (say!("lane-observe", lane = number), say!("lane-observe-means"));
     html! {
         details.switch {
             summary aria-label=(label) { (say!("lane-mode")) }
-            form.panel method="post" action=(format!("/lanes/{number}/{action}")) {
+            form.panel method="post" action=(format!("/lanes/{number}/observe")) {
                 label { span { (say!("reason")) } input name="reason" maxlength="512" required; }
                 (frame.name_field())
                 p.s.m { (effect) }

@@ -17,6 +17,7 @@
 //! | `controls`, `typed` | forms that keep their input; dates and numbers as people type them |
 //! | `reading_room`, `station` | the pages of image analysts, and the workstation that they share |
 //! | `me` | who I am, and what I may do |
+//! | `pilot` | a pilot's checklist, the results of the present process, and the switch to enforcement |
 //! | `practice` | cases that are over, to practise on |
 //! | `verdict`, `score_breakdown` | a case's headline in the reader's language, and its score breakdown |
 //! | `changes` | what has happened to a case since its page was opened |
@@ -70,6 +71,7 @@ mod me;
 mod multipart;
 mod notes;
 mod people;
+mod pilot;
 mod policies;
 mod practice;
 mod queue;
@@ -172,6 +174,7 @@ pub fn pages(backend: Backend) -> Router {
         .merge(viewer::images::routes())
         .merge(recovery::routes())
         .merge(rollout::routes())
+        .merge(pilot::routes())
         .merge(reports::routes())
         .with_state(backend)
         .layer(from_fn(frame::claimed::store))

@@ -32,10 +32,11 @@ use crate::language::say;
 use crate::typed;
 
 /// Each report with its name in addresses and files.
-const KINDS: [(pb::ReportKind, &str); 6] = [
+const KINDS: [(pb::ReportKind, &str); 7] = [
     (pb::ReportKind::Kpi, "kpi"),
     (pb::ReportKind::Fairness, "fairness"),
     (pb::ReportKind::Analysts, "analysts"),
+    (pb::ReportKind::Agreement, "agreement"),
     (pb::ReportKind::Forecast, "forecast"),
     (pb::ReportKind::Transparency, "transparency"),
     (pb::ReportKind::Compliance, "compliance"),
@@ -176,6 +177,7 @@ fn tab(kind: pb::ReportKind) -> String {
         pb::ReportKind::Transparency => say!("reports-transparency"),
         pb::ReportKind::Compliance => say!("reports-compliance"),
         pb::ReportKind::Analysts => say!("reports-analysts"),
+        pb::ReportKind::Agreement => say!("pilot-agreement"),
         pb::ReportKind::Forecast => say!("reports-forecast"),
     }
 }

@@ -32,6 +32,14 @@ pub(super) fn trouble(frame: &Frame) -> Markup {
                     @if frame.is_customs() { a href=(RECOVERY) { (say!("recovery-link")) } }
                 }
             }
+            @if !status.observe_only_lanes.is_empty() {
+                @let lanes = Vec::from_iter(status.observe_only_lanes.iter().map(u32::to_string));
+                div.banner.practice #observe-only role="status" {
+                    b { (say!("pilot-banner", count = lanes.len(), lanes = lanes.join(", "))) }
+                    " " (say!("pilot-banner-means"))
+                    @if frame.may("PilotService/GetPilotProgress") { a href="/pilot" { (say!("pilot-title")) } }
+                }
+            }
             @if let Some(drill) = &status.drill {
                 div.banner.practice role="status" {
                     b { (say!("drill-under-way", name = &drill.name, who = person(&drill.by))) }
@@ -197,6 +205,18 @@ mod reference;
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn every_reader_sees_that_a_lane_is_observe_only() {
+        let mut frame = Frame::of("person/ida", &[]);
+        assert!(!trouble(&frame).into_string().contains("observe-only"));
+        frame.status.observe_only_lanes = vec![9001];
+        let shown = trouble(&frame).into_string();
+        assert!(
+            shown.contains("Lane 9001 is observe-only.") && !shown.contains("/pilot"),
+            "{shown}"
+        );
+    }
 
     #[test]
     fn a_recovered_alarm_says_so_and_gives_way_to_current_ones() {

@@ -86,7 +86,7 @@ fn content(section: &pb::ReportSection, medium: Medium) -> Markup {
     html! {
         @for note in &section.notes { p { (fixed(note)) } }
         @if let Some(drawing) = drawing { (drawing) }
-        @if !listed.rows.is_empty() { (table(&listed)) }
+        @if !listed.rows.is_empty() { (table(&listed, medium)) }
         @if sparse > 0 { p.m { (say!("report-sparse-rows", count = sparse)) } }
         @if section.rows.is_empty() && section.notes.is_empty() { p.m { (say!("report-nothing")) } }
     }
@@ -99,7 +99,8 @@ fn is_sparse(row: &pb::ReportRow) -> bool {
     measures.peek().is_some() && measures.all(|one| matches!(one, Content::TooFew(_)))
 }
 
-fn table(section: &pb::ReportSection) -> Markup {
+fn table(section: &pb::ReportSection, medium: Medium) -> Markup {
+    let links_cases = medium == Medium::Console && section.id == "disagreements";
     let is_text = |cell: &pb::ReportCell| matches!(cell.content, Some(Content::Text(_)));
     let numeric: Vec<bool> = (0..section.columns.len())
         .map(|at| !section.rows.iter().any(|row| row.cells.get(at).is_some_and(is_text)))
@@ -121,7 +122,10 @@ fn table(section: &pb::ReportSection) -> Markup {
                 tbody {
                     @for row in &section.rows {
                         tr {
-                            th scope="row" { (row_title(section, row)) @if !row.definition.is_empty() { small { (fixed(&row.definition)) } } }
+                            th scope="row" {
+                                @if links_cases { a href=(format!("/case/{}", row.id)) { (row.title) } } @else { (row_title(section, row)) }
+                                @if !row.definition.is_empty() { small { (fixed(&row.definition)) } }
+                            }
                             @for ((cell, column), numeric) in row.cells.iter().zip(&section.columns).zip(&numeric) {
                                 td.r[*numeric].lines[is_text(cell)] { (value(row, column, cell)) }
                             }

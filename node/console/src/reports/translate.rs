@@ -16,7 +16,8 @@ const GERMAN: &str = include_str!("../../texts/de/reports.po");
 pub(super) const NOT_RECORDED: &str = "not recorded";
 
 /// Sections whose rows are labelled with names.
-const NAMED_ROWS: [&str; 10] = [
+const NAMED_ROWS: [&str; 11] = [
+    "disagreements",
     "analyst_volume",
     "analyst_agreement",
     "analyst_outcomes",

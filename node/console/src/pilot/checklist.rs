@@ -1,0 +1,346 @@
+//! The exit criteria of each week of `docs/pilot.md`, evaluated on live data.
+
+use maud::{Markup, html};
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::job_service_client::JobServiceClient;
+use portcullis_proto::v1::pilot_service_client::PilotServiceClient;
+use portcullis_proto::v1::rollout_service_client::RolloutServiceClient;
+use tonic::Status;
+
+use crate::api_client::ApiClient;
+use crate::controls::FRESH;
+use crate::frame::{Frame, subject};
+use crate::language::say;
+use crate::words::{span, tenths};
+
+const HOUR_MS: u64 = 3_600_000;
+const SHIFT_MS: u64 = 8 * HOUR_MS;
+const WEEK_MS: u64 = 7 * 24 * HOUR_MS;
+/// A nightly backup, with time for it to run.
+const BACKUP_AGE_MAX_MS: u64 = 26 * HOUR_MS;
+/// The fewest containers for training, and for a rate.
+const SAMPLE_MIN: u64 = 20;
+
+/// The optional parts are absent if the reader's roles do not cover them.
+#[derive(Default)]
+pub(super) struct Data {
+    progress: pb::GetPilotProgressResponse,
+    scans_last_day: u64,
+    rollout: pb::GetRolloutResponse,
+    room: Option<pb::GetReadingRoomResponse>,
+    jobs: Option<pb::ListJobsResponse>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum State {
+    Met,
+    Open,
+    /// The data raises no objection, but only a person can confirm it.
+    Manual,
+}
+
+impl State {
+    fn met_if(condition: bool) -> Self {
+        if condition { Self::Met } else { Self::Open }
+    }
+
+    fn manual_if(condition: bool) -> Self {
+        if condition { Self::Manual } else { Self::Open }
+    }
+}
+
+/// A criterion's state, and the figures behind it.
+type Evaluation = (State, String);
+/// An id for the page, the criterion's text, and its evaluation.
+type Criterion = (&'static str, String, Evaluation);
+
+pub(super) async fn load(api: &ApiClient, frame: &Frame) -> Result<Data, Status> {
+    let request = pb::GetPilotProgressRequest { consistency: FRESH };
+    let progress = PilotServiceClient::new(api.clone()).get_pilot_progress(request).await?;
+    let scanners = api.scans().list_scanners(pb::ListScannersRequest::default()).await?;
+    let rollout = RolloutServiceClient::new(api.clone())
+        .get_rollout(pb::GetRolloutRequest::default())
+        .await?;
+    let mut data = Data {
+        progress: progress.into_inner(),
+        scans_last_day: scanners.get_ref().scanners.iter().map(|one| one.scans_last_day).sum(),
+        rollout: rollout.into_inner(),
+        room: None,
+        jobs: None,
+    };
+    if frame.may("ReadingRoomService/GetReadingRoom") {
+        let request = pb::GetReadingRoomRequest::default();
+        data.room = Some(api.reading_room().get_reading_room(request).await?.into_inner());
+    }
+    if frame.may("JobService/ListJobs") {
+        let request = pb::ListJobsRequest::default();
+        data.jobs = Some(
+            JobServiceClient::new(api.clone())
+                .list_jobs(request)
+                .await?
+                .into_inner(),
+        );
+    }
+    Ok(data)
+}
+
+pub(super) fn render(frame: &Frame, data: &Data) -> Markup {
+    let weeks = [
+        (say!("pilot-week-1"), connect(frame, data)),
+        (say!("pilot-week-2"), observe(frame, data)),
+        (say!("pilot-week-3"), commission(frame, data)),
+        (say!("pilot-week-4"), enforce(frame, data)),
+    ];
+    html! {
+        @for (title, criteria) in weeks {
+            section.rule {
+                header { h2 { (title) } }
+                table.checklist {
+                    thead { tr { th { (say!("pilot-state")) } th { (say!("pilot-criterion")) } th { (say!("pilot-figures")) } } }
+                    tbody {
+                        @for (id, text, (state, figures)) in criteria {
+                            tr id=(format!("criterion-{id}")) {
+                                @match state {
+                                    State::Met => { td data-state="met" { b { "✓ " (say!("pilot-met")) } } }
+                                    State::Open => { td.soon data-state="open" { (say!("pilot-open")) } }
+                                    State::Manual => { td data-state="manual" { (say!("pilot-manual")) } }
+                                }
+                                td { (text) }
+                                td { (figures) }
+                            }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn hidden() -> Evaluation {
+    (State::Manual, say!("pilot-hidden"))
+}
+
+fn none_yet() -> Evaluation {
+    (State::Open, say!("pilot-none-yet"))
+}
+
+fn unacknowledged(frame: &Frame, kind: &str) -> usize {
+    frame
+        .alarms()
+        .iter()
+        .filter(|one| subject(one).0 == kind && one.acknowledged.is_none())
+        .count()
+}
+
+fn recent_job(frame: &Frame, job: Option<&pb::Job>, age_max_ms: u64) -> Evaluation {
+    job.map_or_else(none_yet, |job| {
+        let age_ms = frame.now().saturating_sub(job.finished_at_ms);
+        (
+            State::met_if(age_ms <= age_max_ms),
+            say!("pilot-last-success", time = span(age_ms)),
+        )
+    })
+}
+
+fn connect(frame: &Frame, data: &Data) -> Vec<Criterion> {
+    let (scans, alarms, decided) = (
+        data.scans_last_day,
+        unacknowledged(frame, "record"),
+        data.progress.decided,
+    );
+    let scans = (State::manual_if(scans > 0), say!("pilot-scans-now", count = scans));
+    let alarms = (State::met_if(alarms == 0), say!("pilot-alarms-now", count = alarms));
+    let decided = (State::met_if(decided > 0), say!("pilot-decided-now", count = decided));
+    let jobs = data.jobs.as_ref();
+    let backup = jobs.map_or_else(hidden, |jobs| {
+        recent_job(frame, jobs.last_good_backup.as_ref(), BACKUP_AGE_MAX_MS)
+    });
+    let restore = jobs.map_or_else(hidden, |jobs| {
+        recent_job(frame, jobs.last_good_test_restore.as_ref(), u64::MAX)
+    });
+    vec![
+        ("scans", say!("pilot-scans"), scans),
+        ("records", say!("pilot-records"), alarms),
+        ("decided", say!("pilot-decided"), decided),
+        ("backup", say!("pilot-backup"), backup),
+        ("restore", say!("pilot-restore"), restore),
+    ]
+}
+
+fn observe(frame: &Frame, data: &Data) -> Vec<Criterion> {
+    let pb::GetPilotProgressResponse {
+        compared,
+        disagreements,
+        compliant_scans,
+        ..
+    } = data.progress;
+    let backlog = data.room.as_ref().map_or_else(hidden, |room| match room.oldest_at_ms {
+        Some(oldest) => {
+            let age_ms = frame.now().saturating_sub(oldest);
+            let figures = say!(
+                "pilot-backlog-now",
+                count = room.waiting + room.disputed,
+                time = span(age_ms)
+            );
+            (State::manual_if(age_ms <= SHIFT_MS), figures)
+        }
+        None if room.enabled && compliant_scans > 0 => (State::Met, say!("pilot-backlog-empty")),
+        None => none_yet(),
+    });
+    let agreement = match disagreements {
+        0 => State::met_if(compared >= SAMPLE_MIN),
+        _ => State::manual_if(compared >= SAMPLE_MIN),
+    };
+    let agreement = (
+        agreement,
+        say!("pilot-compared-now", count = compared, different = disagreements),
+    );
+    let cargo = (
+        State::manual_if(compliant_scans >= SAMPLE_MIN),
+        say!("pilot-cargo-now", count = compliant_scans),
+    );
+    vec![
+        ("backlog", say!("pilot-backlog"), backlog),
+        ("agreement", say!("pilot-compared"), agreement),
+        ("cargo", say!("pilot-cargo"), cargo),
+    ]
+}
+
+fn commission(frame: &Frame, data: &Data) -> Vec<Criterion> {
+    // A policy from the command line has no job, and an activated one is no longer a candidate.
+    let proposed = data
+        .rollout
+        .candidates
+        .iter()
+        .map(|one| (&one.policy_sha256, &one.evaluation));
+    let trained = data
+        .jobs
+        .iter()
+        .flat_map(|all| &all.jobs)
+        .filter_map(|job| job.result.as_ref());
+    let all = proposed.chain(trained.map(|one| (&one.policy_sha256, &one.evaluation)));
+    let evaluated = Vec::from_iter(all.filter_map(|(policy, evaluation)| Some((policy, evaluation.as_ref()?))));
+    let training = match evaluated.first() {
+        Some((_, one)) => (
+            State::Met,
+            say!("pilot-trained-now", held = one.held, count = one.honest),
+        ),
+        None if frame.is_customs() => none_yet(),
+        None => hidden(),
+    };
+    let run = data.rollout.rollout.as_ref().filter(|run| run.containers > 0);
+    let rate = run.map_or_else(none_yet, |run| {
+        let own = evaluated.iter().find(|(policy, _)| **policy == run.policy_sha256);
+        hold_rate(run, own.and_then(|(_, one)| one.interval))
+    });
+    let lenient = run.map_or_else(none_yet, |run| {
+        let only_candidate_releases =
+            |one: &&pb::RolloutCount| one.candidate() == pb::Tier::Release && one.active() != pb::Tier::Release;
+        let count: u64 = run
+            .counts
+            .iter()
+            .filter(only_candidate_releases)
+            .map(|one| one.containers)
+            .sum();
+        let state = if count == 0 { State::Met } else { State::Manual };
+        (state, say!("pilot-lenient-now", count = count))
+    });
+    vec![
+        ("trained", say!("pilot-trained"), training),
+        ("hold-rate", say!("pilot-rate"), rate),
+        ("lenient", say!("pilot-lenient"), lenient),
+    ]
+}
+
+fn hold_rate(run: &pb::Rollout, interval: Option<pb::HoldRateBand>) -> Evaluation {
+    let rate = 100.0 * run.candidate_held as f64 / run.containers as f64;
+    let figures = say!("pilot-rate-now", rate = tenths(rate), count = run.containers);
+    let is_enough = run.containers >= SAMPLE_MIN;
+    let Some(interval) = interval else {
+        return (State::manual_if(is_enough), figures);
+    };
+    let [low, high] = [interval.low_ppm, interval.high_ppm].map(|ppm| f64::from(ppm) / 10_000.0);
+    let expected = say!("pilot-rate-expected", low = tenths(low), high = tenths(high));
+    (
+        State::met_if(is_enough && (low..=high).contains(&rate)),
+        format!("{figures} {expected}"),
+    )
+}
+
+fn enforce(frame: &Frame, data: &Data) -> Vec<Criterion> {
+    let is_enforcing = frame.status.observe_only_lanes.is_empty();
+    let alarms = unacknowledged(frame, "exit");
+    let exits = match data.progress.enforced_at_ms {
+        _ if !is_enforcing => (State::Open, say!("pilot-still-observing")),
+        Some(at) => {
+            let age_ms = frame.now().saturating_sub(at);
+            (
+                State::met_if(age_ms >= WEEK_MS && alarms == 0),
+                say!("pilot-exits-now", time = span(age_ms), count = alarms),
+            )
+        }
+        None => (State::manual_if(alarms == 0), say!("pilot-alarms-now", count = alarms)),
+    };
+    let drill = match data.progress.passed_drill.as_str() {
+        "" => none_yet(),
+        // Operators name their own drills, so the name does not prove that a node was stopped.
+        name => (State::Manual, say!("pilot-drill-now", name = name)),
+    };
+    vec![
+        (
+            "gate",
+            say!("pilot-gate"),
+            (State::manual_if(is_enforcing), say!("pilot-ask-terminal")),
+        ),
+        ("exits", say!("pilot-exits"), exits),
+        ("drill", say!("pilot-drill"), drill),
+        (
+            "outage",
+            say!("pilot-outage"),
+            (State::Manual, say!("pilot-ask-terminal")),
+        ),
+    ]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::State::{Manual, Met, Open};
+    use super::*;
+
+    fn states(criteria: Vec<Criterion>) -> Vec<State> {
+        criteria.into_iter().map(|(_, _, (state, _))| state).collect()
+    }
+
+    #[test]
+    fn criteria_follow_the_data_and_an_old_backup_does_not_count() {
+        let (mut frame, mut data) = (Frame::of("person/ana", &[]), Data::default());
+        assert_eq!(states(connect(&frame, &data)), [Open, Met, Open, Manual, Manual]);
+        (data.scans_last_day, data.progress.decided, data.progress.enforced_at_ms) = (40, 1, Some(0));
+        data.jobs = Some(pb::ListJobsResponse {
+            last_good_backup: Some(pb::Job::default()),
+            last_good_test_restore: Some(pb::Job::default()),
+            ..Default::default()
+        });
+        assert_eq!(states(connect(&frame, &data)), [Manual, Met, Met, Met, Met]);
+        assert_eq!(states(enforce(&frame, &data))[1], Open);
+        frame.status.port_time_ms = WEEK_MS;
+        assert_eq!(states(connect(&frame, &data)), [Manual, Met, Met, Open, Met]);
+        assert_eq!(states(enforce(&frame, &data))[1], Met);
+    }
+
+    #[test]
+    fn the_hold_rate_needs_enough_containers_and_must_be_inside_the_interval() {
+        let interval = Some(pb::HoldRateBand {
+            low_ppm: 20_000,
+            high_ppm: 120_000,
+        });
+        for (candidate_held, containers, expected) in [(5, 100, Met), (15, 100, Open), (1, 10, Open)] {
+            let run = pb::Rollout {
+                containers,
+                candidate_held,
+                ..Default::default()
+            };
+            assert_eq!(hold_rate(&run, interval).0, expected);
+        }
+    }
+}

@@ -1,0 +1,288 @@
+//! Recording the results of the present process: on the case page, or from a list with a preview.
+
+use axum::body::Body;
+use axum::extract::{Form, Path};
+use axum::http::header::CONTENT_TYPE;
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::{IntoResponse as _, Redirect, Response};
+use maud::{Markup, html};
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::ReferenceOutcome as Outcome;
+use portcullis_proto::v1::event::Details;
+use portcullis_proto::v1::pilot_service_client::PilotServiceClient;
+use portcullis_proto::v1::reference_row::Problem as RowProblem;
+use tonic::Status;
+
+use crate::api_client::ApiClient;
+use crate::controls::{Problem, done, forbidden};
+use crate::form::Fields;
+use crate::frame::{Frame, View, refused, request_field};
+use crate::language::say;
+use crate::multipart;
+use crate::words::{dated, person};
+
+const RECORD: &str = "PilotService/RecordReferenceResults";
+/// The API's limit for a file, plus room for the multipart headers.
+const UPLOAD_BYTES_MAX: usize = (1 << 20) + 8192;
+/// With their values in forms.
+const OUTCOMES: [(Outcome, &str); 4] = [
+    (Outcome::Released, "released"),
+    (Outcome::Stopped, "stopped"),
+    (Outcome::Found, "found"),
+    (Outcome::Retracted, "retracted"),
+];
+
+fn may_record(frame: &Frame) -> bool {
+    frame.may(RECORD) && frame.status.cluster_version >= 6
+}
+
+fn outcome_text(outcome: Outcome) -> String {
+    match outcome {
+        Outcome::Released => say!("pilot-released"),
+        Outcome::Stopped => say!("pilot-stopped"),
+        Outcome::Found => say!("pilot-found"),
+        Outcome::Retracted | Outcome::Unspecified => say!("pilot-no-result"),
+    }
+}
+
+/// The latest result of a case, and the form that records or corrects it. Cases outside a pilot have neither.
+pub(crate) fn case_section(frame: &Frame, case: &pb::Inspection, timeline: &[pb::Event]) -> Markup {
+    let latest = timeline.iter().rev().find_map(|event| match &event.details {
+        Some(Details::ReferenceResultRecorded(one)) => Some((event, one.outcome())),
+        _ => None,
+    });
+    let in_pilot = latest.is_some()
+        || !frame.status.observe_only_lanes.is_empty()
+        || timeline.iter().any(|event| event.kind == "observed");
+    let has_form = in_pilot && may_record(frame) && frame.decides_at(&case.terminal) && case.exercise.is_none();
+    html! {
+        @if has_form || latest.is_some() {
+            section.rule #present-process {
+                header { h2 { (say!("pilot-result")) } }
+                @if let Some((event, outcome)) = latest {
+                    p { b { (outcome_text(outcome)) } " " span.m { (event.actor.as_ref().map_or("", |by| person(&by.text))) ", " (dated(event.at_ms)) } }
+                }
+                @if has_form {
+                    form.stacked.noprint method="post" action=(format!("/case/{}/reference-result", case.number)) {
+                        (request_field())
+                        (frame.name_field())
+                        label {
+                            span { (say!("pilot-result")) }
+                            select name="outcome" required {
+                                option value="" { (say!("pilot-choose")) }
+                                @for (outcome, value) in OUTCOMES {
+                                    @if outcome != Outcome::Retracted || latest.is_some() { option value=(value) { (outcome_text(outcome)) } }
+                                }
+                            }
+                        }
+                        div.row { button { (say!("pilot-record-one")) } span.s.m { (say!("pilot-result-means")) } }
+                    }
+                }
+            }
+        }
+    }
+}
+
+pub(super) fn upload_section(frame: &Frame) -> Markup {
+    html! {
+        @if may_record(frame) {
+            section.rule.out {
+                header { h2 { (say!("pilot-results")) } }
+                form.stacked #result-list method="post" action="/pilot/results/preview" enctype="multipart/form-data" {
+                    label { span { (say!("pilot-file")) } input type="file" name="file" accept=".csv,.tsv,.txt,.xlsx" required; }
+                    p.s.m { (say!("pilot-file-means")) }
+                    div.row { button { (say!("pilot-preview")) } a href="/reports/agreement" { (say!("pilot-agreement")) } }
+                }
+            }
+        }
+    }
+}
+
+pub(super) async fn preview(api: ApiClient, frame: Frame, headers: HeaderMap, body: Body) -> Response {
+    let title = say!("pilot-preview");
+    if !frame.may(RECORD) {
+        return forbidden(&frame, View::Pilot, &title);
+    }
+    let read = Box::pin(read_upload(api, &headers, body)).await;
+    let page = |content: Markup| {
+        frame.page(
+            View::Pilot,
+            &title,
+            "",
+            &html! { h1 { (title) } (content) (upload_section(&frame)) },
+        )
+    };
+    match read {
+        Ok(rows) => page(preview_table(&frame, rows)),
+        Err(problem) => (problem.code(), page(problem.show())).into_response(),
+    }
+}
+
+async fn read_upload(api: ApiClient, headers: &HeaderMap, body: Body) -> Result<Vec<pb::ReferenceRow>, Problem> {
+    let body = multipart::receive(headers, body, UPLOAD_BYTES_MAX)
+        .await
+        .map_err(|code| match code {
+            StatusCode::PAYLOAD_TOO_LARGE => Problem::Input(say!("pilot-file-too-large")),
+            _ => Problem::Input(say!("pilot-file-too-slow")),
+        })?;
+    let content_type = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
+    let parts = multipart::parts(content_type.unwrap_or_default(), &body).unwrap_or_default();
+    let file = parts
+        .into_iter()
+        .find(|part| part.name == "file" && !part.content.is_empty());
+    let content = file.ok_or_else(|| Problem::Input(say!("pilot-file-missing")))?.content;
+    let mut client = PilotServiceClient::new(api);
+    let response = client
+        .preview_reference_results(pb::PreviewReferenceResultsRequest { content })
+        .await?;
+    Ok(response.into_inner().rows)
+}
+
+/// The form carries the matched visits, so exactly what was shown is recorded, even if a container returns meanwhile.
+fn preview_table(frame: &Frame, mut rows: Vec<pb::ReferenceRow>) -> Markup {
+    rows.sort_by_key(|row| row.result.is_some());
+    let results = rows.iter().filter_map(|row| row.result);
+    let results = Vec::from_iter(results.map(|one| format!("{}:{}", one.inspection, one.outcome)));
+    html! {
+        @if results.len() < rows.len() { p.problem role="alert" { (say!("pilot-rows-skipped", count = rows.len() - results.len())) } }
+        @if !results.is_empty() {
+            form.stacked.gap #record-results method="post" action="/pilot/results" {
+                (request_field())
+                (frame.name_field())
+                input type="hidden" name="results" value=(results.join(","));
+                div.row { button.go { (say!("pilot-record-list", count = results.len())) } span.s.m { (say!("pilot-result-means")) } }
+            }
+        }
+        div.wide.gap {
+            table {
+                thead { tr { th { (say!("pilot-line")) } th { (say!("pilot-as-written")) } th { (say!("pilot-as-read")) } } }
+                tbody {
+                    @for row in &rows {
+                        tr {
+                            td { (row.line) }
+                            td { (row.cells.join(" · ").trim_end_matches([' ', '·'])) }
+                            @if let Some(result) = &row.result {
+                                td { (outcome_text(result.outcome())) ": " a href=(format!("/case/{}", result.inspection)) { (say!("inspection")) " " (result.inspection) } }
+                            } @else {
+                                td.late { (problem_text(row.problem())) }
+                            }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn problem_text(problem: RowProblem) -> String {
+    match problem {
+        RowProblem::Container => say!("pilot-row-container"),
+        RowProblem::Outcome => say!("pilot-row-outcome"),
+        RowProblem::Date => say!("pilot-row-date"),
+        RowProblem::NoVisit | RowProblem::Unspecified => say!("pilot-row-no-visit"),
+        RowProblem::SeveralVisits => say!("pilot-row-several"),
+        RowProblem::Conflict => say!("pilot-row-conflict"),
+    }
+}
+
+fn parse_results(text: &str) -> Option<Vec<pb::ReferenceResult>> {
+    let parse = |pair: &str| {
+        let (inspection, outcome) = pair.split_once(':')?;
+        Some(pb::ReferenceResult {
+            inspection: inspection.parse().ok()?,
+            outcome: outcome.parse().ok()?,
+        })
+    };
+    text.split(',').map(parse).collect()
+}
+
+pub(super) async fn record_list(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, String)>>) -> Response {
+    let sent = Fields(sent);
+    let Some(results) = parse_results(sent.get("results")) else {
+        return refused(&Status::invalid_argument(say!("pilot-file-missing")), "/pilot");
+    };
+    let count = results.len();
+    match record(api, &frame, &sent, results).await {
+        Ok(()) => done("/pilot", &count.to_string()),
+        Err(status) => refused(&status, "/pilot"),
+    }
+}
+
+pub(super) async fn record_one(
+    api: ApiClient,
+    frame: Frame,
+    Path(inspection): Path<u64>,
+    Form(sent): Form<Vec<(String, String)>>,
+) -> Response {
+    let sent = Fields(sent);
+    let chosen = OUTCOMES.into_iter().find(|(_, value)| *value == sent.get("outcome"));
+    let outcome = i32::from(chosen.map_or(Outcome::Unspecified, |(outcome, _)| outcome));
+    let back = format!("/case/{inspection}#present-process");
+    match record(api, &frame, &sent, vec![pb::ReferenceResult { inspection, outcome }]).await {
+        Ok(()) => Redirect::to(&back).into_response(),
+        Err(status) => refused(&status, &back),
+    }
+}
+
+async fn record(api: ApiClient, frame: &Frame, sent: &Fields, results: Vec<pb::ReferenceResult>) -> Result<(), Status> {
+    let context = frame.context(sent.get("request"), sent.get("officer"));
+    let request = pb::RecordReferenceResultsRequest { context, results };
+    PilotServiceClient::new(api)
+        .record_reference_results(request)
+        .await
+        .map(drop)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_preview_keeps_text_as_text_and_submits_only_matched_rows() {
+        let result = pb::ReferenceResult {
+            inspection: 7,
+            outcome: Outcome::Found.into(),
+        };
+        let rows = vec![
+            pb::ReferenceRow {
+                result: Some(result),
+                ..Default::default()
+            },
+            pb::ReferenceRow {
+                cells: vec!["<script>".to_owned()],
+                problem: RowProblem::Container.into(),
+                ..Default::default()
+            },
+        ];
+        let page = preview_table(&Frame::of("person/ana", &[RECORD]), rows).into_string();
+        for part in [
+            r#"name="results" value="7:3""#,
+            "&lt;script&gt;",
+            "One row will not be recorded",
+        ] {
+            assert!(page.contains(part), "{part}: {page}");
+        }
+        assert_eq!(parse_results("7:3"), Some(vec![result]));
+        assert_eq!(parse_results("7:3,x"), None);
+    }
+
+    #[test]
+    fn a_case_shows_its_latest_result_and_has_no_form_outside_a_pilot() {
+        let mut frame = Frame::of("", &[RECORD]);
+        frame.status.cluster_version = 6;
+        let timeline = [Outcome::Found, Outcome::Stopped].map(|outcome| pb::Event {
+            details: Some(Details::ReferenceResultRecorded(pb::event::ReferenceResultRecorded {
+                outcome: outcome.into(),
+                ..Default::default()
+            })),
+            ..Default::default()
+        });
+        let case = pb::Inspection::default();
+        assert_eq!(case_section(&frame, &case, &[]).into_string(), "");
+        let page = case_section(&frame, &case, &timeline).into_string();
+        assert!(
+            page.contains("<b>Stopped, no find</b>") && page.contains("retracted"),
+            "{page}"
+        );
+    }
+}
