@@ -41,6 +41,12 @@ section! {
             "Certificate revocation lists (CRLs): one in DER, or several in PEM, up to 64 MiB. Reloaded within \
              seconds.",
         }
+        /// The file of a second certificate, for browsers.
+        pub web_certificate: Option<PathBuf> {
+            Text, Absent("browsers get the node's certificate"),
+            "PEM file with a private key and a certificate chain from a CA that browsers already trust. Clients that \
+             connect to one of its hosts get this certificate, except for nodes and `portcullis` commands.",
+        }
         /// Processes on this machine need no certificate.
         pub plain_on_loopback: bool {
             Bool, Value("false"),
@@ -99,6 +105,7 @@ pub(crate) fn validate(validator: &mut Validator<'_>, shape: &TlsShape) -> Optio
             ("tls.key", shape.key.is_some()),
             ("tls.authorities", shape.authorities.is_some()),
             ("tls.revoked", shape.revoked.is_some()),
+            ("tls.web_certificate", shape.web_certificate.is_some()),
             ("tls.plain_on_loopback", shape.plain_on_loopback),
         ];
         for (key, _) in files.into_iter().filter(|(_, given)| *given) {

@@ -160,7 +160,13 @@ pub fn connect_lazy(endpoint: &Endpoint) -> Channel {
 async fn dial(uri: Uri) -> std::io::Result<TokioIo<portcullis_identity::tls::ClientStream<TcpStream>>> {
     let (host, port) = (uri.host().unwrap_or_default(), uri.port_u16().unwrap_or(0));
     let stream = match SPEAKER.get() {
-        Some(Speaker::Certificate(identity)) => identity.dial(host, port, Expected::AnyNode).await,
+        Some(Speaker::Certificate(identity)) => {
+            // Gateways and workers run for longer than a certificate lasts.
+            if let Err(error) = identity.reread() {
+                tracing::debug!(%error, "cannot reload the certificate; using the previous one");
+            }
+            identity.dial(host, port, Expected::AnyNode).await
+        }
         Some(Speaker::Person {
             visitor: Some(visitor), ..
         }) => visitor.dial(host, port).await,

@@ -15,6 +15,7 @@ use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 use x509_cert::der::Decode as _;
 
+use crate::constraints::Constraints;
 use crate::files::{FileError, certificates};
 use crate::revoked::ListFile;
 use crate::tls::describe;
@@ -40,6 +41,9 @@ pub struct Authority {
     certificate: String,
     issuer: Issuer<'static, KeyPair>,
     domain: String,
+    common_name: String,
+    fingerprint: String,
+    constraints: Option<Constraints>,
 }
 
 /// What was issued.
@@ -94,6 +98,21 @@ impl Authority {
     /// # Errors
     /// When there is one already, or the folder cannot be written.
     pub fn found(folder: &Path, domain: &str) -> Result<Self, FileError> {
+        Self::create(folder, domain, None)
+    }
+
+    /// As [`Authority::found`], for a CA that browsers can trust without exposing other websites to its key. It is limited to
+    /// private networks, and to the subdomains and the /24 or /64 networks of `hosts`.
+    ///
+    /// # Errors
+    /// As [`Authority::found`].
+    pub fn found_constrained(folder: &Path, domain: &str, hosts: &[String]) -> Result<Self, FileError> {
+        let mut constraints = Constraints::local();
+        hosts.iter().for_each(|host| constraints.add(host));
+        Self::create(folder, domain, Some(&constraints))
+    }
+
+    fn create(folder: &Path, domain: &str, constraints: Option<&Constraints>) -> Result<Self, FileError> {
         let known = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || "-.".contains(c);
         if domain.is_empty() || domain.len() > 64 || !domain.chars().all(known) {
             return Err(failed(
@@ -110,10 +129,8 @@ impl Authority {
         }
         std::fs::create_dir_all(folder).map_err(|error| failed(folder, error))?;
         // Two authorities of one name could not be told apart.
-        let mut params = described(&format!("Portcullis {domain} {:08x}", rand::random::<u32>()));
-        let uri = format!("spiffe://{domain}");
-        params.subject_alt_names = vec![SanType::URI(text(&uri, folder)?)];
-        lives(&mut params, AUTHORITY_LIVES);
+        let common_name = format!("Portcullis {domain} {:08x}", rand::random::<u32>());
+        let params = authority_params(folder, &common_name, domain, constraints)?;
         let key = new_key(folder)?;
         let certificate = params.self_signed(&key).map_err(|error| failed(folder, error))?;
         write_secret(&key_file, &key.serialize_pem())?;
@@ -149,15 +166,51 @@ impl Authority {
             })?
             .to_owned();
         let subject = x509_cert::Certificate::from_der(&der).map_err(|error| failed(&certificate_file, error))?;
+        let constraints = Constraints::of(&subject);
+        let hash = aws_lc_rs::digest::digest(&aws_lc_rs::digest::SHA256, &der);
         let subject = subject.tbs_certificate().subject().to_string();
+        let common_name = subject.trim_start_matches("CN=").to_owned();
         // Whom it vouches for names it by this, and by its key.
-        let issuer = Issuer::new(described(subject.trim_start_matches("CN=")), key);
+        let issuer = Issuer::new(described(&common_name), key);
         Ok(Self {
             folder: folder.to_owned(),
             certificate,
             issuer,
             domain,
+            common_name,
+            fingerprint: Vec::from_iter(hash.as_ref().iter().map(|byte| format!("{byte:02X}"))).join(":"),
+            constraints,
         })
+    }
+
+    /// The SHA-256 fingerprint of its certificate, as browsers show it.
+    pub fn fingerprint(&self) -> &str {
+        &self.fingerprint
+    }
+
+    /// Whether its name constraints allow a host name or IP address.
+    pub fn permits(&self, host: &str) -> bool {
+        self.constraints
+            .as_ref()
+            .is_none_or(|constraints| constraints.permits(host))
+    }
+
+    /// Replaces its certificate with one that also permits `hosts`. Issued certificates stay valid, but a peer accepts the added
+    /// hosts only once it has the new CA certificate.
+    ///
+    /// # Errors
+    /// When the certificate cannot be written.
+    pub fn permit(&self, hosts: &[String]) -> Result<Self, FileError> {
+        if let Some(mut constraints) = self.constraints.clone() {
+            hosts.iter().for_each(|host| constraints.add(host));
+            let path = self.folder.join(CERTIFICATE);
+            let params = authority_params(&self.folder, &self.common_name, &self.domain, Some(&constraints))?;
+            let certificate = params
+                .self_signed(self.issuer.key())
+                .map_err(|error| failed(&path, error))?;
+            replace(&path, &certificate.pem())?;
+        }
+        Self::open(&self.folder)
     }
 
     /// The certificate by which it is believed, as PEM.
@@ -181,6 +234,11 @@ impl Authority {
                 let why = format!("{host:?} is not an IP address or host name; omit http:// and the port");
                 return Err(bad(&why));
             }
+            if !self.permits(host) {
+                let why =
+                    format!("this CA's name constraints exclude {host}; add it with `portcullis setup --allow {host}`");
+                return Err(bad(&why));
+            }
             params.subject_alt_names.push(match host.parse::<IpAddr>() {
                 Ok(address) => SanType::IpAddress(address),
                 Err(_) => SanType::DnsName(text(host, &self.folder)?),
@@ -193,9 +251,7 @@ impl Authority {
         }
         params.use_authority_key_identifier_extension = true;
         let ends = lives(&mut params, lives_for);
-        let mut serial: [u8; 16] = rand::random();
-        // Positive, and as long as it looks.
-        serial[0] = serial[0] & 0x7f | 0x40;
+        let serial = random_serial();
         params.serial_number = Some(SerialNumber::from_slice(&serial));
         let key = new_key(&self.folder)?;
         let certificate = params.signed_by(&key, &self.issuer).map_err(|error| bad(&error))?;
@@ -352,6 +408,32 @@ impl Authority {
     }
 }
 
+/// A positive serial number without a leading zero.
+fn random_serial() -> [u8; 16] {
+    let mut serial: [u8; 16] = rand::random();
+    serial[0] = serial[0] & 0x7f | 0x40;
+    serial
+}
+
+fn authority_params(
+    folder: &Path,
+    common_name: &str,
+    domain: &str,
+    constraints: Option<&Constraints>,
+) -> Result<CertificateParams, FileError> {
+    let mut params = described(common_name);
+    params.subject_alt_names = vec![SanType::URI(text(&format!("spiffe://{domain}"), folder)?)];
+    // The default derives from the key, and Firefox rejects two certificates with one issuer and serial number.
+    params.serial_number = Some(SerialNumber::from_slice(&random_serial()));
+    lives(&mut params, AUTHORITY_LIVES);
+    if let Some(constraints) = constraints {
+        params.name_constraints = Some(constraints.extension());
+        // Rules out signing code and email, which these constraints do not cover.
+        params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
+    }
+    Ok(params)
+}
+
 fn is_host(host: &str) -> bool {
     let known = |c: char| c.is_ascii_alphanumeric() || "-._".contains(c);
     let last = host.rsplit('.').next().unwrap_or_default();
@@ -416,6 +498,14 @@ pub fn replace(path: &Path, content: &str) -> Result<(), FileError> {
 /// # Errors
 /// When it is there already, or cannot be written.
 pub fn write_secret(path: &Path, content: &str) -> Result<(), FileError> {
+    write_secret_bytes(path, content.as_bytes())
+}
+
+/// As [`write_secret`], for binary content.
+///
+/// # Errors
+/// As [`write_secret`].
+pub fn write_secret_bytes(path: &Path, content: &[u8]) -> Result<(), FileError> {
     use std::io::Write as _;
     use std::os::unix::fs::OpenOptionsExt as _;
     let file = std::fs::OpenOptions::new()
@@ -423,6 +513,6 @@ pub fn write_secret(path: &Path, content: &str) -> Result<(), FileError> {
         .create_new(true)
         .mode(0o600)
         .open(path);
-    let written = file.and_then(|mut file| file.write_all(content.as_bytes()).and_then(|()| file.sync_all()));
+    let written = file.and_then(|mut file| file.write_all(content).and_then(|()| file.sync_all()));
     written.map_err(|error| failed(path, error))
 }

@@ -216,7 +216,7 @@ pub(crate) fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, 
     })
 }
 
-fn read(path: &Path) -> Result<Vec<u8>, FileError> {
+pub(crate) fn read(path: &Path) -> Result<Vec<u8>, FileError> {
     read_up_to(path, LONGEST)
 }
 
@@ -256,7 +256,7 @@ fn signed_by_itself(certificate: &CertificateDer<'_>) -> bool {
 }
 
 /// A key that every account of the machine may read is nobody's.
-fn only_for_its_owner(path: &Path) -> Result<(), FileError> {
+pub(crate) fn only_for_its_owner(path: &Path) -> Result<(), FileError> {
     let error = |why: String| FileError {
         path: path.to_owned(),
         why,

@@ -11,18 +11,24 @@
 //! | [`anonymous_client`] | TLS clients without a name of their own |
 //! | [`web`] | connections to others than nodes |
 //! | [`authority`] | an authority for ports that have none |
+//! | `constraints` | the hosts for which a CA can issue certificates |
+//! | [`pkcs12`] | client certificates for import into browsers |
+//! | [`web_certificate`] | a node's second certificate, for browsers |
 #![allow(clippy::missing_errors_doc)]
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 pub mod anonymous_client;
 pub mod authority;
+mod constraints;
 pub mod files;
 pub mod names;
+pub mod pkcs12;
 mod revoked;
 pub mod tls;
 pub mod validity;
 mod verify;
 pub mod web;
+pub mod web_certificate;
 
 pub use anonymous_client::Visitor;
 pub use files::{FileError, Files};

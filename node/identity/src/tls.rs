@@ -7,12 +7,12 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::future::{Future, pending};
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, SystemTime};
 
-use arc_swap::ArcSwap;
+use arc_swap::{ArcSwap, ArcSwapOption};
 use portcullis_domain::access::{Name, NameKind};
 use portcullis_domain::id::NodeId;
 use rustls::crypto::{CryptoProvider, aws_lc_rs};
@@ -25,11 +25,12 @@ use tokio::sync::watch;
 use tokio_rustls::{TlsAcceptor, TlsConnector, client, server};
 use webpki::EndEntityCert;
 
-use crate::files::{FileError, Files, Fingerprint, Material, certificates};
+use crate::files::{FileError, Files, Fingerprint, Material, certificates, only_for_its_owner};
 use crate::names::{NameRule, Naming, domains_of, name_of};
 use crate::revoked::{Revocations, Serial};
 use crate::validity::Validity;
 use crate::verify::Verifier;
+use crate::web_certificate::WebCertificate;
 
 /// Clients whose certificates are watched for expiry, and for how long after it.
 const CLIENTS_MAX: usize = 10_000;
@@ -58,6 +59,8 @@ struct Inner {
     files: Files,
     rules: Vec<NameRule>,
     now: ArcSwap<Current>,
+    /// The certificate for browsers, and its file.
+    web: ArcSwapOption<(Arc<WebCertificate>, PathBuf)>,
     /// The bytes that `now` was made of.
     read: Mutex<Fingerprint>,
     /// Certificates that are revoked.
@@ -104,6 +107,7 @@ impl Identity {
             rules,
             revoked: watch::Sender::new(Arc::clone(&now.material.revoked)),
             now: ArcSwap::from_pointee(now),
+            web: ArcSwapOption::empty(),
             read: Mutex::new(read),
             clients: Mutex::default(),
         })))
@@ -115,6 +119,44 @@ impl Identity {
     /// When the certificates cannot be used. The previous ones then stay, and new revocation lists apply nonetheless. A bad list
     /// is reported by [`Identity::list_problem`] instead.
     pub fn reread(&self) -> Result<bool, FileError> {
+        let web = self
+            .0
+            .web
+            .load_full()
+            .map_or(Ok(()), |web| self.load_web_certificate(&web.1));
+        match self.reread_own()? {
+            true => Ok(true),
+            false => web.map(|()| false),
+        }
+    }
+
+    /// Presents the certificate in `file`, which also has its key, to clients that ask for one of its hosts.
+    ///
+    /// # Errors
+    /// When the file cannot be used. The previous certificate then stays.
+    pub fn load_web_certificate(&self, file: &Path) -> Result<(), FileError> {
+        only_for_its_owner(file)?;
+        let certificate = Arc::new(WebCertificate::read(file, file)?);
+        self.0.web.store(Some(Arc::new((certificate, file.to_owned()))));
+        Ok(())
+    }
+
+    /// The validity period of the certificate for browsers, if there is one.
+    pub fn web_validity(&self) -> Option<Validity> {
+        self.0.web.load_full().map(|web| web.0.validity().clone())
+    }
+
+    /// The last of the trusted CA certificates, in DER. That is the root, if they form a chain.
+    pub fn authority(&self) -> Vec<u8> {
+        let now = self.0.now.load();
+        now.material
+            .authorities
+            .last()
+            .map(|der| der.to_vec())
+            .unwrap_or_default()
+    }
+
+    fn reread_own(&self) -> Result<bool, FileError> {
         let (files, read) = (&self.0.files, self.0.files.fingerprint());
         let mut known = self.0.read.lock().unwrap_or_else(PoisonError::into_inner);
         if *known == read {
@@ -245,7 +287,10 @@ impl Identity {
     where
         S: AsyncRead + AsyncWrite + Unpin,
     {
-        let config = Arc::clone(&self.0.now.load().server);
+        let mut config = Arc::clone(&self.0.now.load().server);
+        if let Some(web) = self.0.web.load_full() {
+            config = Arc::clone(&web.0).added_to(&config);
+        }
         let accepted = TlsAcceptor::from(config).accept(stream).into_fallible().await;
         let stream = match accepted {
             Ok(stream) => stream,

@@ -77,6 +77,7 @@ impl Certificates {
             key: None,
             authorities: None,
             revoked: None,
+            web_certificate: None,
             plain_on_loopback: false,
             names: Vec::new(),
         });

@@ -2,6 +2,7 @@
 
 mod cluster;
 mod list;
+mod pkcs12;
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -36,7 +37,8 @@ Examples:
   portcullis pki issue --dir pki node 1 --address 10.0.0.1
   portcullis pki issue --dir pki device l3-radiation
   portcullis pki issue --dir pki system tos-1
-  portcullis pki issue --dir pki person ana --role officer")]
+  portcullis pki issue --dir pki person ana --role officer
+  portcullis pki issue --dir pki person ana --pkcs12")]
     Issue {
         /// Directory of the CA.
         #[arg(long, value_name = "DIR")]
@@ -54,7 +56,10 @@ Examples:
         /// Validity in days.
         #[arg(long, default_value_t = 90, value_parser = clap::value_parser!(u32).range(1..=3650))]
         days: u32,
-        /// File to write; by default KIND-ID.pem in the current directory.
+        /// Write PKCS#12, which browsers import, and print its password. Implied by a file name that ends in .p12 or .pfx.
+        #[arg(long)]
+        pkcs12: bool,
+        /// File to write; by default KIND-ID.pem or KIND-ID.p12 in the current directory.
         #[arg(long, value_name = "FILE")]
         to: Option<PathBuf>,
     },
@@ -203,6 +208,7 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
             addresses,
             role,
             days,
+            pkcs12,
             to,
         } => {
             let name = Name::new(kind.name(), &id).map_err(|error| Failure::usage("ID", error.to_string()))?;
@@ -210,12 +216,18 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
             if role.is_some() && !grantable {
                 return Err(Failure::usage("--role", "nodes and devices need no role"));
             }
-            let to = to.unwrap_or_else(|| PathBuf::from(format!("{}-{id}.pem", kind.name().as_str())));
+            let pkcs12 = pkcs12 || to.as_deref().is_some_and(pkcs12::has_extension);
+            let extension = if pkcs12 { "p12" } else { "pem" };
+            let to = to.unwrap_or_else(|| PathBuf::from(format!("{}-{id}.{extension}", kind.name().as_str())));
             if to.exists() {
                 let next = format!("portcullis pki renew --dir {} {}", dir.display(), to.display());
                 let failure = Failure::new(Exit::Error, format!("{} already exists", to.display()));
                 return Err(failure
-                    .next(format!("renew it: {next}"))
+                    .next(if pkcs12 {
+                        "delete it".to_owned()
+                    } else {
+                        format!("renew it: {next}")
+                    })
                     .next("or choose another file: --to FILE"));
             }
             if to
@@ -229,9 +241,13 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
             }
             let lives = lifetime(days);
             let issued = Authority::open(&dir)?.issue(&name, &addresses, lives)?;
-            write_secret(&to, &issued.pem)?;
             let next = role.map(|role| format!("portcullis access grant {name} {role} --reason REASON"));
-            told(output, &name, &to, issued.ends, next)?;
+            if pkcs12 {
+                pkcs12::write(output, &name, &to, &issued, next.as_deref())?;
+            } else {
+                write_secret(&to, &issued.pem)?;
+                told(output, &name, &to, issued.ends, next)?;
+            }
         }
         PkiCommand::Cluster {
             dir,

@@ -54,6 +54,9 @@ fn read_identity(tls: &TlsSection, data_dir: &Path) -> Result<Identity, FileErro
 pub fn identify(config: &mut NodeConfig) -> anyhow::Result<Option<Identity>> {
     let Some(tls) = &config.tls else { return Ok(None) };
     let identity = read_identity(tls, &config.node.data_dir).context("tls")?;
+    if let Some(file) = &tls.web_certificate {
+        identity.load_web_certificate(file).context("tls.web_certificate")?;
+    }
     let name = identity.name();
     let Some(node) = name.node() else {
         bail!("tls.certificate: it belongs to {name}, but a node needs a certificate for node/NUMBER");
@@ -210,6 +213,12 @@ pub fn warnings(identity: &Identity) -> Vec<String> {
         warnings.push(format!(
             "the certificate of {whose} expires in {hours} hours; `portcullis pki renew` makes a new one"
         ));
+    }
+    if identity
+        .web_validity()
+        .is_some_and(|validity| validity.is_expired() || validity.ends_soon().is_some())
+    {
+        warnings.push("tls.web_certificate has expired or expires soon; get a new one from its CA".to_owned());
     }
     if identity.is_invalid() {
         warnings.push("the certificate of this node is expired or revoked, so the node is not ready".to_owned());

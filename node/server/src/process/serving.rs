@@ -94,6 +94,7 @@ pub(super) async fn listen(
 #[expect(clippy::too_many_arguments, reason = "the one place where everything is mounted")]
 pub(super) fn serve(
     incoming: Incoming,
+    identity: Option<Identity>,
     pages: &Pages,
     config: &NodeConfig,
     consensus: &Consensus,
@@ -163,6 +164,7 @@ pub(super) fn serve(
         .into_axum_router()
         .fallback(nothing)
         .merge(pages(backend))
+        .merge(authority_download(identity))
         .merge(health_pages(gateway));
     let router = Server::builder()
         .accept_http1(true)
@@ -179,6 +181,19 @@ pub(super) fn serve(
     Ok(tokio::spawn(
         router.serve_with_incoming_shutdown(incoming, async move { stop.cancelled().await }),
     ))
+}
+
+/// Offers the CA certificate without a login. Its media type opens Firefox's import dialog.
+fn authority_download(identity: Option<Identity>) -> axum::Router {
+    let Some(identity) = identity else {
+        return axum::Router::new();
+    };
+    let download = |State(identity): State<Identity>| async move {
+        ([(CONTENT_TYPE, "application/x-x509-ca-cert")], identity.authority())
+    };
+    axum::Router::new()
+        .route("/authority.crt", get(download))
+        .with_state(identity)
 }
 
 /// For supervisors, load balancers and Prometheus.

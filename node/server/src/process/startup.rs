@@ -367,6 +367,7 @@ impl Startup {
         let (health, health_service) = tonic_health::server::health_reporter();
         let server = serve(
             incoming,
+            self.identity.clone(),
             &self.platform.pages,
             &self.config,
             &self.consensus,
