@@ -7,10 +7,11 @@
 //! | [`program`] | entry point: parses the command line and dispatches |
 //! | [`demo`] | three local nodes and a simulated port |
 //! | `device_check` | tests a device driver against a local lane |
-//! | `setup` | configures the system service from a token |
+//! | `setup` | installs and starts everything on one machine, or configures its node from a token |
 //! | [`cli`] | arguments and help; commands that call a cluster and print the result |
 //! | `drill` | injects faults into a running cluster and judges the result |
 //! | `exercise` | simulated containers on a running cluster, to train and test officers |
+//! | `installation` | directories and saved settings of a machine that `setup` has configured |
 //! | `invitation` | join tokens for new machines |
 //! | `ownership` | file ownership for the service user |
 //! | `supervisor` | reports readiness and liveness to the service manager |
@@ -24,6 +25,7 @@ pub mod demo;
 mod device_check;
 mod drill;
 mod exercise;
+mod installation;
 mod invitation;
 mod ownership;
 mod personal_copies;

@@ -25,14 +25,16 @@ use crate::{bench, demo, device_check, setup, supervisor};
 
 /// Reads the command line and does what it says.
 pub fn run() -> ExitCode {
+    setup::foreground::stop_with_supervisor();
     let (cli, flags) = Cli::read_with_flags();
     let format = cli.global.format();
     // Certificates are made without one, and whoever logs in has none yet. The site-loss drill has its own CA.
     let is_nobody = matches!(
         cli.command,
-        Command::Client(
-            ClientCommand::Pki(_) | ClientCommand::Login(_) | ClientCommand::Drill(DrillCommand::SiteLoss(_))
-        )
+        Command::Setup(_)
+            | Command::Client(
+                ClientCommand::Pki(_) | ClientCommand::Login(_) | ClientCommand::Drill(DrillCommand::SiteLoss(_))
+            )
     );
     if let Some(file) = cli.global.identity.as_ref().filter(|_| !is_nobody) {
         match Speaker::read_with(file, cli.global.node_rules()) {
@@ -55,7 +57,11 @@ pub fn run() -> ExitCode {
         }
         Command::Node(NodeCommand::Run(args)) => run_node(&args).map(|()| ExitCode::SUCCESS),
         Command::Node(NodeCommand::Join(args)) => join_with_token(&args).map(|()| ExitCode::SUCCESS),
-        Command::Node(NodeCommand::Setup(args)) => setup::run(&cli.global, &args).map(|()| ExitCode::SUCCESS),
+        Command::Node(NodeCommand::Setup(args)) => setup::token::run(&cli.global, &args).map(|()| ExitCode::SUCCESS),
+        Command::Setup(args) => {
+            let work = Box::pin(setup::run(&cli.global, &args));
+            on(tokio::runtime::Builder::new_current_thread(), work).map(|()| ExitCode::SUCCESS)
+        }
         Command::Demo(args) => {
             telemetry::start_quiet();
             on(tokio::runtime::Builder::new_multi_thread(), demo::run(args, format))

@@ -28,6 +28,7 @@ use super::request::RequestOptions;
 use super::retention::RetentionCommand;
 use super::risk::RiskCommand;
 use super::screen::ScreenArgs;
+use super::setup::SetupArgs;
 use super::shell::ShellCommand;
 use super::{help, shortcuts};
 
@@ -92,6 +93,17 @@ Examples:
   portcullis demo --lanes 2 --sensors basic
   portcullis demo --containers 200 --until-done --fault kill-leader@40")]
     Demo(DemoArgs),
+    /// Set this machine up for a pilot, start everything, and invite the first administrator.
+    ///
+    /// Creates a node with TLS, an observe-only lane for the scanner's folder, the X-ray policy and nightly backups. On a
+    /// terminal, the first run asks for what the options leave open. Run it again to change a setting: all others, the
+    /// data, the policy and the lane's mode stay.
+    #[command(after_help = "\
+Examples:
+  portcullis setup
+  portcullis setup --address 10.0.0.1 --scanner-folder /srv/scans --admin ana --role clerk
+  portcullis setup --dir pilot --address localhost")]
+    Setup(SetupArgs),
     /// Run a node.
     #[command(subcommand)]
     Node(NodeCommand),

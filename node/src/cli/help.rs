@@ -14,6 +14,7 @@ pub(super) const GROUPS: [(&str, &[Entry]); 6] = [
         "Getting started",
         &[
             ("demo", "run a port on this machine"),
+            ("setup", "install it for your office"),
             ("screen", "screen your own files"),
             ("status", "health of the cluster"),
             ("version", "version of this program"),

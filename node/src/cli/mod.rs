@@ -65,6 +65,7 @@ mod request;
 mod restore;
 mod retention;
 mod risk;
+mod root_defaults;
 mod rule;
 mod ruling;
 mod scanner;
@@ -72,6 +73,7 @@ mod screen;
 mod search;
 mod selection;
 mod sessions;
+mod setup;
 mod sharing;
 mod shell;
 mod shortcuts;
@@ -162,6 +164,7 @@ pub use screen::ScreenArgs;
 pub use search::{Period, SearchArgs};
 pub use selection::SelectionCommand;
 pub use selection::WithdrawCauseArgs;
+pub use setup::SetupArgs;
 pub use sharing::{Reasoned, SharingCommand};
 pub use shell::ShellCommand;
 pub use trust::TrustArgs;
@@ -211,6 +214,7 @@ impl Cli {
             None => Self::from_arg_matches(&matches)?,
         };
         cli.global.endpoints_given = given;
+        root_defaults::apply(&matches, &mut cli.global);
         Ok(cli)
     }
 }

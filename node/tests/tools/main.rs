@@ -16,5 +16,6 @@ mod image_models;
 mod judging;
 mod packages;
 mod screening;
+mod setup;
 mod tour;
 mod watchlist;

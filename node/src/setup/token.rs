@@ -11,7 +11,7 @@ use crate::invitation::Invitation;
 use crate::ownership::Owner;
 
 /// The configuration that the package writes without a token. It is the only one that may be replaced.
-const PACKAGED: &str = include_str!("../../deploy/debian/node.toml");
+pub(super) const PACKAGED: &str = include_str!("../../../deploy/debian/node.toml");
 
 pub(crate) fn run(global: &GlobalOptions, args: &NodeSetupArgs) -> anyhow::Result<()> {
     let invitation = Invitation::read(&args.token)?;

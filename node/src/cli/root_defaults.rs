@@ -1,0 +1,109 @@
+//! The default endpoint and identity of root's commands on a machine that `portcullis setup` has configured.
+
+use std::path::Path;
+
+use clap::ArgMatches;
+use clap::parser::ValueSource;
+
+use super::GlobalOptions;
+use crate::installation::{INSTALLED_PROGRAM, Installation, NODE, ROOT};
+
+/// Commands that start their own nodes, or have an identity of their own.
+const INDEPENDENT: [&str; 11] = [
+    "bench",
+    "demo",
+    "device",
+    "doctor",
+    "login",
+    "logout",
+    "node",
+    "pki",
+    "setup",
+    "site-loss",
+    "worker",
+];
+
+/// Fills in the options that neither a flag nor the environment gives.
+pub(super) fn apply(matches: &ArgMatches, global: &mut GlobalOptions) {
+    if !rustix::process::geteuid().is_root() {
+        return;
+    }
+    let installation = Installation::system();
+    let (Ok(Some(settings)), Ok(program)) = (installation.settings(), std::env::current_exe()) else {
+        return;
+    };
+    // No role lets root confirm an account; that takes the node's own key.
+    let confirms = matches!(matches.subcommand(), Some(("user", user)) if user.subcommand_name() == Some("confirm"));
+    let holder = if confirms { NODE } else { ROOT };
+    // Another binary, such as the one that a checkout's tests run, must not reach the office's cluster by accident.
+    if program == settings.program || program == Path::new(INSTALLED_PROGRAM) {
+        fill(
+            matches,
+            global,
+            &settings.command_endpoints(),
+            &installation.file(holder.file),
+        );
+    }
+}
+
+fn fill(matches: &ArgMatches, global: &mut GlobalOptions, endpoints: &[String], identity: &Path) {
+    if is_independent(matches) {
+        return;
+    }
+    if matches.value_source("endpoints") == Some(ValueSource::DefaultValue) {
+        global.endpoints = endpoints.to_vec();
+    }
+    let is_ours = |given: &String| {
+        endpoints
+            .iter()
+            .any(|ours| ours == given.trim_start_matches("https://"))
+    };
+    if global.identity.is_none() && global.endpoints.iter().any(is_ours) {
+        global.identity = Some(identity.to_owned());
+    }
+}
+
+fn is_independent(matches: &ArgMatches) -> bool {
+    let Some((command, mut leaf)) = matches.subcommand() else {
+        return true;
+    };
+    let command = leaf.subcommand_name().filter(|_| command == "drill").unwrap_or(command);
+    while let Some((_, below)) = leaf.subcommand() {
+        leaf = below;
+    }
+    // A node's configuration supplies both options; a gateway's does not.
+    let has_node_config = leaf.try_contains_id("config").unwrap_or(false) && !matches!(command, "scanner" | "edi");
+    has_node_config || INDEPENDENT.contains(&command)
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::{CommandFactory as _, FromArgMatches as _};
+
+    use super::*;
+    use crate::cli::Cli;
+
+    #[test]
+    fn flags_win_and_other_clusters_never_get_roots_identity() {
+        let (ours, demo) = ("10.0.0.1:7401", "http://127.0.0.1:7401");
+        for (line, endpoint, identity) in [
+            ("status", ours, Some("root.pem")),
+            ("status --identity ana.pem", ours, Some("ana.pem")),
+            ("status --endpoint 10.0.0.1:7401", ours, Some("root.pem")),
+            ("status --endpoint 127.0.0.1:7402", "127.0.0.1:7402", None),
+            ("cluster wait", ours, Some("root.pem")),
+            ("cluster wait --config node.toml", demo, None),
+            ("demo", demo, None),
+            ("bench commit", demo, None),
+        ] {
+            let command = Cli::command().mut_args(|arg| arg.env(None::<&str>));
+            let matches = command
+                .try_get_matches_from(format!("portcullis {line}").split(' '))
+                .unwrap();
+            let mut global = GlobalOptions::from_arg_matches(&matches).unwrap();
+            fill(&matches, &mut global, &[ours.to_owned()], Path::new("root.pem"));
+            assert_eq!(global.endpoints[0], endpoint, "{line}");
+            assert_eq!(global.identity.as_deref(), identity.map(Path::new), "{line}");
+        }
+    }
+}

@@ -1,0 +1,180 @@
+//! The directories and saved settings of a machine that `portcullis setup` has configured.
+
+use std::io::ErrorKind;
+use std::net::{IpAddr, SocketAddr};
+use std::os::unix::fs::{PermissionsExt as _, chown};
+use std::path::{Path, PathBuf};
+
+use anyhow::Context as _;
+use portcullis_identity::authority::write_secret;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use crate::invitation::CONFIG_DIR;
+use crate::ownership::Owner;
+
+/// The binary that the systemd units run.
+pub(crate) const INSTALLED_PROGRAM: &str = "/usr/bin/portcullis";
+/// Files in the configuration directory.
+pub(crate) const NODE_CONFIG: &str = "node.toml";
+pub(crate) const GATEWAY_CONFIG: &str = "gateway.toml";
+pub(crate) const WEB_CERTIFICATE: &str = "web.pem";
+const SETTINGS: &str = "setup.toml";
+
+/// The holder of one of the installation's certificates.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Holder {
+    pub(crate) name: &'static str,
+    pub(crate) file: &'static str,
+}
+
+pub(crate) const NODE: Holder = Holder {
+    name: "node/1",
+    file: "node.pem",
+};
+pub(crate) const GATEWAY: Holder = Holder {
+    name: "system/gateway",
+    file: "gateway.pem",
+};
+pub(crate) const WORKER: Holder = Holder {
+    name: "system/worker",
+    file: "worker.pem",
+};
+/// Not a person, so no administrator can create a login link or an account for it.
+pub(crate) const ROOT: Holder = Holder {
+    name: "system/root",
+    file: "root.pem",
+};
+
+/// Where an installation has its files. All paths are absolute.
+#[derive(Debug)]
+pub(crate) struct Installation {
+    pub(crate) config: PathBuf,
+    pub(crate) data: PathBuf,
+    pub(crate) gateway_state: PathBuf,
+    pub(crate) worker_state: PathBuf,
+    pub(crate) default_backups: PathBuf,
+    pub(crate) default_scans: PathBuf,
+}
+
+/// What `setup` was told and how far it got, so that later runs need only the options that change.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct Settings {
+    /// The host name or IP address that browsers use.
+    pub(crate) address: String,
+    pub(crate) listen: SocketAddr,
+    pub(crate) time_zone: String,
+    pub(crate) terminal: String,
+    pub(crate) scanner_folder: PathBuf,
+    /// The URL of a store.
+    pub(crate) backup_to: String,
+    /// The first administrator, such as `person/ana`.
+    pub(crate) admin: String,
+    /// Their roles, until these are granted.
+    pub(crate) pending_roles: Vec<String>,
+    /// The files of the office's own certificate and its key.
+    pub(crate) certificate: Option<(PathBuf, PathBuf)>,
+    /// The addresses of the other nodes at the last run.
+    pub(crate) peers: Vec<String>,
+    /// The binary of the last run.
+    pub(crate) program: PathBuf,
+    /// The data, policy and lane exist. From then on they belong to the office, and are never created again.
+    pub(crate) provisioned: bool,
+}
+
+impl Installation {
+    pub(crate) fn system() -> Self {
+        Self {
+            config: CONFIG_DIR.into(),
+            data: "/var/lib/portcullis/data".into(),
+            gateway_state: "/var/lib/portcullis-scanner".into(),
+            worker_state: "/var/lib/portcullis-worker".into(),
+            default_backups: "/var/lib/portcullis-backup".into(),
+            default_scans: "/srv/scans".into(),
+        }
+    }
+
+    pub(crate) fn under(dir: &Path) -> Self {
+        Self {
+            config: dir.join("config"),
+            data: dir.join("data"),
+            gateway_state: dir.join("gateway"),
+            worker_state: dir.join("worker"),
+            default_backups: dir.join("backups"),
+            default_scans: dir.join("scans"),
+        }
+    }
+
+    /// The path of a file in the configuration directory.
+    pub(crate) fn file(&self, name: &str) -> PathBuf {
+        self.config.join(name)
+    }
+
+    /// The user who runs the services, if that is not the current user.
+    pub(crate) fn service_user(&self) -> Option<Owner> {
+        Owner::service().filter(|_| self.config == Path::new(CONFIG_DIR))
+    }
+
+    pub(crate) fn settings(&self) -> anyhow::Result<Option<Settings>> {
+        self.read_toml(SETTINGS)
+    }
+
+    pub(crate) fn save(&self, settings: &Settings) -> anyhow::Result<()> {
+        let header = "# Written by `portcullis setup`. To change a value, run that again with its option.";
+        self.write(SETTINGS, &format!("{header}\n{}", toml::to_string(settings)?))
+    }
+
+    /// Parses a configuration file; `None` if it does not exist.
+    pub(crate) fn read_toml<T: DeserializeOwned>(&self, name: &str) -> anyhow::Result<Option<T>> {
+        let path = self.file(name);
+        let text = match std::fs::read_to_string(&path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+            text => text.with_context(|| format!("reading {}", path.display()))?,
+        };
+        toml::from_str(&text)
+            .map(Some)
+            .with_context(|| format!("{} is invalid", path.display()))
+    }
+
+    /// Replaces a configuration file atomically. The services can read it, unless it is root's identity.
+    pub(crate) fn write(&self, name: &str, content: &str) -> anyhow::Result<()> {
+        let (path, staged) = (self.file(name), self.file(&format!("{name}.new")));
+        let context = || format!("writing {}", path.display());
+        if std::fs::read(&path).is_ok_and(|current| current == content.as_bytes()) {
+            return self.set_access(name, &path).with_context(context);
+        }
+        let _ = std::fs::remove_file(&staged);
+        write_secret(&staged, content)?;
+        self.set_access(name, &staged).with_context(context)?;
+        std::fs::rename(&staged, &path).with_context(context)
+    }
+
+    fn set_access(&self, name: &str, path: &Path) -> std::io::Result<()> {
+        let reader = self.service_user().filter(|_| name != ROOT.file);
+        chown(path, None, reader.map(|user| user.group))?;
+        let mode = if reader.is_some() { 0o640 } else { 0o600 };
+        std::fs::set_permissions(path, std::fs::Permissions::from_mode(mode))
+    }
+}
+
+impl Settings {
+    /// The host and port that browsers use.
+    pub(crate) fn public_endpoint(&self) -> String {
+        match self.address.parse::<IpAddr>() {
+            Ok(address) => SocketAddr::new(address, self.listen.port()).to_string(),
+            Err(_) => format!("{}:{}", self.address, self.listen.port()),
+        }
+    }
+
+    /// The addresses of all nodes, this one first.
+    pub(crate) fn endpoints(&self) -> Vec<String> {
+        [vec![self.listen.to_string()], self.peers.clone()].concat()
+    }
+
+    /// The same for commands, which build login links from the first endpoint.
+    pub(crate) fn command_endpoints(&self) -> Vec<String> {
+        let mut endpoints = [vec![self.public_endpoint()], self.endpoints()].concat();
+        endpoints.dedup();
+        endpoints
+    }
+}

@@ -1,0 +1,207 @@
+//! The installation's CA, and the issue and renewal of its certificates.
+
+use std::fs::File;
+use std::os::unix::fs::DirBuilderExt as _;
+use std::time::{Duration, SystemTime};
+
+use anyhow::{Context as _, anyhow, ensure};
+use portcullis_domain::access::Name;
+use portcullis_identity::authority::{Authority, REVOKED};
+use portcullis_identity::web_certificate::WebCertificate;
+use portcullis_identity::{Files, Identity};
+
+use super::{commands, network};
+use crate::cli::SetupArgs;
+use crate::installation::{GATEWAY, Holder, Installation, NODE, ROOT, Settings, WEB_CERTIFICATE, WORKER};
+use crate::output::remark;
+
+const CA_DIRECTORY: &str = "pki";
+const HOLDERS: [Holder; 4] = [NODE, GATEWAY, WORKER, ROOT];
+const LIFETIME: Duration = Duration::from_secs(90 * 24 * 3600);
+/// Well before the warnings, which start 14 days before the expiry.
+const RENEW_BEFORE: Duration = Duration::from_secs(30 * 24 * 3600);
+/// Short, because a suspended machine may wake up after the expiry.
+const CHECK_INTERVAL: Duration = Duration::from_secs(60);
+
+pub(super) fn authority(installation: &Installation) -> anyhow::Result<Authority> {
+    let dir = installation.file(CA_DIRECTORY);
+    ensure!(
+        dir.exists(),
+        "the CA is missing; copy {} back from where you keep it",
+        dir.display()
+    );
+    Ok(Authority::open(&dir)?)
+}
+
+/// Refuses settings under which browsers or other machines would reject the node.
+pub(super) fn check(installation: &Installation, settings: &Settings, args: &SetupArgs) -> anyhow::Result<()> {
+    let (address, allowed) = (&settings.address, allowed_hosts(&args.allow)?);
+    if let Some((certificate, key)) = &settings.certificate {
+        let installed = installation.file(WEB_CERTIFICATE);
+        let web = match args.certificate.is_none() && installed.exists() {
+            true => WebCertificate::read(&installed, &installed)?,
+            false => WebCertificate::read(certificate, key).context("--certificate")?,
+        };
+        ensure!(
+            web.covers(address),
+            "--certificate: it is not valid for {address}; correct --address, or give another certificate"
+        );
+        ensure!(
+            args.certificate.is_none() || !web.validity().is_expired(),
+            "--certificate: it has expired; give a current one"
+        );
+    } else if settings.provisioned {
+        let authority = authority(installation)?;
+        let mut others = authority.records()?;
+        others.retain(|record| !record.revoked && HOLDERS.iter().all(|holder| holder.name != record.name));
+        ensure!(
+            others.is_empty() || authority.permits(address) || !allowed.is_empty(),
+            "--address: the CA's name constraints exclude {address}, so {} would reject this node; add --allow {address}, \
+             and then renew the other certificates that `portcullis pki ls` lists",
+            others[0].name
+        );
+    }
+    Ok(())
+}
+
+fn allowed_hosts(allow: &[String]) -> anyhow::Result<Vec<String>> {
+    allow
+        .iter()
+        .map(|host| network::parse_host(host).context("--allow"))
+        .collect()
+}
+
+/// Creates or extends the CA, and issues the certificates that are missing or due.
+pub(super) fn install(installation: &Installation, settings: &Settings, allow: &[String]) -> anyhow::Result<()> {
+    let mut hosts = allowed_hosts(allow)?;
+    hosts.extend(settings.certificate.is_none().then(|| settings.address.clone()));
+    let dir = installation.file(CA_DIRECTORY);
+    if !dir.exists() && !settings.provisioned {
+        hosts.push(settings.listen.ip().to_string());
+        // Renamed when complete, so that an interruption leaves no partial CA.
+        let staged = dir.with_extension("new");
+        let _ = std::fs::remove_dir_all(&staged);
+        std::fs::DirBuilder::new().mode(0o700).create(&staged)?;
+        Authority::found_constrained(&staged, "port", &hosts)?;
+        std::fs::rename(&staged, &dir)?;
+    }
+    let authority = authority(installation)?;
+    if !hosts.iter().all(|host| authority.permits(host)) {
+        authority.permit(&hosts)?;
+        remark(
+            "The CA now covers more hosts. Import it into the browsers again, and renew other machines' certificates.",
+        );
+    }
+    issue_due(installation, settings, SystemTime::now()).map(drop)
+}
+
+/// Renews the certificates that are due, and returns their names. Needs no running node.
+pub(super) async fn renew(installation: &Installation, settings: &Settings) -> anyhow::Result<Vec<&'static str>> {
+    let renewed = issue_due(installation, settings, SystemTime::now())?;
+    // A node warns of a client's expiry until it sees the new certificate, and an open connection never shows it.
+    for holder in renewed.iter().filter(|holder| **holder != NODE) {
+        for endpoint in settings.endpoints() {
+            let mut command = commands::command(installation, settings, *holder);
+            let _ = command
+                .args(["whoami", "--timeout=2s", "--endpoint", &endpoint])
+                .output()
+                .await;
+        }
+    }
+    Ok(renewed.iter().map(|holder| holder.name).collect())
+}
+
+pub(super) async fn renew_forever(installation: &Installation, settings: &Settings) {
+    loop {
+        tokio::time::sleep(CHECK_INTERVAL).await;
+        if let Err(error) = renew(installation, settings).await {
+            remark(format!("The certificates could not be renewed: {error:#}"));
+        }
+    }
+}
+
+fn issue_due(installation: &Installation, settings: &Settings, now: SystemTime) -> anyhow::Result<Vec<Holder>> {
+    let (authority, dir) = (authority(installation)?, installation.file(CA_DIRECTORY));
+    // The timer may fire while setup runs.
+    let lock = File::open(&dir)?;
+    lock.lock()?;
+    let mut renewed = Vec::new();
+    for holder in HOLDERS {
+        let mut hosts = vec![settings.address.clone(), settings.listen.ip().to_string()];
+        hosts.dedup();
+        hosts.retain(|host| holder == NODE && authority.permits(host));
+        let mut pem = std::fs::read_to_string(installation.file(holder.file)).unwrap_or_default();
+        if !pem.ends_with(authority.certificate()) || !is_current(installation, holder, &hosts, now) {
+            let name = holder.name.parse::<Name>().map_err(|error| anyhow!("{error}"))?;
+            pem = authority.issue(&name, &hosts, LIFETIME)?.pem;
+            renewed.push(holder);
+        }
+        installation.write(holder.file, &pem)?;
+    }
+    let list = std::fs::read_to_string(dir.join(REVOKED)).context("reading the CA's revocation list")?;
+    installation.write(REVOKED, &list)?;
+    copy_web_certificate(installation, settings)?;
+    Ok(renewed)
+}
+
+fn is_current(installation: &Installation, holder: Holder, hosts: &[String], now: SystemTime) -> bool {
+    let file = installation.file(holder.file);
+    let files = Files {
+        revoked: Some(installation.file(CA_DIRECTORY).join(REVOKED)),
+        ..Files::one(&file)
+    };
+    Identity::read(files, Vec::new()).is_ok_and(|identity| !identity.is_invalid())
+        && WebCertificate::read(&file, &file).is_ok_and(|leaf| {
+            let validity = leaf.validity();
+            validity.starts <= now && now + RENEW_BEFORE < validity.ends && hosts.iter().all(|host| leaf.covers(host))
+        })
+}
+
+/// Follows the office's own files, which the node's user may be unable to read. The copy stays if they are gone or unusable.
+fn copy_web_certificate(installation: &Installation, settings: &Settings) -> anyhow::Result<()> {
+    let Some((certificate, key)) = settings.certificate.as_ref().filter(|(_, key)| key.exists()) else {
+        return Ok(());
+    };
+    let problem = match WebCertificate::read(certificate, key) {
+        Ok(web) if web.covers(&settings.address) => return installation.write(WEB_CERTIFICATE, &web.to_pem()),
+        Ok(_) => format!("{} is not valid for {}", certificate.display(), settings.address),
+        Err(error) => error.to_string(),
+    };
+    remark(format!("Browsers still get the previous certificate: {problem}"));
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn certificates_are_reissued_when_they_are_old_revoked_or_for_another_address() {
+        let dir = tempfile::tempdir().unwrap();
+        let installation = &Installation::under(dir.path());
+        std::fs::create_dir(&installation.config).unwrap();
+        let settings = "address = '10.0.0.1'\nlisten = '10.0.0.1:7401'\ntime_zone = ''\nterminal = ''\nscanner_folder = ''\n\
+                        backup_to = ''\nadmin = ''\npending_roles = []\npeers = []\nprogram = ''\nprovisioned = false";
+        let mut settings: Settings = toml::from_str(settings).unwrap();
+        install(installation, &settings, &[]).unwrap();
+        let due = |settings: &Settings, days: u64| {
+            let now = SystemTime::now() + Duration::from_secs(days * 24 * 3600);
+            issue_due(installation, settings, now).unwrap()
+        };
+        assert!(due(&settings, 59).is_empty());
+        assert_eq!(due(&settings, 61), HOLDERS);
+        assert_eq!(due(&settings, 400), HOLDERS);
+
+        authority(installation)
+            .unwrap()
+            .revoke(&WORKER.name.parse().unwrap())
+            .unwrap();
+        assert_eq!(due(&settings, 0), [WORKER]);
+        settings.address = "192.168.1.9".to_owned();
+        assert_eq!(due(&settings, 0), [NODE]);
+
+        settings.address = "scan.customs.example".to_owned();
+        install(installation, &settings, &[]).unwrap();
+        assert!(is_current(installation, NODE, &[settings.address], SystemTime::now()));
+    }
+}

@@ -1,0 +1,46 @@
+//! Runs this program's own commands against the installation, so that setup has no second way to change a cluster.
+
+use std::process::Stdio;
+
+use anyhow::{Context as _, ensure};
+use serde_json::Value;
+use tokio::process::Command;
+
+use crate::installation::{Holder, Installation, ROOT, Settings};
+
+/// This program in the configuration directory, with the endpoints and the identity of `holder`.
+pub(super) fn command(installation: &Installation, settings: &Settings, holder: Holder) -> Command {
+    let running = std::env::current_exe().ok().filter(|program| program.exists());
+    let mut command = Command::new(running.as_ref().unwrap_or(&settings.program));
+    command
+        .current_dir(&installation.config)
+        .env("PORTCULLIS_ENDPOINT", settings.endpoints().join(","))
+        .env("PORTCULLIS_IDENTITY", installation.file(holder.file))
+        .env_remove("PORTCULLIS_SERVER_NAME")
+        .env_remove("PORTCULLIS_PRINCIPAL")
+        .stdin(Stdio::null())
+        .kill_on_drop(true);
+    command
+}
+
+/// Runs commands under root's identity.
+pub(super) struct RootShell<'a>(pub(super) &'a Installation, pub(super) &'a Settings);
+
+impl RootShell<'_> {
+    /// Returns a command's JSON output. `fixed` is split at spaces, and `values` are passed as they are.
+    pub(super) async fn run(&self, fixed: &str, values: &[&str]) -> anyhow::Result<Value> {
+        let mut command = command(self.0, self.1, ROOT);
+        command
+            .args(fixed.split(' '))
+            .args(values)
+            .args(["--output=json", "--timeout=30s"]);
+        let output = Box::pin(command.output()).await.context("starting portcullis")?;
+        let errors = String::from_utf8_lossy(&output.stderr);
+        ensure!(
+            output.status.success(),
+            "`portcullis {fixed}` failed: {}",
+            errors.trim()
+        );
+        serde_json::from_slice(&output.stdout).with_context(|| format!("reading the output of `portcullis {fixed}`"))
+    }
+}

@@ -1,0 +1,212 @@
+//! Creates the directories, and writes the configuration of the node and the gateway.
+
+use std::fs::Permissions;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use anyhow::{Context as _, ensure};
+use portcullis_config::NodeConfig;
+use portcullis_domain::id::{ClusterId, NodeId};
+use portcullis_identity::authority::REVOKED;
+use portcullis_server::backup::first_folder;
+use toml::{Table, Value};
+
+use super::questions::backup_directory;
+use super::token::PACKAGED;
+use crate::installation::{GATEWAY, GATEWAY_CONFIG, Installation, NODE, NODE_CONFIG, ROOT, Settings, WEB_CERTIFICATE};
+use crate::output::remark;
+use crate::ownership::SERVICE_USER;
+
+/// The name under which the scanner is registered.
+pub(super) const SCANNER: &str = "scanner-1";
+
+/// Refuses to take over a node that was configured otherwise, or to replace lost data with an empty cluster.
+pub(super) fn check_existing(installation: &Installation, saved: Option<&Settings>) -> anyhow::Result<()> {
+    let (config, data) = (installation.file(NODE_CONFIG), data_directory(installation)?);
+    ensure!(
+        saved.is_some() || !config.exists() || is_packaged(&config),
+        "{} was not written by setup; edit it by hand, or move it away first",
+        config.display()
+    );
+    ensure!(
+        saved.is_none_or(|saved| !saved.provisioned) || !is_empty(&data),
+        "{} holds no cluster; mount its disk, or restore a backup with `portcullis cluster restore --config {} --from URL`",
+        data.display(),
+        config.display()
+    );
+    Ok(())
+}
+
+fn is_packaged(config: &Path) -> bool {
+    std::fs::read(config).is_ok_and(|content| content == PACKAGED.as_bytes())
+}
+
+fn is_empty(directory: &Path) -> bool {
+    !std::fs::read_dir(directory).is_ok_and(|mut entries| entries.next().is_some())
+}
+
+fn read(installation: &Installation, name: &str) -> anyhow::Result<Table> {
+    match is_packaged(&installation.file(name)) {
+        true => Ok(Table::new()),
+        false => Ok(installation.read_toml::<Table>(name)?.unwrap_or_default()),
+    }
+}
+
+/// The administrator may have moved the data, as `cluster recover --to` does.
+fn data_directory(installation: &Installation) -> anyhow::Result<PathBuf> {
+    let config = read(installation, NODE_CONFIG)?;
+    let configured = config.get("node").and_then(|node| node.get("data_dir")?.as_str());
+    Ok(configured.map_or_else(|| installation.data.clone(), |path| installation.config.join(path)))
+}
+
+/// Creates a directory whatever the umask. An existing one keeps its mode.
+pub(super) fn create_directory(path: &Path, mode: u32) -> anyhow::Result<()> {
+    if let Some(parent) = path.parent().filter(|_| !path.is_dir()) {
+        create_directory(parent, 0o755)?;
+        std::fs::create_dir(path)
+            .and_then(|()| std::fs::set_permissions(path, Permissions::from_mode(mode)))
+            .with_context(|| format!("creating {}", path.display()))?;
+    }
+    Ok(())
+}
+
+/// Leaves folders of earlier runs alone: an empty one would hide that a share is not mounted.
+pub(super) fn create_directories(
+    installation: &Installation,
+    settings: &Settings,
+    saved: Option<&Settings>,
+) -> anyhow::Result<()> {
+    let folder = &settings.scanner_folder;
+    if saved.is_none_or(|saved| saved.scanner_folder != *folder) {
+        if !folder.exists() {
+            create_directory(folder, 0o755).context("--scanner-folder")?;
+            remark(format!("Created {}, which did not exist.", folder.display()));
+        }
+        check_access(installation, folder, "-r", "read").context("--scanner-folder")?;
+    }
+    let is_new_store = saved.is_none_or(|saved| saved.backup_to != settings.backup_to);
+    if let Some(backups) = backup_directory(&settings.backup_to).filter(|_| is_new_store) {
+        create_directory(&backups, 0o700).context("--backup-to")?;
+        if is_empty(&backups) {
+            // A share may refuse this and be writable all the same.
+            let _ = hand_over(installation, &backups);
+        }
+        check_access(installation, &backups, "-w", "write to").context("--backup-to")?;
+    }
+    create_directory(&installation.config, 0o755)?;
+    for directory in [&installation.gateway_state, &installation.worker_state] {
+        create_directory(directory, 0o700)?;
+        hand_over(installation, directory)?;
+    }
+    Ok(())
+}
+
+/// Checks a permission, given as an option of test(1), as the user who runs the services.
+fn check_access(installation: &Installation, directory: &Path, option: &str, verb: &str) -> anyhow::Result<()> {
+    let (mut command, mut user) = (Command::new("test"), "this user".to_owned());
+    if installation.service_user().is_some() {
+        (command, user) = (Command::new("/sbin/runuser"), format!("the user {SERVICE_USER}"));
+        command.args(["-u", SERVICE_USER, "--", "test"]);
+    }
+    // Without these tools, the services report the problem themselves.
+    let denied = command
+        .arg(option)
+        .arg(directory.join("."))
+        .status()
+        .is_ok_and(|status| !status.success());
+    ensure!(
+        !denied,
+        "{user} cannot {verb} {}; change its permissions, or choose another",
+        directory.display()
+    );
+    Ok(())
+}
+
+/// Gives the service user the files that root has created in a directory.
+pub(super) fn hand_over(installation: &Installation, directory: &Path) -> anyhow::Result<()> {
+    installation
+        .service_user()
+        .map_or(Ok(()), |user| user.take_over(directory))
+}
+
+/// Writes both configurations, and the data directory of a new cluster.
+pub(super) fn write(installation: &Installation, settings: &Settings, use_systemd: bool) -> anyhow::Result<()> {
+    let path = |path: &Path| Some(Value::from(path.display().to_string()));
+    let text = |text: &str| Some(Value::from(text));
+    let (data, listen) = (data_directory(installation)?, settings.listen.to_string());
+    let web = path(&installation.file(WEB_CERTIFICATE)).filter(|_| settings.certificate.is_some());
+    let mut keys = vec![
+        ("node.data_dir", path(&data)),
+        ("node.listen", text(&listen)),
+        ("cluster.join", Some(Value::from(vec![listen.as_str()]))),
+        ("clock.time_zone", text(&settings.time_zone)),
+        ("tls.certificate", path(&installation.file(NODE.file))),
+        ("tls.revoked", path(&installation.file(REVOKED))),
+        ("tls.web_certificate", web),
+        ("access.administrator", text(ROOT.name)),
+    ];
+    if !use_systemd && !settings.provisioned {
+        // Routine log lines would scroll the invitation off the terminal.
+        keys.push(("log.filter", text("warn")));
+    }
+    update(installation, NODE_CONFIG, keys)?;
+    NodeConfig::load(Some(&installation.file(NODE_CONFIG)), std::iter::empty(), &[])?;
+
+    let folder = format!("scanners.{SCANNER}.folder");
+    let keys = vec![
+        ("state_dir", path(&installation.gateway_state)),
+        (folder.as_str(), path(&settings.scanner_folder)),
+    ];
+    update(installation, GATEWAY_CONFIG, keys)?;
+    write_gateway_environment(installation, settings)?;
+
+    if is_empty(&data) {
+        // Renamed when complete, so that an interruption leaves no partial cluster.
+        let staged = data.with_extension("setup");
+        let _ = std::fs::remove_dir_all(&staged);
+        create_directory(&staged, 0o700)?;
+        first_folder(&staged, ClusterId(rand::random()), NodeId(1), &listen)?;
+        std::fs::rename(&staged, &data)
+            .with_context(|| format!("creating {}; mount a data disk one level above it", data.display()))?;
+    }
+    hand_over(installation, &data)
+}
+
+pub(super) fn write_gateway_environment(installation: &Installation, settings: &Settings) -> anyhow::Result<()> {
+    let (endpoints, identity) = (settings.endpoints().join(","), installation.file(GATEWAY.file));
+    let content = format!(
+        "PORTCULLIS_ENDPOINT={endpoints}\nPORTCULLIS_IDENTITY={}\n",
+        identity.display()
+    );
+    installation.write("gateway.environment", &content)
+}
+
+/// Sets or removes dotted keys, and keeps all others. A change loses the comments, so the previous file is kept as `NAME.old`.
+fn update(installation: &Installation, name: &str, keys: Vec<(&str, Option<Value>)>) -> anyhow::Result<()> {
+    let before = read(installation, name)?;
+    let mut table = before.clone();
+    for (key, value) in keys {
+        set(&mut table, key, value).with_context(|| format!("{name}: {key} is not in a table; correct the file"))?;
+    }
+    let previous = std::fs::read_to_string(installation.file(name)).unwrap_or_default();
+    if table == before {
+        return installation.write(name, &previous);
+    }
+    if !previous.is_empty() {
+        installation.write(&format!("{name}.old"), &previous)?;
+    }
+    installation.write(name, &toml::to_string(&table)?)
+}
+
+fn set(table: &mut Table, key: &str, value: Option<Value>) -> Option<()> {
+    if let Some((section, rest)) = key.split_once('.') {
+        let section = table.entry(section).or_insert(Value::Table(Table::new()));
+        return set(section.as_table_mut()?, rest, value);
+    }
+    match value {
+        Some(value) => table.insert(key.to_owned(), value),
+        None => table.remove(key),
+    };
+    Some(())
+}

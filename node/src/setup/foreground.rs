@@ -1,0 +1,100 @@
+//! Supervises the node, the gateway and the worker where systemd does not.
+
+use std::time::{Duration, Instant};
+
+use rustix::process::{Pid, Signal, kill_process, set_parent_process_death_signal};
+use tokio::process::{Child, Command};
+use tokio::task::JoinHandle;
+use tokio_util::sync::CancellationToken;
+
+use super::commands;
+use crate::installation::{GATEWAY, GATEWAY_CONFIG, Holder, Installation, NODE, NODE_CONFIG, Settings};
+use crate::output::remark;
+
+/// Holds the supervisor's process ID. A node would take a name that starts with `PORTCULLIS_` for a configuration key.
+const SUPERVISOR_VARIABLE: &str = "SUPERVISED_BY_PORTCULLIS";
+const MIN_RESTART_DELAY: Duration = Duration::from_secs(1);
+const MAX_RESTART_DELAY: Duration = Duration::from_secs(60);
+const STOP_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Makes a supervised process stop even if its supervisor is killed. Does nothing in other processes.
+pub(crate) fn stop_with_supervisor() {
+    let parent = std::os::unix::process::parent_id().to_string();
+    if std::env::var(SUPERVISOR_VARIABLE).is_ok_and(|supervisor| supervisor == parent) {
+        let _ = set_parent_process_death_signal(Some(Signal::TERM));
+    }
+}
+
+/// The supervised processes, in the order of their start.
+#[derive(Default)]
+pub(super) struct Children(Vec<(CancellationToken, JoinHandle<()>)>);
+
+impl Children {
+    /// Starts the node, the gateway or the worker, and restarts it whenever it exits.
+    pub(super) fn start(&mut self, installation: &Installation, settings: &Settings, service: Holder) {
+        let mut command = commands::command(installation, settings, service);
+        match service {
+            NODE => command
+                .args(["node", "run", "--config", NODE_CONFIG])
+                .env_remove("PORTCULLIS_IDENTITY"),
+            GATEWAY => command.args(["scanner", "run", "--config", GATEWAY_CONFIG, "--output=table"]),
+            _ => command
+                .args(["worker", "--config", NODE_CONFIG, "--backup-to", &settings.backup_to])
+                .arg("--work-dir")
+                .arg(&installation.worker_state),
+        };
+        // With a process group of its own, it misses Ctrl-C and is stopped in order.
+        command
+            .env(SUPERVISOR_VARIABLE, std::process::id().to_string())
+            .stdout(std::io::stderr())
+            .process_group(0);
+        let stop = CancellationToken::new();
+        let task = tokio::spawn(supervise(service.name, command, stop.clone()));
+        self.0.push((stop, task));
+    }
+
+    /// Stops the node last, so that its clients can finish their requests.
+    pub(super) async fn stop(self) {
+        for (stop, task) in self.0.into_iter().rev() {
+            stop.cancel();
+            let _ = task.await;
+        }
+    }
+}
+
+async fn supervise(name: &'static str, mut command: Command, stop: CancellationToken) {
+    let mut delay = MIN_RESTART_DELAY;
+    loop {
+        let started = Instant::now();
+        let status = match command.spawn() {
+            Ok(mut child) => {
+                let Some(status) = stop.run_until_cancelled(child.wait()).await else {
+                    return terminate(child).await;
+                };
+                status
+            }
+            Err(error) => Err(error),
+        };
+        if started.elapsed() > MAX_RESTART_DELAY {
+            delay = MIN_RESTART_DELAY;
+        }
+        let cause = status.map_or_else(|error| error.to_string(), |status| status.to_string());
+        remark(format!(
+            "{name} has stopped ({cause}); restarting it in {} s.",
+            delay.as_secs()
+        ));
+        if tokio::time::timeout(delay, stop.cancelled()).await.is_ok() {
+            return;
+        }
+        delay = (delay * 2).min(MAX_RESTART_DELAY);
+    }
+}
+
+async fn terminate(mut child: Child) {
+    if let Some(pid) = child.id().and_then(|id| Pid::from_raw(id as i32)) {
+        let _ = kill_process(pid, Signal::TERM);
+    }
+    if tokio::time::timeout(STOP_TIMEOUT, child.wait()).await.is_err() {
+        let _ = child.kill().await;
+    }
+}

@@ -1,0 +1,124 @@
+//! `portcullis setup`: turns one machine into a running installation, or updates one.
+//!
+//! Every step checks what exists before it acts, so an interrupted run can be repeated.
+
+mod certificates;
+mod commands;
+mod configuration;
+pub(crate) mod foreground;
+mod network;
+mod provision;
+mod questions;
+mod summary;
+mod systemd;
+pub(crate) mod token;
+
+use std::fs::File;
+use std::net::TcpListener;
+
+use anyhow::{Context as _, bail, ensure};
+use portcullis_client::signal::asked_to_stop;
+use serde_json::json;
+
+use self::foreground::Children;
+use crate::cli::{GlobalOptions, SetupArgs, print_document};
+use crate::installation::{GATEWAY, Installation, NODE, Settings, WORKER};
+use crate::output::remark;
+
+pub(crate) async fn run(global: &GlobalOptions, args: &SetupArgs) -> anyhow::Result<()> {
+    ensure!(
+        !global.endpoints_given,
+        "--endpoint: setup configures this machine; use --address and --port"
+    );
+    let installation = &match &args.dir {
+        Some(dir) => Installation::under(&std::path::absolute(dir).context("--dir")?),
+        None if rustix::process::geteuid().is_root() => Installation::system(),
+        None => bail!("installing services needs root; use sudo, or keep everything in one directory with --dir DIR"),
+    };
+    let saved = installation.settings()?;
+    if args.renew {
+        let settings = saved.context("there is nothing to renew; run `portcullis setup` first")?;
+        let renewed = certificates::renew(installation, &settings).await?;
+        let count = renewed.len();
+        return print_document(
+            global,
+            || json!({ "renewed": renewed }),
+            |_| format!("Certificates renewed: {count}"),
+        );
+    }
+
+    let has_systemd = args.dir.is_none() && systemd::is_running();
+    let use_systemd = has_systemd && !args.foreground;
+    if has_systemd && args.foreground {
+        systemd::check_stopped()?;
+    }
+    configuration::check_existing(installation, saved.as_ref())?;
+    let mut settings = questions::resolve(args, installation, saved.as_ref())?;
+    certificates::check(installation, &settings, args)?;
+    if use_systemd {
+        systemd::prepare(installation, &settings, args)?;
+    }
+    configuration::create_directories(installation, &settings, saved.as_ref())?;
+    let lock = File::open(&installation.config)?;
+    ensure!(
+        lock.try_lock().is_ok(),
+        "setup is already running for {}; stop it first",
+        installation.config.display()
+    );
+
+    installation.save(&settings)?;
+    certificates::install(installation, &settings, &args.allow)?;
+    configuration::write(installation, &settings, use_systemd)?;
+    if use_systemd {
+        systemd::install(installation, &settings)?;
+    }
+    let listen = settings.listen;
+    drop(TcpListener::bind(listen).with_context(|| format!("cannot listen on {listen}; choose another --port"))?);
+
+    remark("Starting Portcullis...");
+    if !use_systemd {
+        return Box::pin(run_in_foreground(global, args, installation, settings)).await;
+    }
+    systemd::start_node()?;
+    let provisioned = provision::run(installation, &mut settings).await;
+    // An existing installation keeps its services even if it has no quorum just now.
+    if settings.provisioned {
+        systemd::start_clients()?;
+    }
+    provisioned.context("setup is incomplete; see `journalctl -u portcullis`, and run it again")?;
+    let link = provision::invite(installation, &mut settings).await?;
+    summary::print(global, args, installation, &settings, link.as_deref())
+}
+
+async fn run_in_foreground(
+    global: &GlobalOptions,
+    args: &SetupArgs,
+    installation: &Installation,
+    mut settings: Settings,
+) -> anyhow::Result<()> {
+    let stop = asked_to_stop();
+    let mut children = Children::default();
+    let serve = async {
+        children.start(installation, &settings, NODE);
+        match provision::run(installation, &mut settings).await {
+            // The other nodes may still be down, and need this one for a quorum.
+            Err(error) if settings.provisioned => remark(format!("The cluster could not be checked: {error:#}")),
+            result => result.context("setup is incomplete; run it again")?,
+        }
+        children.start(installation, &settings, GATEWAY);
+        children.start(installation, &settings, WORKER);
+        match provision::invite(installation, &mut settings).await {
+            Ok(link) => summary::print(global, args, installation, &settings, link.as_deref())?,
+            Err(error) => remark(format!("The administrator's account could not be set up: {error:#}")),
+        }
+        remark("Running in the foreground. Ctrl-C stops Portcullis, and the same command starts it again.");
+        certificates::renew_forever(installation, &settings).await;
+        anyhow::Ok(())
+    };
+    let result = tokio::select! {
+        result = Box::pin(serve) => result,
+        () = stop => Ok(()),
+    };
+    children.stop().await;
+    result
+}

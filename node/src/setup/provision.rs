@@ -1,0 +1,120 @@
+//! Gives the running cluster its roles, policy, scanner and first administrator.
+
+use std::time::{Duration, Instant};
+
+use anyhow::Context as _;
+use serde_json::Value;
+
+use super::commands::{self, RootShell};
+use super::configuration::{SCANNER, hand_over, write_gateway_environment};
+use crate::installation::{GATEWAY, GATEWAY_CONFIG, Installation, ROOT, Settings, WORKER};
+
+const POLICY: &str = include_str!("../../../cluster-config/policies/x-ray-only.toml");
+const REASON: &str = "--reason=portcullis setup";
+const START_TIMEOUT: Duration = Duration::from_secs(90);
+const START_POLL_INTERVAL: Duration = Duration::from_millis(300);
+
+/// Waits for the node, creates what is missing, and saves the progress.
+pub(super) async fn run(installation: &Installation, settings: &mut Settings) -> anyhow::Result<()> {
+    let shell = RootShell(installation, settings);
+    let deadline = Instant::now() + START_TIMEOUT;
+    // The first write also shows that the node has a quorum.
+    while let Err(error) = shell.run("access grant", &[ROOT.name, "operator", REASON]).await {
+        if Instant::now() > deadline {
+            return Err(error.context("the node is not ready"));
+        }
+        tokio::time::sleep(START_POLL_INTERVAL).await;
+    }
+    for (holder, role) in [(GATEWAY, "device"), (WORKER, "worker")] {
+        shell.run("access grant", &[holder.name, role, REASON]).await?;
+    }
+    if !settings.provisioned {
+        activate_policy(&shell).await?;
+    }
+    register_scanner(&shell).await?;
+    // `status` exits with an error while a node is down, and lists the members nonetheless.
+    let mut status = commands::command(installation, settings, ROOT);
+    let status = Box::pin(status.args(["status", "--output=json"]).output()).await?;
+    if let Ok(status) = serde_json::from_slice::<Value>(&status.stdout) {
+        let others = items(&status["nodes"])
+            .iter()
+            .filter(|node| node["id"] != 1 && node["standby"].is_null());
+        settings.peers = others
+            .filter_map(|node| node["address"].as_str().map(str::to_owned))
+            .collect();
+    }
+    settings.provisioned = true;
+    write_gateway_environment(installation, settings)?;
+    installation.save(settings)
+}
+
+fn items(list: &Value) -> &[Value] {
+    list.as_array().map_or(&[], Vec::as_slice)
+}
+
+/// Replaces only the policy that every cluster starts with, which nobody has activated.
+async fn activate_policy(shell: &RootShell<'_>) -> anyhow::Result<()> {
+    let listed = shell.run("policy ls", &[]).await?;
+    let is_initial = |policy: &Value| policy["active"] == true && policy["activation"]["principal"] == "";
+    if items(&listed["policies"]).iter().any(is_initial) {
+        shell.0.write("x-ray-only.toml", POLICY)?;
+        shell.run("policy activate ./x-ray-only.toml", &[REASON]).await?;
+    }
+    Ok(())
+}
+
+/// Sets the key last. A scanner that has one is therefore complete, even in restored data, and its lane keeps its mode.
+async fn register_scanner(shell: &RootShell<'_>) -> anyhow::Result<()> {
+    let RootShell(installation, settings) = shell;
+    let key = shell.run("scanner key --config", &[GATEWAY_CONFIG]).await?;
+    let key = key["public_key"].as_str().context("the gateway has no key")?;
+    hand_over(installation, &installation.gateway_state)?;
+
+    let listed = shell.run("scanner ls", &[]).await?;
+    let mut definitions = items(&listed["scanners"]).iter().map(|scanner| &scanner["definition"]);
+    let known = definitions.find(|definition| definition["name"] == SCANNER);
+    let known_key = known.and_then(|known| known["public_key"].as_str()).unwrap_or_default();
+    let terminal = known
+        .and_then(|known| known["terminal"].as_str())
+        .unwrap_or(&settings.terminal);
+    let terminal = format!("--terminal={terminal}");
+    // Later on, a missing scanner or key is the administrator's choice.
+    if known_key == key || (known_key.is_empty() && settings.provisioned) {
+        return Ok(());
+    }
+    if known_key.is_empty() {
+        // A closed weekend raises no alarm. A dead gateway or a vanished folder is reported regardless.
+        let added = shell
+            .run("scanner add --kind radiography --quiet 3d", &[SCANNER, &terminal])
+            .await?;
+        let lane = added["lane"].as_u64().context("the scanner has no lane")?;
+        shell.run("lane observe", &[&lane.to_string(), REASON]).await?;
+    }
+    shell
+        .run("scanner add", &[SCANNER, &terminal, "--key", key])
+        .await
+        .map(drop)
+}
+
+/// Returns an invitation for the administrator, unless they have enrolled or were removed.
+pub(super) async fn invite(installation: &Installation, settings: &mut Settings) -> anyhow::Result<Option<String>> {
+    let (shell, admin) = (RootShell(installation, settings), settings.admin.as_str());
+    let listed = shell.run("user ls", &[]).await?;
+    let base_url = format!("--base-url=https://{}", settings.public_endpoint());
+    let mut invitation = Value::Null;
+    if let Some(user) = items(&listed["users"]).iter().find(|user| user["name"] == admin) {
+        for role in &settings.pending_roles {
+            shell.run("access grant", &[admin, role, REASON]).await?;
+        }
+        if user["enrolled"] == false {
+            invitation = shell.run("user reset", &[admin, &base_url, REASON]).await?;
+        }
+    } else if !settings.pending_roles.is_empty() {
+        let mut values = vec![admin, base_url.as_str(), REASON];
+        values.extend(settings.pending_roles.iter().flat_map(|role| ["--role", role.as_str()]));
+        invitation = shell.run("user add", &values).await?;
+    }
+    settings.pending_roles.clear();
+    installation.save(settings)?;
+    Ok(invitation["url"].as_str().map(str::to_owned))
+}

@@ -1,0 +1,295 @@
+//! Determines the settings from flags, the previous run, answers on a terminal and defaults, in that order.
+
+use std::io::{BufRead, IsTerminal as _};
+use std::net::{SocketAddr, TcpListener};
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, anyhow, bail, ensure};
+use portcullis_config::NodeConfig;
+use portcullis_wire::user::parse_user_name;
+use url::Url;
+
+use super::network;
+use crate::cli::SetupArgs;
+use crate::installation::{Installation, Settings};
+use crate::output::remark;
+
+const DEFAULT_PORT: u16 = 7401;
+
+/// The source of answers; `None` takes the defaults.
+struct Prompt(Option<Box<dyn BufRead>>);
+
+impl Prompt {
+    /// Parses the value of a flag if there is one, and otherwise asks until the answer is valid.
+    fn ask<T>(
+        &mut self,
+        (flag, given): (&'static str, Option<&str>),
+        question: &str,
+        default: &str,
+        parse: impl Fn(&str) -> anyhow::Result<T>,
+    ) -> anyhow::Result<T> {
+        let (None, Some(input)) = (given, &mut self.0) else {
+            return parse(given.unwrap_or(default)).context(flag);
+        };
+        loop {
+            eprint!("{question} [{default}]: ");
+            let mut line = String::new();
+            ensure!(
+                input.read_line(&mut line)? > 0,
+                "setup was cancelled; nothing has changed"
+            );
+            let answer = line.trim();
+            match parse(if answer.is_empty() { default } else { answer }) {
+                Ok(value) => return Ok(value),
+                Err(error) => remark(format!("  {error:#}")),
+            }
+        }
+    }
+
+    /// Asks a question whose default is no.
+    fn confirm(&mut self, question: &str) -> anyhow::Result<bool> {
+        self.ask(("--role", None), question, "no", |answer| {
+            match answer.to_lowercase().as_str() {
+                "y" | "yes" => Ok(true),
+                "n" | "no" => Ok(false),
+                _ => bail!("answer yes or no"),
+            }
+        })
+    }
+}
+
+/// Returns valid settings, and changes nothing. Only the first run asks questions.
+pub(super) fn resolve(
+    args: &SetupArgs,
+    installation: &Installation,
+    saved: Option<&Settings>,
+) -> anyhow::Result<Settings> {
+    let mut prompt = Prompt(None);
+    if saved.is_none() && std::io::stdin().is_terminal() && std::io::stderr().is_terminal() {
+        remark("Press Enter to accept a value in brackets.");
+        prompt.0 = Some(Box::new(std::io::stdin().lock()));
+    }
+    let (address, listen) = ask_address(&mut prompt, args, saved)?;
+    let scanner_folder = prompt.ask(
+        ("--scanner-folder", args.scanner_folder.as_deref()),
+        "Folder in which the scanner saves its scans",
+        &saved
+            .map_or(&installation.default_scans, |saved| &saved.scanner_folder)
+            .to_string_lossy(),
+        parse_directory,
+    )?;
+    let time_zone = prompt.ask(
+        ("--time-zone", args.time_zone.as_deref()),
+        "Time zone of the port",
+        &saved.map_or_else(machine_time_zone, |saved| saved.time_zone.clone()),
+        parse_time_zone,
+    )?;
+    let backup_to = prompt.ask(
+        ("--backup-to", args.backup_to.as_deref()),
+        "Directory or URL for nightly backups, best on another machine",
+        &saved.map_or_else(
+            || installation.default_backups.display().to_string(),
+            |saved| saved.backup_to.clone(),
+        ),
+        parse_store,
+    )?;
+    let backups = backup_directory(&backup_to);
+    for own in backups
+        .iter()
+        .chain([&installation.data, &installation.gateway_state, &installation.config])
+    {
+        ensure!(
+            !own.starts_with(&scanner_folder),
+            "--scanner-folder: it contains {}, whose files would be taken for scans; choose another folder",
+            own.display()
+        );
+    }
+    let admin = prompt.ask(
+        ("--admin", args.admin.as_deref()),
+        "User name of the administrator",
+        saved.map_or("admin", |saved| saved.admin.as_str()),
+        parse_user,
+    )?;
+    Ok(Settings {
+        pending_roles: ask_roles(&mut prompt, args, saved.filter(|saved| saved.admin == admin))?,
+        terminal: terminal(args, saved)?,
+        certificate: match &args.certificate {
+            Some(file) => Some((
+                std::path::absolute(file)?,
+                std::path::absolute(args.key.as_ref().unwrap_or(file))?,
+            )),
+            None => saved
+                .filter(|_| !args.no_certificate)
+                .and_then(|saved| saved.certificate.clone()),
+        },
+        peers: saved.map(|saved| saved.peers.clone()).unwrap_or_default(),
+        program: std::env::current_exe().context("finding this program")?,
+        provisioned: saved.is_some_and(|saved| saved.provisioned),
+        address,
+        listen,
+        time_zone,
+        scanner_folder,
+        backup_to,
+        admin,
+    })
+}
+
+fn ask_address(
+    prompt: &mut Prompt,
+    args: &SetupArgs,
+    saved: Option<&Settings>,
+) -> anyhow::Result<(String, SocketAddr)> {
+    if let Some(listen) = args.listen {
+        ensure!(
+            network::is_local(listen),
+            "--listen: {listen} is not an address of this machine"
+        );
+    }
+    let default = saved.map(|saved| saved.address.clone());
+    let default = default.or_else(|| network::only_address().map(|address| address.to_string()));
+    let (address, ip) = prompt.ask(
+        ("--address", args.address.as_deref()),
+        "IP address or host name at which browsers reach this machine",
+        &default.unwrap_or_default(),
+        |text| {
+            ensure!(
+                !text.is_empty(),
+                "give a host name, or one of {:?}",
+                network::local_addresses()
+            );
+            let host = network::parse_host(text)?;
+            let previous = saved
+                .filter(|saved| saved.address == host)
+                .map(|saved| saved.listen.ip());
+            let known = args.listen.or(previous.filter(|ip| network::is_local(*ip)));
+            let ip = known.map_or_else(|| network::listen_address(&host), Ok)?;
+            Ok((host, ip))
+        },
+    )?;
+    let port = args.port.or(saved.map(|saved| saved.listen.port()));
+    let listen = SocketAddr::new(ip, port.unwrap_or(DEFAULT_PORT));
+    // A working installation must not be stopped for a port that is taken.
+    if saved.is_some_and(|saved| saved.listen != listen) {
+        TcpListener::bind(listen).with_context(|| format!("--port: cannot listen on {listen}"))?;
+    }
+    Ok((address, listen))
+}
+
+/// Returns the roles that the administrator has yet to get. `saved` is a previous run with the same administrator.
+fn ask_roles(prompt: &mut Prompt, args: &SetupArgs, saved: Option<&Settings>) -> anyhow::Result<Vec<String>> {
+    let mut roles = Vec::from_iter(args.roles.iter().map(ToString::to_string));
+    if roles.is_empty() {
+        if prompt.confirm("Will the administrator also upload lists and report gate-outs?")? {
+            roles.push("clerk".to_owned());
+        }
+        if prompt.confirm("Will the administrator also read scans and decide cases?")? {
+            roles.extend(["image-analyst", "officer"].map(str::to_owned));
+        }
+    }
+    match saved {
+        Some(saved) if args.roles.is_empty() => roles.clone_from(&saved.pending_roles),
+        _ => roles.push("administrator".to_owned()),
+    }
+    roles.sort_unstable();
+    roles.dedup();
+    Ok(roles)
+}
+
+fn terminal(args: &SetupArgs, saved: Option<&Settings>) -> anyhow::Result<String> {
+    let previous = saved.map_or("T1", |saved| saved.terminal.as_str());
+    let terminal = args
+        .terminal
+        .as_ref()
+        .map_or_else(|| previous.to_owned(), ToString::to_string);
+    ensure!(
+        terminal == previous || saved.is_none_or(|saved| !saved.provisioned),
+        "--terminal: the scanner was registered at {previous}; move it with `portcullis scanner add`"
+    );
+    Ok(terminal)
+}
+
+fn parse_user(text: &str) -> anyhow::Result<String> {
+    let name = parse_user_name(text).map_err(|error| anyhow!("{error}"))?;
+    Ok(name.to_string())
+}
+
+fn parse_directory(text: &str) -> anyhow::Result<PathBuf> {
+    ensure!(
+        !text.is_empty() && !text.starts_with(['~', '\\']) && !text.contains("://") && !text.contains(char::is_control),
+        "{text:?} is not a path on this machine; give a full path, and mount a network share first"
+    );
+    let path = std::fs::canonicalize(text).or_else(|_| std::path::absolute(text))?;
+    ensure!(path.is_dir() || !path.exists(), "{text} is not a directory");
+    Ok(path)
+}
+
+/// Returns the URL of a backup store.
+fn parse_store(text: &str) -> anyhow::Result<String> {
+    let directory = match Url::parse(text) {
+        Ok(url) if matches!(url.scheme(), "s3" | "az" | "gs") && url.has_host() => return Ok(url.to_string()),
+        Ok(_) => backup_directory(text).context("expected a directory, or a file://, s3://, az:// or gs:// URL")?,
+        Err(_) => PathBuf::from(text),
+    };
+    let url = Url::from_file_path(parse_directory(&directory.to_string_lossy())?);
+    Ok(url.map_err(|()| anyhow!("{text} is not a directory"))?.to_string())
+}
+
+/// The directory of a store that is on this machine.
+pub(super) fn backup_directory(store: &str) -> Option<PathBuf> {
+    Url::parse(store)
+        .ok()
+        .filter(|url| url.scheme() == "file")?
+        .to_file_path()
+        .ok()
+}
+
+fn parse_time_zone(text: &str) -> anyhow::Result<String> {
+    let keys = [
+        "node.id=1".to_owned(),
+        "node.data_dir=data".to_owned(),
+        format!("clock.time_zone={text}"),
+    ];
+    let config = NodeConfig::load(None, std::iter::empty(), &keys).ok();
+    let config =
+        config.with_context(|| format!("{text:?} is not a time zone; expected a name such as Europe/Berlin"))?;
+    Ok(config.time_zone)
+}
+
+fn machine_time_zone() -> String {
+    let link = Path::new("/etc/localtime").read_link().unwrap_or_default();
+    let name = link.to_str().and_then(|link| link.split_once("zoneinfo/"));
+    name.and_then(|(_, name)| parse_time_zone(name).ok())
+        .unwrap_or_else(|| "UTC".to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_wrong_answer_is_asked_again_and_a_wrong_flag_is_refused() {
+        let mut prompt = Prompt(Some(Box::new(&b"Berlin\n Europe/Berlin \n\n"[..])));
+        let mut ask = |given: Option<&str>| prompt.ask(("--time-zone", given), "Zone", "UTC", parse_time_zone);
+        assert_eq!(ask(Some("Mars")).unwrap_err().to_string(), "--time-zone");
+        assert_eq!(ask(None).unwrap(), "Europe/Berlin");
+        assert_eq!(ask(None).unwrap(), "UTC");
+        assert!(ask(None).unwrap_err().to_string().contains("cancelled"));
+    }
+
+    #[test]
+    fn backups_go_to_a_directory_or_an_object_store() {
+        let store = parse_store("/mnt/night backups").unwrap();
+        assert_eq!(backup_directory(&store), Some(PathBuf::from("/mnt/night backups")));
+        assert_eq!(parse_store(&store).unwrap(), store);
+        assert_eq!(backup_directory(&parse_store("s3://bucket/port").unwrap()), None);
+        for text in [
+            "",
+            "smb://nas/backups",
+            "nas:/backups",
+            r"\\nas\backups",
+            "file:///a%0Ab",
+        ] {
+            assert!(parse_store(text).is_err(), "{text}");
+        }
+    }
+}

@@ -1,0 +1,202 @@
+//! Installs and starts the systemd units. A bare binary writes the same files as the package, which can later replace them.
+
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::Path;
+use std::process::Command;
+
+use anyhow::{Context as _, ensure};
+
+use super::configuration::create_directory;
+use super::questions::backup_directory;
+use crate::cli::SetupArgs;
+use crate::installation::{INSTALLED_PROGRAM, Installation, Settings};
+
+const NODE: &str = "portcullis.service";
+const GATEWAY: &str = "portcullis-scanner.service";
+const WORKER: &str = "portcullis-worker.service";
+const RENEWAL: &str = "portcullis-renew.service";
+const RENEWAL_TIMER: &str = "portcullis-renew.timer";
+const UNITS: [(&str, &str); 5] = [
+    (NODE, include_str!("../../../deploy/systemd/portcullis.service")),
+    (
+        GATEWAY,
+        include_str!("../../../deploy/systemd/portcullis-scanner.service"),
+    ),
+    (
+        WORKER,
+        include_str!("../../../deploy/systemd/portcullis-worker.service"),
+    ),
+    (
+        RENEWAL,
+        include_str!("../../../deploy/systemd/portcullis-renew.service"),
+    ),
+    (
+        RENEWAL_TIMER,
+        include_str!("../../../deploy/systemd/portcullis-renew.timer"),
+    ),
+];
+const SYSUSERS: &str = include_str!("../../../deploy/systemd/portcullis.sysusers");
+const FIRST_UNPRIVILEGED_PORT: u16 = 1024;
+
+/// The test of sd_booted(3).
+pub(super) fn is_running() -> bool {
+    Path::new("/run/systemd/system").is_dir()
+}
+
+fn has_package() -> bool {
+    Path::new("/usr/share/portcullis/node.toml").exists()
+}
+
+pub(super) fn check_stopped() -> anyhow::Result<()> {
+    ensure!(
+        systemctl(&["is-active", NODE, GATEWAY, WORKER]).is_err(),
+        "--foreground: the services are running; stop them with `systemctl stop 'portcullis*'`, or use --dir"
+    );
+    Ok(())
+}
+
+/// Creates the service user, after checking that the services would run this binary with these settings.
+pub(super) fn prepare(installation: &Installation, settings: &Settings, args: &SetupArgs) -> anyhow::Result<()> {
+    let environment = installation.file("environment");
+    let variables = std::fs::read_to_string(&environment).unwrap_or_default();
+    ensure!(
+        args.backup_to.is_none() || !variables.lines().any(|line| line.starts_with("BACKUP_TO=")),
+        "--backup-to: BACKUP_TO in {} would override it; remove that line",
+        environment.display()
+    );
+    if has_package() {
+        ensure!(
+            settings.program == Path::new(INSTALLED_PROGRAM),
+            "the package is installed; run `{INSTALLED_PROGRAM} setup`"
+        );
+        return Ok(());
+    }
+    write(
+        Path::new("/usr/lib/sysusers.d/portcullis.conf"),
+        SYSUSERS.as_bytes(),
+        0o644,
+    )?;
+    execute("systemd-sysusers", &["portcullis.conf"])
+}
+
+/// Writes the units, and leaves the services stopped.
+pub(super) fn install(installation: &Installation, settings: &Settings) -> anyhow::Result<()> {
+    if has_package() {
+        // The worker makes and tests the backups.
+        systemctl(&[
+            "disable",
+            "--now",
+            "portcullis-backup.timer",
+            "portcullis-restore-test.timer",
+        ])?;
+    } else {
+        if settings.program != Path::new(INSTALLED_PROGRAM) {
+            write(Path::new(INSTALLED_PROGRAM), &std::fs::read(&settings.program)?, 0o755)?;
+        }
+        for (name, unit) in UNITS {
+            write(&Path::new("/lib/systemd/system").join(name), unit.as_bytes(), 0o644)?;
+        }
+    }
+    for (unit, service) in overrides(installation, settings) {
+        let content = format!(
+            "# Written by `portcullis setup`. Add your own settings with `systemctl edit`.\n\
+             [Unit]\nWants={RENEWAL}\nAfter={RENEWAL}\n\n[Service]\n{service}"
+        );
+        let path = format!("/etc/systemd/system/{unit}.d/10-setup.conf");
+        write(Path::new(&path), content.as_bytes(), 0o644)?;
+    }
+    systemctl(&["daemon-reload"])?;
+    systemctl(&["stop", WORKER, GATEWAY, NODE])
+}
+
+/// Does not wait, because the unit has no start timeout.
+pub(super) fn start_node() -> anyhow::Result<()> {
+    systemctl(&["enable", NODE, RENEWAL_TIMER])?;
+    systemctl(&["start", "--no-block", NODE, RENEWAL_TIMER])
+}
+
+pub(super) fn start_clients() -> anyhow::Result<()> {
+    systemctl(&["enable", GATEWAY, WORKER])?;
+    systemctl(&["start", "--no-block", GATEWAY, WORKER])
+}
+
+/// The `[Service]` lines that each unit needs for these settings.
+fn overrides(installation: &Installation, settings: &Settings) -> [(&'static str, String); 3] {
+    let node = match settings.listen.port() < FIRST_UNPRIVILEGED_PORT {
+        true => "CapabilityBoundingSet=CAP_NET_BIND_SERVICE\nAmbientCapabilities=CAP_NET_BIND_SERVICE\n",
+        false => "",
+    };
+    let store = quote(&format!("BACKUP_TO={}", settings.backup_to));
+    let mut worker = format!("Environment={store}\n");
+    if let Some(backups) = backup_directory(&settings.backup_to).filter(|path| *path != installation.default_backups) {
+        let writable = quote(&format!("-{}", backups.display()));
+        worker += &format!(
+            "ReadWritePaths={writable}\n{}\n[Unit]\nAfter=remote-fs.target\n",
+            expose(&backups)
+        );
+    }
+    [
+        (NODE, node.to_owned()),
+        (GATEWAY, expose(&settings.scanner_folder).to_owned()),
+        (WORKER, worker),
+    ]
+}
+
+/// Relaxes the sandbox where it would hide a directory.
+fn expose(directory: &Path) -> &'static str {
+    let is_under = |roots: &[&str]| roots.iter().any(|root| directory.starts_with(root));
+    if is_under(&["/home", "/root", "/run/user"]) {
+        "ProtectHome=read-only\n"
+    } else if is_under(&["/tmp", "/var/tmp"]) {
+        "PrivateTmp=no\n"
+    } else {
+        ""
+    }
+}
+
+/// Quotes text without control characters as one word of systemd.syntax(7).
+fn quote(text: &str) -> String {
+    format!(
+        "\"{}\"",
+        text.replace('\\', "\\\\").replace('"', "\\\"").replace('%', "%%")
+    )
+}
+
+/// Replaces a file by renaming, which also works for a running binary.
+fn write(path: &Path, content: &[u8], mode: u32) -> anyhow::Result<()> {
+    path.parent().map_or(Ok(()), |parent| create_directory(parent, 0o755))?;
+    let staged = path.with_extension("new");
+    std::fs::write(&staged, content)
+        .and_then(|()| std::fs::set_permissions(&staged, std::fs::Permissions::from_mode(mode)))
+        .and_then(|()| std::fs::rename(&staged, path))
+        .with_context(|| format!("writing {}", path.display()))
+}
+
+fn systemctl(arguments: &[&str]) -> anyhow::Result<()> {
+    execute("systemctl", arguments)
+}
+
+fn execute(program: &str, arguments: &[&str]) -> anyhow::Result<()> {
+    let output = Command::new(program)
+        .args(arguments)
+        .output()
+        .with_context(|| format!("starting {program}"))?;
+    let errors = String::from_utf8_lossy(&output.stderr);
+    ensure!(
+        output.status.success(),
+        "`{program} {}` failed: {}",
+        arguments.join(" "),
+        errors.trim()
+    );
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_path_stays_one_word_without_specifiers() {
+        assert_eq!(quote(r#"/mnt/a "b" %h\"#), r#""/mnt/a \"b\" %%h\\""#);
+    }
+}

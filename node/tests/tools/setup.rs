@@ -1,0 +1,362 @@
+//! `portcullis setup` in the foreground, from outside the checkout.
+
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+use std::time::Duration;
+
+use portcullis_identity::authority::{Authority, replace};
+use portcullis_identity::web::Web;
+use portcullis_test_support::Missing;
+use rustix::process::{Pid, Signal, kill_process};
+use serde_json::{Value, json};
+use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
+use tokio::process::{Child, Command};
+
+use crate::support::{DEADLINE, Timeouts, eventually, free_port, program};
+
+const CA: &str = "site/config/pki";
+
+/// A working directory, with an installation in `site`.
+struct Office {
+    dir: tempfile::TempDir,
+    port: u16,
+    /// The output of the latest `setup`.
+    summary: Value,
+}
+
+impl Office {
+    fn new() -> Self {
+        Self {
+            dir: tempfile::tempdir().unwrap(),
+            port: free_port().unwrap().port(),
+            summary: Value::Null,
+        }
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.dir.path().join(name)
+    }
+
+    fn command(&self, line: &str) -> Command {
+        let mut command = program();
+        command
+            .current_dir(self.dir.path())
+            .envs(Timeouts::Long.environment())
+            .args(line.split_whitespace());
+        command
+    }
+
+    async fn setup(&mut self, options: &str) -> Child {
+        let mut command = self.command(&format!("setup --dir site --port {} {options}", self.port));
+        let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
+        let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
+        let line = tokio::time::timeout(DEADLINE * 3, lines.next_line())
+            .await
+            .unwrap()
+            .unwrap();
+        self.summary = serde_json::from_str(&line.expect("setup prints a summary")).unwrap();
+        child
+    }
+
+    /// Runs a command with the endpoint and identity that `setup` printed.
+    async fn try_run(&self, line: &str) -> Result<Value, String> {
+        let mut command = self.command(line);
+        for (variable, key) in [("PORTCULLIS_ENDPOINT", "endpoint"), ("PORTCULLIS_IDENTITY", "identity")] {
+            command.envs(self.summary[key].as_str().map(|value| (variable, value)));
+        }
+        let output = tokio::time::timeout(DEADLINE * 3, command.output())
+            .await
+            .unwrap()
+            .unwrap();
+        match output.status.success() {
+            true => Ok(serde_json::from_slice(&output.stdout).unwrap_or_default()),
+            false => Err(format!("{line}: {}", String::from_utf8_lossy(&output.stderr))),
+        }
+    }
+
+    async fn run(&self, line: &str) -> Value {
+        Box::pin(self.try_run(line)).await.unwrap()
+    }
+
+    async fn wait_for(&self, line: &str, condition: impl Fn(&Value) -> bool) -> Value {
+        Box::pin(eventually(line, async || {
+            let output = self.try_run(line).await?;
+            if condition(&output) {
+                Ok(output)
+            } else {
+                Err(output.to_string())
+            }
+        }))
+        .await
+    }
+
+    /// Saves a scan in the scanner's folder, and waits until the cluster has it.
+    async fn scan(&self) {
+        let samples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/samples");
+        std::fs::copy(samples.join("declaration.xml"), self.path("declaration.xml")).unwrap();
+        self.run("announce --declaration declaration.xml --terminal T1").await;
+        std::fs::copy(samples.join("hidden.png"), self.path("site/scans/MSKU1234565.png")).unwrap();
+        self.wait_for("scanner ls", |listed| listed["scanners"][0]["scans_last_day"] == 1)
+            .await;
+    }
+
+    /// Fetches a page as a browser that trusts only the CA in the directory `ca`.
+    async fn browse(&self, ca: &str, host: &str, path: &str) -> Result<String, String> {
+        let web = Web::believing(Some(&self.path(ca).join("authority.pem"))).unwrap();
+        let mut stream = Box::pin(web.dial(host, self.port))
+            .await
+            .map_err(|error| error.to_string())?;
+        let request = format!(
+            "GET {path} HTTP/1.1\r\nHost: {host}:{}\r\nConnection: close\r\n\r\n",
+            self.port
+        );
+        stream.write_all(request.as_bytes()).await.unwrap();
+        let mut response = Vec::new();
+        let _ = stream.read_to_end(&mut response).await;
+        Ok(String::from_utf8_lossy(&response).into_owned())
+    }
+
+    /// Replaces all four certificates with ones that last this long.
+    fn shorten_certificates(&self, lifetime: Duration) {
+        let ca = Authority::open(&self.path(CA)).unwrap();
+        for name in ["node", "gateway", "worker", "root"] {
+            let file = self.path(&format!("site/config/{name}.pem"));
+            replace(&file, &ca.renew_file(&file, Some(lifetime)).unwrap().1.pem).unwrap();
+        }
+    }
+}
+
+/// The supervisor's child processes, oldest first.
+fn services(setup: &Child) -> Vec<i32> {
+    let id = setup.id().unwrap();
+    let children = std::fs::read_to_string(format!("/proc/{id}/task/{id}/children")).unwrap();
+    children.split_whitespace().map(|id| id.parse().unwrap()).collect()
+}
+
+async fn stop(mut setup: Child) {
+    let services = services(&setup);
+    kill_process(Pid::from_raw(setup.id().unwrap() as i32).unwrap(), Signal::TERM).unwrap();
+    assert!(setup.wait().await.unwrap().success());
+    assert!(services.iter().all(|id| !Path::new(&format!("/proc/{id}")).exists()));
+}
+
+#[tokio::test]
+#[ignore = "slow: setup"]
+async fn one_command_leads_to_a_decided_scan_and_a_new_address_keeps_the_offices_choices() {
+    let mut office = Office::new();
+    let setup = office
+        .setup("--address 127.0.0.1 --time-zone Africa/Accra --admin ana --role clerk")
+        .await;
+    let (console, url) = (
+        office.summary["console"].as_str().unwrap(),
+        office.summary["url"].as_str().unwrap(),
+    );
+    let page = office
+        .browse(CA, "127.0.0.1", url.strip_prefix(console).unwrap())
+        .await
+        .unwrap();
+    assert!(page.starts_with("HTTP/1.1 200"), "{page}");
+    let download = office.browse(CA, "127.0.0.1", "/authority.crt").await.unwrap();
+    assert!(download.contains("x-x509-ca-cert") && download.contains("spiffe://port"));
+    assert!(office.run("access ls person/ana").await.to_string().contains("clerk"));
+    assert_eq!(office.run("policy ls").await["policies"][0]["name"], "x-ray-only");
+    assert_eq!(office.run("lane ls").await["lanes"][0]["observe_only"], true);
+    assert!(
+        office
+            .try_run("setup --dir site")
+            .await
+            .unwrap_err()
+            .contains("already running")
+    );
+
+    office.scan().await;
+    office.run(&format!("pki issue --dir {CA} person ben")).await;
+    for role in ["officer", "image-analyst"] {
+        office
+            .run(&format!("access grant person/ben {role} --reason test"))
+            .await;
+    }
+    let ben = |line: &str| format!("--identity person-ben.pem {line}");
+    office.run(&ben("images start")).await;
+    let work = office
+        .wait_for(&ben("images next"), |next| next["work"]["tasks"][0].is_object())
+        .await;
+    let review = &work["work"]["tasks"][0]["review"];
+    office
+        .run(&ben(&format!(
+            "images verdict {review} suspicious --mark 79,40,85,62:dense"
+        )))
+        .await;
+    office
+        .wait_for(&ben("inspection seize MSKU1234565 --reason undeclared"), |_| true)
+        .await;
+
+    let policy = std::fs::read_to_string(office.path("site/config/x-ray-only.toml")).unwrap();
+    std::fs::write(
+        office.path("own.toml"),
+        policy.replace("\"x-ray-only\"", "\"commissioned\""),
+    )
+    .unwrap();
+    office.run("policy activate ./own.toml --reason trained").await;
+    office.run("lane enforce 9001 --reason accepted").await;
+    office.run("cluster backup --data-dir site/data --to saved").await;
+    stop(setup).await;
+
+    std::fs::rename(office.path("site/data"), office.path("lost")).unwrap();
+    assert!(
+        office
+            .try_run("setup --dir site")
+            .await
+            .unwrap_err()
+            .contains("restore a backup")
+    );
+    office
+        .run("cluster restore --config site/config/node.toml --from saved")
+        .await;
+    let setup = office.setup("--address 127.0.0.2").await;
+    assert!(
+        office.summary["url"]
+            .as_str()
+            .unwrap()
+            .starts_with("https://127.0.0.2:")
+    );
+    office.browse(CA, "127.0.0.2", "/healthz").await.unwrap();
+    assert_eq!(office.run("policy ls").await["policies"][0]["name"], "commissioned");
+    assert_eq!(office.run("lane ls").await["lanes"][0]["observe_only"], false);
+    let config = std::fs::read_to_string(office.path("site/config/node.toml")).unwrap();
+    assert!(config.contains("Africa/Accra"));
+    stop(setup).await;
+}
+
+#[tokio::test]
+#[ignore = "slow: setup"]
+async fn expired_certificates_are_renewed_and_a_running_gateway_loads_its_new_one() {
+    let mut office = Office::new();
+    stop(office.setup("--address 127.0.0.1").await).await;
+    office.shorten_certificates(Duration::ZERO);
+    let setup = office.setup("").await;
+    assert_eq!(office.run("setup --dir site --renew").await["renewed"], json!([]));
+
+    // The certificate that the gateway started with no longer works, and the node's crash makes it reconnect.
+    office.run(&format!("pki revoke --dir {CA} system/gateway")).await;
+    office.run("setup --dir site --renew").await;
+    let before = services(&setup);
+    kill_process(Pid::from_raw(before[0]).unwrap(), Signal::KILL).unwrap();
+    office.run("cluster wait --timeout 1m").await;
+    office.scan().await;
+    let after = services(&setup);
+    assert!(
+        !after.contains(&before[0]) && after.contains(&before[1]),
+        "{before:?} {after:?}"
+    );
+    stop(setup).await;
+}
+
+#[tokio::test]
+#[ignore = "slow: setup"]
+async fn browsers_get_the_offices_certificate_and_its_replacement() {
+    let mut office = Office::new();
+    for ca in ["first", "second"] {
+        office.run(&format!("pki init --dir {ca} --name office")).await;
+        office
+            .run(&format!(
+                "pki issue --dir {ca} node 9 --address localhost --to {ca}.pem"
+            ))
+            .await;
+    }
+    for (options, cause) in [
+        ("--address 127.0.0.1 --certificate first.pem", "not valid for 127.0.0.1"),
+        (
+            "--address localhost --certificate first.pem --key second.pem",
+            "cannot be used with the key",
+        ),
+        ("--address localhost --time-zone Mars", "--time-zone"),
+        ("--address localhost --scanner-folder .", "--scanner-folder"),
+    ] {
+        let error = office
+            .try_run(&format!("setup --dir site {options}"))
+            .await
+            .unwrap_err();
+        assert!(error.contains(cause) && !office.path("site").exists(), "{error}");
+    }
+    let setup = office.setup("--address localhost --certificate first.pem").await;
+    assert!(
+        office.summary["url"]
+            .as_str()
+            .unwrap()
+            .starts_with("https://localhost:")
+    );
+    office.browse("first", "localhost", "/healthz").await.unwrap();
+    office.run("scanner ls").await;
+
+    std::fs::rename(office.path("second.pem"), office.path("first.pem")).unwrap();
+    office.run("setup --dir site --renew").await;
+    Box::pin(eventually("the new certificate is served", async || {
+        office.browse("second", "localhost", "/healthz").await
+    }))
+    .await;
+    stop(setup).await;
+}
+
+#[tokio::test]
+#[ignore = "slow: setup"]
+async fn the_installation_grows_to_three_nodes() {
+    let mut office = Office::new();
+    let setup = office.setup("--address 127.0.0.1").await;
+    let mut nodes = Vec::new();
+    for node in [2, 3] {
+        let (address, port) = (free_port().unwrap(), office.port);
+        office
+            .run(&format!(
+                "pki invite --dir {CA} {node} --address {address} --join 127.0.0.1:{port}"
+            ))
+            .await;
+        let mut join = office.command(&format!("node join node-{node}.token --dir node-{node}"));
+        nodes.push(join.stderr(Stdio::null()).spawn().unwrap());
+        office.run(&format!("cluster wait --node {node} --timeout 1m")).await;
+    }
+    stop(setup).await;
+    let setup = office.setup("").await;
+    assert_eq!(
+        office.summary["endpoint"].as_str().unwrap().split(',').count(),
+        nodes.len() + 1
+    );
+    office.scan().await;
+    stop(setup).await;
+}
+
+#[tokio::test]
+#[ignore = "slow: setup"]
+async fn openssl_and_nss_import_a_pkcs12_file_only_with_its_password() {
+    let office = Office::new();
+    office.run("pki init --dir pki").await;
+    let issued = office.run("pki issue --dir pki person ana --pkcs12").await;
+    for (tool, script) in [
+        (
+            "openssl",
+            "openssl pkcs12 -in person-ana.p12 -nodes -passin pass:$0 | openssl pkey -check -noout",
+        ),
+        (
+            "pk12util",
+            "mkdir $0; certutil -N -d $0 --empty-password; pk12util -i person-ana.p12 -d $0 -W $0
+             certutil -K -d $0 | grep person/ana",
+        ),
+    ] {
+        let succeeds = |script: &str, argument: &str| {
+            let mut shell = std::process::Command::new("sh");
+            shell
+                .current_dir(office.dir.path())
+                .args(["-ec", script, argument])
+                .output()
+                .unwrap()
+                .status
+                .success()
+        };
+        if !succeeds("command -v $0", tool) {
+            Missing::Program(tool).skip("not installed");
+            continue;
+        }
+        assert!(succeeds(script, issued["password"].as_str().unwrap()), "{tool}");
+        assert!(!succeeds(script, "wrong"), "{tool}");
+    }
+}
