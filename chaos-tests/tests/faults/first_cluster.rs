@@ -64,9 +64,9 @@ struct Site {
 }
 
 impl Site {
-    /// Reports a skip and returns `None` if this host cannot run the containers.
-    fn make() -> Option<Self> {
-        let name = format!("pc{}", std::process::id());
+    /// Reports a skip and returns `None` if this host cannot run the containers. Each test needs its own `prefix`.
+    fn make(prefix: &str) -> Option<Self> {
+        let name = format!("{prefix}{}", std::process::id());
         if !rustix::process::geteuid().is_root() {
             Missing::Root.skip("systemd containers need root");
             return None;
@@ -213,7 +213,7 @@ impl Drop for Site {
 #[test]
 #[ignore = "slow: deployment"]
 fn the_pages_install_a_cluster_revoke_back_up_and_recover_from_the_last_node() {
-    let Some(mut site) = Site::make() else {
+    let Some(mut site) = Site::make("pc") else {
         return;
     };
     // As on a machine that runs 0.2.0.
@@ -221,6 +221,22 @@ fn the_pages_install_a_cluster_revoke_back_up_and_recover_from_the_last_node() {
                    systemctl start old; until getent passwd portcullis; do sleep 0.1; done";
     site.on("office", dynamic).unwrap();
     let ran = site.follow(INSTALLING, None);
+    for (machine, command) in [
+        (
+            "office",
+            "portcullis pki invite --dir pki 4 --address 10.0.0.4 --zone a --join 10.0.0.1:7401,10.0.0.2:7401",
+        ),
+        (
+            "node-4",
+            "PORTCULLIS_TOKEN=$PWD/node-4.token apt install --yes ./portcullis.deb",
+        ),
+        (
+            "office",
+            "portcullis cluster wait --node 4; portcullis cluster remove 4 --timeout 1m",
+        ),
+    ] {
+        site.on(machine, command).unwrap();
+    }
     site.on("office", "grep ^portcullis: /etc/passwd").unwrap();
     let again = site.on(
         "office",
@@ -300,4 +316,46 @@ fn the_pages_install_a_cluster_revoke_back_up_and_recover_from_the_last_node() {
                  portcullis cluster wait --config /etc/portcullis/node.toml
                  apt purge --yes portcullis; test ! -e /usr/bin/portcullis; test -d /var/lib/portcullis/data/tlog; ! test -e /etc/portcullis/node.pem";
     site.on("node-3", again).unwrap();
+}
+
+#[test]
+#[ignore = "slow: deployment"]
+fn setup_runs_under_systemd_from_the_package_and_from_the_bare_binary() {
+    let Some(mut site) = Site::make("ps") else {
+        return;
+    };
+    site.follow(INSTALLING, Some("setup"));
+    let bare = "dpkg-deb -x portcullis.deb /opt/unpacked; cp /opt/unpacked/usr/bin/portcullis /tmp/download; umask 077
+                /tmp/download setup --port 443 --backup-to '/mnt/night backups' | grep 'https://10.0.0.4:443/'
+                cp /opt/unpacked/usr/share/doc/portcullis/docs/samples/hidden.png /tmp/scan.png
+                chmod 644 /tmp/scan.png; mv /tmp/scan.png /srv/scans/MSKU1234565.png";
+    site.on("node-4", bare).unwrap();
+    for (machine, store) in [
+        ("node-1", "/var/lib/portcullis-backup"),
+        ("node-4", "/mnt/night%20backups"),
+    ] {
+        eventually("the scan arrives", || {
+            site.on(machine, "portcullis scanner ls | grep '\"scans_last_day\":1'")
+        });
+        eventually("the worker makes a backup", || site.on(machine, "portcullis backup"));
+        eventually("the backup is intact", || {
+            site.on(
+                machine,
+                &format!("portcullis cluster check-backup --from file://{store}"),
+            )
+        });
+        let private =
+            "for file in root.pem pki/authority.key; do runuser -u portcullis -- test ! -r /etc/portcullis/$file; done
+                       ! runuser -u nobody -- portcullis scanner ls --timeout 1s";
+        site.on(machine, private).unwrap();
+        // As after a long time without power.
+        let renewed = "systemctl is-active portcullis-renew.timer; systemctl stop portcullis
+                       portcullis pki renew --dir /etc/portcullis/pki /etc/portcullis/node.pem --days 1
+                       cp /etc/portcullis/node.pem /tmp/old.pem; systemctl start portcullis; portcullis cluster wait --timeout 1m
+                       ! cmp /etc/portcullis/node.pem /tmp/old.pem";
+        site.on(machine, renewed).unwrap();
+    }
+    site.follow(INSTALLING, Some("grow"));
+    site.on("node-1", "grep 10.0.0.3:7401 /etc/portcullis/gateway.environment")
+        .unwrap();
 }
