@@ -37,7 +37,7 @@ pub(crate) enum View {
 type Entry = (View, &'static str, &'static str, &'static str);
 
 #[rustfmt::skip]
-const VIEWS: [Entry; 14] = [
+const VIEWS: [Entry; 17] = [
     (View::Today, "/today", "TargetingService/GetSelectionStatus", "CaseworkService/ReassignInspection"),
     (View::Queue, "/queue", "InspectionService/ListCases", "InspectionService/Adjudicate"),
     (View::Reading, "/reading", "ReadingRoomService/GetReadingRoom", "ReadingRoomService/EndDuty"),

@@ -42,8 +42,8 @@ use portcullis_proto::v1::scanner_gateway_service_server::ScannerGatewayServiceS
 use portcullis_proto::v1::search_service_server::SearchServiceServer;
 use portcullis_proto::v1::sharing_service_server::SharingServiceServer;
 use portcullis_proto::v1::targeting_service_server::TargetingServiceServer;
-use portcullis_proto::v1::user_service_server::UserServiceServer;
 use portcullis_proto::v1::upload_service_server::UploadServiceServer;
+use portcullis_proto::v1::user_service_server::UserServiceServer;
 use portcullis_proto::v1::visit_service_server::VisitServiceServer;
 use portcullis_proto::v1::watchlist_service_server::WatchlistServiceServer;
 use portcullis_proto::v1::webhook_service_server::WebhookServiceServer;
@@ -235,7 +235,7 @@ const ALONE: [&str; 7] = [
     VisitServiceServer::<Gateway>::NAME,
 ];
 /// The node as a whole, and services that are of little use without a majority.
-const TOGETHER: [&str; 23] = [
+const TOGETHER: [&str; 26] = [
     "",
     AccessServiceServer::<Gateway>::NAME,
     AlarmServiceServer::<Gateway>::NAME,
