@@ -37,6 +37,7 @@ pub fn encode_waiting_case(
             .and_then(|explained| Some(encode_sum(explained.sums.first()?))),
         goods: goods_summary(case),
         radiation: case.radiation_alarm().map(encode_radiation_alarm),
+        images_cleared: audience == Audience::Customs && case.is_read_as_clear(),
         call: call_name(case),
         notes: match audience {
             Audience::Customs => case.targeting.notes.iter().filter(|note| !note.retracted).count() as u32,

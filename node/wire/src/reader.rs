@@ -147,6 +147,7 @@ impl Reader {
             worst: None,
             radiation: None,
             notes: 0,
+            images_cleared: false,
         }
     }
 

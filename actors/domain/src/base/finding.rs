@@ -166,7 +166,7 @@ finding_codes! {
     185 DocumentRefused "DOCUMENT_REFUSED" "A document that names the container was refused.",
     186 SameLoad "SAME_LOAD" "Several documents describe the same load, so their masses are not added.",
     // About transmission images.
-    200 ColumnsMissing "COLUMNS_MISSING" "Image columns are missing or duplicated.",
+    200 ColumnsMissing "COLUMNS_MISSING" "The image is cut off or incomplete.",
     201 ColumnsDisordered "COLUMNS_DISORDERED" "Image strips arrived out of order.",
     202 ImageUnusable "IMAGE_UNUSABLE" "An image, or a strip of it, is unusable.",
     203 NotPenetrated "NOT_PENETRATED" "The beam did not penetrate parts of the container.",

@@ -55,6 +55,12 @@ pub(crate) fn image_key(scan: &Scan) -> Digest {
 }
 
 impl Inspection {
+    /// Whether analysts have cleared an image, and every other review is clear too, or cancelled.
+    pub fn is_read_as_clear(&self) -> bool {
+        let worst = self.image_reviews.iter().filter_map(|one| one.outcome).max();
+        worst == Some(ImageVerdict::Clear) && self.image_reviews.iter().all(|one| one.settled.is_some())
+    }
+
     /// The review with this id.
     pub fn image_review(&self, id: EntryNo) -> Option<&ImageReview> {
         self.image_reviews.iter().find(|one| one.id == id)

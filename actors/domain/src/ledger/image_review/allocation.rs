@@ -1,6 +1,6 @@
 //! Allocating reviews at random among the analysts on duty, taking them back, and the alarms when nobody can take one.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::room::{OpenReview, Queue};
 use crate::base::codec::to_bytes;
@@ -11,7 +11,7 @@ use crate::ledger::validation::refuse;
 use crate::ledger::{Decision, Ledger};
 use crate::log::command::{AllocationCommand, ClusterCommand};
 use crate::log::event::Event;
-use crate::screening::image_review::{Duty, DutyEnd, HELD_MAX};
+use crate::screening::image_review::{Duty, DutyEnd, HELD_MAX, ImageSource};
 
 /// An analyst gets one of this many oldest reviews, so that timing a verdict does not choose the next image.
 const DRAWN_AMONG: usize = 8;
@@ -32,10 +32,13 @@ impl Ledger {
         );
         present.sort_by_cached_key(|(analyst, _)| Digest::of(&to_bytes(&(seed, (*analyst).clone()))));
         let mut taken = BTreeSet::new();
+        let mut planned = BTreeMap::<&Principal, EntryNo>::new();
         // Nobody gets a next image while a colleague has none.
         for place in 0..HELD_MAX {
             for &(analyst, duty) in present.iter().filter(|(_, duty)| duty.held.len() <= place) {
-                if let Some(review) = self.draw_review(analyst, duty, &taken, seed) {
+                let previous = planned.get(&analyst).or(duty.held.last()).copied();
+                if let Some(review) = self.draw_review(analyst, duty, previous, &taken, seed) {
+                    planned.insert(analyst, review);
                     taken.insert(review);
                     plan.push(AllocationCommand::Allocate {
                         review,
@@ -54,6 +57,7 @@ impl Ledger {
         &self,
         analyst: &Principal,
         duty: &Duty,
+        previous: Option<EntryNo>,
         taken: &BTreeSet<EntryNo>,
         seed: [u8; 32],
     ) -> Option<EntryNo> {
@@ -61,6 +65,20 @@ impl Ledger {
         let mut returned = self.room.returned_by(analyst).iter().copied();
         if let again @ Some(_) = returned.find(|id| !taken.contains(id) && self.may_take(analyst, duty, *id)) {
             return again;
+        }
+        // The containers of one image go to one analyst, who can then read it once.
+        if let Some(open) = previous.and_then(|id| self.open_review(id))
+            && let ImageSource::Scan(scan) = open.review.task.source
+        {
+            let others = self.inspections_with_scan(scan).filter(|no| *no != open.inspection);
+            let neighbour = others
+                .flat_map(|no| self.room.of_inspection(no))
+                .filter(|other| other.review.task.source == open.review.task.source)
+                .map(|other| other.review.id)
+                .find(|id| !taken.contains(id) && self.may_take(analyst, duty, *id));
+            if neighbour.is_some() {
+                return neighbour;
+            }
         }
         let mut oldest = Vec::new();
         for (queue, ids) in self

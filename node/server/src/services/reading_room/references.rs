@@ -7,6 +7,7 @@ use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::{PassNo, TerminalId};
 use portcullis_domain::image_review::ImageVerdict;
 use portcullis_domain::inspection::{Inspection, RecordedEvidence};
+use portcullis_domain::manifest::Manifest;
 use portcullis_domain::search::{Disposition, Query};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::reference_image::Relation;
@@ -45,7 +46,7 @@ pub(super) async fn list(
                 let is_related = match relation {
                     Relation::SameContainer => other.equipment.as_str() == query.container,
                     Relation::SameBill => true,
-                    _ => is_cleared(&other),
+                    _ => is_cleared(&other) && is_comparable(&case.manifest, &other.manifest),
                 };
                 let is_visible = terminals.is_empty() || terminals.contains(&other.terminal);
                 if is_related && is_visible && images.len() < EACH_MAX && seen.insert(other.no) {
@@ -83,13 +84,31 @@ fn searches(case: &Inspection) -> [Vec<Query>; 3] {
         bill: Some(bill.number.clone()),
         ..Query::default()
     });
-    let main = case.manifest.goods.iter().rev().max_by_key(|item| item.gross_mass_g);
-    let goods = main.and_then(|item| item.commodity_code.get(..4)).map(|heading| Query {
-        hs_codes: vec![heading.to_owned()],
+    [
+        vec![container],
+        bills.collect(),
+        Vec::from_iter(same_goods(&case.manifest)),
+    ]
+}
+
+/// The index has no term for empty containers, so [`is_comparable`] picks them from the latest releases.
+fn same_goods(manifest: &Manifest) -> Option<Query> {
+    let mut hs_codes = Vec::new();
+    if !manifest.empty {
+        let main = manifest.goods.iter().rev().max_by_key(|item| item.gross_mass_g)?;
+        hs_codes.push(main.commodity_code.get(..4)?.to_owned());
+    }
+    Some(Query {
+        hs_codes,
         dispositions: vec![Disposition::Released],
         ..Query::default()
-    });
-    [vec![container], bills.collect(), Vec::from_iter(goods)]
+    })
+}
+
+/// An empty container is compared with empty ones of its length, as far as both size codes are known.
+fn is_comparable(own: &Manifest, other: &Manifest) -> bool {
+    let mut codes = own.size_type.as_str().chars().zip(other.size_type.as_str().chars());
+    !own.empty || (other.empty && codes.next().is_none_or(|(own, other)| own == other))
 }
 
 /// Whether a released container shows what honest cargo looks like.
@@ -114,4 +133,26 @@ fn passes(case: &Inspection) -> BTreeMap<PassNo, Vec<&RecordedEvidence>> {
     }
     passes.retain(|pass, _| !case.scans.iter().any(|scan| scan.detached && scan.pass == *pass));
     passes
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_empty_container_is_compared_with_released_empty_ones_of_its_length() {
+        let manifest = |empty, size: &str| Manifest {
+            empty,
+            size_type: size.into(),
+            ..Manifest::default()
+        };
+        let own = manifest(true, "45G1");
+        assert!(same_goods(&own).unwrap().hs_codes.is_empty());
+        assert!(same_goods(&manifest(false, "45G1")).is_none());
+        let others = [(true, "42G1"), (true, ""), (true, "22G1"), (false, "45G1")];
+        assert_eq!(
+            others.map(|(empty, size)| is_comparable(&own, &manifest(empty, size))),
+            [true, true, false, false]
+        );
+    }
 }

@@ -41,6 +41,40 @@ fn the_seed_decides_who_gets_which_of_the_oldest_images(version: Version) {
 }
 
 #[apply(from_v5!)]
+fn the_containers_of_one_image_are_allocated_in_a_row(version: Version) {
+    let mut port = room(version, None);
+    for serial in 0..12_u8 {
+        let part = Scan {
+            position: serial % 2,
+            containers: 2,
+            ..record(&port, serial / 2, &format!("TSTU{serial:07}"))
+        };
+        submit(&mut port, &part, CLEAN);
+    }
+    sign_on(&mut port, "ida");
+    for _ in 0..6 {
+        allocate(&mut port);
+        let own = held(&port, "ida");
+        let source = |at: usize| port.ledger.open_review(own[at]).unwrap().review.task.source;
+        assert_eq!(source(0), source(1));
+        for review in own {
+            give(&mut port, "ida", review, Clear, ONCE).unwrap();
+        }
+    }
+}
+
+#[apply(from_v5!)]
+fn a_case_counts_as_cleared_only_once_its_second_reading_agrees(version: Version) {
+    for verdict in [Clear, Suspicious] {
+        let mut port = waiting(version);
+        read_as(&mut port, "ida", verdict, TWICE);
+        assert!(!port.case(BOX).is_read_as_clear());
+        read_as(&mut port, "jan", verdict, TWICE);
+        assert_eq!(port.case(BOX).is_read_as_clear(), verdict == Clear);
+    }
+}
+
+#[apply(from_v5!)]
 fn an_analyst_can_neither_choose_nor_skip_an_image(version: Version) {
     let mut port = backlog(version, 20);
     sign_on(&mut port, "ida");
