@@ -1,4 +1,6 @@
 // Deciding takes two steps. Without this module the server shows the summary as a page of its own. `changes.js` may replace the form.
+import { keyOf } from './viewer/dom.js';
+
 const current = () => document.querySelector('form[data-decide]');
 
 /** Leaves only the reasons and options that fit the chosen decision. */
@@ -33,8 +35,8 @@ function isAlone(form) {
 // After a decision's key, a digit chooses among its reasons. A held Enter key must not sign.
 document.addEventListener('keydown', (event) => {
   if (event.key === 'Enter' && event.repeat && event.target.closest('#sign')) event.preventDefault();
-  if (event.target.name !== 'ruling' || !/^[1-9]$/.test(event.key) || event.ctrlKey || event.metaKey || event.altKey) return;
-  const option = current()?.querySelectorAll('[name=code] option:enabled')[Number(event.key)];
+  if (event.target.name !== 'ruling' || !/^[1-9]$/.test(keyOf(event)) || event.ctrlKey || event.metaKey || event.altKey) return;
+  const option = current()?.querySelectorAll('[name=code] option:enabled')[Number(keyOf(event))];
   if (!option) return;
   event.preventDefault();
   option.selected = true;

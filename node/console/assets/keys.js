@@ -1,4 +1,6 @@
 // Keys. Every page works without them; single letters can be switched off (WCAG 2.1.4).
+import { keyOf } from './viewer/dom.js';
+
 const rows = () => [...document.querySelectorAll('[data-row]')];
 const peek = document.getElementById('peek');
 const off = () => localStorage.getItem('keys') === 'off';
@@ -41,23 +43,24 @@ help.querySelector('[data-do=close]').addEventListener('click', () => help.close
 
 let before = '';
 document.addEventListener('keydown', (event) => {
-  if (event.key === 'Escape' && menu) menu.open = false;
+  const key = keyOf(event);
+  if (key === 'Escape' && menu) menu.open = false;
   if (event.defaultPrevented) return;
   const typing = event.target.matches?.('input:not([type=radio]), select, textarea');
   if (typing || event.ctrlKey || event.metaKey || event.altKey || document.querySelector('dialog[open]')) return;
-  if (event.key === '?') return help.showModal();
-  if (event.key === 'Enter' && event.target === document.body) return row()?.querySelector('a').click();
+  if (key === '?') return help.showModal();
+  if (key === 'Enter' && event.target === document.body) return row()?.querySelector('a').click();
   if (off()) return;
-  const ruling = document.querySelector(`[data-key="${CSS.escape(event.key)}"]`);
-  const page = before === 'g' && { q: 'queue', e: 'examinations', t: 'targeting', l: 'lanes', a: 'alarms', c: 'cluster' }[event.key];
-  before = event.key;
+  const ruling = document.querySelector(`[data-key="${CSS.escape(key)}"]`);
+  const page = before === 'g' && { q: 'queue', e: 'examinations', t: 'targeting', l: 'lanes', a: 'alarms', c: 'cluster' }[key];
+  before = key;
   if (page) location.href = `/${page}`;
-  else if (event.key === 'j') move(1);
-  else if (event.key === 'k') move(-1);
-  else if (event.key === 'c') row()?.querySelector('button')?.click();
-  else if (event.key === 'p') document.getElementById('pause')?.click();
-  else if (event.key === 'x') document.querySelector('.film[tabindex]:not([hidden], [inert] *)')?.focus();
-  else if (event.key === 'n') document.getElementById('next')?.click();
-  else if (event.key === '/') { event.preventDefault(); document.querySelector('.seek input')?.focus(); }
+  else if (key === 'j') move(1);
+  else if (key === 'k') move(-1);
+  else if (key === 'c') row()?.querySelector('button')?.click();
+  else if (key === 'p') document.getElementById('pause')?.click();
+  else if (key === 'x') document.querySelector('.film[tabindex]:not([hidden], [inert] *)')?.focus();
+  else if (key === 'n') document.getElementById('next')?.click();
+  else if (key === '/') { event.preventDefault(); document.querySelector('.seek input')?.focus(); }
   else if (ruling?.checkVisibility()) { ruling.click(); ruling.focus(); }
 });

@@ -77,7 +77,7 @@ pub(crate) async fn answer(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(S
 fn one(frame: &Frame, alarm: &pb::Alarm, instruction: Option<&str>) -> Markup {
     let now = frame.now();
     let (kind, about) = subject(alarm);
-    let (title, detail) = (happened(alarm), sentence(&alarm.detail));
+    let (title, detail) = (happened(alarm), sentence(&crate::catalogue::plain_alarm(&alarm.detail)));
     html! {
         section.rule.alarm id=(alarm.name) {
             header {

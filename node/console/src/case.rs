@@ -123,10 +123,10 @@ async fn show(api: ApiClient, frame: Frame, inspection: u64, sent: &Fields, refu
         div.case data-container=(case.equipment_id) {
             div.lead {
                 p.paper { b { (say!("record-title")) } }
-                (head(&frame, case, &links, &open, casework.radiation.is_some()))
+                (head(&frame, case, &links, casework.radiation.is_some()))
                 div data-live="radiation" { (notes::radiation(&casework)) (crate::air::case_warning(case)) }
                 @if let Some(unreadable) = &unreadable { div role="alert" { b { (say!("casework-unreadable")) } (unreadable) } }
-                div data-live="controls" { (hits) @if is_adverse { (verdicts) } @if selected { (grounds) } }
+                div data-live="controls" { (hits) @if selected { (grounds) } }
                 @if let Some(scan) = scans.first() { (image(api, case, scan, &casework.notes, tools()).await) }
                 div.declared data-live="declared" { (declaration::goods(case)) (selection::parties(api, &frame, case, search::trader_address).await) }
             }
@@ -139,6 +139,7 @@ async fn show(api: ApiClient, frame: Frame, inspection: u64, sent: &Fields, refu
                 }
                 (changes::notice(&format!("/case/{inspection}"), case, &found.timeline, sent.get("since")))
                 div data-live="decision" { (panel) }
+                div.conditions data-live="conditions" { (open) @if is_adverse { (verdicts) } }
             }
             div.rest {
                 (related)
@@ -169,7 +170,7 @@ async fn show(api: ApiClient, frame: Frame, inspection: u64, sent: &Fields, refu
             }
         }
         @if frame.may("InspectionService/Adjudicate") { a.btn.jump href="#decide" { (say!("decide")) } }
-        script type="module" src="/case.js" {}
+        (crate::assets::script("/case.js"))
     };
     let title = format!("{}, {}", case.equipment_id, verdict::status(case));
     frame.page(View::Queue, &title, "", &content)
@@ -181,7 +182,7 @@ pub(crate) async fn evidence_only(api: &ApiClient, frame: &Frame, case: &pb::Ins
     html! {
         div.case {
             div.lead {
-                (head(frame, case, &Markup::default(), &Markup::default(), false))
+                (head(frame, case, &Markup::default(), false))
                 @for scan in &scans { (image(api, case, scan, &[], Tools::Viewing).await) (image_findings(scan)) }
                 (declaration::goods(case))
             }
@@ -207,8 +208,8 @@ fn image_findings(scan: &Scan<'_>) -> Markup {
     html! { (viewer::table(scan)) (evidence::findings(&scan.evidence.findings)) }
 }
 
-/// `open` is the release gate, which takes the place of the next step.
-fn head(frame: &Frame, case: &pb::Inspection, links: &Markup, open: &Markup, radiates: bool) -> Markup {
+/// Names the next step only if the release conditions do not.
+fn head(frame: &Frame, case: &pb::Inspection, links: &Markup, radiates: bool) -> Markup {
     let now = frame.now();
     let concluded = score_breakdown::explained(case);
     let standing = case.headline.as_ref().map(pb::Headline::status);
@@ -232,7 +233,6 @@ fn head(frame: &Frame, case: &pb::Inspection, links: &Markup, open: &Markup, rad
             }
             p.verdict #headline { (verdict::sentence(case)) }
             (verdict::key_facts(case))
-            (open)
             @if let Some(step) = verdict::next_step(case).filter(|_| needs_step) {
                 p.step.noprint {
                     b { (say!("step-next")) } " " @if warns { (say!("step-radiation")) } @else { (step) }

@@ -112,6 +112,34 @@ pub(crate) fn detail(text: &str) -> Option<String> {
     (language() == Language::German && text.contains(char::is_lowercase)).then(|| GERMAN.get(text))?
 }
 
+/// An alarm's English detail without the internal names of stages. The detail is replicated state, so it cannot change at its source.
+pub(crate) fn plain_alarm(detail: &str) -> String {
+    let stages = [
+        ("announced", "not released"),
+        ("profiled", "not released"),
+        ("queued", "awaiting a scan"),
+        ("assigned", "called to a lane"),
+        ("in_pass", "being scanned"),
+        ("under_review", "held for review"),
+    ];
+    stages.iter().fold(detail.to_owned(), |text, (stage, words)| {
+        text.replace(&format!("left and is {stage}"), &format!("left while {words}"))
+    })
+}
+
+/// The reason of a name match in German, if that is the reader's language and the catalogue has each of its parts.
+pub(crate) fn match_reason(text: &str) -> Option<String> {
+    static GERMAN: LazyLock<Catalogue> = LazyLock::new(|| Catalogue::read(include_str!("../texts/de/matches.po")));
+    if language() != Language::German {
+        return None;
+    }
+    let parts = text.split("; ").map(|part| {
+        let (words, cost) = part.split_at(part.rfind(" (-").unwrap_or(part.len()));
+        Some(GERMAN.get(words)? + cost)
+    });
+    Some(parts.collect::<Option<Vec<_>>>()?.join("; "))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -136,5 +164,25 @@ mod tests {
             assert_eq!(in_german(|| detail(english)).unwrap(), german);
             assert_eq!(detail(english), None);
         }
+    }
+
+    #[test]
+    fn an_exit_alarm_has_no_internal_stage() {
+        assert_eq!(
+            plain_alarm("A1 left and is under_review; gate west"),
+            "A1 left while held for review; gate west"
+        );
+    }
+
+    #[test]
+    fn the_reason_of_a_name_match_is_german_and_keeps_the_names() {
+        let english = r#""zarvo" sounds like "sarvo" (-4); legal form none, listed "ooo" (-2); same country RU"#;
+        let german = r#""zarvo" klingt wie "sarvo" (-4); Rechtsform: keine, gelistet: "ooo" (-2); gleiches Land RU"#;
+        assert_eq!(in_german(|| match_reason(english)).unwrap(), german);
+        assert_eq!(match_reason(english), None);
+        assert_eq!(
+            in_german(|| match_reason("different word order (-1); a new reason")),
+            None
+        );
     }
 }

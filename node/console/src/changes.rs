@@ -103,7 +103,7 @@ pub(crate) fn notice(path: &str, case: &pb::Inspection, timeline: &[pb::Event], 
             p.problem #new-images hidden { (say!("changes-images")) " " button type="button" { (say!("changes-show-images")) } }
             p.problem #unsent hidden { (say!("changes-unsent")) " " span.typed {} }
         }
-        script type="module" src="/changes.js" {}
+        (crate::assets::script("/changes.js"))
     }
 }
 

@@ -121,9 +121,15 @@ async fn candidates(api: &ApiClient, frame: &Frame, inspection: u64) -> Result<V
             .into_inner()
             .images
         {
+            let is_empty = one
+                .inspection
+                .iter()
+                .flat_map(|case| &case.manifest)
+                .any(|manifest| manifest.empty);
             let why = match one.relation() {
                 Relation::SameContainer => say!("compare-same-container"),
                 Relation::SameBill => say!("compare-same-bill"),
+                _ if is_empty => say!("compare-empty"),
                 _ => say!("compare-same-heading"),
             };
             all.extend(side_view(one.inspection.unwrap_or_default(), why));
@@ -172,6 +178,7 @@ pub(crate) async fn comparable(api: ApiClient, frame: Frame, Path(inspection): P
                     }
                 }
             }
+            li.m.left-out hidden { (say!("compare-left-out")) }
         }
     };
     alone(&say!("compare-choose"), &content).into_response()
@@ -200,7 +207,7 @@ pub(crate) async fn page(api: ApiClient, frame: Frame, Path(inspection): Path<u6
             div.station-bar { b { (say!("compare-title")) } a href=(back) { (say!("exams-open-case")) } }
             div.sheets { (station::sheet("", &viewer.figure(&fallback), &about, &Markup::default())) }
         }
-        script type="module" src="/xray.js" {}
+        (crate::assets::script("/xray.js"))
     };
     frame.page(View::Queue, &say!("compare-title"), "", &content)
 }

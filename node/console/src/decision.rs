@@ -140,7 +140,7 @@ pub(crate) async fn panel(
             }
             @if (ruled || taken.is_some() || !waits) && !sent.get("reason").is_empty() { p { (say!("changes-unsent")) " " span.typed { (sent.get("reason")) } } }
             (handover)
-            script type="module" src="/decide.js" {}
+            (crate::assets::script("/decide.js"))
         }
     }
 }

@@ -9,7 +9,6 @@ mod work_list;
 
 use axum::Router;
 use axum::extract::{Form, Path, Query};
-use axum::http::header::CONTENT_TYPE;
 use axum::response::Response;
 use axum::routing::{get, post};
 use maud::{Markup, html};
@@ -31,10 +30,6 @@ const READ: &str = "ExaminationService/GetExamination";
 const RECORD: &str = "ExaminationService/RecordExamination";
 
 pub(crate) fn routes() -> Router<Backend> {
-    let script = (
-        [(CONTENT_TYPE, "text/javascript; charset=utf-8")],
-        include_str!("../assets/photos.js"),
-    );
     Router::new()
         .route("/examinations", get(work_list::page))
         .route("/examinations/{inspection}", get(page).post(record))
@@ -42,7 +37,6 @@ pub(crate) fn routes() -> Router<Backend> {
         .route("/examinations/{inspection}/air", post(air_form::record))
         .route("/examinations/{inspection}/photos", post(photos::upload))
         .route("/examinations/{inspection}/photos/{photo}", get(photos::get))
-        .route("/photos.js", get(move || async move { script }))
 }
 
 /// An inspection's examinations, for other pages.

@@ -238,6 +238,7 @@ impl Frame {
                 @if self.may("SearchService/SearchInspections") { (navigation::search(sought)) }
                 div.state {
                     (self.stamp())
+                    a.to-help href="/help" { (say!("help-title")) }
                     a.who href="/me" data-name=(self.name) { @if self.officer().is_empty() { (say!("set-name")) } @else { (person(self.officer())) } }
                     @if self.can_leave {
                         form method="post" action="/logout" { button.flat { (say!("log-out")) } }
@@ -259,8 +260,8 @@ impl Frame {
                 (languages(&self.here()))
             }
             (keys(view))
-            script type="module" src="/live.js" {}
-            script type="module" src="/keys.js" {}
+            (crate::assets::script("/live.js"))
+            (crate::assets::script("/keys.js"))
         };
         page(title, live, &content).into_response()
     }
@@ -384,6 +385,7 @@ fn keys(view: View) -> Markup {
     ];
     let of_reading = vec![
         ("c s r", say!("key-verdict")),
+        ("s 1–9", say!("key-adopt")),
         ("n", say!("key-remark")),
         ("j k", say!("key-comparable")),
     ];
@@ -424,8 +426,8 @@ fn page(title: &str, live: &str, content: &Markup) -> Markup {
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 title { (title) " · Portcullis" }
                 @if !live.is_empty() { meta name="live" content=(live); }
-                link rel="icon" href="/icon.svg";
-                link rel="stylesheet" href="/console.css";
+                link rel="icon" href=(crate::assets::address("/icon.svg"));
+                link rel="stylesheet" href=(crate::assets::address("/console.css"));
             }
             body { (content) }
         }

@@ -64,11 +64,17 @@ fn name(entry: &pb::GateEntry) -> String {
     of_code("gate", &entry.kind, "").unwrap_or_else(|| entry.description.trim_end_matches('.').to_owned())
 }
 
-/// The list under the headline. `finds` says what the examination found, if the reader may know.
+/// The list of open conditions. `finds` says what the examination found, if the reader may know.
 pub(crate) fn list(frame: &Frame, case: &pb::Inspection, policy: &pb::Policy, finds: &str) -> Markup {
     let holds = case.visit.iter().flat_map(|visit| &visit.holds);
     let agencies = BTreeSet::from_iter(holds.map(|hold| agency(hold.agency())));
     let agencies = Vec::from_iter(agencies).join(", ");
+    // The decision that closes an analyst's suspicion closes the automatic one too.
+    let is_merged = has(case, "suspicious_image") && has(case, "suspicious_scan");
+    let entries = case
+        .release_gate
+        .iter()
+        .filter(|entry| !is_merged || entry.kind != "suspicious_scan");
     html! {
         @if !case.release_gate.is_empty() {
             section.notice.gate #gate aria-labelledby="gate-title" {
@@ -77,7 +83,7 @@ pub(crate) fn list(frame: &Frame, case: &pb::Inspection, policy: &pb::Policy, fi
                     @if let Some(instruction) = case.instruction { p #instruction { (instruction_sentence(instruction)) } }
                 }
                 ul {
-                    @for entry in &case.release_gate {
+                    @for entry in entries {
                         @let unknown = of_code("gate", &entry.kind, "").is_none();
                         li data-kind=(entry.kind) {
                             p lang=[unknown.then_some("en")] {
@@ -88,6 +94,7 @@ pub(crate) fn list(frame: &Frame, case: &pb::Inspection, policy: &pb::Policy, fi
                                     "."
                                 }
                                 " " (step(case, entry))
+                                @if is_merged && entry.kind == "suspicious_image" { " " a.noprint href="#scans" { (say!("scans-title", count = case.scans.len())) } }
                                 @if let Some((address, label)) = link(frame, case, &entry.kind) { " " a.noprint href=(address) { (label) } }
                             }
                             @if let Some(closer) = closer(case, policy, entry) {
@@ -251,5 +258,22 @@ mod tests {
             ..pb::Headline::default()
         });
         assert_eq!(verdict::status(&case), "Awaiting manifest");
+    }
+
+    #[test]
+    fn the_analysts_suspicion_and_the_automatic_one_are_one_condition() {
+        let shown = |kinds: &[&str]| {
+            list(
+                &Frame::default(),
+                &gated(pb::Stage::Held, kinds),
+                &pb::Policy::default(),
+                "",
+            )
+            .into_string()
+        };
+        let both = shown(&["suspicious_image", "suspicious_scan"]);
+        assert!(both.matches("<li").count() == 1 && both.contains("#scans"), "{both}");
+        assert!(shown(&["suspicious_scan"]).contains("Suspicious scan"));
+        assert!(!shown(&["suspicious_image"]).contains("#scans"));
     }
 }

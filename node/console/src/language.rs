@@ -77,6 +77,7 @@ impl Language {
                 concat!(
                     include_str!(concat!("../texts/", $code, "/shift.ftl")),
                     include_str!(concat!("../texts/", $code, "/air.ftl")),
+                    include_str!(concat!("../texts/", $code, "/help.ftl")),
                     include_str!(concat!("../texts/", $code, "/case.ftl")),
                     include_str!(concat!("../texts/", $code, "/desk.ftl")),
                     include_str!(concat!("../texts/", $code, "/uploads.ftl")),

@@ -6,6 +6,7 @@
 //! | `api_client` | API calls on behalf of the user, with retries |
 //! | `browser` | what comes from a browser: cookies, and requests that another site has sent |
 //! | `frame` | what all pages have in common |
+//! | `assets`, `help` | versioned addresses of scripts and styles; the built-in help |
 //! | `words` | how containers, times, chances and the port's own words are written |
 //! | `login` | logging in and out |
 //! | `account`, `people` | one's own local account; the administration of all of them |
@@ -39,6 +40,7 @@ mod account;
 mod air;
 mod alarms;
 mod api_client;
+mod assets;
 mod bills;
 mod browser;
 mod case;
@@ -58,6 +60,7 @@ mod form;
 mod frame;
 mod gate;
 mod handover;
+mod help;
 mod history;
 mod image_verdicts;
 mod inspection;
@@ -99,7 +102,7 @@ mod words;
 use std::convert::Infallible;
 
 use axum::Router;
-use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
+use axum::http::header::CONTENT_TYPE;
 use axum::middleware::from_fn;
 use axum::routing::{get, post};
 use tonic::body::Body;
@@ -116,16 +119,6 @@ pub type Backend = BoxCloneSyncService<Request<Body>, Response<Body>, Infallible
 
 /// All pages.
 pub fn pages(backend: Backend) -> Router {
-    let asset = |kind: &'static str, content: &'static str| {
-        let headers = [(CONTENT_TYPE, kind), (CACHE_CONTROL, "max-age=3600")];
-        get(move || async move { (headers, content) })
-    };
-    let script = |content| asset("text/javascript; charset=utf-8", content);
-    let modules = viewer::images::SCRIPTS
-        .iter()
-        .fold(Router::new(), |all, &(address, source)| {
-            all.route(address, script(source))
-        });
     Router::new()
         .route("/", get(frame::home))
         .route("/live/frame", get(frame::live))
@@ -144,6 +137,7 @@ pub fn pages(backend: Backend) -> Router {
         .route("/practice", get(practice::draw))
         .route("/practice/{inspection}", get(practice::page).post(practice::answer))
         .route("/me", get(me::page).post(me::rename))
+        .route("/help", get(help::page))
         .route("/language", post(language::choose))
         .route("/alarms", get(alarms::page).post(alarms::answer))
         .route("/alarms/instruction", post(alarms::instruct))
@@ -180,15 +174,31 @@ pub fn pages(backend: Backend) -> Router {
         .layer(from_fn(frame::claimed::store))
         .layer(from_fn(language::speak))
         .layer(from_fn(browser::check))
+        .merge(assets::versioned(static_files()))
+}
+
+fn static_files() -> Router {
+    let asset = |kind: &'static str, content: &'static str| {
+        let headers = [(CONTENT_TYPE, kind)];
+        get(move || async move { (headers, content) })
+    };
+    let script = |content| asset("text/javascript; charset=utf-8", content);
+    let modules = viewer::images::SCRIPTS
+        .iter()
+        .fold(Router::new(), |all, &(address, source)| {
+            all.route(address, script(source))
+        });
+    Router::new()
         .route("/console.css", asset("text/css; charset=utf-8", frame::STYLE))
         .route("/icon.svg", asset("image/svg+xml", include_str!("../assets/icon.svg")))
         .route("/live.js", script(include_str!("../assets/live.js")))
         .route("/keys.js", script(include_str!("../assets/keys.js")))
-        .route("/xray.js", script("import '/viewer/embedded.js';"))
+        .route("/xray.js", script("import './viewer/embedded.js';"))
         .merge(modules)
         .route("/changes.js", script(include_str!("../assets/changes.js")))
         .route("/case.js", script(include_str!("../assets/case.js")))
         .route("/today.js", script(include_str!("../assets/today.js")))
+        .route("/photos.js", script(include_str!("../assets/photos.js")))
         .route("/proof.js", script(include_str!("../assets/proof.js")))
         .route("/decide.js", script(include_str!("../assets/decide.js")))
 }

@@ -155,7 +155,7 @@ fn proved(proof: &pb::GetProofResponse) -> Markup {
                 pre tabindex="0" { (SHELL) (file) }
             }
         }
-        script type="module" src="/proof.js" {}
+        (crate::assets::script("/proof.js"))
     }
 }
 

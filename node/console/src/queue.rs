@@ -150,7 +150,7 @@ fn row(frame: &Frame, now: u64, case: &pb::WaitingCase) -> Markup {
         tr.urgent[case.radiation.is_some()] id=(format!("case-{}", inspection.number)) data-row="" {
             td.due { (deadline(now, case)) }
             td.box { a href=(address) { (container(&inspection.equipment_id)) } @if inspection.exercise.is_some() { " " (mark()) } @if case.notes > 0 { div.s.m { (say!("notes-count", count = case.notes)) } } }
-            td.proposal { (selection::proposal(&inspection)) }
+            td.proposal { (selection::proposal(&inspection)) @if case.images_cleared { div.s.m { (say!("verdicts-cleared")) } } }
             td.reason { div { (radiation(case)) (verdict::because(case)) } template { (preview(now, case)) } }
             td.goods.m { div { (case.goods) } }
             td.officer.s { (officer(frame, now, &inspection)) }
@@ -214,5 +214,22 @@ fn preview(now: u64, case: &pb::WaitingCase) -> Markup {
             @if let Some(due) = inspection.due_at_ms { dt { (say!("due-to-leave")) } dd { (time(due, now)) } }
         }
         a.btn href=(address) { (say!("open-the-case")) " " kbd { "Enter" } }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_row_says_that_an_analyst_has_cleared_the_scan() {
+        for images_cleared in [false, true] {
+            let case = pb::WaitingCase {
+                images_cleared,
+                ..Default::default()
+            };
+            let shown = row(&Frame::default(), 0, &case).into_string();
+            assert_eq!(shown.contains("Cleared by an analyst"), images_cleared);
+        }
     }
 }

@@ -10,7 +10,7 @@ use crate::language::say;
 use crate::viewer::film::{Film, detail};
 use crate::viewer::tools::alert;
 use crate::viewer::{self, Scan, images};
-use crate::words::{container, dated, number, source};
+use crate::words::{container, dated, hex, number, source};
 use crate::{declaration, notes, verdict};
 
 /// Findings that tell an analyst what the image cannot show.
@@ -66,6 +66,21 @@ fn share(evidence: &pb::Evidence) -> Option<String> {
         text if text.contains("the left one") => Some(say!("station-left")),
         text if text.contains("the right one") => Some(say!("station-right")),
         _ => Some(say!("station-either")),
+    }
+}
+
+/// For an image of two containers that is read as a whole: the choice of one verdict for both. A script enables it once the other
+/// container's goods are shown.
+pub(crate) fn both_field(case: &pb::Inspection) -> Markup {
+    let is_whole = |one: &&pb::Evidence| share(one) == Some(say!("station-either"));
+    let pass = case.evidence.iter().find(is_whole).map(|one| one.pass);
+    html! {
+        @if let Some(record) = case.scans.iter().find(|one| Some(one.pass) == pass) {
+            label.both {
+                input type="checkbox" name="both" value=(hex(&record.id)) disabled aria-keyshortcuts="h";
+                (say!("station-both")) kbd aria-hidden="true" { "h" }
+            }
+        }
     }
 }
 

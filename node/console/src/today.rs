@@ -1,4 +1,4 @@
-//! Today: a supervisor's first page. Six figures, each with its last seven days and a link to the list behind it.
+//! Today: a supervisor's first page. Key figures with their last seven days, each linked to the list behind it.
 
 use axum::response::{IntoResponse as _, Response};
 use maud::{Markup, html};
@@ -27,6 +27,7 @@ struct Now {
     requests: Vec<pb::PendingApproval>,
     budget: pb::GetSelectionStatusResponse,
     calls: pb::ListVesselCallsResponse,
+    room: pb::GetReadingRoomResponse,
     /// When the policy was activated, if the trends go back further.
     policy_since: Option<u64>,
 }
@@ -49,7 +50,7 @@ pub(crate) async fn page(api: ApiClient, frame: Frame) -> Response {
                 header.page-head { h1 { (say!("today")) } span.m { (say!("today-trends")) } }
                 (figures)
                 @if frame.is_simulated() { (suggestions()) }
-                script type="module" src="/today.js" {}
+                (crate::assets::script("/today.js"))
             };
             frame.page(View::Today, &say!("today"), "", &content)
         }
@@ -88,6 +89,11 @@ async fn now(api: &ApiClient, frame: &Frame) -> Result<Now, Status> {
             .await;
         calls = listed?.into_inner();
     }
+    let mut room = pb::GetReadingRoomResponse::default();
+    if frame.status.cluster_version >= 5 && frame.may("ReadingRoomService/GetReadingRoom") {
+        let request = pb::GetReadingRoomRequest::default();
+        room = api.reading_room().get_reading_room(request).await?.into_inner();
+    }
     let policy = api.policies().get_policy(pb::GetPolicyRequest::default()).await.ok();
     let activated = policy.and_then(|one| Some(one.into_inner().record?.activation?.at_ms));
     Ok(Now {
@@ -96,6 +102,7 @@ async fn now(api: &ApiClient, frame: &Frame) -> Result<Now, Status> {
         requests: requests.into_inner().approvals,
         budget,
         calls,
+        room,
     })
 }
 
@@ -188,9 +195,27 @@ fn tiles(frame: &Frame, now: &Now, week: &Week) -> Markup {
         div #today {
             @if let Some(status) = &week.problem { p.caution role="status" { (say!("today-no-trends")) " " (said(status)) } }
             @else if !frame.may(REPORT) { p.m { (say!("today-no-reports")) } }
-            div.tiles { @for tile in &tiles { (tile.show()) } }
+            div.tiles { @for tile in unread(&now.room).into_iter().chain(tiles) { (tile.show()) } }
         }
     }
+}
+
+/// None for a port without a reading room.
+fn unread(room: &pb::GetReadingRoomResponse) -> Option<Tile> {
+    (room.enabled || room.waiting > 0).then(|| Tile {
+        id: "unread",
+        title: say!("today-unread"),
+        link: "/reading/room".to_owned(),
+        figure: number(room.waiting.into()),
+        unit: say!("today-unread-unit"),
+        alert: (room.waiting > 0 && room.analysts.is_empty()).then(|| phrase!("room-unstaffed")),
+        details: html! {
+            @if let Some(at) = room.oldest_at_ms { p { (say!("room-oldest")) ": " (span(room.port_time_ms.saturating_sub(at))) } }
+            p { (say!("room-on-duty")) ": " (room.analysts.len()) }
+            p { (say!("room-disputes")) ": " (room.disputed) }
+        },
+        trend: Markup::default(),
+    })
 }
 
 fn backlog(frame: &Frame, now: &Now, week: &Week) -> Tile {
@@ -357,7 +382,7 @@ fn trend(what: &str, days: &[Option<u64>], show: fn(u64) -> String) -> Markup {
     let values = Vec::from_iter(days.iter().map(|day| or_dash(*day, show))).join(", ");
     html! {
         figure.trend {
-            svg width=(days.len() * STEP) height=(HEIGHT) role="img" aria-label=(format!("{what}: {values}")) {
+            svg width=(days.len() * STEP) height=(HEIGHT) viewBox=(format!("0 0 {} {HEIGHT}", days.len() * STEP)) role="img" aria-label=(format!("{what}: {values}")) {
                 title { (values) }
                 @for (at, day) in days.iter().enumerate() {
                     @if let Some(value) = day {
@@ -406,12 +431,16 @@ mod tests {
             requests: Vec::new(),
             budget: Default::default(),
             calls: Default::default(),
+            room: Default::default(),
             policy_since: Some(DAY_MS),
         };
         let shown = budget(&Frame::of("", &[]), &now, &Week::default())
             .details
             .into_string();
-        assert!(shown.contains("in force since <time"), "{shown}");
+        assert!(
+            shown.contains("in force since <time") && !shown.contains("every container"),
+            "{shown}"
+        );
     }
 
     #[test]
@@ -434,5 +463,20 @@ mod tests {
         ];
         let due = Vec::from_iter(due(&calls, DAY_MS).into_iter().map(|(_, one)| one.id.as_str()));
         assert_eq!(due, ["late", "tomorrow", "undated"]);
+    }
+
+    #[test]
+    fn unread_scans_are_counted_where_analysts_read() {
+        assert!(unread(&pb::GetReadingRoomResponse::default()).is_none());
+        let room = pb::GetReadingRoomResponse {
+            enabled: true,
+            waiting: 35,
+            ..Default::default()
+        };
+        let shown = unread(&room).unwrap().show().into_string();
+        assert!(
+            shown.contains("<b>35</b>") && shown.contains("nobody is on duty"),
+            "{shown}"
+        );
     }
 }

@@ -315,7 +315,7 @@ pub(crate) fn finding(finding: &pb::Finding) -> Markup {
     html! {
         @match meaning { Some(meaning) => (meaning), None => span lang=[english] { (finding.meaning) } }
         @let detail = html! {
-            span.m lang=[english.filter(|_| translated.is_none())] { @if names_it { (finding.field) ": " } (translated.as_ref().unwrap_or(&finding.detail)) }
+            span.m lang=[english.filter(|_| translated.is_none())] { @if names_it { (finding.field) ": " } (translated.as_ref().unwrap_or(&finding.detail).replace(" dB", " points")) }
         };
         @if TECHNICAL.iter().any(|unit| finding.detail.contains(unit)) && !names_it { " " details { summary { (say!("show-figures")) } " " (detail) } }
         @else if !finding.detail.is_empty() { " " (detail) }
@@ -432,5 +432,14 @@ mod tests {
             german.contains("83 % der Ladung") && german.contains("Messergebnisse fehlen"),
             "{german}"
         );
+    }
+
+    #[test]
+    fn a_weight_is_in_points_like_the_risk_score() {
+        let weighed = pb::Finding {
+            detail: "narcotics, goods item 1: -17.754 dB".to_owned(),
+            ..Default::default()
+        };
+        assert!(finding(&weighed).into_string().contains("-17.754 points"));
     }
 }

@@ -338,7 +338,7 @@ pub(crate) async fn figure(
         comparable: None,
         title: Some(html! { (container(&case.equipment_id)) " " (goods_line(case)) }),
     };
-    html! { (viewer.figure(&below)) script type="module" src="/xray.js" {} }
+    html! { (viewer.figure(&below)) (crate::assets::script("/xray.js")) }
 }
 
 /// The first declared goods, for a caption.
@@ -361,7 +361,7 @@ pub(crate) fn marked_film(picture: &Picture, scan: &Scan<'_>, notes: &[pb::CaseN
     let marks = html! {
         // The first mark is drawn last, over the others.
         @for mark in scan.marks.iter().rev() {
-            g id=(format!("m{}", mark.number)) class=[mark.decisive.then_some("decisive").or(mark.weak.then_some("weak"))] {
+            g id=(format!("m{}", mark.number)) data-margin=(margin(picture)) class=[mark.decisive.then_some("decisive").or(mark.weak.then_some("weak"))] {
                 (outline(bounds(&mark.place, picture), &mark.number.to_string()))
             }
         }
@@ -380,7 +380,12 @@ pub(crate) fn marked_image(picture: &Picture, scan: &Scan<'_>, notes: &[pb::Case
     marked_film(picture, scan, notes, address.to_owned()).still(false)
 }
 
-/// The rectangle around a place in the PNG, with a margin that keeps the line off a small object.
+/// Keeps a mark's line off a small object, in pixels of the PNG.
+fn margin(picture: &Picture) -> f64 {
+    picture.drawn_size().1 as f64 / 40.0
+}
+
+/// The rectangle around a place in the PNG, with that margin.
 fn bounds(place: &pb::ImagePlace, picture: &Picture) -> [f64; 4] {
     let [x, y, width, height] = match place.pixels {
         Some(pixels) => [pixels.column, pixels.row, pixels.width, pixels.height].map(f64::from),
@@ -391,7 +396,7 @@ fn bounds(place: &pb::ImagePlace, picture: &Picture) -> [f64; 4] {
             f64::from(place.height_mm) / picture.row_mm,
         ],
     };
-    let ((across, down), margin) = (picture.stretch(), picture.drawn_size().1 as f64 / 40.0);
+    let ((across, down), margin) = (picture.stretch(), margin(picture));
     [
         x * across - margin,
         y * down - margin,
@@ -407,6 +412,7 @@ pub(crate) fn mark_items(scan: &Scan<'_>) -> Markup {
             li {
                 a href=(format!("#m{number}")) { (say!("mark-number", number = *number)) }
                 span { @match algorithm { Some(name) => (say!("marked-by", name = name)), None => (appearance(place)) } }
+                button.link type="button" hidden data-adopt=(format!("m{number}")) { (say!("station-adopt")) }
                 span.m.s { (position(place)) }
             }
         }

@@ -11,6 +11,7 @@ import { drafts } from './storage.js';
  * @property {Point} from
  * @property {Point} to
  * @property {string} text
+ * @property {string} [adopted] The id of the automatic mark that it copies.
  */
 
 /** @param {Annotation} annotation */

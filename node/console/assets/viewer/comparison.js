@@ -1,5 +1,5 @@
 // The thumbnails of comparable scans. They load only on request, because each counts as a read of another case.
-import { all, isShortcut, one } from './dom.js';
+import { all, isShortcut, keyOf, one } from './dom.js';
 import { report, request } from './http.js';
 import { configure } from './storage.js';
 
@@ -32,6 +32,14 @@ export class Comparison {
       this.#choose(link);
       viewer.focus();
     });
+    // The raw readings of an old case may have been deleted.
+    this.#strip.addEventListener('error', (event) => {
+      const link = this.#links.find((one) => event.composedPath().includes(one));
+      if (!link) return;
+      link.closest('li')?.remove();
+      one(this.#strip, '.left-out', HTMLElement).hidden = false;
+      if (link === this.#chosen) this.#choose(this.#links[0]);
+    }, true);
   }
 
   get #links() {
@@ -55,10 +63,10 @@ export class Comparison {
 
   /** `j` and `k` step through the thumbnails. @param {KeyboardEvent} event */
   pressKey(event) {
-    if (!isShortcut(event) || event.repeat || this.#strip.hidden || !['j', 'k'].includes(event.key)) return;
+    if (!isShortcut(event) || event.repeat || this.#strip.hidden || !['j', 'k'].includes(keyOf(event))) return;
     event.preventDefault();
     const links = this.#links, at = links.findIndex((link) => link === this.#chosen);
-    this.#choose(links.at((at + (event.key === 'j' ? 1 : -1)) % links.length));
+    this.#choose(links.at((at + (keyOf(event) === 'j' ? 1 : -1)) % links.length));
   }
 
   /** @param {HTMLElement | undefined} link */
@@ -67,7 +75,9 @@ export class Comparison {
     this.#alert.textContent = '';
     for (const other of this.#links) other.setAttribute('aria-current', String(other === link));
     link?.scrollIntoView({ block: 'nearest', inline: 'nearest' });
-    const page = link && await request(link.dataset.film ?? '').catch((error) => report(this.#alert, error));
+    const page = link && await request(link.dataset.film ?? '').catch((error) => {
+      if (link === this.#chosen) report(this.#alert, error);
+    });
     page?.querySelector('.caption')?.append(
       ...all(link ?? page, 'b, span', HTMLElement).map((part) => part.cloneNode(true)),
     );

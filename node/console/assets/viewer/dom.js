@@ -41,15 +41,27 @@ export function context(canvas, settings) {
 /** Whether an event came from inside an element that matches a selector. @param {Event} event @param {string} selector */
 export const within = (event, selector) => event.target instanceof Element && event.target.closest(selector) !== null;
 
+/**
+ * A key's name for shortcuts. On a layout of another script, that is its name on the US layout.
+ * @param {KeyboardEvent} event
+ */
+export function keyOf({ key, code }) {
+  if (key === '؟') return '?';
+  // The Greek layout has its question mark there.
+  const foreign = /[^\p{ASCII}\p{Script=Latin}]/u.test(key) || (key === ';' && code === 'KeyQ');
+  return (foreign && /^(?:Key|Digit)(.)$/.exec(code)?.[1].toLowerCase()) || key;
+}
+
 /** The `g` before a key makes it one of the console's shortcuts, as in `g q`. */
 let lastKeys = ['', ''];
-addEventListener('keydown', (event) => lastKeys = [lastKeys[1], event.key], true);
+addEventListener('keydown', (event) => lastKeys = [lastKeys[1], keyOf(event)], true);
 
 /** Whether a key is free for a shortcut. @param {KeyboardEvent} event */
 export function isShortcut(event) {
   const taken = event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey || lastKeys[0] === 'g';
   const off = localStorage.getItem('keys') === 'off' && !within(event, '.film');
-  return !taken && !off && !within(event, 'dialog, select, textarea, input:not([type=radio], [type=range])');
+  return !taken && !off &&
+    !within(event, 'dialog, select, textarea, input:not([type=radio], [type=checkbox], [type=range])');
 }
 
 /** @param {number} value @param {number} low @param {number} high */

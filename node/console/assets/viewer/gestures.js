@@ -1,5 +1,5 @@
 // What the pointer and the keys do in a viewer.
-import { all, isShortcut, within } from './dom.js';
+import { all, isShortcut, keyOf, within } from './dom.js';
 import { settings } from './storage.js';
 
 /** @import { Pane } from './pane.js' */
@@ -67,7 +67,7 @@ function nudge(viewer, event, arrow) {
 
 /** Prevents the default of a key that it uses. @param {Viewer} viewer @param {KeyboardEvent} event */
 export function pressKey(viewer, event) {
-  const { pane } = viewer, { key } = event;
+  const { pane } = viewer, key = keyOf(event);
   if (key === 'Escape' && !within(event, 'dialog')) {
     if (viewer.tool) viewer.choose('');
     else if (within(event, '.film')) viewer.fullScreen(false);
@@ -85,7 +85,8 @@ export function pressKey(viewer, event) {
   else if (free && key === 'Enter' && viewer.tool) {
     if (!viewer.annotations.pending) viewer.propose();
     viewer.finish();
-  } else if (/^[1-9]$/.test(key)) viewer.showMark(`m${key}`);
+  } else if (/^[1-9]$/.test(key) && viewer.tool === 'mark') viewer.adopt(`m${key}`);
+  else if (/^[1-9]$/.test(key)) viewer.showMark(`m${key}`);
   else if (key === 'q') viewer.nextPreset();
   else if (!button) return;
   else if (!event.repeat || '+=-'.includes(key)) button.click();

@@ -1,6 +1,6 @@
 // One image of a viewer: its rendering, its viewport and its overview.
-import { clamp, context, one, svg } from './dom.js';
-import { Radiograph } from './radiograph.js';
+import { all, clamp, context, one, svg } from './dom.js';
+import { canReadCanvas, Radiograph } from './radiograph.js';
 import { settings } from './storage.js';
 import { Surface } from './surface.js';
 import { colourise, equalised, LINEAR } from './tone.js';
@@ -12,6 +12,8 @@ import { colourise, equalised, LINEAR } from './tone.js';
 const SCALE_MAX = 12;
 /** A scan that would fill less of a tall pane than this is shown twice: whole, and magnified below that. */
 const DOCK_BELOW = 0.6;
+/** A shorter container may be one of two in the image, so the case page does not crop to it. */
+const CROP_ABOVE = 0.6;
 
 export class Pane {
   detail = new Surface('detail');
@@ -50,8 +52,8 @@ export class Pane {
   async load() {
     if (this.image) return;
     this.film.dataset.state = 'loading';
-    const address = this.film.dataset.deep;
-    if (address) this.image = await Radiograph.load(address, this.pitch.x).catch(() => undefined);
+    const address = this.film.dataset.deep, blocked = this.film.classList.toggle('blocked', !canReadCanvas());
+    if (address && !blocked) this.image = await Radiograph.load(address, this.pitch.x).catch(() => undefined);
     this.film.dataset.state = this.image ? 'ready' : 'failed';
     if (!this.image) return;
     this.curve = equalised(this.image.histogram(this.image.levels, this.container));
@@ -80,6 +82,8 @@ export class Pane {
       layer.replaceChildren(...[...this.marks.children, ...shapes].map((shape) => shape.cloneNode(true)));
       for (const copy of layer.querySelectorAll('[id]')) copy.removeAttribute('id');
     }
+    // A new mark may lie outside the crop.
+    this.draw();
   }
 
   get #docked() {
@@ -88,11 +92,24 @@ export class Pane {
       clientWidth * this.height / this.width < DOCK_BELOW * clientHeight;
   }
 
+  /** The columns that the case page starts with: the container and all marks. */
+  get #crop() {
+    const box = this.container, margin = 0.02 * box.width;
+    if (!this.film.matches('.lead :not(.full *)') || box.width < CROP_ABOVE * this.width) return undefined;
+    const marked = all(this.marks, 'rect', SVGRectElement).flatMap((
+      { x, width },
+    ) => [x.baseVal.value, x.baseVal.value + width.baseVal.value]);
+    const left = Math.max(0, Math.min(box.x, ...marked) - margin);
+    const width = Math.min(this.width, Math.max(box.x + box.width, ...marked) + margin) - left;
+    return width < this.width ? { x: left + width / 2, y: this.height / 2, width, height: this.height } : undefined;
+  }
+
   /** The view on the screen, which never leaves the image. @returns {View} */
   get view() {
     const { clientWidth, clientHeight } = this.detail.element, box = this.container;
     const filling = clientHeight / Math.min(1.15 * box.height, this.height);
-    const start = {
+    const crop = this.#crop;
+    const start = crop ? { ...crop, scale: this.detail.fit(crop) } : {
       x: box.x + Math.min(box.width / 2, 0.47 * clientWidth / filling),
       y: box.y + box.height / 2,
       scale: this.#docked ? filling : 0,
@@ -109,6 +126,7 @@ export class Pane {
 
   draw() {
     if (!this.image || !this.film.clientHeight) return;
+    this.film.style.setProperty('--crop-aspect', String((this.#crop ?? this).width / this.height));
     this.film.classList.toggle('docked', this.#docked);
     this.film.classList.toggle('zoomed', this.chosen !== undefined);
     const { revision } = this.#rendered;
@@ -124,7 +142,7 @@ export class Pane {
   /** Without a change, returns to the first view. @param {Partial<View>} [change] */
   move(change) {
     const view = change && { ...this.view, ...change };
-    this.chosen = view && (this.#docked || view.scale > 1.001 * this.detail.fit(this)) ? view : undefined;
+    this.chosen = view && (this.#docked || this.#crop || view.scale > 1.001 * this.detail.fit(this)) ? view : undefined;
     this.draw();
     this.onmove();
   }

@@ -52,6 +52,17 @@ function sharpen(tones, width, reach) {
   for (let i = 0; i < tones.length; i++) tones[i] += 1.5 * (tones[i] - mean[i]);
 }
 
+/** Whether a canvas returns what was drawn. Strict protection against fingerprinting returns other pixels, without an error. */
+export function canReadCanvas() {
+  // The milder protection of private windows changes the lowest two bits of a few pixels.
+  const SIDE = 16, TOLERANCE = 3;
+  const pattern = new ImageData(SIDE, SIDE),
+    pen = context(document.createElement('canvas'), { willReadFrequently: true });
+  pattern.data.set(pattern.data.map((_, at) => at % 4 === 3 ? 255 : at * 37 % 251));
+  pen.putImageData(pattern, 0, 0);
+  return pen.getImageData(0, 0, SIDE, SIDE).data.every((value, at) => Math.abs(value - pattern.data[at]) <= TOLERANCE);
+}
+
 export class Radiograph {
   /** @param {string} address @param {number} pitch Millimetres per pixel. */
   static async load(address, pitch) {

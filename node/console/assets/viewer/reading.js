@@ -28,6 +28,7 @@ function add(element) {
   const sheet = new Sheet(stack.appendChild(element));
   sheet.onsent = (response) => advance(sheet, response);
   sheet.onfailure = () => pollNow();
+  sheet.viewer.loaded.then(pair);
   sheets.set(sheet.key, sheet);
   return sheet;
 }
@@ -62,6 +63,11 @@ function amend(old, fresh) {
   after[typing]?.focus();
 }
 
+function pair() {
+  const [first, next] = tasks();
+  current?.pair(current.key === first ? sheets.get(next) : undefined);
+}
+
 /** Shows the first task, unless the analyst is working on a scan that was taken back. */
 function arrange() {
   const keys = tasks(), first = sheets.get(keys[0]);
@@ -70,6 +76,7 @@ function arrange() {
   }
   for (const sheet of sheets.values()) if (sheet !== current && !keys.includes(sheet.key)) drop(sheet);
   if (!current && first) show(first);
+  pair();
   takenBack.hidden = !current || current.key === keys[0];
   if (!current && document.activeElement === document.body) one(stack, '.off-duty .go', HTMLElement).focus();
 }

@@ -1,6 +1,6 @@
 // A scan at the workstation: its viewer, and the form for its verdict.
 import { Comparison } from './comparison.js';
-import { all, isShortcut, one, within } from './dom.js';
+import { all, isShortcut, keyOf, one, within } from './dom.js';
 import { pressKey } from './gestures.js';
 import { fieldsOf, post, report } from './http.js';
 import { drafts, settings } from './storage.js';
@@ -18,6 +18,8 @@ export class Sheet {
   #radios;
   #remark;
   #comparison;
+  /** The next scan, if it is another container in the same image. @type {Sheet | undefined} */
+  #neighbour;
   #shownAt = 0;
   /** Fixed at the first attempt, so that a retry is the same request. @type {number | undefined} */
   #viewingMs;
@@ -48,6 +50,10 @@ export class Sheet {
       event.preventDefault();
       this.#send();
     });
+    for (const button of all(element, '[data-adopt]', HTMLButtonElement)) {
+      button.hidden = false;
+      button.addEventListener('click', () => this.viewer.adopt(button.dataset.adopt ?? ''));
+    }
     one(this.#form, '.go', HTMLButtonElement).disabled = false;
   }
 
@@ -57,7 +63,11 @@ export class Sheet {
 
   /** The container and the chosen verdict. */
   get summary() {
-    return all(this.element, 'h1, .choose :checked + span', HTMLElement).map((part) => part.textContent).join(': ');
+    return all(
+      this.element,
+      'h1, aside:has([name=both]:checked) .neighbour h2 .id, .choose :checked + span',
+      HTMLElement,
+    ).map((part) => part.textContent).join(': ');
   }
 
   /** The remark and the comments. */
@@ -80,6 +90,30 @@ export class Sheet {
     if (settings.compare) this.#comparison?.toggle(true);
   }
 
+  /** The checkbox that extends the verdict to the neighbour. Its value is the scan's id. */
+  get #both() {
+    return all(this.#form, '[name=both]', HTMLInputElement).at(0);
+  }
+
+  /** If the next scan has the same image, shows its goods too and offers one verdict for both. @param {Sheet} [next] */
+  pair(next) {
+    const both = this.#both;
+    if (!both || next === this.#neighbour) return;
+    // A scanner may have replaced the image under the same id.
+    const neighbour = next && next.#both?.value === both.value && this.viewer.showsSameAs(next.viewer)
+      ? next
+      : undefined;
+    this.#neighbour = neighbour;
+    both.checked = false;
+    both.disabled = !neighbour;
+    this.element.querySelector('.neighbour')?.remove();
+    if (!neighbour) return;
+    const goods = document.importNode(one(neighbour.element, '.load', HTMLElement), true);
+    goods.classList.add('neighbour');
+    one(goods, 'h2', HTMLElement).replaceChildren(one(neighbour.element, 'h1 .id', HTMLElement).cloneNode(true));
+    one(this.element, '.load', HTMLElement).after(goods);
+  }
+
   close() {
     this.viewer.close();
     this.element.remove();
@@ -90,21 +124,32 @@ export class Sheet {
     if (this.sending || (event.key === 'Enter' && event.repeat && !within(event, 'textarea'))) {
       return event.preventDefault();
     }
-    pressKey(this.viewer, event);
+    // Enter confirms only a mark that the analyst has placed.
+    const unplaced = this.viewer.tool === 'mark' && !this.viewer.annotations.pending;
+    if (event.key !== 'Enter' || !unplaced) pressKey(this.viewer, event);
     this.#comparison?.pressKey(event);
     if (!this.#form.isConnected) return;
     if (event.key === 'Enter' && (event.ctrlKey || event.metaKey) && !event.repeat) return this.#form.requestSubmit();
     if (!isShortcut(event) || event.repeat) return;
-    const [control] = all(this.#form, `[aria-keyshortcuts="${CSS.escape(event.key.toLowerCase())}"]`, HTMLElement);
+    const [control] = all(
+      this.#form,
+      `[aria-keyshortcuts="${CSS.escape(keyOf(event).toLowerCase())}"]:enabled`,
+      HTMLElement,
+    );
     if (control instanceof HTMLInputElement) {
       this.viewer.choose('');
       this.viewer.focus();
       control.click();
-      if (control.value === SUSPICIOUS && this.#objection()) one(this.element, '[data-do=mark]', HTMLElement).click();
+      if (control.value === SUSPICIOUS && this.#objection()) this.#askForMark();
     } else if (control) control.focus();
     else if (event.key === 'Enter' && !within(event, 'a, button, summary')) this.#form.requestSubmit();
     else return;
     event.preventDefault();
+  }
+
+  #askForMark() {
+    if (this.viewer.pane.film.dataset.view) this.viewer.choose('mark');
+    this.viewer.toolbar.status.value = this.#form.dataset.unmarked ?? '';
   }
 
   /** @param {string} verdict */
@@ -145,12 +190,25 @@ export class Sheet {
     const marks = this.viewer.annotations.marks.flatMap((mark) => this.viewer.fieldsOf(mark));
     performance.mark('verdict');
     this.element.ariaBusy = String(this.sending = true);
-    const response = await post(this.#form.action, [
-      ...fieldsOf(this.#form),
+    const verdict = [
+      ...fieldsOf(this.#form).filter(([name]) => name !== 'shown'),
       ['viewing', String(this.#viewingMs)],
       ...marks,
-    ])
-      .catch((error) => report(this.alert, error));
+    ];
+    /** @param {Sheet} sheet */
+    const submit = (sheet) =>
+      post(sheet.#form.action, [['shown', sheet.key], ...verdict]).catch((error) => report(sheet.alert, error));
+    const both = this.#both, neighbour = both?.checked && this.#neighbour;
+    let response = await submit(this);
+    if (response && both && neighbour) {
+      // After a failure, the neighbour appears next, with the reason.
+      const second = await submit(neighbour);
+      both.checked = Boolean(second);
+      if (second) {
+        second.body.append(...response.querySelectorAll('.omission'));
+        response = second;
+      }
+    }
     this.element.ariaBusy = String(this.sending = false);
     if (!response) return this.onfailure();
     drafts.remove(this.viewer.key);

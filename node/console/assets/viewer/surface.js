@@ -3,6 +3,25 @@ import { context, svg } from './dom.js';
 
 /** @import { Box } from './radiograph.js' */
 
+/** Each source at a half, a quarter and so on of its size. @type {WeakMap<HTMLCanvasElement, {revision: number, levels: HTMLCanvasElement[]}>} */
+const mipmaps = new WeakMap();
+
+/** The source, halved `level` times. Each step averages four pixels. @param {HTMLCanvasElement} source @param {number} revision @param {number} level */
+function halved(source, revision, level) {
+  const known = mipmaps.get(source), levels = known?.revision === revision ? known.levels : [source];
+  mipmaps.set(source, { revision, levels });
+  while (levels.length <= level) {
+    const last = levels[levels.length - 1], width = last.width / 2, height = last.height / 2;
+    const half = Object.assign(document.createElement('canvas'), {
+      width: Math.ceil(width),
+      height: Math.ceil(height),
+    });
+    context(half).drawImage(last, 0, 0, width, height);
+    levels.push(half);
+  }
+  return levels[level];
+}
+
 export class Surface {
   element = document.createElement('div');
   overlay = svg('svg', { 'aria-hidden': 'true' });
@@ -40,10 +59,10 @@ export class Surface {
     this.#canvas.width = clientWidth * devicePixelRatio;
     this.#canvas.height = clientHeight * devicePixelRatio;
     const pen = context(this.#canvas), dense = scale * devicePixelRatio;
-    // Bilinear sampling would skip thin objects in an image that is less than half its size.
-    pen.imageSmoothingQuality = dense < 0.5 ? 'medium' : 'low';
+    // Bilinear sampling would skip thin objects in an image that is less than half its size, and Firefox has no better filter.
+    const level = Math.max(0, Math.floor(-Math.log2(dense))), reduced = halved(source, revision, level);
     pen.scale(dense, dense);
-    pen.drawImage(source, -this.region.x, -this.region.y);
+    pen.drawImage(reduced, -this.region.x, -this.region.y, reduced.width << level, reduced.height << level);
   }
 
   /** The image point under the pointer. @param {MouseEvent} event */

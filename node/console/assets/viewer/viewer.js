@@ -107,6 +107,15 @@ export class Viewer extends EventTarget {
     this.pane.film.focus({ preventScroll: true });
   }
 
+  /** Whether both have loaded the same pixels in every view. @param {Viewer} other */
+  showsSameAs({ views }) {
+    return views.length === this.views.length && this.views.every(({ image }, view) => {
+      const levels = views[view].image?.levels;
+      return levels && image?.levels.length === levels.length &&
+        image.levels.every((level, at) => level === levels[at]);
+    });
+  }
+
   /** A view that has not been drawn yet. */
   get unseen() {
     return this.views.find((view) => !this.#seen.has(view));
@@ -131,16 +140,34 @@ export class Viewer extends EventTarget {
 
   /** Zooms to one of the server's marks, and says whether this scan has it. @param {string} id */
   showMark(id) {
+    const mark = this.#findMark(id);
+    if (!mark) return false;
+    this.showView(mark.pane);
+    mark.pane.frame(mark.box);
+    mark.pane.film.scrollIntoView({ block: 'nearest' });
+    return true;
+  }
+
+  /** Copies an automatic mark to the user's own, without the margin of its frame. @param {string} id */
+  adopt(id) {
+    const mark = this.#findMark(id);
+    if (!mark?.pane.film.dataset.view) return;
+    const { pane, margin, box: { x, y, width, height } } = mark, image = pane.film.dataset.deep;
+    const from = pane.inside({ x: x + margin, y: y + margin });
+    const to = pane.inside({ x: x + width - margin, y: y + height - margin });
+    this.showMark(id);
+    if (this.annotations.marks.some((own) => own.adopted === id)) return;
+    this.annotations.add({ tool: 'mark', image, from, to, text: '', adopted: id });
+  }
+
+  /** @param {string} id */
+  #findMark(id) {
     for (const pane of this.views) {
       const [rect] = all(pane.marks, `#${CSS.escape(id)} rect`, SVGRectElement);
       if (!rect || !pane.image) continue;
       const [x, y, width, height] = [rect.x, rect.y, rect.width, rect.height].map((length) => length.baseVal.value);
-      this.showView(pane);
-      pane.frame({ x, y, width, height });
-      pane.film.scrollIntoView({ block: 'nearest' });
-      return true;
+      return { pane, box: { x, y, width, height }, margin: Number(rect.parentElement?.dataset.margin ?? 0) };
     }
-    return false;
   }
 
   /** @returns {Contrast} */

@@ -60,7 +60,7 @@ fn form(frame: &Frame, inspection: u64) -> Markup {
             div.row { button { (say!("photo-upload")) } span.s.m { (say!("photo-limits")) } }
             div #upload-state aria-live="polite" {}
         }
-        script type="module" src="/photos.js" {}
+        (crate::assets::script("/photos.js"))
     }
 }
 

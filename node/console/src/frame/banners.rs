@@ -147,7 +147,7 @@ pub(crate) fn happened(alarm: &pb::Alarm) -> String {
     let translated = crate::catalogue::detail(latest).map(|text| sentence(&text));
     let cause = translated
         .or_else(|| of_code("alarm", kind, about))
-        .unwrap_or_else(|| sentence(latest));
+        .unwrap_or_else(|| sentence(&crate::catalogue::plain_alarm(latest)));
     match (alarm.returned_at_ms, kind) {
         (None, _) => cause,
         (Some(_), "node") => say!("node-recovered", node = about),

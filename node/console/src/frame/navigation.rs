@@ -93,22 +93,37 @@ fn name(view: View) -> String {
     }
 }
 
+/// How many of the first names fit the bar of a window that is 1280 px wide.
+fn fitting(names: impl Iterator<Item = String>) -> usize {
+    const ROOM_PX: usize = 500;
+    const PADDING_PX: usize = 18;
+    const LETTER_PX: usize = 7;
+    let ends = names.scan(0_usize, |end, name| {
+        *end += PADDING_PX + LETTER_PX * name.chars().count();
+        Some(*end)
+    });
+    ends.take_while(|end| *end <= ROOM_PX)
+        .count()
+        .clamp(IN_NARROW_BAR, IN_BAR)
+}
+
 /// `count` is what stands behind a view's name.
 pub(super) fn bar(methods: &[String], current: View, count: impl Fn(View) -> Markup) -> Markup {
     let views = offered(methods);
+    let in_bar = fitting(views.iter().map(|(view, ..)| name(*view)));
     let here = |view: View| (view == current).then_some("page");
     let at = views.iter().position(|(view, ..)| *view == current).unwrap_or(0);
     html! {
         nav aria-label=(say!("views")) {
-            @for (at, (view, address, ..)) in views.iter().enumerate().take(IN_BAR) {
+            @for (at, (view, address, ..)) in views.iter().enumerate().take(in_bar) {
                 a.roomy[at >= IN_NARROW_BAR] href=(address) aria-current=[here(*view)] { (name(*view)) (count(*view)) }
             }
             @if views.len() > IN_NARROW_BAR {
-                details.menu.narrow[views.len() <= IN_BAR].current[at >= IN_BAR].current-narrow[at >= IN_NARROW_BAR] {
+                details.menu.narrow[views.len() <= in_bar].current[at >= in_bar].current-narrow[at >= IN_NARROW_BAR] {
                     summary { (say!("more-views")) }
                     div {
                         @for (at, (view, address, ..)) in views.iter().enumerate().skip(IN_NARROW_BAR) {
-                            a.narrow[at < IN_BAR] href=(address) aria-current=[here(*view)] { (name(*view)) }
+                            a.narrow[at < in_bar] href=(address) aria-current=[here(*view)] { (name(*view)) }
                         }
                     }
                 }
@@ -129,6 +144,12 @@ pub(super) fn search(text: &str) -> Markup {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn long_names_move_views_into_the_menu() {
+        let in_bar = |name: &str| fitting(std::iter::repeat_n(name.to_owned(), 17));
+        assert_eq!((in_bar("Fälle"), in_bar("Risikoauswahl")), (IN_BAR, 4));
+    }
 
     #[test]
     fn a_role_starts_at_its_own_work_and_is_offered_nothing_it_cannot_read() {

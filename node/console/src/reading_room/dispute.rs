@@ -70,7 +70,7 @@ async fn content(api: &ApiClient, frame: &Frame, number: u64, id: u64) -> Result
     let panel = station::verdict_panel(&format!("/reading/disputes/{number}/{id}"), true, &fields);
     Ok(html! {
         div.sheets { (station::sheet("", &viewer.figure(&Markup::default()), &about, &panel)) }
-        script type="module" src="/viewer/single.js" {}
+        (crate::assets::script("/viewer/single.js"))
     })
 }
 

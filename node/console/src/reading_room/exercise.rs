@@ -93,7 +93,7 @@ pub(super) async fn page(api: ApiClient, frame: Frame, Path(exercise): Path<Stri
     let panel = station::verdict_panel(&format!("{PRACTICE}/{exercise}"), false, &Markup::default());
     let content = html! {
         div.sheets { (station::sheet("", &viewer.figure(&Markup::default()), &about, &panel)) }
-        script type="module" src="/viewer/single.js" {}
+        (crate::assets::script("/viewer/single.js"))
     };
     let score = html! { p #score data-text=(say!("tip-score", right = "#r", all = "#a")) {} };
     room_page(&frame, PRACTICE, "", &score, &content)

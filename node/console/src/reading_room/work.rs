@@ -79,7 +79,7 @@ pub(super) async fn page(api: ApiClient, frame: Frame) -> Response {
             div.idle.on-duty.no-tasks { h1 { (say!("room-empty")) } p.m { (say!("room-empty-means")) } }
             p.idle.tasks.m { (say!("film-loading")) }
         }
-        script type="module" src="/viewer/reading.js" {}
+        (crate::assets::script("/viewer/reading.js"))
     };
     room_page(&frame, WORK, "", &bar, &content)
 }
@@ -110,7 +110,7 @@ async fn sheet(api: &ApiClient, task: &pb::ImageTask) -> Markup {
         title: None,
     };
     let about = html! { (station::heading(case, &scans)) (station::facts(case, &scans)) };
-    let shown = html! { input type="hidden" name="shown" value=(key(task)); };
+    let shown = html! { input type="hidden" name="shown" value=(key(task)); (station::both_field(case)) };
     let panel = station::verdict_panel(&format!("/reading/reviews/{}", task.review), true, &shown);
     station::sheet(&key(task), &viewer.figure(&Markup::default()), &about, &panel)
 }

@@ -213,7 +213,10 @@ fn listing(listed: &pb::WatchlistMatch) -> Markup {
         }
         dt { (say!("hits-list")) }
         dd { (listed.list) @if !listed.programmes.is_empty() { ": " (listed.programmes.join(", ")) } }
-        @if !listed.reason.is_empty() { dt { (say!("hits-why")) } dd lang="en" { (listed.reason) } }
+        @if !listed.reason.is_empty() {
+            dt { (say!("hits-why")) }
+            @if let Some(reason) = crate::catalogue::match_reason(&listed.reason) { dd { (reason) } } @else { dd lang="en" { (listed.reason) } }
+        }
     }
 }
 

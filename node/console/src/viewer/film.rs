@@ -152,7 +152,7 @@ impl Film {
                 (self.still(fallback))
                 div.caption { (self.caption) }
                 p.loading { (say!("film-loading")) }
-                p.failed role="alert" { (say!("film-failed")) " " button type="button" data-do="retry" { (say!("try-again")) } }
+                p.failed role="alert" { (say!("film-failed")) " " span.canvas-blocked { (say!("film-blocked")) " " } button type="button" data-do="retry" { (say!("try-again")) } }
             }
         }
     }

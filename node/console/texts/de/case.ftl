@@ -281,6 +281,7 @@ verdicts-round = { $round ->
     [READING_ROUND_ARBITRATION] Stichentscheid
    *[other] Erstauswertung
 }
+verdicts-cleared = Bild unauffällig
 verdicts-disputed = Die Auswertungen widersprechen sich. Die Leitung muss entscheiden.
 verdicts-cancelled = Die Auswertung endete ohne Ergebnis.
 verdicts-overruled = Der Container wurde danach freigegeben.
@@ -681,7 +682,7 @@ finding-MAGNETIC_INCOMPLETE = Das Magnetprofil erfasst nicht den ganzen Containe
 finding-MAGNETIC_BLIND = Das Magnetprofil rauscht zu sehr, um Gesuchtes zu zeigen.
 finding-MAGNETIC_DIPOLE = Ein magnetischer Gegenstand, den die angemeldeten Waren nicht erklären.
 finding-MAGNETIC_EXPLAINED = Ein magnetischer Gegenstand, den die angemeldeten Waren erklären.
-finding-COLUMNS_MISSING = Spalten des Bildes fehlen oder kamen doppelt.
+finding-COLUMNS_MISSING = Das Bild ist abgeschnitten oder unvollständig.
 finding-COLUMNS_DISORDERED = Streifen des Bildes kamen durcheinander.
 finding-IMAGE_UNUSABLE = Das Bild oder ein Streifen davon war nicht brauchbar.
 finding-NOT_PENETRATED = Der Strahl kam durch Teile des Containers nicht hindurch.

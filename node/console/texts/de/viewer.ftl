@@ -3,6 +3,7 @@
 film-keys = Röntgenbild. Plus und Minus zoomen, Pfeiltasten verschieben und stellen mit Umschalt den Kontrast ein. Das Fragezeichen zeigt alle Tasten.
 film-loading = Das Bild wird geladen …
 film-failed = Das Bild konnte nicht geladen werden.
+film-blocked = Der Fingerprinting-Schutz dieses Browsers würde es verfälschen. Erlauben Sie Canvas-Daten für diese Seite, oder schalten Sie privacy.resistFingerprinting aus.
 probe-from-front = { $metres } m von vorn, { $through } % Transmission
 place-in-image = { $left } m vom linken Bildrand, { $top } m vom oberen
 mark-saved = Die Marke ist gespeichert.
@@ -29,9 +30,12 @@ key-pan = verschieben, auch mit der Leertaste; mit Umschalt Kontrast einstellen
 key-to-mark = zu einer Marke zoomen
 key-comparable = nächster, voriger Vergleichsscan
 key-verdict = unauffällig, verdächtig, nicht auswertbar; Enter sendet das Ergebnis
+key-adopt = automatische Marke übernehmen
 key-remark = Bemerkung schreiben; Esc führt zurück zum Bild
 compare-same-container = Derselbe Container
 compare-same-bill = Gleiches Konnossement
+compare-empty = Freigegebener Leercontainer
+compare-left-out = Scans mit gelöschten oder nicht verfügbaren Bildern sind ausgelassen.
 compare-chosen = Gewählter Fall
 
 ## The workstation
@@ -52,7 +56,9 @@ station-send = Ergebnis senden
 station-unseen = Dieser Scan hat eine weitere Ansicht. Werten Sie auch diese aus.
 station-unloaded = Ein Bild, das nicht angezeigt wird, kann nicht als unauffällig gelten.
 station-marked = Ein unauffälliger Scan hat keine Marken. Verwerfen Sie sie, oder wählen Sie „Verdächtig“.
-station-unmarked = Markieren Sie zuerst die verdächtige Stelle (Taste a).
+station-unmarked = Markieren Sie zuerst die Stelle: Taste s, dann ziehen, Pfeiltasten oder die Nummer einer automatischen Marke.
+station-adopt = Übernehmen
+station-both = Ergebnis gilt für beide Container
 station-unchosen = Wählen Sie zuerst ein Ergebnis.
 station-needs-scripts = Die Bildauswertung braucht JavaScript.
 

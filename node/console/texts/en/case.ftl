@@ -273,6 +273,7 @@ verdicts-round = { $round ->
     [READING_ROUND_ARBITRATION] arbitration
    *[other] first reading
 }
+verdicts-cleared = Cleared by an analyst
 verdicts-disputed = The analysts disagree. A senior officer has to decide.
 verdicts-cancelled = The review ended without a verdict.
 verdicts-overruled = Officers have released the container since.

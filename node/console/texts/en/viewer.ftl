@@ -3,6 +3,7 @@
 film-keys = X-ray image. Plus and minus zoom, arrow keys pan, and with Shift they set the contrast. The question mark lists all keys.
 film-loading = Loading the image…
 film-failed = The image could not be loaded.
+film-blocked = This browser's fingerprinting protection would falsify it. Allow canvas data for this site, or turn off privacy.resistFingerprinting.
 probe-from-front = { $metres } m from the front, { $through }% transmission
 place-in-image = { $left } m from the left edge of the image, { $top } m from its top
 mark-saved = The mark is saved.
@@ -29,9 +30,12 @@ key-pan = pan, also with Space; with Shift, set the contrast
 key-to-mark = zoom to a mark
 key-comparable = next, previous scan to compare with
 key-verdict = clear, suspicious, unreadable; Enter sends the verdict
+key-adopt = adopt an automatic mark
 key-remark = write a remark; Esc returns to the image
 compare-same-container = Same container
 compare-same-bill = Same bill of lading
+compare-empty = Cleared empty container
+compare-left-out = Scans whose images are deleted or unavailable are left out.
 compare-chosen = Chosen case
 
 ## The workstation
@@ -52,7 +56,9 @@ station-send = Send verdict
 station-unseen = This scan has another view. Read it too, then clear the scan.
 station-unloaded = An image that is not shown cannot be cleared.
 station-marked = A clear scan has no marks. Discard them, or choose Suspicious.
-station-unmarked = Mark the suspicious place first (key a).
+station-unmarked = Mark the suspicious place first: press s, then drag, use the arrow keys, or press the number of an automatic mark.
+station-adopt = Adopt
+station-both = Same verdict for both containers
 station-unchosen = Choose a verdict first.
 station-needs-scripts = Reading images needs JavaScript.
 

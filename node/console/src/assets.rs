@@ -1,0 +1,63 @@
+//! Addresses and caching of scripts and styles. Each release has its own addresses, so an upgrade never pairs a new page with a
+//! cached script. Scripts import each other by relative addresses.
+
+use axum::Router;
+use axum::extract::Request;
+use axum::http::HeaderValue;
+use axum::http::header::CACHE_CONTROL;
+use axum::middleware::{Next, from_fn};
+use axum::response::Response;
+use maud::{Markup, html};
+
+const PREFIX: &str = concat!("/assets/", env!("CARGO_PKG_VERSION"), "/");
+
+/// The address of an asset in this release.
+pub(crate) fn address(path: &str) -> String {
+    format!("{PREFIX}{}", path.trim_start_matches('/'))
+}
+
+pub(crate) fn script(path: &str) -> Markup {
+    html! { script type="module" src=(address(path)) {} }
+}
+
+/// Serves `assets` with any version and with none: during a rolling upgrade, the page may have come from another release.
+pub(crate) fn versioned(assets: Router) -> Router {
+    assets
+        .clone()
+        .nest("/assets/{version}", assets)
+        .route_layer(from_fn(cache))
+}
+
+async fn cache(request: Request, next: Next) -> Response {
+    let is_own = request.uri().path().starts_with(PREFIX);
+    let rule = HeaderValue::from_static(if is_own { "max-age=3600" } else { "no-store" });
+    let mut response = next.run(request).await;
+    response.headers_mut().insert(CACHE_CONTROL, rule);
+    response
+}
+
+#[cfg(test)]
+mod tests {
+    use axum::body::Body;
+    use axum::routing::get;
+    use tower::ServiceExt as _;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn only_the_addresses_of_this_release_are_cached() {
+        let assets = versioned(Router::new().route("/keys.js", get(|| async { "script" })));
+        let own = address("/keys.js");
+        assert!(script("/keys.js").into_string().contains(&own));
+        for (path, rule) in [
+            (own.as_str(), "max-age=3600"),
+            ("/assets/99.0.0/keys.js", "no-store"),
+            ("/keys.js", "no-store"),
+        ] {
+            let request = axum::http::Request::get(path).body(Body::empty()).unwrap();
+            let response = assets.clone().oneshot(request).await.unwrap();
+            assert!(response.status().is_success(), "{path}");
+            assert_eq!(response.headers()[CACHE_CONTROL], rule, "{path}");
+        }
+    }
+}

@@ -1,0 +1,67 @@
+//! The steps of the daily tasks. They are part of the binary, because an office may have no internet access.
+
+use axum::response::Response;
+use maud::{Markup, html};
+
+use crate::frame::{Frame, View};
+use crate::language::{phrase, say};
+
+/// Where the Debian package installs the manual.
+const MANUAL: &str = "/usr/share/doc/portcullis/docs";
+
+pub(crate) async fn page(frame: Frame) -> Response {
+    frame.page(View::Other, &say!("help-title"), "", &content(&frame))
+}
+
+fn content(frame: &Frame) -> Markup {
+    // The method that a task needs, its page, and its text: a title, then a step on each line.
+    let tasks = [
+        ("ReadingRoomService/StartDuty", "/reading", say!("help-reading")),
+        ("InspectionService/Adjudicate", "/queue", say!("help-deciding")),
+        (
+            "ExaminationService/RecordExamination",
+            "/examinations",
+            say!("help-examining"),
+        ),
+        ("TargetingService/PlaceHold", "/targeting", say!("help-holding")),
+        ("AlarmService/AcknowledgeAlarm", "/alarms", say!("help-alarms")),
+        ("SearchService/SearchInspections", "/search", say!("help-searching")),
+    ];
+    html! {
+        div.help {
+            h1 { (say!("help-title")) }
+            p.m { (say!("help-scope")) }
+            @for (_, address, text) in tasks.iter().filter(|(method, ..)| frame.may(method)) {
+                section.rule {
+                    h2 { a href=(address) { (text.lines().next().unwrap_or_default()) } }
+                    ol { @for step in text.lines().skip(1) { li { (step) } } }
+                }
+            }
+            section.rule {
+                h2 { (say!("help-trouble")) }
+                dl.kv {
+                    dt { (say!("not-done")) } dd { (say!("help-not-done")) }
+                    dt { (say!("not-confirmed")) } dd { (say!("not-confirmed-means")) }
+                }
+                p.gap { (phrase!("help-manual", directory = html! { code { (MANUAL) } })) }
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::language::in_german;
+
+    #[test]
+    fn help_covers_the_readers_tasks_without_outside_links() {
+        let analyst = Frame::of("person/ida", &["ReadingRoomService/StartDuty"]);
+        let shown = in_german(|| content(&analyst)).into_string();
+        assert!(
+            shown.contains(">Einen Scan auswerten</a>") && shown.contains("<li>"),
+            "{shown}"
+        );
+        assert!(!shown.contains("/queue") && !shown.contains("http"), "{shown}");
+    }
+}
