@@ -28,17 +28,28 @@ struct Shift {
     said: Lines<BufReader<ChildStdout>>,
 }
 
+fn on_path(name: &str) -> Option<String> {
+    let directories = std::env::var_os("PATH")?;
+    let found = std::env::split_paths(&directories)
+        .map(|directory| directory.join(name))
+        .find(|path| path.is_file())?;
+    Some(found.display().to_string())
+}
+
+/// The path of an executable. Reports a skip if it is missing.
+pub(crate) fn program(name: &str) -> Option<String> {
+    let found = on_path(name);
+    if found.is_none() {
+        Missing::Program(name).skip("not installed");
+    }
+    found
+}
+
 impl Tools {
     async fn find() -> Option<Self> {
         let python = interpreter("axe_playwright_python").await?;
         // The headless shell has the same engine, and needs less than half the CPU time.
-        let search = "command -v chromium-headless-shell || command -v chromium";
-        let found = Command::new("sh").args(["-c", search]).output().await;
-        let browser = String::from_utf8(found.unwrap().stdout).unwrap().trim().to_owned();
-        if browser.is_empty() {
-            Missing::Program("chromium").skip("not installed");
-            return None;
-        }
+        let browser = on_path("chromium-headless-shell").or_else(|| program("chromium"))?;
         Some(Self { python, browser })
     }
 
@@ -167,6 +178,26 @@ async fn thirty_real_scans_are_read_by_keyboard_with_tls_and_the_marks_reach_the
         .args(["-B", script, &tools.browser, env!("CARGO_BIN_EXE_portcullis")])
         .arg(data.join("scans"));
     assert!(command.status().await.unwrap().success());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: firefox"]
+async fn marks_keys_and_thin_objects_work_in_chromium_and_firefox_with_a_private_ca() {
+    let (Some(tools), Some(_)) = (Tools::find().await, program("certutil")) else {
+        return;
+    };
+    let Some(data) = test_data("reading in two browsers") else {
+        return;
+    };
+    take_cluster_slot();
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/support/reading_browsers.py");
+    for browser in std::iter::once(tools.browser).chain(program("firefox-esr")) {
+        let mut command = Command::new(&tools.python);
+        command
+            .args(["-B", script, &browser, env!("CARGO_BIN_EXE_portcullis")])
+            .arg(data.join("scans"));
+        assert!(command.status().await.unwrap().success(), "{browser}");
+    }
 }
 
 /// Runs `cluster status` against one node of a demo with TLS.

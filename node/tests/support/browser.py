@@ -11,6 +11,8 @@ PR_CAPBSET_DROP, CAP_SYS_NICE = 24, 23
 PHONE, DESKTOP = 390, 1280
 # Typed into every free-text field. If a page took it for markup, it would have an element with this id.
 MARKUP = '<b id="injected">=1+1</b>'
+# The hash of `body {}`, which Playwright inserts for a screenshot. Firefox reports the blocked style as a page error.
+SCREENSHOT_STYLE = "sha256-YjaKGiklmzC6wjXA513HAMmzus8VE61XCOT+SmwNZWA="
 
 
 def keep_priority() -> None:
@@ -31,7 +33,7 @@ class Officer:
     def arrive(cls, browser: Browser, base: str, width: int, scripts: bool = True) -> "Officer":
         context = browser.new_context(viewport={"width": width, "height": 800}, java_script_enabled=scripts)
         page = context.new_page()
-        page.on("pageerror", lambda error: sys.exit(f"{page.url}: {error}"))
+        page.on("pageerror", lambda error: None if SCREENSHOT_STYLE in str(error) else sys.exit(f"{page.url}: {error}"))
         return cls(page, base, width)
 
     def assert_available(self, answer: Response | None) -> None:

@@ -237,7 +237,7 @@ def look_around(ana: Officer, case: str) -> None:
     for view in VIEWS:
         ana.navigate(view)
         ana.check()
-    for path in ["/log/3", "/me", "/targeting/watchlists"]:
+    for path in ["/log/3", "/me", "/help", "/targeting/watchlists"]:
         ana.visit(path)
         ana.check()
     ana.visit(case)

@@ -151,7 +151,7 @@ def casework(album: Album, demo: Demo, officer: Officer) -> None:
     resize(officer, WIDE, 1000)
     officer.visit(f"/case/{case}")
     assert "Selected for examination" not in page.inner_text("#headline"), "the random sample drew this case; run again"
-    album.crop("case", page, ".lead", "#decide")
+    album.crop("case", page, ".lead", ".side")
     album.crop("scanners", page, "#scans")
     page.get_by_role("radio", name="Refer for examination").check()
     page.locator("#decide [name=code]").select_option(label="Suspicion not resolved")
