@@ -133,6 +133,7 @@ impl Event {
             | events_in!(Alarm)
             | events_in!(Retention)
             | events_in!(Access)
+            | events_in!(Job)
             | events_in!(Drill)
             | events_in!(LogKey)
             | events_in!(Casework)
