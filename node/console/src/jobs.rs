@@ -147,8 +147,22 @@ fn state(job: &pb::Job) -> Markup {
     html! {
         b.tag.warn[is_fault] { (text) } " "
         @if job.state() == pb::JobState::Running { progress max="100" value=[known_percent] aria-label=(name(job)) {} " " }
-        span lang="en" { (job.detail) }
+        @if let Some(step) = step_name(&job.detail) { (step) } @else { span lang="en" { (job.detail) } }
     }
+}
+
+/// Translates a step of `portcullis commission`.
+fn step_name(step: &str) -> Option<String> {
+    Some(match step {
+        "Copying readings" => say!("job-step-copying"),
+        "Reading" => say!("job-step-reading"),
+        "Projecting threats into training scans" => say!("job-step-projecting"),
+        "Training" => say!("job-step-training"),
+        "Testing scans" => say!("job-step-testing"),
+        "Injecting sources" => say!("job-step-injecting"),
+        "Testing the base policy" => say!("job-step-comparing"),
+        _ => return None,
+    })
 }
 
 #[cfg(test)]
@@ -181,6 +195,20 @@ mod tests {
         assert!(running.contains("&lt;script&gt;"), "{running}");
         assert!(!shown("JobService/RequestTraining", pb::JobState::Running).contains("cancel-job"));
         assert!(!shown("JobService/RequestBackup", pb::JobState::Failed).contains("cancel-job"));
+    }
+
+    #[test]
+    fn a_training_step_is_shown_in_the_readers_language() {
+        let job = pb::Job {
+            state: pb::JobState::Running.into(),
+            detail: "Copying readings".to_owned(),
+            ..Default::default()
+        };
+        let shown = crate::language::in_german(|| state(&job).into_string());
+        assert!(
+            shown.contains("Scans werden kopiert") && !shown.contains("Copying"),
+            "{shown}"
+        );
     }
 
     #[test]

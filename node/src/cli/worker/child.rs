@@ -66,8 +66,8 @@ fn parse_progress(line: &str) -> Option<Progress> {
 /// since those say what to do.
 pub(super) fn cause(message: &str) -> String {
     let lines = message.trim_start_matches(ERROR_PREFIX).lines().map(str::trim);
-    let mut lines = Vec::from_iter(lines.map(|line| line.trim_start_matches("next:").trim_start()));
-    lines.retain(|line| !line.is_empty() && !line.starts_with("where: --"));
+    let mut lines =
+        Vec::from_iter(lines.filter_map(|line| without_flags(line.trim_start_matches("next:").trim_start())));
     while lines.len() > 2 && lines.join("; ").len() > TEXT_MAX {
         lines.remove(1);
     }
@@ -76,6 +76,18 @@ pub(super) fn cause(message: &str) -> String {
         cause.pop();
     }
     cause
+}
+
+/// Rewords or drops a line about a flag, because a job's requester has only the console's form.
+fn without_flags(line: &str) -> Option<String> {
+    if line.is_empty() || line.starts_with("where: --") || line.ends_with("--release-unseen") {
+        return None;
+    }
+    Some(match line.split_once("--hold-rate ") {
+        Some((advice, rate)) if advice.ends_with(": ") => format!("{advice}train for {rate} %"),
+        Some((advice, rate)) => format!("{advice}{rate} %"),
+        None => line.to_owned(),
+    })
 }
 
 #[cfg(test)]
@@ -88,6 +100,18 @@ mod tests {
         assert_eq!((progress.step.as_str(), progress.percent), ("Copying readings", 30));
         assert_eq!(parse_progress("Training: 0 of 0").unwrap().percent, 0);
         assert_eq!(parse_progress("Damage: 3 of 4 packs are missing."), None);
+    }
+
+    #[test]
+    fn advice_on_the_hold_rate_names_no_flags() {
+        let failure = Failure::new(Exit::Error, "rate missed")
+            .next("to release them: --release-unseen")
+            .next("to accept this rate: --hold-rate 14");
+        assert_eq!(
+            cause(&failure.to_string()),
+            "rate missed; to accept this rate: train for 14 %"
+        );
+        assert_eq!(cause("ask for at least --hold-rate 2.5"), "ask for at least 2.5 %");
     }
 
     #[test]
