@@ -113,6 +113,10 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Response {
         Ok(state) => state,
         Err(status) => return failed(&status),
     };
+    let warnings = match Box::pin(candidates::share_warnings(api, frame, &state)).await {
+        Ok(warnings) => warnings,
+        Err(status) => return failed(&status),
+    };
     let confirmation = match draft.get("done") {
         "started" => Some(say!("rollout-done-started")),
         "stopped" => Some(say!("rollout-done-stopped")),
@@ -130,7 +134,7 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Response {
         @if !lanes.is_empty() { p.soon { (say!("rollout-observe-only", lanes = lanes.join(", "))) } }
         div.desk {
             div { @if let Some(run) = &state.rollout { (run::show(frame, &state.active_name, run)) } }
-            div { (candidates::all(frame, &state, draft)) }
+            div { (candidates::all(frame, &state, &warnings, draft)) }
         }
     };
     frame.page(View::Rollout, &title, "", &content)

@@ -139,6 +139,17 @@ async fn a_worker_backs_up_and_trains_and_only_a_person_activates() {
 
     let activate = ["policy", "activate", POLICY, "--reason", "unattended"];
     refused(&port.by("system-worker", &activate).await, "NOT_PERMITTED");
+    let settings = "/policies/second-readings";
+    let form = console(&port, settings, None).await;
+    let active = attribute(&form, "name=\"policy\" value=\"");
+    post(
+        &port,
+        settings,
+        &format!("request=raise&policy={active}&share=50&reason=audit"),
+    )
+    .await;
+    let rollout = console(&port, "/rollout", None).await;
+    assert!(rollout.contains("second readings from 50 % to 5 %"), "{rollout}");
     for action in ["shadow", "activate"] {
         post(
             &port,
@@ -146,9 +157,10 @@ async fn a_worker_backs_up_and_trains_and_only_a_person_activates() {
             &format!("request={action}&do={action}&policy={digest}&reason=trained"),
         )
         .await;
+        let form = console(&port, settings, None).await;
+        assert_eq!(form.contains("ends the trial run"), action == "shadow", "{form}");
     }
     // This form is refused unless it names the active policy.
-    let settings = "/policies/second-readings";
     post(
         &port,
         settings,

@@ -50,10 +50,10 @@ async fn active(api: &ApiClient) -> Result<(pb::Policy, String), Status> {
     ))
 }
 
-async fn has_checkpoints(api: &ApiClient) -> Result<bool, Status> {
+async fn rollout(api: &ApiClient) -> Result<pb::GetRolloutResponse, Status> {
     let request = pb::GetRolloutRequest { consistency: FRESH };
     let state = RolloutServiceClient::new(api.clone()).get_rollout(request).await?;
-    Ok(state.into_inner().requirements.unwrap_or_default() != pb::RolloutRequirements::default())
+    Ok(state.into_inner())
 }
 
 fn edited(mut policy: pb::Policy, digest: &str, draft: &Draft) -> Result<pb::Policy, Problem> {
@@ -92,7 +92,12 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Response,
     if !frame.may("PolicyService/ActivatePolicy") {
         return Ok(forbidden(frame, View::Policies, &title));
     }
-    let needs_rollout = has_checkpoints(api).await?;
+    let state = rollout(api).await?;
+    let needs_rollout = state.requirements.unwrap_or_default() != pb::RolloutRequirements::default();
+    let running = state
+        .rollout
+        .filter(|run| run.state() == pb::RolloutState::Running)
+        .map(|run| run.policy_name);
     let (policy, digest) = active(api).await?;
     let current = policy.image_review.as_ref().map(|review| review.second_read_ppm);
     let share = match draft.get("share") {
@@ -104,6 +109,7 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Response,
         h1 { (title) }
         @if let Some(current) = current {
             p.m { (say!("second-share-current", share = percent(current), policy = &policy.name)) }
+            @if let Some(name) = &running { p.soon { (say!("second-share-ends-run", policy = name)) } }
             div.out.gap {
                 form.stacked method="post" action=(PAGE) {
                     (draft.head())

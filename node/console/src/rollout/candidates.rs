@@ -2,18 +2,52 @@
 
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
+use tonic::Status;
 
 use super::PAGE;
-use crate::controls::{Draft, Problem, REASON_MAX, reason_form};
+use crate::api_client::ApiClient;
+use crate::controls::{Draft, FRESH, Problem, REASON_MAX, reason_form};
 use crate::frame::{Frame, request_field};
 use crate::language::say;
-use crate::typed::{decimal, decimal_field};
+use crate::typed::{decimal, decimal_field, percent};
 use crate::words::{hex, person, span};
 
-pub(super) fn all(frame: &Frame, state: &pb::GetRolloutResponse, draft: &Draft) -> Markup {
+/// The share of second readings under a policy. An empty digest names the active one.
+async fn second_read_ppm(api: &ApiClient, digest: &[u8]) -> Result<u32, Status> {
+    let request = pb::GetPolicyRequest {
+        sha256: digest.to_vec().into(),
+        consistency: FRESH,
+    };
+    let policy = api.policies().get_policy(request).await?.into_inner().policy;
+    Ok(policy
+        .and_then(|policy| policy.image_review)
+        .map_or(0, |review| review.second_read_ppm))
+}
+
+/// One entry for each candidate. A candidate keeps the share that it was trained with, so it can undo a later change.
+pub(super) async fn share_warnings(
+    api: &ApiClient,
+    frame: &Frame,
+    state: &pb::GetRolloutResponse,
+) -> Result<Vec<Option<String>>, Status> {
+    if state.candidates.is_empty() || state.active_name.is_empty() || !frame.may("PolicyService/GetPolicy") {
+        return Ok(vec![None; state.candidates.len()]);
+    }
+    let current = second_read_ppm(api, &[]).await?;
+    let mut warnings = Vec::new();
+    for candidate in &state.candidates {
+        let new = second_read_ppm(api, &candidate.policy_sha256).await?;
+        warnings.push(
+            (new != current).then(|| say!("rollout-changes-share", current = percent(current), new = percent(new))),
+        );
+    }
+    Ok(warnings)
+}
+
+pub(super) fn all(frame: &Frame, state: &pb::GetRolloutResponse, warnings: &[Option<String>], draft: &Draft) -> Markup {
     let required = state.requirements.unwrap_or_default();
     html! {
-        @for candidate in &state.candidates { (panel(frame, state, candidate, draft)) }
+        @for (candidate, warning) in state.candidates.iter().zip(warnings) { (panel(frame, state, candidate, warning.as_deref(), draft)) }
         section.panel {
             h2 { (say!("rollout-how-title")) }
             @if required == pb::RolloutRequirements::default() { p { (say!("rollout-no-checkpoints")) } }
@@ -91,7 +125,13 @@ fn checkpoints(required: &pb::RolloutRequirements, candidate: &pb::PolicyCandida
     ]
 }
 
-fn panel(frame: &Frame, state: &pb::GetRolloutResponse, candidate: &pb::PolicyCandidate, draft: &Draft) -> Markup {
+fn panel(
+    frame: &Frame,
+    state: &pb::GetRolloutResponse,
+    candidate: &pb::PolicyCandidate,
+    warning: Option<&str>,
+    draft: &Draft,
+) -> Markup {
     let digest = hex(&candidate.policy_sha256);
     let running = state
         .rollout
@@ -104,6 +144,7 @@ fn panel(frame: &Frame, state: &pb::GetRolloutResponse, candidate: &pb::PolicyCa
     html! {
         section.panel.candidate id=(format!("policy-{digest}")) {
             h2.free { (say!("rollout-candidate", name = &candidate.policy_name)) " " code.m { (digest[..digest.len().min(12)]) } }
+            @if let Some(warning) = warning { p.soon { (warning) } }
             ul.checkpoints aria-label=(say!("rollout-checkpoints")) {
                 @for checkpoint in checkpoints(&state.requirements.unwrap_or_default(), candidate) {
                     li {
