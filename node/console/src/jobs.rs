@@ -36,7 +36,7 @@ pub(crate) fn routes() -> Router<Backend> {
         )
 }
 
-/// The links from the page of policies.
+/// The links at the top of the Policies and Rollout pages.
 pub(crate) fn policy_links(frame: &Frame) -> Markup {
     html! {
         @if frame.may("RolloutService/GetRollout") { a href=(training::PAGE) { (say!("training-title")) } }

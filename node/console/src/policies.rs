@@ -45,6 +45,7 @@ async fn content(api: &ApiClient, frame: &Frame) -> Result<Markup, Status> {
     let (first, more) = watched.split_at(watched.len().min(SHOWN));
     Ok(html! {
         h1 { (drift_heading(&charts)) }
+        p { (crate::jobs::policy_links(frame)) }
         section.rule {
             header { h2 { (say!("drift")) } span.s.m { (say!("drift-means")) } }
             @if charts.charts.is_empty() { p.m { (say!("nothing-watched")) } } @else {
@@ -53,7 +54,7 @@ async fn content(api: &ApiClient, frame: &Frame) -> Result<Markup, Status> {
             }
         }
         section.rule {
-            header { h2 { (say!("policies")) } span.s.m { (crate::jobs::policy_links(frame)) @if frame.may("RolloutService/GetRollout") { " · " a href="/rollout" { (say!("view-rollout")) } } } }
+            header { h2 { (say!("policies")) } span.s.m { @if frame.may("RolloutService/GetRollout") { a href="/rollout" { (say!("view-rollout")) } } } }
             div.wide {
                 table.stack {
                     thead { tr { th { (say!("name")) } th { (say!("since")) } th { (say!("by")) } th { (say!("because")) } th.r { "SHA-256" } } }

@@ -132,6 +132,7 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Response {
         h1 { (title) }
         p.gist.typed { (run::summary(&state)) }
         @if !lanes.is_empty() { p.soon { (say!("rollout-observe-only", lanes = lanes.join(", "))) } }
+        p { (crate::jobs::policy_links(frame)) }
         div.desk {
             div { @if let Some(run) = &state.rollout { (run::show(frame, &state.active_name, run)) } }
             div { (candidates::all(frame, &state, &warnings, draft)) }

@@ -150,6 +150,7 @@ async fn a_worker_backs_up_and_trains_and_only_a_person_activates() {
     .await;
     let rollout = console(&port, "/rollout", None).await;
     assert!(rollout.contains("second readings from 50 % to 5 %"), "{rollout}");
+    assert!(rollout.contains("Hold rate and training"), "{rollout}");
     for action in ["shadow", "activate"] {
         post(
             &port,
