@@ -402,6 +402,8 @@ async fn three_devices_that_write_files_form_one_decision_and_the_terminal_is_to
         without_dates(&read("docs/samples/quiet.n42")) + "\n",
     )
     .unwrap();
+    let ticket = format!("Time;Gross;Vehicle\n{};29920;14000\n", time::exact(time::now()));
+    fs::write(scale.folder.join("tickets-2.csv"), ticket).unwrap();
     read_image(&port, "clear").await;
     wait_for_instruction(&port, "leave", "LEAVE").await;
     assert_eq!(by(&port, OFFICER, "inspection queue").await.good()["cases"], json!([]));

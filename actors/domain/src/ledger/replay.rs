@@ -118,9 +118,10 @@ impl Ledger {
             | Event::ReleaseSuspended { .. }
             | Event::ReleaseResumed { .. }
             | Event::ImageReviewOpened { .. }
-            | Event::EvidenceCompleted { .. }
             | Event::CauseRemoved { .. } => Err(NO_CAUSE.to_owned()),
-            Event::RolloutStopped { .. } if leaf.actor == Actor::Cluster => Err(NO_CAUSE.to_owned()),
+            Event::RolloutStopped { .. } | Event::EvidenceCompleted { .. } if leaf.actor == Actor::Cluster => {
+                Err(NO_CAUSE.to_owned())
+            }
             Event::Restored { former, size, root, .. } => {
                 match (Some(*former), *size, *root) == (self.cluster, self.log.size(), self.log.root()) {
                     true => Ok(()),
