@@ -123,6 +123,25 @@ impl Configuration {
         }
     }
 
+    /// The entry up to which a case needs configuration: the end of its visit, or a scan that was delivered after that.
+    pub fn end_of(course: &[(u64, Leaf)]) -> Option<u64> {
+        let closed = course.iter().find(|(_, leaf)| {
+            matches!(
+                leaf.event,
+                Event::Departed { .. } | Event::Withdrawn { .. } | Event::VisitClosed { .. }
+            )
+        });
+        let scanned = course
+            .iter()
+            .rfind(|(_, leaf)| matches!(leaf.event, Event::RecordReceived { .. } | Event::ScanRecorded { .. }));
+        closed
+            .or(course.last())
+            .into_iter()
+            .chain(scanned)
+            .map(|(entry, _)| *entry)
+            .max()
+    }
+
     /// Takes the next configuration entry from before the end of the case.
     pub fn offer(&mut self, entry: u64, leaf: &Leaf) {
         let earlier = entry < self.announced;

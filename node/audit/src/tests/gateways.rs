@@ -2,6 +2,7 @@
 
 use ed25519_dalek::{Signer as _, SigningKey};
 use portcullis_domain::command::{ExternalBody, ScanCommand};
+use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Digest;
 use portcullis_domain::manifest::Manifest;
@@ -12,6 +13,7 @@ use portcullis_wire::scan::{SignedRecord, Submission, SubmittedFile};
 
 use super::assert_fails;
 use super::port::{HONEST, Log, NOTE, SALT, SUSPECT};
+use crate::Configuration;
 
 const PHOTO: &[u8] = b"the doors";
 
@@ -141,4 +143,23 @@ fn erased_and_unsigned_records_pass_and_are_counted_as_unchecked() {
             "{report:#?}"
         );
     }
+}
+
+#[test]
+fn a_case_needs_the_keys_up_to_a_record_that_came_after_its_visit() {
+    let log = log(2, |_| {});
+    let received = log.leaves[log.last("record_received")].clone();
+    let ended = Leaf {
+        event: Event::Withdrawn {
+            inspection: received.event.subjects().inspections[0],
+            equipment: SUSPECT.parse().unwrap(),
+            reason: String::new(),
+        },
+        ..received.clone()
+    };
+    let course = [(5, received.clone()), (7, ended), (9, received)];
+    assert_eq!(
+        [1, 2, 3].map(|count| Configuration::end_of(&course[..count])),
+        [5, 7, 9].map(Some)
+    );
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use bytes::Bytes;
 use portcullis_audit::{Configuration, FORMAT, Manifest, Pack, Report, Scope, Writer, is_of_case};
 use portcullis_domain::codec::from_bytes;
-use portcullis_domain::event::{Event, Leaf};
+use portcullis_domain::event::Leaf;
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_proto::v1;
 use portcullis_proto::v1::get_inspection_request::Target;
@@ -190,14 +190,7 @@ impl Export<'_> {
             .and_then(|(entry, leaf)| Some((*entry, leaf.event.subjects().equipment?)));
         let (first, equipment) =
             announced.ok_or_else(|| Failure::new(Exit::NotFound, format!("the log has no announcement of {no}")))?;
-        let closes = |(_, leaf): &&(u64, Leaf)| {
-            matches!(
-                leaf.event,
-                Event::Departed { .. } | Event::Withdrawn { .. } | Event::VisitClosed { .. }
-            )
-        };
-        let end = course.iter().find(closes).or(course.last());
-        let until_entry = end.map_or(first, |(entry, _)| *entry);
+        let until_entry = Configuration::end_of(&course).unwrap_or(first);
         let mut configuration = Configuration::new(equipment.clone(), first, course.iter().map(|(_, leaf)| leaf));
         let mut from_entry = 0;
         while from_entry < until_entry {
