@@ -291,3 +291,20 @@ fn a_record_whose_files_were_lost_counts_when_it_is_submitted_again() {
         site.check();
     }
 }
+
+#[test]
+fn a_record_that_is_submitted_again_while_it_waits_keeps_its_visit_and_counts_once() {
+    let mut site = Site::unattended();
+    site.land(BOX);
+    let image = site.store(Radiography, &[BOX], SUSPECT);
+    restore(&mut site);
+    let (no, ledger) = (site.case(BOX).no, &site.ledger);
+    // The node stores the files again for this visit, whose number is part of their digests.
+    let target = ledger.scan_target((image.id, image.revision), 0, &id(BOX), image.captured_at);
+    assert!(matches!(target, ScanTarget::Recorded(visit, _) if visit == no));
+    assert!(ledger.is_in_inbox(image.id) && ledger.has_record_in_inbox(no));
+    site.submit(&image, &[BOX]);
+    let case = site.case(BOX);
+    assert!(case.scans.len() == 1 && case.suspicion() > Tier::Release);
+    assert!(!site.ledger.is_in_inbox(image.id));
+}
