@@ -7,7 +7,7 @@ use portcullis_wire::context::Context;
 use tonic::Code;
 
 use super::members::Members;
-use crate::exercise::serves_exercise;
+use crate::exercise::{TERMINAL, serves_exercise};
 use crate::failure::{Exit, Failure};
 
 /// A leader or a majority that is slower by this much decides next to nothing, milliseconds.
@@ -88,12 +88,26 @@ pub(crate) async fn hindrances(
     }
     if let Some(member) = members.0.first().filter(|_| drill.lanes.is_some())
         && let Ok(list) = member.ask(&v1::ListLanesRequest::default()).await
-        && list.lanes.iter().any(serves_exercise)
     {
-        add("the simulated lanes are in use by an exercise".to_owned());
+        if list.lanes.iter().any(serves_exercise) {
+            add("the simulated lanes are in use by an exercise".to_owned());
+        }
+        if drill.lanes.as_ref().is_some_and(|lanes| lanes.wrong.is_some()) && has_only_file_sensors(&list.lanes) {
+            add("it tests live detectors, and all sensors of this port write files (use `portcullis drill run gateway-faults`)".to_owned());
+        }
     }
     why.extend(missing_roles(members, drill).await);
     why
+}
+
+/// Whether the port has installed scanners and no live sensor.
+fn has_only_file_sensors(lanes: &[v1::Lane]) -> bool {
+    let definitions = lanes.iter().filter_map(|lane| lane.definition.as_ref());
+    let mut devices = definitions
+        .filter(|one| one.terminal != TERMINAL)
+        .flat_map(|one| &one.devices);
+    lanes.iter().any(|lane| !lane.scanners.is_empty())
+        && devices.all(|device| matches!(device.kind, Some(v1::device::Kind::Controller(_))))
 }
 
 /// What whoever leads the drill would be refused midway.

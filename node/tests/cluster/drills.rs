@@ -59,6 +59,35 @@ async fn supervised_nodes_end_stop_and_lose_their_disks_and_the_log_proves_that_
     assert_eq!(compared["reports"][0]["drill"], "mine");
 }
 
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: membership"]
+async fn a_port_with_only_file_lanes_drills_a_gateway_instead_of_live_detectors() {
+    let cluster = Cluster::start_with_short_timeouts(3, Vec::new()).await;
+    let endpoint = cluster.endpoint(1);
+    let run = async |line: &str| {
+        let arguments = Vec::from_iter(line.split(' ').chain(["--endpoint", endpoint.as_str()]));
+        portcullis(&arguments, 2 * DRILL).await
+    };
+    run("scanner add north --terminal T1 --kind radiography").await.good();
+    let dir = tempfile::tempdir().unwrap();
+    let mine = own(dir.path(), "gateway = true");
+    may_begin(&[&mine, "--endpoint", &endpoint]).await;
+    let refused = run("drill run detector-silent").await;
+    assert!(
+        refused.code != Some(0) && refused.stderr.contains("gateway-faults"),
+        "{refused:?}"
+    );
+
+    let report = run(&format!("drill run {mine}")).await.good();
+    assert_eq!(report["verdict"], "passed", "{report}");
+    assert!(
+        report.to_string().contains("A silent gateway raised an alarm"),
+        "{report}"
+    );
+    let lanes = run("lane ls").await.good()["lanes"].take();
+    assert_eq!(lanes.as_array().unwrap().len(), 1, "{lanes}");
+}
+
 /// Waits until every node says so.
 pub(crate) async fn may_begin(arguments: &[&str]) {
     eventually("the drill may begin", async || {

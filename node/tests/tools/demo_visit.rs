@@ -199,7 +199,6 @@ async fn scans_wait_to_be_read_an_own_scan_is_judged_alone_and_a_drill_has_all_s
     run(&demo, "", &format!("images verdict {review} clear")).await.good();
 
     run(&demo, "", "drill run detector-silent").await.good();
-    run(&demo, "", "drill run gateway-faults").await.good();
     demo.line("all their sensors are required").await;
     demo.interrupt().await;
 }
