@@ -10,6 +10,7 @@ use super::configuration::{SCANNER, hand_over, write_gateway_environment};
 use crate::installation::{GATEWAY, GATEWAY_CONFIG, Installation, ROOT, Settings, WORKER};
 
 const POLICY: &str = include_str!("../../../cluster-config/policies/x-ray-only.toml");
+const LANE_FILE: &str = "setup-lane.toml";
 const REASON: &str = "--reason=portcullis setup";
 const START_TIMEOUT: Duration = Duration::from_secs(90);
 const START_POLL_INTERVAL: Duration = Duration::from_millis(300);
@@ -77,23 +78,41 @@ async fn register_scanner(shell: &RootShell<'_>) -> anyhow::Result<()> {
     let terminal = known
         .and_then(|known| known["terminal"].as_str())
         .unwrap_or(&settings.terminal);
-    let terminal = format!("--terminal={terminal}");
     // Later on, a missing scanner or key is the administrator's choice.
     if known_key == key || (known_key.is_empty() && settings.provisioned) {
         return Ok(());
     }
     if known_key.is_empty() {
-        // A closed weekend raises no alarm. A dead gateway or a vanished folder is reported regardless.
-        let added = shell
-            .run("scanner add --kind radiography --quiet 3d", &[SCANNER, &terminal])
-            .await?;
-        let lane = added["lane"].as_u64().context("the scanner has no lane")?;
-        shell.run("lane observe", &[&lane.to_string(), REASON]).await?;
+        add_observed_scanner(shell, terminal).await?;
     }
     shell
-        .run("scanner add", &[SCANNER, &terminal, "--key", key])
+        .run(
+            "scanner add",
+            &[SCANNER, &format!("--terminal={terminal}"), "--key", key],
+        )
         .await
         .map(drop)
+}
+
+/// Puts the scanner on an unscheduled, observe-only lane. That is lane 1, unless the data came with lanes of its own.
+async fn add_observed_scanner(shell: &RootShell<'_>, terminal: &str) -> anyhow::Result<()> {
+    let listed = shell.run("lane ls", &[]).await?;
+    let terminal_option = format!("--terminal={terminal}");
+    let mut values = vec![SCANNER, terminal_option.as_str()];
+    values.extend(items(&listed["lanes"]).is_empty().then_some("--lane=1"));
+    // A closed weekend raises no alarm. A dead gateway or a vanished folder is reported regardless.
+    let added = shell.run("scanner add --kind radiography --quiet 3d", &values).await?;
+    let lane = added["lane"].as_u64().context("the scanner has no lane")?;
+    shell.run("lane observe", &[&lane.to_string(), REASON]).await?;
+    if lane == 1 {
+        // `scanner add --lane` creates a scheduled lane.
+        let terminal = toml::Value::from(terminal);
+        let definition = format!("[[lanes]]\nid = 1\nterminal = {terminal}\nusual_pass_s = 60\nscheduled = false\n");
+        shell.0.write(LANE_FILE, &definition)?;
+        shell.run("lane define --file", &[LANE_FILE]).await?;
+        std::fs::remove_file(shell.0.file(LANE_FILE)).with_context(|| format!("removing {LANE_FILE}"))?;
+    }
+    Ok(())
 }
 
 /// Returns an invitation for the administrator, unless they have enrolled or were removed.

@@ -161,6 +161,7 @@ async fn one_command_leads_to_a_decided_scan_and_a_new_address_keeps_the_offices
     assert!(office.run("access ls person/ana").await.to_string().contains("clerk"));
     assert_eq!(office.run("policy ls").await["policies"][0]["name"], "x-ray-only");
     assert_eq!(office.run("lane ls").await["lanes"][0]["observe_only"], true);
+    assert_eq!(office.run("lane show 1 -o json").await["lanes"][0]["scheduled"], false);
     assert!(
         office
             .try_run("setup --dir site")
@@ -198,7 +199,7 @@ async fn one_command_leads_to_a_decided_scan_and_a_new_address_keeps_the_offices
     )
     .unwrap();
     office.run("policy activate ./own.toml --reason trained").await;
-    office.run("lane enforce 9001 --reason accepted").await;
+    office.run("lane enforce 1 --reason accepted").await;
     office.run("cluster backup --data-dir site/data --to saved").await;
     stop(setup).await;
 
