@@ -20,6 +20,8 @@ pub(crate) const NODE_CONFIG: &str = "node.toml";
 pub(crate) const GATEWAY_CONFIG: &str = "gateway.toml";
 pub(crate) const WEB_CERTIFICATE: &str = "web.pem";
 const SETTINGS: &str = "setup.toml";
+/// Sections that all nodes must share, and that need no files or credentials.
+const SHARED_SECTIONS: [&str; 6] = ["clock", "costs", "liveness", "raft", "shifts", "visits"];
 
 /// The holder of one of the installation's certificates.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -155,6 +157,23 @@ impl Installation {
         let mode = if reader.is_some() { 0o640 } else { 0o600 };
         std::fs::set_permissions(path, std::fs::Permissions::from_mode(mode))
     }
+}
+
+/// The configuration that a new node inherits from the installation with this CA directory; `None` for any other CA.
+pub(crate) fn shared_config_beside(ca_directory: &Path) -> anyhow::Result<Option<String>> {
+    let installation = Installation {
+        config: ca_directory.join(".."),
+        ..Installation::system()
+    };
+    if !installation.file(SETTINGS).exists() {
+        return Ok(None);
+    }
+    let mut config = installation.read_toml::<toml::Table>(NODE_CONFIG)?.unwrap_or_default();
+    let shared: toml::Table = SHARED_SECTIONS
+        .into_iter()
+        .filter_map(|name| Some((name.to_owned(), config.remove(name)?)))
+        .collect();
+    Ok(Some(toml::to_string(&shared)?))
 }
 
 impl Settings {

@@ -50,6 +50,9 @@ pub(crate) struct Invitation {
     /// It joins as a standby.
     #[serde(default)]
     pub(crate) standby: bool,
+    /// Further sections of its configuration, in TOML.
+    #[serde(default)]
+    pub(crate) shared_config: Option<String>,
 }
 
 impl Invitation {
@@ -150,6 +153,7 @@ impl Invitation {
                 .iter()
                 .map(|name| format!("\n[access]\nadministrator = {}\n", text(name))),
         );
+        written.extend(self.shared_config.iter().map(|sections| format!("\n{sections}")));
         replace(&certificate, &self.certificate)?;
         replace(&revoked, &self.revoked)?;
         if self.first {
@@ -189,6 +193,7 @@ mod tests {
             administrator: None,
             first: false,
             standby: false,
+            shared_config: Some("[clock]\ntime_zone = 'Africa/Accra'\n".to_owned()),
         }
     }
 
@@ -218,6 +223,7 @@ mod tests {
         let loaded = portcullis_config::NodeConfig::load(Some(&config), std::iter::empty(), &[]).unwrap();
         assert_eq!(loaded.node.listen, invitation().listen);
         assert_eq!(loaded.node.zone.as_deref(), Some("east"));
+        assert_eq!(loaded.time_zone, "Africa/Accra");
         assert!(loaded.tls.unwrap().certificate.is_file());
         assert!(invitation().unpack(&dir).unwrap_err().to_string().contains("node run"));
     }

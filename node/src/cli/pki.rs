@@ -16,6 +16,7 @@ use serde_json::json;
 
 use self::cluster::Plan;
 use crate::failure::{Exit, Failure};
+use crate::installation::shared_config_beside;
 use crate::invitation::{Invitation, listen_at};
 use crate::output::Output;
 
@@ -289,6 +290,8 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
             let to = to.unwrap_or_else(|| PathBuf::from(format!("node-{node}.token")));
             let lives = lifetime(days);
             let authority = Authority::open(&dir)?;
+            let shared_config =
+                shared_config_beside(&dir).map_err(|error| Failure::new(Exit::Error, format!("{error:#}")))?;
             let issued = authority.issue(&name, &[vec![listen.ip().to_string()], names].concat(), lives)?;
             let invitation = Invitation {
                 node,
@@ -300,6 +303,7 @@ pub(super) fn run(output: &mut Output, command: PkiCommand) -> Result<Exit, Fail
                 administrator: None,
                 first: false,
                 standby,
+                shared_config,
             };
             write_secret(&to, &invitation.encode())?;
             let next = format!(

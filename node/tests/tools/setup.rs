@@ -303,7 +303,7 @@ async fn browsers_get_the_offices_certificate_and_its_replacement() {
 #[ignore = "slow: setup"]
 async fn the_installation_grows_to_three_nodes() {
     let mut office = Office::new();
-    let setup = office.setup("--address 127.0.0.1").await;
+    let setup = office.setup("--address 127.0.0.1 --time-zone Africa/Accra").await;
     let mut nodes = Vec::new();
     for node in [2, 3] {
         let (address, port) = (free_port().unwrap(), office.port);
@@ -315,6 +315,8 @@ async fn the_installation_grows_to_three_nodes() {
         let mut join = office.command(&format!("node join node-{node}.token --dir node-{node}"));
         nodes.push(join.stderr(Stdio::null()).spawn().unwrap());
         office.run(&format!("cluster wait --node {node} --timeout 1m")).await;
+        let config = std::fs::read_to_string(office.path(&format!("node-{node}/node.toml"))).unwrap();
+        assert!(config.contains("Africa/Accra"), "{config}");
     }
     stop(setup).await;
     let setup = office.setup("").await;

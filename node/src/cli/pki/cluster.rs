@@ -88,6 +88,7 @@ pub(super) fn make(output: &mut Output, dir: &Path, plan: &Plan, to: &Path) -> R
                 administrator: plan.administrator.as_ref().map(ToString::to_string),
                 first: at == 0,
                 standby: false,
+                shared_config: None,
             }
             .encode(),
         };
