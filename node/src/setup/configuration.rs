@@ -42,8 +42,9 @@ fn is_packaged(config: &Path) -> bool {
     std::fs::read(config).is_ok_and(|content| content == PACKAGED.as_bytes())
 }
 
+/// The root of a new ext4 volume counts as empty.
 fn is_empty(directory: &Path) -> bool {
-    !std::fs::read_dir(directory).is_ok_and(|mut entries| entries.next().is_some())
+    !std::fs::read_dir(directory).is_ok_and(|entries| entries.flatten().any(|entry| entry.file_name() != "lost+found"))
 }
 
 fn read(installation: &Installation, name: &str) -> anyhow::Result<Table> {
@@ -84,15 +85,24 @@ pub(super) fn create_directories(
             remark(format!("Created {}, which did not exist.", folder.display()));
         }
         check_access(installation, folder, "-r", "read").context("--scanner-folder")?;
+    } else if let Err(error) = check_access(installation, folder, "-r", "read") {
+        remark(format!("Warning: no scans will arrive, because {error}."));
     }
     let is_new_store = saved.is_none_or(|saved| saved.backup_to != settings.backup_to);
-    if let Some(backups) = backup_directory(&settings.backup_to).filter(|_| is_new_store) {
-        create_directory(&backups, 0o700).context("--backup-to")?;
-        if is_empty(&backups) {
-            // A share may refuse this and be writable all the same.
-            let _ = hand_over(installation, &backups);
+    if let Some(backups) = backup_directory(&settings.backup_to) {
+        // On a new machine, the default directory is missing, or root has copied the backups into it.
+        let is_default = backups == installation.default_backups;
+        if is_new_store || is_default {
+            create_directory(&backups, 0o700).context("--backup-to")?;
+            if is_default || is_empty(&backups) {
+                // A share may refuse this and be writable all the same.
+                let _ = hand_over(installation, &backups);
+            }
         }
-        check_access(installation, &backups, "-w", "write to").context("--backup-to")?;
+        match check_access(installation, &backups, "-w", "write to") {
+            Err(error) if !is_new_store => remark(format!("Warning: backups will fail, because {error}.")),
+            result => result.context("--backup-to")?,
+        }
     }
     create_directory(&installation.config, 0o755)?;
     for directory in [&installation.gateway_state, &installation.worker_state] {
@@ -104,6 +114,11 @@ pub(super) fn create_directories(
 
 /// Checks a permission, given as an option of test(1), as the user who runs the services.
 fn check_access(installation: &Installation, directory: &Path, option: &str, verb: &str) -> anyhow::Result<()> {
+    ensure!(
+        directory.exists(),
+        "{} does not exist; mount or create it",
+        directory.display()
+    );
     let (mut command, mut user) = (Command::new("test"), "this user".to_owned());
     if installation.service_user().is_some() {
         (command, user) = (Command::new("/sbin/runuser"), format!("the user {SERVICE_USER}"));
@@ -117,7 +132,7 @@ fn check_access(installation: &Installation, directory: &Path, option: &str, ver
         .is_ok_and(|status| !status.success());
     ensure!(
         !denied,
-        "{user} cannot {verb} {}; change its permissions, or choose another",
+        "{user} cannot {verb} {}; check its permissions and those of the directories above it",
         directory.display()
     );
     Ok(())
@@ -209,4 +224,26 @@ fn set(table: &mut Table, key: &str, value: Option<Value>) -> Option<()> {
         None => table.remove(key),
     };
     Some(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_newly_formatted_disk_is_empty() {
+        let disk = tempfile::tempdir().unwrap();
+        std::fs::create_dir(disk.path().join("lost+found")).unwrap();
+        assert!(is_empty(disk.path()));
+        std::fs::create_dir(disk.path().join("tlog")).unwrap();
+        assert!(!is_empty(disk.path()));
+    }
+
+    #[test]
+    fn a_missing_folder_is_not_blamed_on_permissions() {
+        let dir = tempfile::tempdir().unwrap();
+        let installation = Installation::under(dir.path());
+        let error = check_access(&installation, &installation.default_scans, "-r", "read").unwrap_err();
+        assert!(error.to_string().contains("mount or create it"), "{error}");
+    }
 }

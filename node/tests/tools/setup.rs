@@ -214,7 +214,15 @@ async fn one_command_leads_to_a_decided_scan_and_a_new_address_keeps_the_offices
     office
         .run("cluster restore --config site/config/node.toml --from saved")
         .await;
+    // A new machine has only the configuration and the restored data.
+    for directory in ["site/gateway", "site/worker", "site/backups"] {
+        std::fs::remove_dir_all(office.path(directory)).unwrap();
+    }
     let setup = office.setup("--address 127.0.0.2").await;
+    assert!(office.path("site/backups").is_dir());
+    let key = office.run("scanner key --config site/config/gateway.toml").await;
+    let listed = office.run("scanner ls").await;
+    assert_eq!(listed["scanners"][0]["definition"]["public_key"], key["public_key"]);
     assert!(
         office.summary["url"]
             .as_str()
