@@ -45,7 +45,7 @@ mod sensing;
 pub use auth::{access, account, session, user, webhook};
 pub use base::{backoff, codec, finding, id, merkle, text, text_file, version};
 pub use cluster::{alarm, drill, job, message, placement, readiness, recovery, roster, store_fault};
-pub use freight::{document, equipment, exchange, manifest, manifest::packed, routing};
+pub use freight::{document, equipment, exchange, manifest, manifest::packed, routing, shipment};
 pub use log::{command, event, outcome, rebuilding};
 pub use operations::{calls, health_alarms, overdue, replica_placement};
 pub use screening::{

@@ -1,10 +1,13 @@
 //! The figures behind the exit criteria of a pilot that only the decision log has.
 
+use std::collections::BTreeSet;
+
 use portcullis_domain::drill::DrillVerdict;
 use portcullis_domain::event::Event;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::id::Timestamp;
-use portcullis_domain::inspection::Stage;
+use portcullis_domain::inspection::{Inspection, Stage};
+use portcullis_domain::shipment::shipment_keys;
 
 use crate::agreement::Comparison;
 use crate::period::Period;
@@ -30,12 +33,49 @@ pub struct Progress {
     pub passed_drill: Option<String>,
 }
 
+/// Estimates the shipments among compliant scans. Training may find fewer, because it also joins similar images.
+#[derive(Debug, Default)]
+pub struct Shipments {
+    keys: BTreeSet<String>,
+    /// The shipments so far.
+    pub count: u64,
+}
+
+impl Shipments {
+    /// Counts a compliant scanned container, unless it shares its number or its shipment with an earlier one.
+    pub fn add(&mut self, case: &Inspection) {
+        let has_image = case
+            .evidence
+            .iter()
+            .any(|one| one.evidence.modality == Modality::Radiography);
+        let is_compliant = is_settled(case.stage) && case.targeting.found() != Some(true);
+        if has_image && is_compliant && case.conclusion.is_some() && !case.is_simulated() {
+            let mut keys = shipment_keys(&case.manifest);
+            keys.push(format!("container {}", case.equipment));
+            self.count += u64::from(!keys.iter().any(|key| self.keys.contains(key)));
+            self.keys.extend(keys);
+        }
+    }
+}
+
+fn is_settled(stage: Stage) -> bool {
+    !matches!(
+        stage,
+        Stage::UnderReview | Stage::Held | Stage::Seized | Stage::Withdrawn
+    )
+}
+
+/// The period that the counts cover.
+pub fn period(now: Timestamp) -> Period {
+    Period::last_days(PILOT_DAYS, now.plus_millis(1))
+}
+
 /// Computes the progress up to `now`.
 ///
 /// # Errors
 /// [`Error::Source`].
 pub fn progress(source: &dyn Source, now: Timestamp) -> Result<Progress, Error> {
-    let period = Period::last_days(PILOT_DAYS, now.plus_millis(1));
+    let period = period(now);
     let agreement = Comparison::of(source, period)?.overall.agreement;
     let mut progress = Progress {
         compared: agreement.total,
@@ -47,9 +87,8 @@ pub fn progress(source: &dyn Source, now: Timestamp) -> Result<Progress, Error> 
             .sensors
             .iter()
             .any(|(modality, _)| *modality == Modality::Radiography);
-        let is_settled = !matches!(facts.stage, Stage::UnderReview | Stage::Held | Stage::Withdrawn);
         progress.decided += u64::from(!facts.rulings.is_empty());
-        progress.compliant_scans += u64::from(has_image && is_settled && facts.outcome() != Some(true));
+        progress.compliant_scans += u64::from(has_image && is_settled(facts.stage) && facts.outcome() != Some(true));
     })?;
     source.events(period.until, &mut |_, leaf| match &leaf.event {
         Event::LaneModeSet {

@@ -70,10 +70,11 @@ pub fn encode_row(
 }
 
 /// The progress of a pilot.
-pub fn encode_progress(progress: Progress) -> pb::GetPilotProgressResponse {
+pub fn encode_progress(progress: Progress, shipments: u64) -> pb::GetPilotProgressResponse {
     pb::GetPilotProgressResponse {
         decided: progress.decided,
         compliant_scans: progress.compliant_scans,
+        shipments,
         compared: progress.compared,
         disagreements: progress.disagreements,
         enforced_at_ms: progress.enforced_at.map(|at| at.0),

@@ -9,3 +9,4 @@ pub mod exchange;
 pub mod manifest;
 pub(crate) mod references;
 pub mod routing;
+pub mod shipment;

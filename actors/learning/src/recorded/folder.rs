@@ -233,7 +233,7 @@ fn unlabelled(listing: &Listing, unused: &mut Vec<String>) -> Vec<Label> {
 fn visit(key: &str, scan: Option<Label>, pass: Option<Label>, papers: Option<&Declared>) -> Visit {
     let mut manifest = papers.map(|papers| papers.manifest.clone()).unwrap_or_default();
     let mut shipment_keys = vec![format!("container {key}")];
-    shipment_keys.extend(super::shipment::shipment_keys(&manifest));
+    shipment_keys.extend(portcullis_domain::shipment::shipment_keys(&manifest));
     for label in pass.iter().chain(&scan) {
         overlay(&mut manifest, &label.manifest);
         shipment_keys.extend(label.shipment.iter().map(|name| format!("shipment {name}")));

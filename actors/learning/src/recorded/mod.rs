@@ -3,7 +3,6 @@
 pub mod folder;
 pub mod labels;
 mod rates;
-mod shipment;
 
 use std::error::Error;
 use std::path::Path;
@@ -23,7 +22,6 @@ use crate::screening::{Given, Screening, screen_with};
 use crate::{input_file, parallel};
 use labels::{Kind, Label};
 pub use rates::{Group, Rate};
-pub use shipment::shipment_keys;
 
 /// How a policy did on a folder.
 #[derive(Debug, Clone, Serialize)]

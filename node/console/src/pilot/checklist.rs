@@ -20,6 +20,8 @@ const WEEK_MS: u64 = 7 * 24 * HOUR_MS;
 const BACKUP_AGE_MAX_MS: u64 = 26 * HOUR_MS;
 /// The fewest containers for training, and for a rate.
 const SAMPLE_MIN: u64 = 20;
+/// The fewest shipments for training.
+const SHIPMENTS_MIN: u64 = 8;
 
 /// The optional parts are absent if the reader's roles do not cover them.
 #[derive(Default)]
@@ -172,6 +174,7 @@ fn observe(frame: &Frame, data: &Data) -> Vec<Criterion> {
         compared,
         disagreements,
         compliant_scans,
+        shipments,
         ..
     } = data.progress;
     let backlog = data.room.as_ref().map_or_else(hidden, |room| match room.oldest_at_ms {
@@ -196,8 +199,8 @@ fn observe(frame: &Frame, data: &Data) -> Vec<Criterion> {
         say!("pilot-compared-now", count = compared, different = disagreements),
     );
     let cargo = (
-        State::manual_if(compliant_scans >= SAMPLE_MIN),
-        say!("pilot-cargo-now", count = compliant_scans),
+        State::manual_if(compliant_scans >= SAMPLE_MIN && shipments >= SHIPMENTS_MIN),
+        say!("pilot-cargo-now", count = compliant_scans, shipments = shipments),
     );
     vec![
         ("backlog", say!("pilot-backlog"), backlog),
@@ -326,6 +329,15 @@ mod tests {
         frame.status.port_time_ms = WEEK_MS;
         assert_eq!(states(connect(&frame, &data)), [Manual, Met, Met, Open, Met]);
         assert_eq!(states(enforce(&frame, &data))[1], Met);
+    }
+
+    #[test]
+    fn many_scans_of_few_shipments_are_not_enough() {
+        let (frame, mut data) = (Frame::of("person/ana", &[]), Data::default());
+        for (scans, shipments, expected) in [(109, 2, Open), (19, 19, Open), (20, 8, Manual)] {
+            (data.progress.compliant_scans, data.progress.shipments) = (scans, shipments);
+            assert_eq!(states(observe(&frame, &data))[2], expected);
+        }
     }
 
     #[test]

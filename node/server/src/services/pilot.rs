@@ -9,7 +9,7 @@ use portcullis_domain::rollout::{ReferenceResult, RowProblem};
 use portcullis_domain::search::Query;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::pilot_service_server::PilotService;
-use portcullis_reports::pilot::progress;
+use portcullis_reports::pilot::{Shipments, period, progress};
 use portcullis_wire::pilot::{decode_results, encode_enforcement, encode_progress, encode_row};
 use portcullis_wire::write::encode_applied;
 use portcullis_wire::{InvalidField, status};
@@ -22,6 +22,8 @@ use super::{Asked, Gateway};
 const QUORUM: i32 = pb::Consistency::Quorum as i32;
 /// The search matches parts of numbers, so a short one could otherwise read the whole index.
 const MATCHES_PER_ROW: usize = 200;
+/// Shipments are counted among this many of the latest concluded cases.
+const SHIPMENT_CASES_MAX: usize = 1000;
 
 #[tonic::async_trait]
 impl PilotService for Gateway {
@@ -129,7 +131,17 @@ impl PilotService for Gateway {
             .await
             .map_err(unanswered)?
             .map_err(|error| status::internal(&error.to_string()))?;
-        Ok(Response::new(encode_progress(computed)))
+        let shipments = self.queries.index.read(view.log_size, move |index| {
+            let mut shipments = Shipments::default();
+            index.last_concluded(SHIPMENT_CASES_MAX, |case| {
+                if period(now).contains(case.announced_at) {
+                    shipments.add(&case);
+                }
+            })?;
+            Ok(shipments.count)
+        });
+        let shipments = shipments.await.map_err(unanswered)?;
+        Ok(Response::new(encode_progress(computed, shipments)))
     }
 
     async fn preview_enforcement(

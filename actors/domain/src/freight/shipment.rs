@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use portcullis_domain::document::DocumentKind;
-use portcullis_domain::manifest::Manifest;
+use crate::freight::document::DocumentKind;
+use crate::freight::manifest::Manifest;
 
 /// Keys that the containers of one shipment share: their house bills, or else their master bills.
 ///
@@ -31,9 +31,9 @@ pub fn shipment_keys(manifest: &Manifest) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use portcullis_domain::id::Digest;
-    use portcullis_domain::manifest::{Document, GoodsItem};
-    use portcullis_domain::routing::{Bill, BillNo};
+    use crate::base::id::Digest;
+    use crate::freight::manifest::{Document, GoodsItem};
+    use crate::freight::routing::{Bill, BillNo};
 
     use super::*;
 
