@@ -10,7 +10,7 @@ use crate::base::id::{InspectionNo, Timestamp};
 use crate::base::version::Rule;
 use crate::freight::routing::ArrivalMode;
 use crate::ledger::Ledger;
-use crate::ledger::exits::{UNREPORTED_GATE, is_cleared};
+use crate::ledger::exits::{SEEN_AGAIN_MS, UNREPORTED_GATE, is_cleared};
 use crate::log::event::Event;
 use crate::screening::comparison::Baseline;
 use crate::screening::images::is_of_defective_file;
@@ -74,6 +74,12 @@ impl Ledger {
             .early_exits
             .get(&no)
             .is_some_and(|exit| !exit.is_back)
+    }
+
+    /// Whether a container left without a release so recently that another report is about the same exit.
+    pub(in crate::ledger) fn is_same_exit(&self, no: InspectionNo) -> bool {
+        let exit = self.reconciliation.releases.early_exits.get(&no);
+        exit.is_some_and(|exit| !exit.is_back && self.now.millis_since(exit.at) <= SEEN_AGAIN_MS)
     }
 
     /// Starts from the current state of the visits that are open when cluster version 6 is activated.

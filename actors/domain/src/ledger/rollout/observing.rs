@@ -74,7 +74,7 @@ impl Ledger {
     }
 
     /// Whether only the automatic assessment of observe-only scanners stops a container. The present process lets such containers
-    /// go every day, so the exit raises no alarm. The case stays in the officers' queue.
+    /// go every day, so the first exit raises no alarm. The case stays in the officers' queue.
     pub(in crate::ledger) fn is_exit_expected(&self, case: &Inspection) -> bool {
         use Blocker::{ImageReview, SuspiciousScan, UnreleasedExit};
         let mut scans = case.scans.iter().filter(|one| !one.detached);
@@ -85,17 +85,20 @@ impl Ledger {
                     .iter()
                     .all(|one| matches!(one, SuspiciousScan | ImageReview | UnreleasedExit))
         };
+        // A hold from the time when the lane still enforced stays binding.
+        let observed_at_conclusion = |lane: LaneId| {
+            let both = self.rollout.observing.get(&lane).zip(case.conclusion.as_ref());
+            both.is_some_and(|(since, conclusion)| *since < conclusion.entry)
+        };
         self.holds(Rule::ObservedExitsAreExpected)
             && !self.is_frozen()
             && case.passes.0 == 0
-            && case.conclusion.is_some()
+            && (!case.left_unreleased() || self.is_same_exit(case.no))
             && case.adjudications.is_empty()
+            && case.attention.awaited.is_none()
             && case.usable_scans().next().is_some()
             && !case.image_reviews.iter().any(|one| one.is_adverse())
-            && scans.all(|one| {
-                self.lane_of_scan(&one.scan)
-                    .is_some_and(|lane| self.is_observe_only(lane))
-            })
+            && scans.all(|one| self.lane_of_scan(&one.scan).is_some_and(observed_at_conclusion))
             && only_scan_is_open()
     }
 

@@ -3,6 +3,7 @@
 use portcullis_domain::command::RolloutCommand;
 use portcullis_domain::id::LaneId;
 use portcullis_domain::rollout::{ReferenceOutcome, ReferenceResult};
+use portcullis_domain::ruling::TwoOfficers;
 use portcullis_driver::from_v6;
 
 use super::*;
@@ -111,6 +112,56 @@ fn a_hold_a_suspicious_verdict_or_enforcement_makes_that_exit_an_alarm(version: 
         gate_out(&mut port, BOX);
         assert!(alarms(&mut port).contains(&format!("exit:{BOX}")));
     }
+}
+
+#[apply(from_v6!)]
+fn the_second_exit_of_a_flagged_container_raises_an_alarm(version: Version) {
+    let mut port = pilot(version);
+    arrive(&mut port, 1, BOX, CONTRABAND);
+    gate_out(&mut port, BOX);
+    port.wait(2 * HOUR_MS);
+    gate_out(&mut port, BOX);
+    assert!(alarms(&mut port).contains(&format!("exit:{BOX}")));
+    port.check();
+}
+
+#[apply(from_v6!)]
+fn returning_to_observation_does_not_excuse_the_exit_of_a_held_container(version: Version) {
+    let mut port = room(version, None);
+    assert_eq!(arrive(&mut port, 1, BOX, CONTRABAND), Stage::Held);
+    observe(&mut port, LANE);
+    gate_out(&mut port, BOX);
+    assert!(alarms(&mut port).contains(&format!("exit:{BOX}")));
+}
+
+/// It may have bypassed the scanner, and its case is in no officer's queue.
+#[apply(from_v6!)]
+fn an_exit_before_the_scan_raises_an_alarm_even_if_all_lanes_observe(version: Version) {
+    let mut port = pilot(version);
+    let lanes = Vec::from_iter(port.ledger.lanes().map(|(lane, _)| lane));
+    for lane in lanes {
+        observe(&mut port, lane);
+    }
+    declare(&mut port, BOX, "M");
+    port.settle(BOX);
+    gate_out(&mut port, BOX);
+    assert!(alarms(&mut port).contains(&format!("exit:{BOX}")));
+}
+
+#[apply(from_v6!)]
+fn an_exit_raises_an_alarm_while_a_ruling_awaits_the_second_officer(version: Version) {
+    let mut port = pilot(version);
+    let mut strict = (**port.ledger.policy().unwrap().1).clone();
+    strict.two_officers = vec![TwoOfficers {
+        concluded: Tier::Exam,
+        ruling: Ruling::Release,
+    }];
+    port.adopt(strict);
+    arrive(&mut port, 1, BOX, CONTRABAND);
+    read(&mut port, Clear);
+    release_by(&mut port, "ana", BOX, false).unwrap();
+    gate_out(&mut port, BOX);
+    assert!(alarms(&mut port).contains(&format!("exit:{BOX}")));
 }
 
 #[apply(from_v6!)]
