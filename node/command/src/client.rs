@@ -112,7 +112,8 @@ impl Cluster {
             for lane in status.observe_only_lanes {
                 crate::output::remark(format!(
                     "warning: lane {lane} is observe-only. Its containers get no release through the API or webhooks, and \
-                     CUSRES reports them as released by default. The terminal must not rely on either until a senior officer \
+                     CUSRES reports them as released by default. An installed scanner's suspicious scan is still reported as a stop. \
+                     The terminal must not rely on these results until a senior officer \
                      switches the lane to enforcement (console: Pilot, or `portcullis lane enforce {lane}`)."
                 ));
             }

@@ -36,10 +36,11 @@ const STATUS: &str = "ClusterService/GetStatus";
 pub(crate) const RECOVERY: &str = "/recovery";
 
 /// Stands in for the status that the roles of other agencies may not read. Those roles exist from cluster version 4 on.
-async fn agency_status(api: &ApiClient) -> pb::GetStatusResponse {
+async fn agency_status(api: &ApiClient, observe_only_lanes: Vec<u32>) -> pb::GetStatusResponse {
     let recovery = api.recovery().get_recovery(pb::GetRecoveryRequest::default()).await;
     pb::GetStatusResponse {
         frozen: recovery.is_ok_and(|recovery| recovery.get_ref().frozen),
+        observe_only_lanes,
         cluster_version: 4,
         port_time_ms: jiff::Timestamp::now().as_millisecond().unsigned_abs(),
         port_speed_permille: 1000,
@@ -82,7 +83,7 @@ impl Frame {
         }
         let may = |method: &str| about.methods.iter().any(|one| one == method);
         let status = match may("TargetingService/ListHolds") && !may(STATUS) {
-            true => agency_status(api).await,
+            true => agency_status(api, about.observe_only_lanes).await,
             false => {
                 let status = api.cluster().get_status(pb::GetStatusRequest {}).await;
                 status.map_err(|status| failed(&status))?.into_inner()

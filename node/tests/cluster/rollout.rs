@@ -9,6 +9,7 @@ use portcullis_domain::lane::{DeviceKind, LaneSpec};
 use portcullis_domain::message::{FromDevice, ToDevice};
 use portcullis_domain::policy::Policy;
 use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::login_service_client::LoginServiceClient;
 use portcullis_proto::v1::pilot_service_client::PilotServiceClient;
 use portcullis_simulator::{Outfit, PortOptions, PortPlan, ReadingSource, Visit};
 use serde_json::{Value, json};
@@ -240,6 +241,9 @@ async fn a_pilot_compares_listed_results_warns_of_observation_and_switches_to_en
     };
     port.typed("ana", "lane observe 1 --reason pilot").await.good();
     let (first, _) = port.pass().await;
+    let mut login = LoginServiceClient::new(port.cluster.nodes[&1].channel.clone());
+    let about = login.get_login(pb::GetLoginRequest {}).await.unwrap();
+    assert_eq!(about.get_ref().observe_only_lanes, [1]);
     let depart = pb::ReportDepartureRequest {
         context: context("gone"),
         equipment_id: first.equipment_id.clone(),
@@ -274,6 +278,12 @@ async fn a_pilot_compares_listed_results_warns_of_observation_and_switches_to_en
     let (second, _) = port.pass().await;
     let rows = pilot.preview_reference_results(list).await.unwrap().into_inner().rows;
     assert_eq!(rows[0].problem(), pb::reference_row::Problem::SeveralVisits);
+
+    let request = pb::GetPilotProgressRequest {
+        consistency: pb::Consistency::Quorum.into(),
+    };
+    let progress = pilot.get_pilot_progress(request).await.unwrap().into_inner();
+    assert_eq!((progress.compliant_scans, progress.shipments), (2, 1));
 
     let granted = port
         .typed("ana", "access grant system/tos system --reason terminal")

@@ -35,6 +35,12 @@ impl LoginService for Gateway {
             ..Default::default()
         };
         response.methods = self.core.access.methods_of(&caller);
+        if response.methods.iter().any(|one| one == "TargetingService/ListHolds") {
+            response.observe_only_lanes = self
+                .core
+                .consensus
+                .peek(|ledger| Vec::from_iter(ledger.rollout().observing.keys().map(|lane| lane.0)));
+        }
         response.local_accounts = self
             .core
             .consensus
