@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
-use axum::body::{Body, Bytes, to_bytes};
+use axum::body::{Body, Bytes};
 use axum::http::header::CONTENT_LENGTH;
 use axum::http::{HeaderMap, StatusCode};
 use memchr::memmem;
 use tokio::time::timeout;
+use tonic::codegen::tokio_stream::StreamExt as _;
 
 /// The longest boundary (RFC 2046).
 const BOUNDARY_MAX: usize = 70;
@@ -14,8 +15,8 @@ const BOUNDARY_MAX: usize = 70;
 const PARTS_MAX: usize = 80;
 /// The longest headers of a part, in bytes.
 const HEADERS_MAX: usize = 4096;
-/// Less than a node's default call timeout, after which the browser would get no page.
-const RECEIVED_WITHIN: Duration = Duration::from_secs(8);
+/// The longest pause in a transfer. A page that receives files must be among the server's `UPLOAD_PATHS`.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Part {
@@ -32,7 +33,7 @@ pub(crate) enum Unreadable {
     TooManyParts,
 }
 
-/// Fails with 413 or 408. A body that states a length over `limit` bytes is not read at all.
+/// Fails with 413, or with 408 if the transfer stalls or breaks. A body that states a length over `limit` bytes is not read at all.
 pub(crate) async fn receive(headers: &HeaderMap, body: Body, limit: usize) -> Result<Bytes, StatusCode> {
     let stated = headers
         .get(CONTENT_LENGTH)
@@ -40,9 +41,14 @@ pub(crate) async fn receive(headers: &HeaderMap, body: Body, limit: usize) -> Re
     if stated.is_some_and(|length| length > limit) {
         return Err(StatusCode::PAYLOAD_TOO_LARGE);
     }
-    match timeout(RECEIVED_WITHIN, to_bytes(body, limit)).await {
-        Ok(body) => body.map_err(|_| StatusCode::PAYLOAD_TOO_LARGE),
-        Err(_) => Err(StatusCode::REQUEST_TIMEOUT),
+    let (mut chunks, mut received) = (body.into_data_stream(), Vec::<u8>::new());
+    loop {
+        match timeout(IDLE_TIMEOUT, chunks.next()).await {
+            Ok(None) => return Ok(received.into()),
+            Ok(Some(Ok(chunk))) if received.len() + chunk.len() <= limit => received.extend_from_slice(&chunk),
+            Ok(Some(Ok(_))) => return Err(StatusCode::PAYLOAD_TOO_LARGE),
+            Ok(Some(Err(_))) | Err(_) => return Err(StatusCode::REQUEST_TIMEOUT),
+        }
     }
 }
 
@@ -110,6 +116,18 @@ mod tests {
         }
         body.extend(b"----edge-of-a-part--\r\n");
         body.into()
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_slow_transfer_fails_only_if_it_stalls() {
+        for (pause_s, expected) in [(20, Ok(50)), (40, Err(StatusCode::REQUEST_TIMEOUT))] {
+            let chunks = tonic::codegen::tokio_stream::iter(0..50_u8).then(move |byte| async move {
+                tokio::time::sleep(Duration::from_secs(pause_s)).await;
+                std::io::Result::Ok(vec![byte])
+            });
+            let received = receive(&HeaderMap::new(), Body::from_stream(chunks), 50).await;
+            assert_eq!(received.map(|bytes| bytes.len()), expected);
+        }
     }
 
     #[test]

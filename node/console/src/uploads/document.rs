@@ -63,7 +63,7 @@ async fn read(api: &ApiClient, frame: &Frame, sent: &Received) -> Result<Markup,
         ..Default::default()
     });
     let found = client(api)
-        .preview_document(sent.request(pb::PreviewDocumentRequest { document }))
+        .preview_document(pb::PreviewDocumentRequest { document })
         .await?
         .into_inner();
     Ok(html! {
@@ -145,13 +145,13 @@ async fn apply(api: ApiClient, frame: &Frame, sent: &Received) -> Result<Markup,
             .decode(sent.draft.get(name))
             .map_err(|_| Problem::Input(say!("photo-incomplete")))
     };
-    let request = sent.request(pb::SubmitDocumentRequest {
+    let request = pb::SubmitDocumentRequest {
         context: sent.draft.context(frame),
         content: decode("content")?.into(),
         column_mapping: decode("mapping")?.into(),
         terminal: sent.draft.get("terminal").to_owned(),
         ..Default::default()
-    });
+    };
     let applied = DocumentServiceClient::new(api)
         .submit_document(request)
         .await?

@@ -1,13 +1,10 @@
-//! Receives a form with files, and bounds the time that its page waits for the node.
-
-use std::time::Duration;
+//! Receives a form with files.
 
 use axum::body::Bytes;
 use axum::extract::Request;
 use axum::http::StatusCode;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse as _, Response};
-use tokio::time::Instant;
 
 use super::step_page;
 use crate::controls::{Draft, Problem, forbidden};
@@ -15,16 +12,12 @@ use crate::frame::{Frame, View};
 use crate::language::say;
 use crate::multipart::{self, Part, Unreadable};
 
-/// Less than a node's default call timeout, after which the browser would get no page.
-const RESPONSE_TIMEOUT: Duration = Duration::from_secs(9);
 /// Room for the fields and boundaries around the files.
 const OVERHEAD_BYTES: usize = 128 << 10;
 
 pub(super) struct Received {
     pub(super) draft: Draft,
     files: Vec<Part>,
-    /// When the page has to be sent.
-    pub(super) deadline: Instant,
 }
 
 impl Received {
@@ -38,7 +31,6 @@ impl Received {
         if !frame.may(method) {
             return Err(forbidden(frame, View::Uploads, &say!("upload-title")));
         }
-        let deadline = Instant::now() + RESPONSE_TIMEOUT;
         let refuse = |code: StatusCode, why: String| {
             (
                 code,
@@ -64,7 +56,6 @@ impl Received {
         Ok(Self {
             draft: Draft::new(fields.collect()),
             files,
-            deadline,
         })
     }
 
@@ -87,13 +78,6 @@ impl Received {
             0 | 1 => Ok(files.pop().unwrap_or_default()),
             _ => Err(Problem::Input(say!("upload-too-many"))),
         }
-    }
-
-    /// A request that the node responds to in time for the page.
-    pub(super) fn request<T>(&self, message: T) -> tonic::Request<T> {
-        let mut request = tonic::Request::new(message);
-        request.set_timeout(self.deadline.saturating_duration_since(Instant::now()));
-        request
     }
 }
 

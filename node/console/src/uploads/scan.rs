@@ -64,7 +64,7 @@ pub(super) async fn upload(api: ApiClient, frame: Frame, request: Request) -> Re
 
 async fn submit(api: &ApiClient, frame: &Frame, sent: &Received) -> Result<Markup, Problem> {
     let draft = &sent.draft;
-    let request = sent.request(pb::UploadScanRequest {
+    let request = pb::UploadScanRequest {
         context: draft.context(frame),
         scanner: draft.get("scanner").to_owned(),
         files: sent
@@ -74,7 +74,7 @@ async fn submit(api: &ApiClient, frame: &Frame, sent: &Received) -> Result<Marku
             .collect(),
         containers: draft.get("containers").to_owned(),
         captured_at_ms: draft.read("captured", typed::date_and_time, || say!("upload-bad-time"))?,
-    });
+    };
     let stored = client(api).upload_scan(request).await?.into_inner();
     Ok(html! {
         div.notice #upload-summary role="status" {

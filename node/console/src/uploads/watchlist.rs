@@ -5,7 +5,6 @@ use axum::response::Response;
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::watchlist_service_client::WatchlistServiceClient;
-use tokio::time::timeout_at;
 
 use super::received::Received;
 use crate::api_client::ApiClient;
@@ -76,12 +75,10 @@ async fn submit(api: ApiClient, frame: &Frame, sent: &Received) -> Result<Markup
         threshold: number("threshold")?,
         allow_shrink: !draft.get("allow_shrink").is_empty(),
     };
-    // Reading a large list can outlast the page, and must not be cancelled with it.
-    let task = tokio::spawn(async move { WatchlistServiceClient::new(api).import_watchlist(request).await });
-    let Ok(Ok(imported)) = timeout_at(sent.deadline, task).await else {
-        return Ok(html! { p.caution role="status" { (say!("upload-watchlist-running")) } });
-    };
-    let imported = imported?.into_inner();
+    let imported = WatchlistServiceClient::new(api)
+        .import_watchlist(request)
+        .await?
+        .into_inner();
     Ok(html! {
         p.notice #upload-summary role="status" {
             (say!("upload-watchlist-done", name = draft.get("name"), count = imported.entries))

@@ -109,7 +109,7 @@ photo-some-stored = { $count ->
 }
 photo-erased = Dieses Foto wurde gelöscht.
 photo-upload-too-large = Die Sendung ist größer als 32 MiB. Senden Sie weniger oder kleinere Fotos auf einmal.
-photo-too-slow = Das Hochladen dauerte länger als 8 Sekunden. Senden Sie die Fotos einzeln, nutzen Sie eine schnellere Verbindung oder erlauben Sie Skripte, damit die Fotos verkleinert werden.
+photo-too-slow = Das Hochladen wurde unterbrochen. Prüfen Sie Ihre Verbindung und versuchen Sie es erneut.
 photo-too-large = { $name } ist größer als 16 MiB. Verkleinern Sie das Foto.
 photo-other-format = { $name } ist keine JPEG-, PNG- oder WebP-Datei. Wandeln Sie sie um oder stellen Sie die Kamera auf JPEG.
 photo-incomplete = Die Sendung kam unvollständig an. Senden Sie sie noch einmal.

@@ -109,7 +109,7 @@ photo-some-stored = { $count ->
 }
 photo-erased = This photo was erased.
 photo-upload-too-large = The upload is larger than 32 MiB. Send fewer or smaller photos at a time.
-photo-too-slow = The upload took longer than 8 seconds. Send one photo at a time, use a faster connection, or allow scripts so that photos are scaled down.
+photo-too-slow = The upload was interrupted. Check your connection, and try again.
 photo-too-large = { $name } is larger than 16 MiB. Scale it down.
 photo-other-format = { $name } is not a JPEG, PNG or WebP file. Convert it, or set the camera to JPEG.
 photo-incomplete = The upload arrived incomplete. Send it again.

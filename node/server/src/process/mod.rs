@@ -4,6 +4,7 @@ mod background;
 mod certificate;
 mod http_api;
 mod identity;
+mod request_timeout;
 mod serving;
 mod space;
 mod startup;

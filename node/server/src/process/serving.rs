@@ -60,6 +60,7 @@ use tower::Layer as _;
 use tower::util::BoxCloneSyncService;
 
 use super::http_api;
+use super::request_timeout::TimeoutLayer;
 use crate::access::{Connections, Guard, METRICS, Monitor, authenticate_incoming};
 use crate::heartbeat::Heartbeats;
 use crate::link::LinkServer;
@@ -168,13 +169,13 @@ pub(super) fn serve(
         .merge(health_pages(gateway));
     let router = Server::builder()
         .accept_http1(true)
-        .timeout(config.limits.call)
         .max_concurrent_streams(Some(1024))
         .http2_max_pending_accept_reset_streams(Some(64))
         .http2_keepalive_interval(Some(Duration::from_secs(2)))
         .http2_keepalive_timeout(Some(Duration::from_secs(2)))
         .initial_stream_window_size(Some(8 << 20))
         .initial_connection_window_size(Some(32 << 20))
+        .layer(TimeoutLayer(config.limits.call))
         .layer(http_api::layer(config, guard.clone(), heartbeats))
         .layer(guard)
         .add_routes(Routes::from(routes));

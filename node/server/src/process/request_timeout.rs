@@ -1,0 +1,97 @@
+//! Limits the time until a response begins. The server applies a shorter `grpc-timeout` of the caller by itself.
+
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+use futures::FutureExt as _;
+use futures::future::Map;
+use tokio::time::error::Elapsed;
+use tokio::time::{Timeout, timeout};
+use tonic::body::Body;
+use tonic::codegen::http::header::CONTENT_TYPE;
+use tonic::codegen::http::{Request, Response};
+use tonic::{Status, TimeoutExpired};
+use tower::{Layer, Service};
+
+/// The console's forms with files. Each checks the user's role before it reads the body, and ends a stalled transfer.
+const UPLOAD_PATHS: [&str; 3] = ["/examinations/", "/pilot/results/", "/uploads/"];
+/// Enough for the largest upload at 300 kbit/s.
+const UPLOAD_TIMEOUT: Duration = Duration::from_secs(3600);
+
+/// Holds the limit for everything but uploads.
+#[derive(Clone)]
+pub(super) struct TimeoutLayer(pub(super) Duration);
+
+impl<S> Layer<S> for TimeoutLayer {
+    type Service = RequestTimeout<S>;
+
+    fn layer(&self, inner: S) -> RequestTimeout<S> {
+        RequestTimeout { inner, call: self.0 }
+    }
+}
+
+#[derive(Clone)]
+pub(super) struct RequestTimeout<S> {
+    inner: S,
+    call: Duration,
+}
+
+type Outcome<E> = Result<Response<Body>, E>;
+type Finish<E> = fn(Result<Outcome<E>, Elapsed>) -> Outcome<E>;
+
+impl<S: Service<Request<Body>, Response = Response<Body>>> Service<Request<Body>> for RequestTimeout<S> {
+    type Response = Response<Body>;
+    type Error = S::Error;
+    type Future = Map<Timeout<S::Future>, Finish<S::Error>>;
+
+    fn poll_ready(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), S::Error>> {
+        self.inner.poll_ready(cx)
+    }
+
+    fn call(&mut self, request: Request<Body>) -> Self::Future {
+        let limit = if is_upload(&request) { UPLOAD_TIMEOUT } else { self.call };
+        let finish: Finish<S::Error> = or_expired;
+        timeout(limit, self.inner.call(request)).map(finish)
+    }
+}
+
+/// Responds to an expired request as the server does for `grpc-timeout`.
+fn or_expired<E>(outcome: Result<Outcome<E>, Elapsed>) -> Outcome<E> {
+    outcome.unwrap_or_else(|_| Ok(Status::cancelled(TimeoutExpired(()).to_string()).into_http()))
+}
+
+fn is_upload(request: &Request<Body>) -> bool {
+    let content_type = request.headers().get(CONTENT_TYPE);
+    content_type.is_some_and(|value| value.as_bytes().starts_with(b"multipart/form-data"))
+        && UPLOAD_PATHS.iter().any(|path| request.uri().path().starts_with(*path))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::convert::Infallible;
+
+    use tonic::Code;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn only_an_upload_to_the_console_outlasts_the_call_timeout() {
+        let call = Duration::from_secs(10);
+        let inner = tower::service_fn(move |_: Request<Body>| async move {
+            tokio::time::sleep(call * 30).await;
+            Ok::<_, Infallible>(Response::new(Body::empty()))
+        });
+        let mut service = RequestTimeout { inner, call };
+        let form = "multipart/form-data; boundary=x";
+        for (path, content_type, expected) in [
+            ("/uploads/scan", form, None),
+            ("/uploads/scan", "text/plain", Some(Code::Cancelled)),
+            ("/portcullis.v1.UploadService/UploadScan", form, Some(Code::Cancelled)),
+        ] {
+            let request = Request::post(path).header(CONTENT_TYPE, content_type);
+            let Ok(response) = service.call(request.body(Body::empty()).unwrap()).await;
+            let status = Status::from_header_map(response.headers());
+            assert_eq!(status.map(|status| status.code()), expected, "{path}");
+        }
+    }
+}
