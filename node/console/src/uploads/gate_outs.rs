@@ -71,7 +71,7 @@ fn selection(frame: &Frame, mut rows: Vec<pb::GateOutRow>) -> Markup {
     html! {
         form.stacked #confirm-gate-outs method="post" action=(CONFIRM) {
             (request_field())
-            p.notice role="status" { (say!("upload-not-yet")) }
+            p.notice role="status" { (say!("upload-not-yet")) " " (say!("upload-exits-times")) }
             @if unticked > 0 { p.caution { (say!("upload-exits-unticked", count = unticked)) } }
             table.compact #upload-preview {
                 thead { tr { th { (say!("container")) } th { (say!("upload-remarks")) } th { (say!("upload-line")) } } }
@@ -187,6 +187,7 @@ mod tests {
             let shown = selection(&Frame::of("person/kim", &[]), vec![row]).into_string();
             assert_eq!(shown.contains(" checked"), !left_before, "{shown}");
             assert_eq!(shown.contains("only if it has left again"), left_before, "{shown}");
+            assert!(shown.contains("times in the list are not read"), "{shown}");
             assert!(shown.contains("&lt;img src=x&gt;"), "{shown}");
         }
     }

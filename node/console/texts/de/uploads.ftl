@@ -40,6 +40,7 @@ upload-exits-numbers = Containernummern einfügen
 upload-exits-file = Oder Excel- oder CSV-Datei wählen
 upload-exits-preview = Ausfahrten prüfen
 upload-exits-one-source = Fügen Sie entweder Nummern ein oder wählen Sie eine Datei.
+upload-exits-times = Datum und Uhrzeit in der Liste werden nicht gelesen: Jede Ausfahrt gilt für den aktuellen Aufenthalt des Containers und erhält die Zeit Ihrer Bestätigung.
 upload-exits-unticked = Zu prüfende Container: { $count }. Sie werden nur erfasst, wenn Sie sie ankreuzen.
 upload-exits-confirm = Ausfahrten bestätigen
 upload-exits-none = Kein Container war angekreuzt, daher wurde nichts erfasst.

@@ -40,6 +40,7 @@ upload-exits-numbers = Paste container numbers
 upload-exits-file = Or choose an Excel or CSV file
 upload-exits-preview = Preview gate-outs
 upload-exits-one-source = Either paste numbers or choose a file.
+upload-exits-times = Dates and times in the list are not read: each gate-out applies to the container’s current visit, and is dated when you confirm.
 upload-exits-unticked = Containers to check: { $count }. They are recorded only if you tick them.
 upload-exits-confirm = Confirm gate-outs
 upload-exits-none = No container was ticked, so nothing was recorded.
