@@ -101,13 +101,6 @@ pub(crate) async fn parties(
 }
 
 fn names(parties: &[pb::NamedParty], history: fn(&str) -> String) -> Markup {
-    // Titles and remarks are stored as parties without a role, so that they are screened and can be erased.
-    let (texts, parties): (Vec<_>, Vec<_>) = parties.iter().partition(|one| {
-        one.role() == pb::PartyRole::Other
-            && one.state() == pb::PersonalDataState::Stored
-            && one.address.is_empty()
-            && one.country.is_empty()
-    });
     html! {
         dl.kv {
             @for party in parties {
@@ -121,10 +114,6 @@ fn names(parties: &[pb::NamedParty], history: fn(&str) -> String) -> Markup {
                     _ => dd.m { (say!("name-unavailable")) },
                 }
             }
-        }
-        @if !texts.is_empty() {
-            h3.gap { (say!("other-screened-text")) }
-            @for text in &texts { p.s.m { (text.name) } }
         }
     }
 }
@@ -203,18 +192,14 @@ mod tests {
     }
 
     #[test]
-    fn a_title_row_is_shown_as_screened_text_and_not_as_a_party() {
-        let title = pb::NamedParty {
+    fn a_name_without_a_role_or_address_links_to_its_history() {
+        let customer = pb::NamedParty {
             role: pb::PartyRole::Other.into(),
             state: pb::PersonalDataState::Stored.into(),
-            name: "Containers for scanning".to_owned(),
+            name: "Nordlicht".to_owned(),
             ..Default::default()
         };
-        let shown = names(&[title], str::to_owned).into_string();
-        let (parties, texts) = shown.split_once("Other screened text").unwrap();
-        assert!(
-            !parties.contains("<dt>") && texts.contains("Containers for scanning"),
-            "{shown}"
-        );
+        let shown = names(&[customer], str::to_owned).into_string();
+        assert!(shown.contains("<a href=\"Nordlicht\">"), "{shown}");
     }
 }

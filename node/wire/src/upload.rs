@@ -4,7 +4,7 @@ use portcullis_domain::command::{DocumentCommand, ExternalBody, ExternalCommand}
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::Digest;
 use portcullis_domain::ledger::ExitPreview;
-use portcullis_domain::manifest::{Manifest, PartyDetails, PartyRole, Personal};
+use portcullis_domain::manifest::{Manifest, PartyDetails, Personal};
 use portcullis_domain::outcome::Applied;
 use portcullis_domain::report::ReportKind;
 use portcullis_proto::v1 as pb;
@@ -32,8 +32,8 @@ pub fn encode_previewed(mut result: pb::ContainerResult, command: Option<&Docume
         _ => ("", &nothing),
     };
     let parties = manifest.parties.iter().filter_map(|party| match &party.identity {
-        Personal::Open { value, .. } if party.role != PartyRole::Other => Some(PartyDetails::of(value).name),
-        _ => None,
+        Personal::Open { value, .. } => Some(PartyDetails::of(value).name),
+        Personal::Sealed(_) => None,
     });
     let masses = manifest.goods.iter().filter_map(|item| item.gross_mass_g);
     result.findings.truncate(PREVIEW_ITEMS_MAX);

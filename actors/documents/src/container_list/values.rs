@@ -15,7 +15,7 @@ const COMMON: &str = "a all and as at by for from in no of on per the to are lis
     dated time page sheet table data end row rows record records item items unit units teu total totals subtotal sub grand sum summe \
     gesamt count weight weights mass masses gross net kg kgs tonnes metric lbs cbm packages pkgs ctns full empty version utc sep \
     signature january february march april may june july august september october november december jan feb mar apr jun jul aug \
-    oct nov dec";
+    oct nov dec scanning scanned";
 const TOTALS: &str = "total totals subtotal sum summe gesamt ttl";
 const PACKAGES: &str = "ctn ctns carton cartons pkg pkgs package packages pcs pieces plt plts pallet pallets bag bags box boxes \
     case cases drum drums roll rolls bale bales crate crates bundle bundles units";

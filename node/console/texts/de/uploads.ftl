@@ -1,5 +1,4 @@
 role-clerk = Datenerfassung
-other-screened-text = Weiterer geprüfter Text
 upload-title = Hochladen
 upload-refused = Nicht hochgeladen
 upload-too-slow = Das Hochladen wurde unterbrochen. Prüfen Sie Ihre Verbindung und versuchen Sie es erneut.

@@ -1,5 +1,4 @@
 role-clerk = clerk
-other-screened-text = Other screened text
 upload-title = Uploads
 upload-refused = Not uploaded
 upload-too-slow = The upload was interrupted. Check your connection, and try again.

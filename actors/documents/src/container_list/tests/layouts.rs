@@ -263,6 +263,14 @@ fn ambiguous_layouts_are_refused_with_their_cause() {
 }
 
 #[test]
+fn a_customer_is_a_party_and_the_title_of_a_scanning_list_is_not() {
+    let all = containers(format!(
+        "Containers for scanning, 30 December 2026;;\nContainer;Goods;Customer\n{A};Pumps;Nordlicht"
+    ));
+    assert_eq!(parties(&all[0]), [(PartyRole::Other, "Nordlicht")]);
+}
+
+#[test]
 fn a_remark_is_screened_but_declares_no_goods() {
     let all = containers(format!("Container,Goods,Remarks\n{A},Pumps,with rifles\n{B},,keep dry"));
     assert_eq!(all[0].manifest.goods[0].description.as_str(), "Pumps");
