@@ -18,7 +18,7 @@ use portcullis_domain::scan::{FileKind, Fingerprint, Order, Setup};
 
 pub use self::budget::DecodeBudget;
 pub use self::recipe::{Derivation, ImageRecipe};
-pub use self::views::ViewFinder;
+pub use self::views::{ViewFinder, find_views};
 use crate::device_file::{self, DeviceFile};
 use crate::recording::{Background, Recording};
 use crate::scan_file::{Defect, Geometry, OutlineCache, Pitch, Scan, ScanError, is_partial, two_pages};

@@ -1,13 +1,12 @@
 //! Reads the files that a person uploads for one vehicle. A gateway has to deliver whatever it finds, but a person can correct a
 //! mistake, so an incomplete or ambiguous upload is refused.
 
-use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use portcullis_domain::scan::FileKind;
 use portcullis_domain::text_file;
 
-use crate::originals::{ViewFinder, portal_start_ms};
+use crate::originals::{find_views, portal_start_ms};
 use crate::record::{Mapping, Record, RecordError, kind_of, matches, numbers_in};
 use crate::scan_file::dimensions;
 
@@ -16,7 +15,7 @@ use crate::scan_file::dimensions;
 pub struct Upload {
     /// The scanner's record, completed from the files and the typed numbers.
     pub record: Record,
-    /// The position and kind of each file, the main image first.
+    /// The position and kind of each file, with the main image before the other images.
     pub files: Vec<(usize, FileKind)>,
 }
 
@@ -50,16 +49,16 @@ pub fn read(files: &[(&str, &[u8])], typed_numbers: &str, time_zone: &str) -> Re
         };
         sorted.push((at, kind));
     }
-    let main = record
-        .measurements
-        .is_empty()
-        .then(|| find_main_image(files, &mut sorted))
-        .flatten();
-    let (mut finder, mut in_names) = (ViewFinder::new(main.unwrap_or_default()), BTreeSet::new());
-    for (at, kind) in &mut sorted {
+    let mut named = Vec::from_iter(sorted.into_iter().map(|(at, kind)| (files[at].0.to_owned(), kind, at)));
+    let size = |at: &usize| files[*at].1.len() as u64;
+    find_views(&mut named, record.measurements.is_empty(), size, |at| {
+        Some(files[*at].1)
+    });
+    let sorted = Vec::from_iter(named.into_iter().map(|(_, kind, at)| (at, kind)));
+    let mut in_names = BTreeSet::new();
+    for (at, kind) in &sorted {
         let (name, content) = files[*at];
         match *kind {
-            FileKind::Photo if main.is_some() && finder.is_view(name, content) => *kind = FileKind::Image,
             FileKind::Image | FileKind::LowEnergyImage => {
                 dimensions(content).map_err(|error| format!("{name}: {error}"))?;
             }
@@ -75,18 +74,6 @@ pub fn read(files: &[(&str, &[u8])], typed_numbers: &str, time_zone: &str) -> Re
     }
     record.containers = choose_numbers(&record, typed_numbers, in_names.pop_first())?;
     Ok(Upload { record, files: sorted })
-}
-
-/// Moves the main image to the front and returns it: the first known image, or else the largest X-ray among the pictures.
-fn find_main_image<'a>(files: &[(&str, &'a [u8])], sorted: &mut [(usize, FileKind)]) -> Option<&'a [u8]> {
-    sorted.sort_by_key(|&(at, kind)| (kind == FileKind::Photo).then_some(Reverse(files[at].1.len())));
-    let mut finder = ViewFinder::new(&[]);
-    let position = sorted.iter().position(|&(at, kind)| {
-        kind == FileKind::Image || (kind == FileKind::Photo && finder.is_view(files[at].0, files[at].1))
-    })?;
-    sorted[..=position].rotate_right(1);
-    sorted[0].1 = FileKind::Image;
-    Some(files[sorted[0].0].1)
 }
 
 /// Returns an empty record if there is none. Corrects the kind of N42 files that are named like a record.

@@ -1,8 +1,10 @@
 //! Tells further X-ray views from photos and previews, among the pictures that a record does not name as images.
 
 use std::cell::OnceCell;
+use std::cmp::Reverse;
 
 use portcullis_domain::reading::TRANSMISSION_FULL;
+use portcullis_domain::scan::{FILES_MAX, FileKind};
 
 use super::DecodeBudget;
 use crate::scan_file::{OutlineCache, Scan, ScanError, dimensions};
@@ -18,6 +20,44 @@ const VIEW_ROWS_MIN: u32 = 128;
 const GRID: usize = 16;
 /// The largest mean difference in transmission between an image and its preview.
 const PREVIEW_DIFFERENCE_MAX: f64 = 0.02;
+
+/// Reclassifies the photos that are X-ray views, among files by name, kind and source. If no file is an image yet, it does so only
+/// if the record `expects_image`.
+pub fn find_views<T, B: AsRef<[u8]>>(
+    files: &mut [(String, FileKind, T)],
+    expects_image: bool,
+    size: impl Fn(&T) -> u64,
+    read: impl Fn(&T) -> Option<B>,
+) {
+    let is_view = |finder: &mut ViewFinder<'_>, (name, _, source): &(String, FileKind, T)| {
+        read(source).is_some_and(|file| finder.is_view(name, file.as_ref()))
+    };
+    let mut photos = Vec::from_iter((0..files.len()).filter(|at| files[*at].1 == FileKind::Photo));
+    let Some(&first_photo) = photos.first() else { return };
+    // The largest X-ray picture is the main image, and the others may be its previews.
+    photos.sort_by_key(|at| Reverse(size(&files[*at].2)));
+    photos.truncate(FILES_MAX);
+    let named = files.iter().position(|(_, kind, _)| *kind == FileKind::Image);
+    let inferred = || {
+        let mut finder = ViewFinder::new(&[]);
+        photos
+            .iter()
+            .copied()
+            .find(|at| expects_image && is_view(&mut finder, &files[*at]))
+    };
+    // No other picture may stand in for a named image that is missing.
+    let Some((main_at, main)) = named.or_else(inferred).and_then(|at| Some((at, read(&files[at].2)?))) else {
+        return;
+    };
+    let mut finder = ViewFinder::new(main.as_ref());
+    for at in photos {
+        if at == main_at || is_view(&mut finder, &files[at]) {
+            files[at].1 = FileKind::Image;
+        }
+    }
+    // The main image has to be the first.
+    files[first_photo.min(main_at)..=main_at].rotate_right(1);
+}
 
 /// Classifies the other pictures of one record by comparing them with its main X-ray image.
 #[derive(Debug)]
