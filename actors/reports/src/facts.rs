@@ -384,7 +384,7 @@ fn proposal(case: &Inspection) -> Option<Tier> {
     let related = case.visit.related_find.as_ref();
     let reopened = reopened || related.is_some_and(|find| find.reviewed.is_none());
     let reopened = reopened || case.image_reviews.iter().any(|review| review.is_adverse());
-    let suspected = Some(case.suspicion()).filter(|tier| *tier > Tier::Release);
+    let suspected = Some(case.suspicion()).filter(|tier| *tier > Tier::Release && !case.has_only_clean_uploads_open());
     let proposed = tier.max(suspected).max(required).max(reopened.then_some(Tier::Review));
     proposed.filter(|_| case.targeting.examinations.is_empty())
 }

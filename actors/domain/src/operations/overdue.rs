@@ -82,7 +82,7 @@ fn causes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> BTreeMap<Ala
                 format!("{equipment} ({no}) has a suspicious scan, and still waits for its manifest or another scan");
             causes.insert(AlarmKey::Scan(equipment.clone()), detail);
         }
-        if case.suspicion() > Tier::Release && case.is_unidentified() {
+        if case.suspicion() > Tier::Release && case.is_unidentified() && !case.has_only_clean_uploads_open() {
             let detail = format!(
                 "{} has a suspicious scan without a valid number, so its container may be free to leave",
                 case.no

@@ -299,7 +299,7 @@ impl Inspection {
     }
 
     /// Whether scans need an officer, and only because they were uploaded.
-    pub(crate) fn has_only_clean_uploads_open(&self) -> bool {
+    pub fn has_only_clean_uploads_open(&self) -> bool {
         let mut open = self.scans.iter().filter(|one| one.suspicion > Tier::Release).peekable();
         open.peek().is_some()
             && open.all(RecordedScan::is_clean_upload)

@@ -86,7 +86,7 @@ impl UnassignedScan {
         let is_read_suspicious = case.image_reviews.iter().any(|review| {
             review.task.source == ImageSource::Scan(scan.id) && review.outcome == Some(ImageVerdict::Suspicious)
         });
-        let is_suspicious = recorded.suspicion > Tier::Release || is_read_suspicious;
+        let is_suspicious = (recorded.suspicion > Tier::Release && !recorded.is_clean_upload()) || is_read_suspicious;
         let stops = (is_suspicious || scan.is_damaged()) && !recorded.detached && !scan.is_nearby_alarm();
         stops.then(|| Self {
             scan: Arc::clone(scan),

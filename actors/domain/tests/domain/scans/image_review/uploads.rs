@@ -10,14 +10,14 @@ use super::*;
 const CLERK: &str = "person/kim";
 
 /// Uploads a clean scan under a false name, and plays the lane that interprets it.
-fn upload(port: &mut Port, inspection: InspectionNo) {
-    let mut scan = record(port, 7, BOX);
+fn upload(port: &mut Port, inspection: InspectionNo, container: &str) {
+    let mut scan = record(port, 7, container);
     scan.set_uploader("somebody-else");
     let receive = ScanCommand::Receive {
         inspection,
-        equipment: id(BOX),
+        equipment: id(container),
         scan: scan.into(),
-        numbers: vec![id(BOX)],
+        numbers: vec![id(container)],
         same_plate: Vec::new(),
     };
     port.external(CLERK, ExternalBody::Scan(receive)).unwrap();
@@ -53,7 +53,7 @@ fn with_upload(mut port: Port) -> Port {
     declare(&mut port, BOX, "M");
     port.settle(BOX);
     let no = port.case(BOX).no;
-    upload(&mut port, no);
+    upload(&mut port, no, BOX);
     assert_eq!(settle(&mut port, BOX), Stage::UnderReview);
     port
 }
@@ -63,6 +63,10 @@ fn a_clean_upload_is_released_only_by_another_officer(version: Version) {
     let mut port = with_upload(port(version, None));
     assert_eq!(port.case(BOX).scans[0].scan.uploader(), Some(CLERK));
     assert_eq!(gate(&port, BOX), [Blocker::UploadedScan]);
+    // Reports count the verdict of the evidence alone.
+    let case = port.case(BOX);
+    let verdict = case.conclusion.as_ref().unwrap().verdict.without_outstanding();
+    assert!(verdict.tier == Tier::Release && case.has_only_clean_uploads_open());
     for emergency in [false, true] {
         assert_eq!(
             release_by(&mut port, CLERK, BOX, emergency),
@@ -71,6 +75,21 @@ fn a_clean_upload_is_released_only_by_another_officer(version: Version) {
     }
     release_by(&mut port, "ben", BOX, false).unwrap();
     assert!(port.ledger.may_leave(&port.case(BOX)));
+    port.check();
+}
+
+#[apply(from_v6!)]
+fn a_clean_upload_with_a_mistyped_number_stops_no_similar_container(version: Version) {
+    let mut port = released(version, BOX);
+    let (scanner, equipment) = ("north-1".parse().unwrap(), id(MISREAD));
+    port.external(CLERK, ExternalBody::Scan(ScanCommand::OpenVisit { scanner, equipment }))
+        .unwrap();
+    let no = port.case(MISREAD).no;
+    upload(&mut port, no, MISREAD);
+    assert_eq!(
+        (port.stage(MISREAD), port.stage(BOX)),
+        (Stage::UnderReview, Stage::Released)
+    );
     port.check();
 }
 
@@ -135,7 +154,7 @@ fn the_uploader_does_not_get_the_image_of_an_ended_visit(version: Version) {
     read(&mut port, Clear);
     let no = port.case(BOX).no;
     port.depart(BOX).unwrap();
-    upload(&mut port, no);
+    upload(&mut port, no, BOX);
     for (analyst, count) in [(CLERK, 0), ("ida", 1)] {
         sign_on(&mut port, analyst);
         allocate(&mut port);
