@@ -36,11 +36,13 @@ pub(super) struct Users {
     by_name: OrdMap<Name, User>,
     /// The officers who needed no confirmation. Never shrinks.
     first_officers: Vec<Name>,
+    /// Whether the port has had an officer without a local account, which ends that exemption.
+    had_other_officers: bool,
     /// Whether anybody was ever invited.
     in_use: bool,
 }
 
-canonical!(struct Users { by_name, first_officers, in_use });
+canonical!(struct Users { by_name, first_officers, had_other_officers, in_use });
 
 impl Ledger {
     /// The accounts, without removed ones.
@@ -285,6 +287,7 @@ impl Ledger {
                 reset,
                 ..
             } => {
+                self.note_other_officers();
                 if reset {
                     self.disable_user(name);
                 }
@@ -297,7 +300,7 @@ impl Ledger {
                 let user = self.user_mut(name);
                 user.invitation = None;
                 user.credential = Some(CredentialState::new(record, step));
-                self.exempt_if_first(spot, name);
+                self.exempt_if_first(name);
             }
             UserChange::CodeAttempted { step } => {
                 if let Some(state) = &mut self.user_mut(name).credential {

@@ -13,10 +13,11 @@ impl Ledger {
                 let (name, was_officer) = (grant.name.clone(), self.has_officer_role(&grant.name));
                 self.grants.insert(grant, Activation::at(spot, actor.clone(), reason));
                 if !was_officer {
-                    self.note_promotion(spot, &actor, &name);
+                    self.note_promotion(&actor, &name);
                 }
             }
             Event::RoleRevoked { grant, .. } => {
+                self.note_other_officers();
                 let gone: Vec<_> = self
                     .grants
                     .keys()

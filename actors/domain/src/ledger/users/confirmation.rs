@@ -106,10 +106,10 @@ impl Ledger {
     }
 
     /// Follows a new role for somebody who was no officer.
-    pub(in crate::ledger) fn note_promotion(&mut self, spot: Spot, actor: &Actor, name: &Name) {
+    pub(in crate::ledger) fn note_promotion(&mut self, actor: &Actor, name: &Name) {
         if self.users.by_name.contains_key(name) {
             self.add_sponsors(name, actor);
-            self.exempt_if_first(spot, name);
+            self.exempt_if_first(name);
         }
     }
 
@@ -118,6 +118,7 @@ impl Ledger {
         if !self.holds(Rule::AccountsAreLocal) {
             return;
         }
+        self.note_other_officers();
         if !bound {
             self.remember_sponsors(name);
             // The entry marks the next binding as a rebinding.
@@ -127,24 +128,26 @@ impl Ledger {
         }
     }
 
-    pub(super) fn exempt_if_first(&mut self, spot: Spot, name: &Name) {
-        let first = &self.users.first_officers;
-        let is_enrolled_officer = self.credential_of(name).is_some() && self.has_officer_role(name);
-        if first.len() >= EXEMPT_OFFICERS || first.contains(name) || !is_enrolled_officer {
-            return;
-        }
-        self.users.first_officers.push(name.clone());
-        self.user_mut(name).sponsors.clear();
-        // In a port that works with certificates or an identity provider, the exemption must not go unnoticed.
+    /// Precedes every change that could hide an officer who logs in by certificate, provider or link. In a port with such
+    /// officers, even one exempt account would let an administrator act as two people.
+    pub(in crate::ledger) fn note_other_officers(&mut self) {
         let has_other_officers = self.grants.keys().any(|grant| {
             grant.name.kind == NameKind::Person
                 && OFFICER_ROLES.contains(&grant.role)
                 && !self.users.by_name.contains_key(&grant.name)
         });
-        if has_other_officers {
-            let detail =
-                format!("{name} needed no confirmation, as one of the first two officers with a local account");
-            self.raise_account_alarm(spot, name, detail);
+        if has_other_officers && self.holds(Rule::AccountsAreLocal) {
+            self.users.had_other_officers = true;
+        }
+    }
+
+    pub(super) fn exempt_if_first(&mut self, name: &Name) {
+        self.note_other_officers();
+        let first = &self.users.first_officers;
+        let is_first = !self.users.had_other_officers && first.len() < EXEMPT_OFFICERS && !first.contains(name);
+        if is_first && self.credential_of(name).is_some() && self.has_officer_role(name) {
+            self.users.first_officers.push(name.clone());
+            self.user_mut(name).sponsors.clear();
         }
     }
 
@@ -154,14 +157,7 @@ impl Ledger {
             self.sessions.end(name, None);
             self.forget_origins(&account);
         }
-        self.raise_account_alarm(
-            spot,
-            name,
-            format!("root confirmed the account {name} in place of an officer: {reason}"),
-        );
-    }
-
-    fn raise_account_alarm(&mut self, spot: Spot, name: &Name, detail: String) {
+        let detail = format!("root confirmed the account {name} in place of an officer: {reason}");
         let key = AlarmKey::Account(name.id.clone());
         self.raise(key.clone(), spot.entry, spot.at, detail);
         if let Ok(owner) = Principal::new(name.to_string()) {

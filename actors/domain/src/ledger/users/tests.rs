@@ -357,14 +357,26 @@ fn root_separates_officers_who_have_used_links() {
 }
 
 #[test]
-fn the_exemption_raises_an_alarm_in_a_port_that_has_other_officers() {
-    let mut office = Office {
-        ledger: founded(),
-        now: 1,
-    };
-    office.grant("with-certificate", Officer);
-    office.add("it", "x", Officer);
-    assert_eq!(office.alarms(), ["account:x"]);
+fn an_upgraded_port_with_officers_has_no_exemption_even_after_revoking_them() {
+    for revokes in [false, true] {
+        let mut office = Office {
+            ledger: founded(),
+            now: 1,
+        };
+        office.grant("it", Administrator);
+        office.grant("with-certificate", Officer);
+        if revokes {
+            let (grant, reason) = (grant_of("with-certificate", Officer), reason());
+            office.ask("it", ExternalBody::RevokeRole { grant, reason }).unwrap();
+        }
+        office.add("it", "x", Officer);
+        office.add("it", "y", Officer);
+        assert!(!office.can_lift("x", "y"));
+        office
+            .confirm(if revokes { "root" } else { "with-certificate" }, "x")
+            .unwrap();
+        assert!(office.can_lift("x", "y"));
+    }
 }
 
 #[test]
