@@ -37,19 +37,15 @@ pub enum UserCommand {
     Ls,
     /// Disable a person's password and second factor, log them out, and print a new invitation.
     ///
-    /// The account then needs a confirmation. If no administrator can log in, root on a node resets one with that node's
-    /// certificate as --identity.
-    #[command(
-        after_help = "Examples:\n  portcullis user reset ana\n  portcullis user reset admin --identity /etc/portcullis/node.pem"
-    )]
+    /// The account then needs a confirmation. If no administrator can log in, root on a node resets one. Unless `setup`
+    /// installed the node, root gives its certificate as --identity.
+    #[command(after_help = "Examples:\n  portcullis user reset ana")]
     Reset(UserInvitationArgs),
     /// Confirm that an account is in its owner's hands, so that it counts as a separate person in four-eyes rules.
     ///
     /// This takes a confirmed officer who had no part in the invitation, reset or promotion. If there is none, root on a
-    /// node confirms with that node's certificate as --identity, which raises an alarm.
-    #[command(
-        after_help = "Examples:\n  portcullis user confirm ben --reason \"saw him log in\" --identity /etc/portcullis/node.pem"
-    )]
+    /// node confirms, which raises an alarm. Unless `setup` installed the node, root gives its certificate as --identity.
+    #[command(after_help = "Examples:\n  portcullis user confirm ben --reason \"saw him log in\"")]
     Confirm(UserChangeArgs),
     /// Remove an account with its roles and sessions.
     #[command(visible_alias = "rm")]

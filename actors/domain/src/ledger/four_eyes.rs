@@ -23,6 +23,8 @@ use crate::screening::ruling::{Awaited, WAITS_MS};
 const REMEMBERED_MS: u64 = 2 * WAITS_MS;
 /// Marks an origin that is an account at the identity provider.
 const PROVIDER_PREFIX: &str = "account ";
+/// Root's certificate after `portcullis setup`. Only the CA can give somebody this name.
+const ROOT: &str = "system/root";
 
 /// Who stood behind recent logins, and who is involved in standing alarms.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -122,6 +124,10 @@ impl Ledger {
 
     /// Refuses a response to an alarm from somebody whom it is about.
     pub(super) fn check_uninvolved(&self, alarm: &AlarmKey, by: &Principal) -> Result<(), Refusal> {
+        // Root invites the first administrator, so it is an origin of most unconfirmed accounts. It is also the last resort.
+        if by.as_str() == ROOT && self.holds(Rule::AccountsAreLocal) {
+            return Ok(());
+        }
         let involved = self.origins.involved.get(alarm).map_or(&[][..], Vec::as_slice);
         let why = match self.origins_of(by).into_iter().find(|origin| involved.contains(origin)) {
             None => return Ok(()),
@@ -133,7 +139,7 @@ impl Ledger {
                 };
                 format!(
                     "{who} is involved in {alarm}; another person has to answer it. If nobody is left, root on a node runs \
-                     `alarm ack` with that node's certificate as --identity"
+                     `alarm ack`, with that node's certificate as --identity unless `setup` installed it"
                 )
             }
             Some(origin) if origin == by.as_str() => {

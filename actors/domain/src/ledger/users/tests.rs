@@ -22,7 +22,8 @@ struct Office {
 }
 
 fn name(id: &str) -> Name {
-    format!("person/{id}").parse().unwrap()
+    let kind = if id == "root" { "system" } else { "person" };
+    format!("{kind}/{id}").parse().unwrap()
 }
 
 fn reason() -> String {
@@ -344,6 +345,50 @@ fn root_confirms_with_an_alarm_when_one_officer_has_reset_the_other() {
     assert_eq!(office.ask("ben", acknowledge.clone()), Err(OwnRuling));
     office.ask("ana", acknowledge).unwrap();
     assert!(office.alarms().is_empty());
+}
+
+#[test]
+fn root_can_answer_an_alarm_about_accounts_that_descend_from_its_invitation() {
+    let mut office = Office::new();
+    office.add("it", "x", Officer);
+    office.reset("it", "ben");
+    office.confirm("root", "ben").unwrap();
+    let x = Principal::new("person/x").unwrap();
+    assert_eq!(office.ledger.origins_of(&x), ["person/x", "person/it", "system/root"]);
+    office.ledger.involve("account:ben".parse().unwrap(), &[&x]);
+    let acknowledge = ExternalBody::AcknowledgeAlarm {
+        alarm: "account:ben".parse().unwrap(),
+        reason: reason(),
+    };
+    assert_eq!(office.ask("it", acknowledge.clone()), Err(OwnRuling));
+    office.ask("root", acknowledge).unwrap();
+    assert!(office.alarms().is_empty());
+}
+
+#[test]
+fn clerks_and_image_analysts_use_no_exemption_and_are_one_person_until_confirmed() {
+    let mut office = Office {
+        ledger: founded(),
+        now: 1,
+    };
+    office.add("root", "it", Administrator);
+    office.add("root", "clerk", Role::Clerk);
+    for (who, role) in [
+        ("x", ImageAnalyst),
+        ("y", ImageAnalyst),
+        ("ana", Officer),
+        ("ben", Officer),
+    ] {
+        office.add("it", who, role);
+    }
+    assert_eq!(
+        office.ledger.same_person_as(&name("x")),
+        ["person/clerk", "person/it", "person/y", "system/root"]
+    );
+    office.confirm("ana", "x").unwrap();
+    for who in ["x", "ana", "ben"] {
+        assert!(office.ledger.same_person_as(&name(who)).is_empty(), "{who}");
+    }
 }
 
 #[test]
