@@ -4,6 +4,8 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
 use portcullis_client::identity::session_file;
+use portcullis_config::policy_to_toml;
+use portcullis_domain::policy::{Policy, SelectionPolicy};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
@@ -11,6 +13,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::process::Command;
 
 use crate::certified::{Port, refused, run};
+use crate::python_client::interpreter;
 use crate::security::{curl, has};
 use crate::support::{Finished, eventually};
 
@@ -18,6 +21,11 @@ const PASSWORD: &str = "gulls over the quay";
 const NEW_PASSWORD: &str = "cranes in the fog";
 const ADMINISTRATOR: &str = "person-ana";
 const ROOT: &str = "node-1";
+const DISPUTED: &str = "TGHU1234567";
+
+/// Prints every row of a lake, whose files are compressed.
+const PRINT_LAKE: &str = "import duckdb, glob, sys
+for file in glob.glob(sys.argv[1] + '/*/*.parquet'): print(duckdb.read_parquet(file).fetchall())";
 
 /// An independent authenticator app. Its arguments are the key and an offset in steps.
 const APP: &str = "import base64, hmac, sys, time
@@ -145,6 +153,45 @@ impl Office {
         assert!(tried.stderr.contains("NOT_CONFIRMABLE"), "{tried:?}");
     }
 
+    /// After a find, `eva` releases a container and `kim` seizes it.
+    async fn disagree(&self, container: &str) {
+        self.until(
+            "system-tos-1",
+            &format!("announce --equipment {container} --goods tiles"),
+        )
+        .await;
+        self.until("eva", &format!("inspection refer {container} --reason tip"))
+            .await;
+        let examine = format!("inspection examine {container} --method full --found undeclared --goods cigars");
+        self.until("eva", &examine).await;
+        for (officer, ruling) in [("eva", "release"), ("kim", "seize")] {
+            let line = format!("inspection adjudicate {container} {ruling} --reason examined");
+            assert_eq!(self.by(officer, &line).await.good()["awaits_officer"], true);
+        }
+    }
+
+    async fn concede(&self, container: &str) {
+        let seize = format!("inspection adjudicate {container} seize --reason agreed");
+        let insisted = self.by("kim", &seize).await;
+        assert!(insisted.stderr.contains("OWN_RULING"), "{insisted:?}");
+        assert_eq!(self.by("eva", &seize).await.good()["awaits_officer"], false);
+    }
+
+    /// None of the names that the administrator controls is a second officer, or can confirm one.
+    async fn assert_one_person(&self, container: &str) {
+        let link = self
+            .by(ADMINISTRATOR, "access link person/ghost --reason test")
+            .await
+            .good();
+        self.submit("ghost", "/login", &[("link", link["link"].as_str().unwrap())])
+            .await
+            .unwrap();
+        for by in ["ghost", "it2", "spare", "x"] {
+            self.cannot_confirm(by, "x").await;
+        }
+        assert!(!self.can_lift("x", "spare", container).await);
+    }
+
     async fn stop(&mut self) {
         for mut node in std::mem::take(&mut self.port.nodes) {
             if let Some(id) = node.id() {
@@ -217,6 +264,7 @@ fn assert_no_secrets(office: &Office) {
         format!("log-{node}").as_str(),
         "pack",
         "lake",
+        "lake-rows",
         "events",
         "telemetry",
     ] {
@@ -234,33 +282,37 @@ fn assert_no_secrets(office: &Office) {
 }
 
 /// The administrator tries to become two officers: with new accounts, a second administrator name, and a promoted spare account.
-async fn takeovers_fail(office: &mut Office) {
-    office.enrol(ADMINISTRATOR, "user add it2 --role administrator").await;
-    office.enrol("it2", "user add x --role officer").await;
-    office.enrol(ADMINISTRATOR, "user add spare --role viewer").await;
+async fn takeovers_fail(office: &mut Office) -> [(&'static str, Person); 3] {
+    let it2 = office
+        .enrol(ADMINISTRATOR, "user add it2 --role administrator --role officer")
+        .await;
+    let x = office.enrol("it2", "user add x --role officer").await;
+    let spare = office.enrol(ADMINISTRATOR, "user add spare --role viewer").await;
     office.by("eva", "user confirm spare --reason seen").await.good();
     office.port.grant("person/spare", "officer", &[]).await;
     office.until("spare", "user ls").await;
-    assert!(!office.can_lift("x", "spare", "CSQU3054383").await);
+    office.port.grant("person/ghost", "officer", &[]).await;
+    office.assert_one_person("CSQU3054383").await;
     let page = office.open("/targeting", &[]).await;
     assert!(
         page.contains("count as one person") && !page.contains(">Approve<"),
         "{page}"
     );
-    refused(&office.by("it2", "user confirm x --reason seen").await, "NOT_PERMITTED");
-    office.cannot_confirm("spare", "x").await;
-    office.cannot_confirm("x", "x").await;
+    refused(
+        &office.by(ADMINISTRATOR, "user confirm x --reason seen").await,
+        "NOT_PERMITTED",
+    );
+    [("it2", it2), ("x", x), ("spare", spare)]
+}
 
-    office.port.grant("person/ghost", "officer", &[]).await;
-    let link = office
-        .by(ADMINISTRATOR, "access link person/ghost --reason test")
-        .await
-        .good();
-    office
-        .submit("ghost", "/login", &[("link", link["link"].as_str().unwrap())])
-        .await
-        .unwrap();
-    office.cannot_confirm("ghost", "x").await;
+/// The stranger even shares the officer's address.
+async fn a_stranger_cannot_lock_an_officer_out(office: &Office, eva: &Person) {
+    eventually("the stranger is delayed", async || {
+        let page = office.log_in("eva", "not her password", "000000").await.unwrap_err();
+        page.contains("many failed logins").then_some(()).ok_or(page)
+    })
+    .await;
+    office.log_in("eva", PASSWORD, &eva.recovery_codes[3]).await.unwrap();
 }
 
 async fn codes_stay_spent_after_a_failover(office: &mut Office, eva: &Person, kim: &Person) {
@@ -305,7 +357,7 @@ async fn codes_stay_spent_after_a_failover(office: &mut Office, eva: &Person, ki
     office.log_in("kim", PASSWORD, &codes[0]).await.unwrap_err();
     office.log_in("kim", NEW_PASSWORD, &codes[0]).await.unwrap();
     assert!(office.can_lift("eva", "kim", "MSKU1234565").await);
-    assert!(!office.can_lift("x", "spare", "TSTU2044032").await);
+    office.assert_one_person("TSTU2044032").await;
 }
 
 async fn two_officers_recover_from_a_restore(office: &mut Office, eva: &Person, invitation: &str) {
@@ -337,6 +389,7 @@ async fn two_officers_recover_from_a_restore(office: &mut Office, eva: &Person, 
     // One officer is an administrator and resets the other, so only root can confirm.
     office.enrol("eva", "user reset kim").await;
     office.cannot_confirm("eva", "kim").await;
+    office.cannot_confirm("kim", "kim").await;
     let entries = Vec::from_iter((1..=listed["entries"].as_array().unwrap().len()).map(|number| number.to_string()));
     let confirm = format!("recovery confirm --reason checked --accept {}", entries.join(","));
     office.by("eva", &confirm).await.good();
@@ -348,6 +401,15 @@ async fn two_officers_recover_from_a_restore(office: &mut Office, eva: &Person, 
     );
     assert_eq!(office.by("kim", &confirm).await.good()["frozen"], false);
     office.by(ROOT, "alarm ack account:kim --reason seen").await.good();
+    office.disagree("TEST0000001").await;
+    office.concede("TEST0000001").await;
+}
+
+async fn takeovers_fail_after_a_restore(office: &mut Office, eva: &Person, controlled: &[(&str, Person)]) {
+    for (name, person) in controlled {
+        office.log_in(name, PASSWORD, &person.recovery_codes[0]).await.unwrap();
+    }
+    office.assert_one_person("TEST0000002").await;
 
     refused(&office.by(ROOT, "user reset kim").await, "NOT_PERMITTED");
     office.enrol(ROOT, "user reset it2").await;
@@ -372,6 +434,9 @@ async fn four_eyes_and_secrets_hold_across_a_failover_and_a_restore() {
     if !has("curl").await || !has("python3").await {
         return;
     }
+    let Some(python) = interpreter("duckdb").await else {
+        return;
+    };
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let telemetry = format!(
         "[telemetry]\ncollector = \"http://{}\"\nprotocol = \"http/protobuf\"\nreleases_percent = 100\n",
@@ -390,12 +455,28 @@ async fn four_eyes_and_secrets_hold_across_a_failover_and_a_restore() {
         secrets: vec![PASSWORD.to_owned(), NEW_PASSWORD.to_owned()],
     };
     office.port.grant("person/ana", "auditor", &[]).await;
+    office.port.grant("system/tos-1", "system", &[]).await;
+    // Nothing is scanned, so no lane is needed.
+    let policy = Policy {
+        selection: Some(SelectionPolicy::with_budget(0)),
+        ..Policy::first()
+    };
+    let file = office.port.path("selective.toml");
+    std::fs::write(&file, policy_to_toml(&policy).unwrap()).unwrap();
+    office
+        .port
+        .by(ADMINISTRATOR, &["policy", "activate", &file])
+        .await
+        .good();
     let eva = office
         .enrol(ADMINISTRATOR, "user add eva --role officer --role administrator")
         .await;
     let kim = office.enrol(ADMINISTRATOR, "user add kim --role officer").await;
-    Box::pin(takeovers_fail(office)).await;
+    let controlled = Box::pin(takeovers_fail(office)).await;
+    office.disagree(DISPUTED).await;
     Box::pin(codes_stay_spent_after_a_failover(office, &eva, &kim)).await;
+    office.concede(DISPUTED).await;
+    Box::pin(a_stranger_cannot_lock_an_officer_out(office, &eva)).await;
     let invitation = office.invite(ADMINISTRATOR, "user add late --role officer").await;
 
     let (pack, lake) = (office.port.path("pack"), office.port.path("lake"));
@@ -406,11 +487,21 @@ async fn four_eyes_and_secrets_hold_across_a_failover_and_a_restore() {
         .good();
     run(&["audit", "verify", &pack]).await.good();
     office.port.by(ADMINISTRATOR, &["export", "--to", &lake]).await.good();
+    let rows = Command::new(python)
+        .args(["-c", PRINT_LAKE, &lake])
+        .output()
+        .await
+        .unwrap();
+    assert!(
+        rows.status.success() && String::from_utf8_lossy(&rows.stdout).contains(DISPUTED),
+        "{rows:?}"
+    );
+    std::fs::write(office.port.path("lake-rows"), rows.stdout).unwrap();
     let events = office.by(ADMINISTRATOR, "events tail --no-follow").await.stdout;
     assert!(events.contains("credentials_replaced"), "{events}");
     std::fs::write(office.port.path("events"), events).unwrap();
-    eventually("telemetry arrives", async || {
-        let arrived = !received.lock().unwrap().is_empty();
+    eventually("the span of the concession arrives", async || {
+        let arrived = String::from_utf8_lossy(received.lock().unwrap().as_slice()).contains("portcullis.ruling");
         arrived.then_some(()).ok_or_else(String::new)
     })
     .await;
@@ -419,4 +510,5 @@ async fn four_eyes_and_secrets_hold_across_a_failover_and_a_restore() {
     assert_no_secrets(office);
 
     Box::pin(two_officers_recover_from_a_restore(office, &eva, &invitation)).await;
+    Box::pin(takeovers_fail_after_a_restore(office, &eva, &controlled)).await;
 }
