@@ -76,14 +76,14 @@ impl Ledger {
     /// Whether only the automatic assessment of observe-only scanners stops a container. The present process lets such containers
     /// go every day, so the first exit raises no alarm. The case stays in the officers' queue.
     pub(in crate::ledger) fn is_exit_expected(&self, case: &Inspection) -> bool {
-        use Blocker::{ImageReview, SuspiciousScan, UnreleasedExit};
+        use Blocker::{ImageReview, SuspiciousScan, UnreleasedExit, UploadedScan};
         let mut scans = case.scans.iter().filter(|one| !one.detached);
         let only_scan_is_open = || {
             let gate = self.release_gate(case);
-            gate.contains(&SuspiciousScan)
+            (gate.contains(&SuspiciousScan) || gate.contains(&UploadedScan))
                 && gate
                     .iter()
-                    .all(|one| matches!(one, SuspiciousScan | ImageReview | UnreleasedExit))
+                    .all(|one| matches!(one, SuspiciousScan | UploadedScan | ImageReview | UnreleasedExit))
         };
         // A hold from the time when the lane still enforced stays binding.
         let observed_at_conclusion = |lane: LaneId| {

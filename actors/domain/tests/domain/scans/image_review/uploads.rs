@@ -94,6 +94,19 @@ fn a_clean_upload_with_a_mistyped_number_stops_no_similar_container(version: Ver
 }
 
 #[apply(from_v6!)]
+fn an_upload_to_an_observe_only_lane_leaves_without_an_alarm_and_stays_in_the_queue(version: Version) {
+    let mut port = port(version, None);
+    crate::scans::lanes::observe(&mut port, portcullis_domain::id::LaneId(9001));
+    let mut port = with_upload(port);
+    let (equipment, gate) = (id(BOX), String::new());
+    let exit = ExternalBody::RecordExit { equipment, gate };
+    port.external(CLERK, exit).unwrap();
+    assert_eq!(alarms(&mut port), [""; 0]);
+    assert_eq!(port.stage(BOX), Stage::UnderReview);
+    port.check();
+}
+
+#[apply(from_v6!)]
 fn the_maker_of_the_uploaders_login_link_cannot_release_even_days_later(version: Version) {
     let mut port = port(version, None);
     let (name, link): (Name, _) = (CLERK.parse().unwrap(), Digest::of(b"link"));
