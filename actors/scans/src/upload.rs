@@ -19,7 +19,7 @@ pub struct Upload {
     pub files: Vec<(usize, FileKind)>,
 }
 
-/// Reads files by name and content. A TOML file is the record's mapping; without one, local times are in `time_zone`.
+/// Reads files by name and content. A TOML file is the record's mapping; unless it names a zone, local times are in `time_zone`.
 ///
 /// # Errors
 /// A message for the uploader, when a file is unreadable or missing, or the container numbers are missing or contradictory.
@@ -81,16 +81,17 @@ fn find_record(files: &[(&str, &[u8])], kinds: &mut [FileKind], time_zone: &str)
     let mapping = match files.iter().find(|(name, _)| matches("*.toml", name)) {
         Some((name, content)) => {
             let text = text_file::decode(content).map_err(|error| format!("{name}: {error}"))?;
-            Some(Mapping::parse(&text).map_err(|error| format!("{name}: {error}"))?)
+            Mapping::parse(&text).map_err(|error| format!("{name}: {error}"))?
         }
-        None => Mapping::parse(&format!("time_zone = {time_zone:?}")).ok(),
+        None => Mapping::default(),
     };
+    let mapping = mapping.or_time_zone(time_zone)?;
     let (mut found, mut unknown) = (None, None);
     for ((name, content), kind) in files.iter().zip(kinds) {
         if !matches("*.xml", name) && !matches("*.json", name) {
             continue;
         }
-        match Record::read(content, mapping.as_ref()) {
+        match Record::read(content, Some(&mapping)) {
             Ok(_) if found.is_some() => return Err(format!("{name} is a second record; upload one vehicle at a time")),
             Ok(record) => found = Some(record),
             Err(RecordError::N42) => *kind = FileKind::Portal,

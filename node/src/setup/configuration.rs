@@ -171,6 +171,7 @@ pub(super) fn write(installation: &Installation, settings: &Settings, use_system
     let folder = format!("scanners.{SCANNER}.folder");
     let keys = vec![
         ("state_dir", path(&installation.gateway_state)),
+        ("time_zone", text(&settings.time_zone)),
         (folder.as_str(), path(&settings.scanner_folder)),
     ];
     update(installation, GATEWAY_CONFIG, keys)?;

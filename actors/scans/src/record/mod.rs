@@ -137,11 +137,7 @@ impl Mapping {
         if mapping.time.is_none() && (mapping.time_format.is_some() || mapping.date.is_some()) {
             return Err("time_format and date need the key time".to_owned());
         }
-        if let Some(zone) = mapping.time_zone.as_ref().filter(|zone| TimeZone::get(zone).is_err()) {
-            return Err(format!(
-                "time_zone: {zone:?} is unknown; use a name such as Europe/Berlin"
-            ));
-        }
+        mapping.time_zone.as_deref().map(check_time_zone).transpose()?;
         if mapping.encoding.is_some() && mapping.legacy_encoding().is_none() {
             return Err(
                 "encoding: give a code page such as windows-1251 or gbk; UTF-8 and UTF-16 need no setting".to_owned(),
@@ -149,6 +145,16 @@ impl Mapping {
         }
         mapping.check_measurement_keys()?;
         Ok(mapping)
+    }
+
+    /// Reads times without an offset in `zone`, unless this mapping names its own.
+    ///
+    /// # Errors
+    /// When the zone is unknown.
+    pub fn or_time_zone(mut self, zone: &str) -> Result<Self, String> {
+        check_time_zone(zone)?;
+        self.time_zone.get_or_insert_with(|| zone.to_owned());
+        Ok(self)
     }
 
     fn zone(&self) -> Option<TimeZone> {
@@ -299,6 +305,12 @@ impl Mapping {
         ms.filter(|ms| *ms >= EARLIEST_TIME_MS)
             .ok_or("the capture time is implausible; check the scanner's clock")
     }
+}
+
+fn check_time_zone(zone: &str) -> Result<(), String> {
+    TimeZone::get(zone)
+        .map(drop)
+        .map_err(|_| format!("time_zone: {zone:?} is unknown; use a name such as Europe/Berlin"))
 }
 
 impl Record {

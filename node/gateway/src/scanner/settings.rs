@@ -30,6 +30,8 @@ pub(super) struct Scanner {
     /// The directories above the listed files whose names may hold a date or number, each followed by a slash.
     pub(super) enclosing: String,
     pub(super) mapping: Option<Mapping>,
+    /// The mapping holds only the gateway's time zone, so it does not imply that images come with records.
+    pub(super) has_default_mapping: bool,
     pub(super) setup: Setup,
     /// Ends the name of a bare image of the low energy, before its extension. In lower case.
     pub(super) low_energy_suffix: Option<String>,
@@ -48,6 +50,7 @@ struct WrittenFile {
     settle_ms: Option<u32>,
     incomplete_timeout_s: Option<u32>,
     backfill_hours: Option<u32>,
+    time_zone: Option<String>,
     scanners: BTreeMap<String, WrittenScanner>,
 }
 
@@ -73,6 +76,11 @@ enum WrittenOrder {
 }
 
 impl Scanner {
+    /// Whether the configuration implies that this scanner writes records beside its images.
+    pub(super) fn expects_records(&self) -> bool {
+        self.mapping.is_some() && !self.has_default_mapping
+    }
+
     /// With every default.
     pub(super) fn new(name: &str, folder: PathBuf) -> Self {
         Self {
@@ -80,6 +88,7 @@ impl Scanner {
             folder,
             enclosing: String::new(),
             mapping: None,
+            has_default_mapping: false,
             setup: Setup::default(),
             low_energy_suffix: None,
             ignore: Vec::new(),
@@ -106,6 +115,14 @@ impl Settings {
         let state_dir = base.join(&written.state_dir);
         let mut scanners: Vec<Scanner> = Vec::new();
         for (name, one) in written.scanners {
+            let mut mapping = one
+                .mapping
+                .as_ref()
+                .map(|file| read_mapping(&base.join(file)))
+                .transpose()?;
+            if let Some(zone) = &written.time_zone {
+                mapping = Some(mapping.unwrap_or_default().or_time_zone(zone).map_err(wrong)?);
+            }
             let wrong = |why: String| wrong(format!("scanners.{name}: {why}"));
             decode_scanner_name("name", &name).map_err(|error| wrong(error.to_string()))?;
             let defaults = Scanner::new(&name, base.join(&one.folder));
@@ -117,7 +134,8 @@ impl Settings {
             }
             scanners.push(Scanner {
                 setup: setup_of(&one).map_err(|why| wrong(why.to_owned()))?,
-                mapping: one.mapping.map(|file| read_mapping(&base.join(file))).transpose()?,
+                has_default_mapping: mapping.is_some() && one.mapping.is_none(),
+                mapping,
                 low_energy_suffix: one.low_energy_suffix.map(|suffix| suffix.to_lowercase()),
                 ignore: one.ignore,
                 settle: written

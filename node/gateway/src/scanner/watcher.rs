@@ -269,7 +269,7 @@ impl<'a> Watcher<'a> {
             return Ok(());
         };
         let may_grow = pending.since.elapsed() < group.incomplete_timeout(self.scanner.incomplete);
-        if may_grow && group.is_incomplete(self.scanner.mapping.is_some() || folder.parsed.has_any()) {
+        if may_grow && group.is_incomplete(self.scanner.expects_records() || folder.parsed.has_any()) {
             return Ok(());
         }
         let extent = match pending.failures / FAILURES_PER_EXTENT {

@@ -237,3 +237,26 @@ fn the_backlog_reaches_back_to_the_listing_and_to_the_oldest_record_that_the_clu
     site.folder.note_delivered(groups[1].stamps(), &site.cluster).unwrap();
     assert_eq!(seconds(&site), 3);
 }
+
+#[test]
+fn the_gateways_time_zone_applies_unless_the_mapping_names_one() {
+    let load = |zone: &str, mapping: &str| {
+        let mut site = Site::new("", 0);
+        let file = site.root.path().join("gateway.toml");
+        fs::write(site.root.path().join("utc.toml"), "time_zone = 'UTC'").unwrap();
+        let text = format!("state_dir = 'state'\ntime_zone = '{zone}'\n[scanners.north]\nfolder = 'scans'\n{mapping}");
+        fs::write(&file, text).unwrap();
+        site.scanner = crate::scanner::settings::Settings::load(&file).ok()?.scanners.remove(0);
+        site.append("20260301.dat", pass(1, "GA"));
+        Some((site.deliver().remove(0), site.scanner.expects_records()))
+    };
+    let read_in = |zone: &str| {
+        let mut site = Site::new(&format!("time_zone = '{zone}'"), 0);
+        site.append("20260301.dat", pass(1, "GA"));
+        site.deliver().remove(0)
+    };
+    assert_ne!(read_in("Asia/Tokyo"), read_in("UTC"));
+    assert_eq!(load("Asia/Tokyo", ""), Some((read_in("Asia/Tokyo"), false)));
+    assert_eq!(load("Asia/Tokyo", "mapping = 'utc.toml'"), Some((read_in("UTC"), true)));
+    assert_eq!(load("Mars", ""), None);
+}
