@@ -200,6 +200,24 @@ async fn marks_keys_and_thin_objects_work_in_chromium_and_firefox_with_a_private
     }
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: pilot"]
+async fn one_administrator_and_two_officers_run_a_pilot_from_setup_to_enforcement() {
+    let (Some(tools), Some(_)) = (Tools::find().await, program("certutil")) else {
+        return;
+    };
+    let Some(data) = test_data("the pilot") else { return };
+    take_cluster_slot();
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/support/pilot_test.py");
+    let mut command = Command::new(tools.python);
+    command
+        .args(["-B", script, env!("CARGO_BIN_EXE_portcullis")])
+        .args(["--chromium", &tools.browser, "--scans"])
+        .arg(data.join("scans"))
+        .args(program("firefox-esr").map(|path| format!("--firefox={path}")));
+    assert!(command.status().await.unwrap().success());
+}
+
 /// Runs `cluster status` against one node of a demo with TLS.
 async fn cluster_status(demo: &Demo, node: u64) -> Finished {
     let identity = format!("{}/certificates/person-operator.pem", demo.dir.display());

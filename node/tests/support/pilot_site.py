@@ -1,0 +1,139 @@
+"""What surrounds a pilot's browsers: the installation, the scanner, the office's files and the terminal's system."""
+
+import csv
+import io
+import json
+import os
+import select
+import shutil
+import socket
+import ssl
+import subprocess
+import zipfile
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
+from dataclasses import dataclass
+from http.client import HTTPSConnection
+from pathlib import Path
+from typing import Any
+from xml.sax.saxutils import escape
+
+from playwright.sync_api import FilePayload
+
+ADMINISTRATOR = "ada"
+TIMEOUT_S = 120
+SCHEMAS = "http://schemas.openxmlformats.org"
+# A developer's own endpoint and identity must not reach the commands.
+ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("PORTCULLIS_")}
+
+
+def csv_file(name: str, rows: list[list[str]]) -> FilePayload:
+    """As a German Excel saves it."""
+    text = io.StringIO()
+    csv.writer(text, delimiter=";").writerows(rows)
+    return {"name": f"{name}.csv", "mimeType": "text/csv", "buffer": text.getvalue().encode("utf-8-sig")}
+
+
+def workbook(name: str, rows: list[list[str]]) -> FilePayload:
+    main, references = f"{SCHEMAS}/spreadsheetml/2006/main", f"{SCHEMAS}/officeDocument/2006/relationships"
+
+    def relationship(kind: str, target: str) -> str:
+        link = f'<Relationship Id="r1" Type="{references}/{kind}" Target="{target}"/>'
+        return f'<Relationships xmlns="{SCHEMAS}/package/2006/relationships">{link}</Relationships>'
+
+    sheet = ""
+    for line, row in enumerate(rows, 1):
+        cells = (
+            f'<c r="{chr(column)}{line}" t="inlineStr"><is><t>{escape(text)}</t></is></c>'
+            for column, text in enumerate(row, ord("A"))
+        )
+        sheet += f'<row r="{line}">{"".join(cells)}</row>'
+    sheets = '<sheets><sheet name="List" sheetId="1" r:id="r1"/></sheets>'
+    content = io.BytesIO()
+    with zipfile.ZipFile(content, "w", zipfile.ZIP_DEFLATED) as archive:
+        archive.writestr("_rels/.rels", relationship("officeDocument", "xl/workbook.xml"))
+        archive.writestr("xl/_rels/workbook.xml.rels", relationship("worksheet", "worksheets/sheet1.xml"))
+        archive.writestr("xl/workbook.xml", f'<workbook xmlns="{main}" xmlns:r="{references}">{sheets}</workbook>')
+        archive.writestr(
+            "xl/worksheets/sheet1.xml", f'<worksheet xmlns="{main}"><sheetData>{sheet}</sheetData></worksheet>'
+        )
+    return {"name": f"{name}.xlsx", "mimeType": "application/octet-stream", "buffer": content.getvalue()}
+
+
+@dataclass
+class Terminal:
+    """A terminal's system, which uses the JSON API with its own certificate."""
+
+    address: str
+    tls: ssl.SSLContext
+
+    def call(self, method: str, request: dict[str, Any]) -> Any:
+        with closing(HTTPSConnection(self.address, context=self.tls, timeout=TIMEOUT_S)) as connection:
+            headers = {"Content-Type": "application/json"}
+            connection.request("POST", f"/portcullis.v1.InspectionService/{method}", json.dumps(request), headers)
+            response = connection.getresponse()
+            body = response.read()
+        assert response.status == 200, f"{method}: {body!r}"
+        return json.loads(body)
+
+    def inspection(self, container: str) -> Any:
+        return self.call("GetInspection", {"equipmentId": container, "consistency": "CONSISTENCY_QUORUM"})["inspection"]
+
+    def may_leave(self, container: str) -> bool:
+        return bool(self.inspection(container)["mayLeave"])
+
+
+@dataclass
+class Site:
+    """An installation, and the summary that `setup` printed."""
+
+    program: Path
+    folder: Path
+    summary: dict[str, str]
+
+    @property
+    def authority(self) -> Path:
+        return Path(self.summary["authority"])
+
+    def scan(self, container: str, image: Path, day: str) -> None:
+        """Saves an image as the scanner does."""
+        folder = Path(self.summary["scanner_folder"], day)
+        folder.mkdir(exist_ok=True)
+        shutil.copyfile(image, folder / f"{container}{image.suffix}")
+
+    def connect_terminal(self) -> Terminal:
+        """Runs the only commands after `setup`."""
+        root = ["--endpoint", self.summary["endpoint"], "--identity", self.summary["identity"]]
+        for words in (
+            ["pki", "issue", "--dir", str(self.authority.parent), "system", "tos-1"],
+            ["access", "grant", "system/tos-1", "system", "--terminal", "T1", "--reason", "week 4", *root],
+        ):
+            command = [str(self.program), *words]
+            subprocess.run(command, cwd=self.folder, env=ENVIRONMENT, stdout=subprocess.DEVNULL, check=True)
+        tls = ssl.create_default_context(cafile=self.authority)
+        tls.load_cert_chain(self.folder / "system-tos-1.pem")
+        return Terminal(self.summary["console"].removeprefix("https://"), tls)
+
+
+@contextmanager
+def installed(program: Path, folder: Path) -> Iterator[Site]:
+    """Runs `setup` in the foreground. The services log to `setup.log` in the folder."""
+    with socket.create_server(("127.0.0.1", 0)) as free:
+        port = free.getsockname()[1]
+    options = f"--address 127.0.0.1 --port {port} --time-zone Europe/Berlin --admin {ADMINISTRATOR} --role clerk"
+    command = [str(program), "setup", "--dir", "site", *options.split()]
+    log_path = folder / "setup.log"
+    with (
+        log_path.open("w") as log,
+        subprocess.Popen(
+            command, cwd=folder, env=ENVIRONMENT, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=log
+        ) as setup,
+    ):
+        try:
+            assert setup.stdout
+            ready, _, _ = select.select([setup.stdout], [], [], TIMEOUT_S)
+            summary = setup.stdout.readline() if ready else b""
+            assert summary, f"setup printed no summary:\n{log_path.read_text()}"
+            yield Site(program, folder, json.loads(summary))
+        finally:
+            setup.terminate()

@@ -1,0 +1,192 @@
+"""A member of the pilot's team: their account, and their routine work in the console."""
+
+import base64
+import hmac
+import time
+from collections.abc import Iterable
+from dataclasses import dataclass, field
+from typing import ClassVar
+
+from browser import DESKTOP, MARKUP, Officer
+from pilot_screenshots import Screenshots
+from playwright.sync_api import Browser, FilePayload, Locator, Response, expect
+from reading_port import SHEET, keys, send, shown
+
+TIMEOUT_S = 60
+JOB_TIMEOUT_S = 300
+TOTP_STEP_S = 30
+
+
+def totp(key: str, step: int) -> str:
+    """RFC 6238 with SHA-1 and six digits."""
+    digest = hmac.digest(base64.b32decode(key.replace(" ", "")), step.to_bytes(8, "big"), "sha1")
+    offset = digest[-1] & 0xF
+    return f"{(int.from_bytes(digest[offset : offset + 4], 'big') & 0x7FFF_FFFF) % 1_000_000:06}"
+
+
+@dataclass
+class Account:
+    name: str
+    password: str = "Möwen über Kai 7 & <8>"
+    key: str = ""
+    spent_step: int = 0
+    recovery_codes: list[str] = field(default_factory=list)
+
+    def code(self) -> str:
+        """Each code works once, and a node accepts the next step's code early."""
+        self.spent_step = max(self.spent_step + 1, int(time.time()) // TOTP_STEP_S)
+        time.sleep(max(0, (self.spent_step - 1) * TOTP_STEP_S - time.time()))
+        return totp(self.key, self.spent_step)
+
+
+@dataclass
+class User(Officer):
+    account: Account
+    screenshots: Screenshots | None
+    # Whose page a failure report shows.
+    last_active: ClassVar["User | None"] = None
+
+    @classmethod
+    def open(cls, browser: Browser, base: str, account: Account, screenshots: Screenshots | None) -> "User":
+        page = Officer.arrive(browser, base, DESKTOP).page
+        page.context.set_default_timeout(1000 * TIMEOUT_S)
+        return cls(page, base, DESKTOP, account, screenshots)
+
+    def assert_available(self, answer: Response | None) -> None:
+        """Runs after every navigation. Here, a refused form fails the test too."""
+        User.last_active = self
+        assert not answer or answer.status < 400, f"HTTP status {answer.status}"
+        self.inspect(answer.request.method if answer else "GET")
+
+    def inspect(self, method: str = "GET") -> None:
+        assert self.page.locator("#injected").count() == 0, "text was taken for markup"
+        if self.screenshots:
+            self.screenshots.arrive(self.page, method)
+
+    def load(self, path: str) -> None:
+        User.last_active = self
+        if self.screenshots:
+            self.screenshots.leave(self.page)
+        super().visit(path)
+
+    def visit(self, path: str) -> None:
+        self.load(path)
+        self.inspect()
+
+    def navigate(self, view: str) -> None:
+        """The way to a view must be in this user's top bar, or in its menu."""
+        User.last_active = self
+        path = self.page.locator("header.bar nav a", has_text=view).first.get_attribute("href")
+        assert path
+        self.visit(path)
+
+    def follow(self, name: str) -> None:
+        with self.page.expect_navigation() as navigation:
+            self.page.get_by_role("link", name=name, exact=True).first.click()
+        self.assert_available(navigation.value)
+
+    def waits_for(self, path: str, selector: str, text: str) -> None:
+        """Reloads a page until it has a text."""
+        deadline = time.monotonic() + TIMEOUT_S
+        self.load(path)
+        while not self.page.locator(selector, has_text=text).count():
+            assert time.monotonic() < deadline, f"timed out: {text!r} in {selector}"
+            time.sleep(1)
+            self.load(path)
+        self.inspect()
+
+    def fill(self, form: str, values: dict[str, str]) -> Locator:
+        for name, value in values.items():
+            self.page.locator(f"{form} [name={name}]").fill(value)
+        return self.page.locator(form)
+
+    def submit(self, button: str, values: dict[str, str], file: FilePayload | None = None) -> None:
+        """Fills in and sends the visible form that has this button."""
+        form = self.fill(f"form:has(button:text-is('{button}'):visible)", values)
+        if file:
+            form.locator("[name=file]").set_input_files(file)
+        self.press(button, form)
+
+    def unfold(self, summary: str) -> None:
+        self.page.locator("summary", has_text=summary).click()
+
+    def enrol(self, invitation: str) -> None:
+        account = self.account
+        self.visit(invitation.removeprefix(self.base))
+        expect(self.page.locator("[name=name]")).to_have_value(account.name)
+        account.key = self.page.inner_text("#totp-key")
+        passwords = {"new-password": account.password, "repeated": account.password}
+        self.submit("Save", {**passwords, "new-code": account.code()})
+        self.keep_recovery_codes()
+
+    def keep_recovery_codes(self) -> None:
+        codes = self.page.locator("#recovery-codes code")
+        expect(codes).to_have_count(10)
+        self.account.recovery_codes = codes.all_inner_texts()
+        self.follow(self.page.inner_text("a.btn[href='/']"))
+        self.sees(".who", self.account.name)
+
+    def log_in_with(self, code: str) -> None:
+        self.visit("/login")
+        self.submit("Log in", {"name": self.account.name, "password": self.account.password, "code": code})
+        self.sees(".who", self.account.name)
+
+    def invite(self, name: str, roles: list[str]) -> str:
+        self.navigate("People")
+        for role in roles:
+            self.page.check(f"#invite [value={role}]")
+        self.submit("Create invitation", {"name": name})
+        return self.page.input_value("#invitation")
+
+    def upload_list(self, file: FilePayload, count: int) -> dict[str, str]:
+        """Returns the path of each container's new case."""
+        self.navigate("Uploads")
+        self.submit("Preview list", {}, file)
+        expect(self.page.locator("#upload-preview tbody tr", has_text=MARKUP)).to_have_count(count)
+        self.press("Confirm list")
+        expect(self.page.locator("#upload-summary")).to_have_text(f"New case: {count}")
+        links = self.page.locator("#upload-results a.case-link").all()
+        assert len(links) == count
+        return {link.text_content() or "": link.get_attribute("href") or "" for link in links}
+
+    def read(self, containers: Iterable[str], suspicious: str = "") -> None:
+        """Reads exactly these containers' images, in the order of their allocation."""
+        self.navigate("Reading")
+        self.press("Start duty")
+        unread = set(containers)
+        while unread:
+            container = shown(self)
+            assert container in unread, f"{container} is not among {unread}"
+            unread.remove(container)
+            self.sees(SHEET, MARKUP)
+            if container == suspicious:
+                keys(self, "s ArrowRight Shift+ArrowDown Enter")
+                self.page.keyboard.type(f"slab {MARKUP}")
+                keys(self, "Enter")
+            if self.screenshots and not unread:
+                self.screenshots.arrive(self.page, "GET", "image")
+            send(self, "Enter" if container == suspicious else "c Enter")
+        self.press("End duty")
+
+    def finish_job(self, kind: str) -> None:
+        """Watches this user's job on the open page, which updates itself."""
+        row = self.page.locator(f"#jobs tr:has(td:text-is('{self.account.name}'))")
+        state = row.filter(has=self.page.locator("td:first-child", has_text=kind)).locator("b.tag")
+        expect(state).to_be_visible()
+        for unfinished in ("Waiting", "Running"):
+            expect(state).not_to_have_text(unfinished, timeout=1000 * JOB_TIMEOUT_S)
+        assert state.text_content() == "Succeeded", f"{kind} did not succeed"
+        if self.screenshots:
+            self.screenshots.arrive(self.page, "GET", kind)
+
+    def set_second_readings(self, percent: int) -> None:
+        self.navigate("Policies")
+        self.follow("Second readings")
+        self.submit("Change the share", {"share": str(percent), "reason": MARKUP})
+        self.sees("main", "The change is active.")
+        expect(self.page.locator("[name=share]")).to_have_value(str(percent))
+
+    def checks_criteria(self, states: dict[str, str]) -> None:
+        self.navigate("Pilot")
+        found = {name: self.page.get_attribute(f"#criterion-{name} [data-state]", "data-state") for name in states}
+        assert found == states, f"expected {states}, found {found}"
