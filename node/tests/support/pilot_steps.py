@@ -79,7 +79,7 @@ def enrol_the_team(office: Office) -> None:
     admin.enrol(office.site.summary["url"])
     for user, role in [(office.senior, "ROLE_SENIOR_OFFICER"), (office.officer, "ROLE_OFFICER")]:
         user.enrol(admin.invite(user.account.name, [role, "ROLE_IMAGE_ANALYST"]))
-        user.sees("#observe-only", "Lane 9001 is observe-only.")
+        user.sees("#observe-only", "Lane 1 is observe-only.")
         admin.navigate("People")
         admin.sees(f"[data-user={user.account.name}] .tag", "Confirmed")
     office.senior.checks_criteria(dict.fromkeys(["scans", "decided", "agreement", "cargo", "trained", "gate"], "open"))
@@ -281,7 +281,7 @@ def activate_the_policy(office: Office) -> None:
 
 def report_gate_outs_and_enforce(office: Office) -> None:
     admin, senior = office.admin, office.senior
-    switch, gone = "Switch lane 9001 to enforcement", [UPLOADED, STOPPED_ELSEWHERE, RETURNING, SHADOWED]
+    switch, gone = "Switch lane 1 to enforcement", [UPLOADED, STOPPED_ELSEWHERE, RETURNING, SHADOWED]
     admin.navigate("Uploads")
     admin.submit("Preview gate-outs", {"numbers": "\n".join(gone)})
     second_exit = admin.page.locator(f"[name=exit][value^={RETURNING}]")

@@ -16,6 +16,8 @@ use crate::state::{at, replace};
 
 /// It is rewritten without deleted files once it has so many stamps more than twice the folder's files.
 const SLACK: usize = 100_000;
+/// How long before the last recorded scan a file may have been waiting in the folder.
+const RESTORE_MARGIN_MS: u64 = 24 * 3_600_000;
 
 /// On disk, each row is 16 bytes and a time: first the cluster and `since_ms`, then the entries of `done`.
 #[derive(Debug)]
@@ -85,12 +87,26 @@ impl Journal {
     pub(super) fn follow(&mut self, registration: &Registration) -> Result<usize, Failure> {
         let (digest, before) = (Digest::of(registration.cluster_id.as_bytes()).0, self.done.len());
         if !digest.starts_with(&self.cluster) {
+            if self.cluster == Stamp::default() {
+                self.reach_back_to_restore(registration);
+            }
             self.cluster = from_fn(|at| digest[at]);
             self.done.retain(|_, at| *at < progress(registration.restored_until_ms));
             self.rollbacks += u64::from(self.done.len() < before);
             self.rewrite()?;
         }
         Ok(before - self.done.len())
+    }
+
+    /// A journal that was lost with the cluster's machine starts where the restored cluster ends, however old the backup is.
+    fn reach_back_to_restore(&mut self, registration: &Registration) {
+        let last_scan = registration.restored_until_ms.and(registration.last_scan_at_ms);
+        let since_ms = last_scan.map(|at| at.saturating_sub(RESTORE_MARGIN_MS));
+        if let Some(since_ms) = since_ms.filter(|at| *at < self.since_ms) {
+            self.since_ms = since_ms;
+            self.done.clear();
+            self.is_blank = true;
+        }
     }
 
     /// At the first listing, enters the files from before the start, and returns their number. A later change of their owner or

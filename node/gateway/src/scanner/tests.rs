@@ -206,6 +206,26 @@ fn after_a_restore_the_scans_since_its_backup_are_new_again() {
 }
 
 #[test]
+fn a_new_journal_reaches_back_to_the_backup_of_a_restored_cluster() {
+    const DAY_MS: u64 = 86_400_000;
+    for is_restored in [false, true] {
+        let (root, scanner) = folder(&[("a.jpg", JPEG)]);
+        let (listing, _) = listing::list(&scanner.folder, 0, &[]).unwrap();
+        let file = &listing["a.jpg"];
+        let mut journal = Journal::open(root.path(), "north", file.modified_ms + 5 * DAY_MS).unwrap();
+        journal.leave_out_old(&listing).unwrap();
+        let last_scan = file.modified_ms - DAY_MS;
+        let cluster = sender::Registration {
+            restored_until_ms: is_restored.then_some(last_scan),
+            ..registration("a", Some(last_scan))
+        };
+        journal.follow(&cluster).unwrap();
+        journal.leave_out_old(&listing).unwrap();
+        assert_eq!(journal.is_new(file), is_restored);
+    }
+}
+
+#[test]
 fn the_journal_keeps_its_start_and_survives_a_torn_write() {
     let (root, scanner) = folder(&[("a.jpg", JPEG), ("b.jpg", JPEG)]);
     let (listing, _) = listing::list(&scanner.folder, 0, &[]).unwrap();
