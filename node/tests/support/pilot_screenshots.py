@@ -35,12 +35,12 @@ class Screenshots:
     postponed: dict[Page, str] = field(default_factory=dict)
 
     def arrive(self, page: Page, method: str, state: str = "") -> None:
-        """Saves each address once in a step, or once for each `state` of a page that updates itself."""
+        """Saves each path once, or once for each `state` of a page that updates itself."""
         self.postponed.pop(page, None)
-        if (self.step, method, page.url, state) in self.seen:
-            return
-        self.seen.add((self.step, method, page.url, state))
         path = urlsplit(page.url).path
+        if (method, path, state) in self.seen:
+            return
+        self.seen.add((method, path, state))
         name = f"{len(self.seen):03}-{self.step}{re.sub('[^a-z0-9]+', '-', path)}"
         if self.save(page, name) == "de":
             return

@@ -103,7 +103,12 @@ class User(Officer):
     def submit(self, button: str, values: dict[str, str], file: FilePayload | None = None) -> None:
         """Fills in and sends the visible form that has this button."""
         form = self.fill(f"form:has(button:text-is('{button}'):visible)", values)
-        if file:
+        if file and self.screenshots:
+            # The German screenshot sends the form again, which works only with a file on disk.
+            path = self.screenshots.folder / file["name"]
+            path.write_bytes(file["buffer"])
+            form.locator("[name=file]").set_input_files(path)
+        elif file:
             form.locator("[name=file]").set_input_files(file)
         self.press(button, form)
 

@@ -91,7 +91,7 @@ fn a_flagged_container_leaves_without_an_alarm_and_stays_in_the_queue(version: V
     let entries = port.leaves.len();
     gate_out(&mut port, BOX);
     assert_eq!((port.leaves.len(), port.stage(BOX)), (entries, Stage::Held));
-    assert_eq!(alarms(&mut port), [""; 0]);
+    assert_eq!(alarms(&mut port), ["image-review:unstaffed"]);
     read(&mut port, Clear);
     release_by(&mut port, "ana", BOX, false).unwrap();
     assert!(port.ledger.open_inspection(&id(BOX)).is_none());
