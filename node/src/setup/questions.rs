@@ -149,7 +149,7 @@ fn ask_address(
     let default = default.or_else(|| network::only_address().map(|address| address.to_string()));
     let (address, ip) = prompt.ask(
         ("--address", args.address.as_deref()),
-        "IP address or host name at which browsers reach this machine",
+        "IP address or host name at which browsers reach this machine (127.0.0.1 to try it here)",
         &default.unwrap_or_default(),
         |text| {
             ensure!(

@@ -165,7 +165,10 @@ def check_week_1(office: Office) -> None:
 def trucks_leave_before_their_verdicts(office: Office) -> None:
     admin = office.admin
     office.start_day("tuesday", TUESDAY)
-    office.senior.waits_for("/pilot", "#criterion-backlog", f"Waiting images: {len(TUESDAY)}.")
+    # One wait for each scan, so that the deadline does not depend on their number.
+    for count in range(1, len(TUESDAY) + 1):
+        at_least = "|".join(map(str, range(count, len(TUESDAY) + 1)))
+        office.senior.waits_for("/pilot", "#criterion-backlog", re.compile(rf"Waiting images: ({at_least})\."))
     gate_log = workbook("gate", [["Container", "Haulier"], *([container, MARKUP] for container in TUESDAY)])
 
     def all_are_assessed() -> bool:

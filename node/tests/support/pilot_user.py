@@ -2,6 +2,7 @@
 
 import base64
 import hmac
+import re
 import time
 from collections.abc import Iterable
 from dataclasses import dataclass, field
@@ -85,7 +86,7 @@ class User(Officer):
             self.page.get_by_role("link", name=name, exact=True).first.click()
         self.assert_available(navigation.value)
 
-    def waits_for(self, path: str, selector: str, text: str) -> None:
+    def waits_for(self, path: str, selector: str, text: str | re.Pattern[str]) -> None:
         """Reloads a page until it has a text."""
         deadline = time.monotonic() + TIMEOUT_S
         self.load(path)

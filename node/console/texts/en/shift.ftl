@@ -225,7 +225,7 @@ remedy-image-review = { $about ->
     [arbitration] Have a senior officer decide in the reading room.
     [expired] Look at the image on its case.
     [lowered] Check that this was intended.
-   *[other] Have another analyst go on duty.
+   *[other] Start duty under Reading, or ask another analyst to.
 }
 remedy-record = Open the case, and have the container scanned again or the scanner's export corrected.
 remedy-refused = Have the sender correct the document and send it again, and check the containers that it names.
