@@ -441,7 +441,7 @@ mod tests {
             samples::reconciliation_events().split_off(1),
         ]
         .concat();
-        let withheld = ["recovery_reported", "recovery_confirmed", "air_measured"];
+        let withheld = ["recovery_reported", "recovery_confirmed", "air_measured", "job_changed"];
         for event in samples::events()
             .iter()
             .filter(|event| withheld.contains(&event.kind()))
