@@ -36,6 +36,8 @@ impl Children {
         match service {
             NODE => command
                 .args(["node", "run", "--config", NODE_CONFIG])
+                // Drills terminate only nodes that will be restarted.
+                .env("PORTCULLIS_SUPERVISED", "1")
                 .env_remove("PORTCULLIS_IDENTITY"),
             GATEWAY => command.args(["scanner", "run", "--config", GATEWAY_CONFIG, "--output=table"]),
             _ => command

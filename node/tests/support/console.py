@@ -86,7 +86,7 @@ def review(ana: Officer, container: str, case: str) -> None:
     ana.sees("#notes", f"Note {MARKUP}")
     ana.check()
     ana.page.get_by_role("radio", name="Refer for examination").check()
-    expect(ana.page.locator("option", has_text="Prohibited goods found")).to_be_disabled()
+    expect(ana.page.locator("option", has_text="Prohibited goods found")).to_have_js_property("disabled", True)
     ana.sign("Refer for examination", "Intelligence or tip-off")
     ana.sees("#decide", "Awaiting examination")
     link = ana.page.locator("#gate [data-kind=examination] a")

@@ -60,6 +60,11 @@ def workbook(name: str, rows: list[list[str]]) -> FilePayload:
     return {"name": f"{name}.xlsx", "mimeType": "application/octet-stream", "buffer": content.getvalue()}
 
 
+def free_port() -> int:
+    with socket.create_server(("127.0.0.1", 0)) as free:
+        return int(free.getsockname()[1])
+
+
 @dataclass
 class Terminal:
     """A terminal's system, which uses the JSON API with its own certificate."""
@@ -101,15 +106,31 @@ class Site:
         folder.mkdir(exist_ok=True)
         shutil.copyfile(image, folder / f"{container}{image.suffix}")
 
-    def connect_terminal(self) -> Terminal:
-        """Runs the only commands after `setup`."""
-        root = ["--endpoint", self.summary["endpoint"], "--identity", self.summary["identity"]]
-        for words in (
-            ["pki", "issue", "--dir", str(self.authority.parent), "system", "tos-1"],
-            ["access", "grant", "system/tos-1", "system", "--terminal", "T1", "--reason", "week 4", *root],
+    def run(self, *words: str) -> None:
+        """Runs a command as root. Only week 4 needs any."""
+        root = {"PORTCULLIS_ENDPOINT": self.summary["endpoint"], "PORTCULLIS_IDENTITY": self.summary["identity"]}
+        command, environment = [str(self.program), *words], ENVIRONMENT | root
+        done = subprocess.run(command, cwd=self.folder, env=environment, capture_output=True, text=True, check=False)
+        assert done.returncode == 0, f"{words}: {done.stderr}{done.stdout[-4000:]}"
+
+    @contextmanager
+    def added_node(self, number: int) -> Iterator[None]:
+        addresses = ["--address", f"127.0.0.1:{free_port()}", "--join", self.summary["endpoint"]]
+        self.run("pki", "invite", "--dir", str(self.authority.parent), str(number), *addresses)
+        command = [str(self.program), "node", "join", f"node-{number}.token", "--dir", f"node-{number}"]
+        with (
+            (self.folder / f"node-{number}.log").open("w") as log,
+            subprocess.Popen(command, cwd=self.folder, env=ENVIRONMENT, stdout=log, stderr=log) as node,
         ):
-            command = [str(self.program), *words]
-            subprocess.run(command, cwd=self.folder, env=ENVIRONMENT, stdout=subprocess.DEVNULL, check=True)
+            try:
+                self.run("cluster", "wait", "--node", str(number), "--timeout", "1m")
+                yield
+            finally:
+                node.kill()
+
+    def connect_terminal(self) -> Terminal:
+        self.run("pki", "issue", "--dir", str(self.authority.parent), "system", "tos-1")
+        self.run("access", "grant", "system/tos-1", "system", "--terminal", "T1", "--reason", "week 4")
         tls = ssl.create_default_context(cafile=self.authority)
         tls.load_cert_chain(self.folder / "system-tos-1.pem")
         return Terminal(self.summary["console"].removeprefix("https://"), tls)
@@ -118,8 +139,7 @@ class Site:
 @contextmanager
 def installed(program: Path, folder: Path) -> Iterator[Site]:
     """Runs `setup` in the foreground. The services log to `setup.log` in the folder."""
-    with socket.create_server(("127.0.0.1", 0)) as free:
-        port = free.getsockname()[1]
+    port = free_port()
     options = f"--address 127.0.0.1 --port {port} --time-zone Europe/Berlin --admin {ADMINISTRATOR} --role clerk"
     command = [str(program), "setup", "--dir", "site", *options.split()]
     log_path = folder / "setup.log"

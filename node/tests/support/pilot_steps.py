@@ -350,6 +350,12 @@ def check_week_4(office: Office) -> None:
     office.senior.sees("#criterion-exits", "Unacknowledged alarms: 0")
 
 
+def add_nodes_and_run_a_drill(office: Office) -> None:
+    with office.site.added_node(2), office.site.added_node(3):
+        office.site.run("drill", "run", "leader-lost", "--to", "reports")
+        office.senior.checks_criteria({"drill": "met"})
+
+
 STEPS: list[Callable[[Office], None]] = [
     enrol_the_team,
     turn_second_readings_off,
@@ -377,4 +383,5 @@ STEPS: list[Callable[[Office], None]] = [
     a_hold_stops_the_gate,
     two_officers_lift_the_hold,
     check_week_4,
+    add_nodes_and_run_a_drill,
 ]

@@ -220,7 +220,9 @@ async fn one_command_leads_to_a_decided_scan_and_a_new_address_keeps_the_offices
     }
     let setup = office.setup("--address 127.0.0.2").await;
     assert!(office.path("site/backups").is_dir());
-    let key = office.run("scanner key --config site/config/gateway.toml").await;
+    let key = office
+        .run("scanner key --config site/config/gateway.toml -o json")
+        .await;
     let listed = office.run("scanner ls").await;
     assert_eq!(listed["scanners"][0]["definition"]["public_key"], key["public_key"]);
     assert!(
