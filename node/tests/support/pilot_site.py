@@ -6,6 +6,7 @@ import json
 import os
 import select
 import shutil
+import signal
 import socket
 import ssl
 import subprocess
@@ -22,6 +23,11 @@ from playwright.sync_api import FilePayload
 
 ADMINISTRATOR = "ada"
 TIMEOUT_S = 120
+# A drill terminates one node, and expects its supervisor to restart it.
+JOIN_AND_RESTART_ONCE = """export PORTCULLIS_SUPERVISED=1
+"$0" node join "$1.token" --dir "$1"
+"$0" node run --config "$1/node.toml"
+"""
 SCHEMAS = "http://schemas.openxmlformats.org"
 # A developer's own endpoint and identity must not reach the commands.
 ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("PORTCULLIS_")}
@@ -117,16 +123,16 @@ class Site:
     def added_node(self, number: int) -> Iterator[None]:
         addresses = ["--address", f"127.0.0.1:{free_port()}", "--join", self.summary["endpoint"]]
         self.run("pki", "invite", "--dir", str(self.authority.parent), str(number), *addresses)
-        command = [str(self.program), "node", "join", f"node-{number}.token", "--dir", f"node-{number}"]
+        command = ["sh", "-c", JOIN_AND_RESTART_ONCE, str(self.program), f"node-{number}"]
         with (
             (self.folder / f"node-{number}.log").open("w") as log,
-            subprocess.Popen(command, cwd=self.folder, env=ENVIRONMENT, stdout=log, stderr=log) as node,
+            subprocess.Popen(command, cwd=self.folder, env=ENVIRONMENT, stdout=log, stderr=log, process_group=0) as node,
         ):
             try:
                 self.run("cluster", "wait", "--node", str(number), "--timeout", "1m")
                 yield
             finally:
-                node.kill()
+                os.killpg(node.pid, signal.SIGKILL)
 
     def connect_terminal(self) -> Terminal:
         self.run("pki", "issue", "--dir", str(self.authority.parent), "system", "tos-1")
