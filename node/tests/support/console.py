@@ -330,6 +330,8 @@ def main() -> None:
             cora.log_in(re.sub(r".*(?=/login)", "", addresses[2]))
             analyse(cora)
             release_during_failover(ana, ben)
+        # Pages that update themselves must not outlive the driver.
+        browser.close()
         print("done", flush=True)
 
 

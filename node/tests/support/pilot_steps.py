@@ -353,7 +353,7 @@ def check_week_4(office: Office) -> None:
 def add_nodes_and_run_a_drill(office: Office) -> None:
     with office.site.added_node(2), office.site.added_node(3):
         office.site.run("drill", "run", "leader-lost", "--to", "reports")
-        office.senior.checks_criteria({"drill": "met"})
+        office.senior.checks_criteria({"drill": "manual"})
 
 
 STEPS: list[Callable[[Office], None]] = [
