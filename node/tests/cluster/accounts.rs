@@ -58,6 +58,38 @@ struct Office {
 }
 
 impl Office {
+    async fn start(configuration: &str) -> Self {
+        let office = Self {
+            port: Port::found_with(configuration).await,
+            console: 0,
+            secrets: vec![PASSWORD.to_owned(), NEW_PASSWORD.to_owned()],
+        };
+        office.port.grant("person/ana", "auditor", &[]).await;
+        office.port.grant("system/tos-1", "system", &[]).await;
+        // Nothing is scanned, so no lane is needed.
+        let policy = Policy {
+            selection: Some(SelectionPolicy::with_budget(0)),
+            ..Policy::first()
+        };
+        let file = office.port.path("selective.toml");
+        std::fs::write(&file, policy_to_toml(&policy).unwrap()).unwrap();
+        office
+            .port
+            .by(ADMINISTRATOR, &["policy", "activate", &file])
+            .await
+            .good();
+        office
+    }
+
+    async fn kill_leader(&mut self) {
+        let leader = self.by(ADMINISTRATOR, "cluster status").await.json()["leader"]
+            .as_u64()
+            .unwrap() as usize;
+        self.port.nodes[leader - 1].kill().await.unwrap();
+        self.console = leader % 3;
+        self.until(ADMINISTRATOR, "users").await;
+    }
+
     async fn by(&self, who: &str, line: &str) -> Finished {
         self.port.by(who, &Vec::from_iter(line.split(' '))).await
     }
@@ -319,12 +351,7 @@ async fn codes_stay_spent_after_a_failover(office: &mut Office, eva: &Person, ki
     let code = app_code(&eva.key, "1").await;
     office.log_in("eva", PASSWORD, &code).await.unwrap();
     office.log_in("eva", PASSWORD, &eva.recovery_codes[0]).await.unwrap();
-    let leader = office.by(ADMINISTRATOR, "cluster status").await.json()["leader"]
-        .as_u64()
-        .unwrap() as usize;
-    office.port.nodes[leader - 1].kill().await.unwrap();
-    office.console = leader % 3;
-    office.until(ADMINISTRATOR, "users").await;
+    office.kill_leader().await;
 
     let mut answers = Vec::new();
     for (name, password, code) in [
@@ -449,25 +476,7 @@ async fn four_eyes_and_secrets_hold_across_a_failover_and_a_restore() {
             tokio::spawn(collect(stream, Arc::clone(&sink)));
         }
     });
-    let office = &mut Office {
-        port: Port::found_with(&telemetry).await,
-        console: 0,
-        secrets: vec![PASSWORD.to_owned(), NEW_PASSWORD.to_owned()],
-    };
-    office.port.grant("person/ana", "auditor", &[]).await;
-    office.port.grant("system/tos-1", "system", &[]).await;
-    // Nothing is scanned, so no lane is needed.
-    let policy = Policy {
-        selection: Some(SelectionPolicy::with_budget(0)),
-        ..Policy::first()
-    };
-    let file = office.port.path("selective.toml");
-    std::fs::write(&file, policy_to_toml(&policy).unwrap()).unwrap();
-    office
-        .port
-        .by(ADMINISTRATOR, &["policy", "activate", &file])
-        .await
-        .good();
+    let office = &mut Office::start(&telemetry).await;
     let eva = office
         .enrol(ADMINISTRATOR, "user add eva --role officer --role administrator")
         .await;
@@ -511,4 +520,34 @@ async fn four_eyes_and_secrets_hold_across_a_failover_and_a_restore() {
 
     Box::pin(two_officers_recover_from_a_restore(office, &eva, &invitation)).await;
     Box::pin(takeovers_fail_after_a_restore(office, &eva, &controlled)).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: accounts"]
+async fn resetting_or_replacing_an_officer_gives_no_second_approval_after_a_failover() {
+    if !has("curl").await || !has("python3").await {
+        return;
+    }
+    let office = &mut Office::start("").await;
+    office
+        .enrol(ADMINISTRATOR, "user add eva --role officer --role administrator")
+        .await;
+    office.enrol(ADMINISTRATOR, "user add kim --role officer").await;
+    office.enrol("eva", "user reset kim").await;
+    office.kill_leader().await;
+
+    office.cannot_confirm("eva", "kim").await;
+    assert!(!office.can_lift("eva", "kim", "CSQU3054383").await);
+    office.by(ROOT, "user confirm kim --reason seen").await.good();
+    assert!(office.can_lift("eva", "kim", "MSKU1234565").await);
+
+    for name in ["eva", "kim"] {
+        office
+            .by(ADMINISTRATOR, &format!("user remove {name} --reason left"))
+            .await
+            .good();
+    }
+    office.enrol(ADMINISTRATOR, "user add eva --role officer").await;
+    office.enrol(ADMINISTRATOR, "user add y --role officer").await;
+    assert!(!office.can_lift("eva", "y", "TSTU2044032").await);
 }

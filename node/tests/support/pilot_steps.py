@@ -200,6 +200,35 @@ def recover_a_forgotten_password(office: Office) -> None:
     senior.sees("#account", "Unused recovery codes: 9")
 
 
+def replace_a_lost_phone_and_change_credentials(office: Office) -> None:
+    admin, account = office.admin, office.admin.account
+
+    def save(factor: str, values: dict[str, str]) -> None:
+        factors = {"name": account.name, "password": account.password, factor: account.recovery_codes.pop()}
+        admin.submit("Save", {**factors, **values})
+        admin.keep_recovery_codes()
+        admin.visit("/me")
+
+    def new_phone() -> dict[str, str]:
+        account.key, account.spent_step = admin.page.inner_text("#totp-key"), 0
+        return {"new-code": account.code()}
+
+    admin.press("Log out")
+    admin.visit("/login")
+    admin.follow("Lost phone")
+    save("recovery", new_phone())
+    admin.follow("Change phone")
+    save("code", new_phone())
+    admin.follow("New recovery codes")
+    save("code", {})
+    admin.follow("Change password")
+    password = "a ferry behind the mole"
+    save("code", {"new-password": password, "repeated": password})
+    account.password = password
+    admin.press("Log out")
+    admin.log_in_with(account.code())
+
+
 def clear_the_backlog(office: Office) -> None:
     office.senior.read(TUESDAY)
     office.officer.navigate("Queue")
@@ -369,6 +398,7 @@ STEPS: list[Callable[[Office], None]] = [
     check_week_1,
     trucks_leave_before_their_verdicts,
     recover_a_forgotten_password,
+    replace_a_lost_phone_and_change_credentials,
     clear_the_backlog,
     compare_with_the_present_process,
     a_container_returns,
