@@ -108,12 +108,17 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Result<Response,
     Ok(frame.page(View::Policies, &title, LIVE, &content))
 }
 
+/// A share to a tenth of a percent.
+fn rounded_percent(ppm: u32) -> String {
+    percent(ppm.saturating_add(500) / 1000 * 1000)
+}
+
 /// The measured hold rate of a trained policy, and the next steps.
 pub(super) fn result(frame: &Frame, job: &pb::Job) -> Markup {
     let Some(result) = &job.result else { return html! {} };
     let evaluation = result.evaluation.clone().unwrap_or_default();
     let interval = evaluation.interval.unwrap_or_default();
-    let (low, high) = (percent(interval.low_ppm), percent(interval.high_ppm));
+    let [low, high] = [interval.low_ppm, interval.high_ppm].map(rounded_percent);
     html! {
         p { (say!("training-result", held = evaluation.held, total = evaluation.honest, low = low, high = high)) }
         p {
@@ -128,6 +133,11 @@ pub(super) fn result(frame: &Frame, job: &pb::Job) -> Markup {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_interval_is_shown_to_one_decimal() {
+        assert_eq!([76_676, 400_012].map(rounded_percent), ["7.7 %", "40 %"]);
+    }
 
     #[test]
     fn the_report_is_offered_only_to_roles_that_see_scans() {

@@ -37,7 +37,7 @@ pub async fn grant_first_administrator(
         while !propose(&consensus, node, &name).await {
             tokio::time::sleep(RETRY_DELAY).await;
         }
-        tracing::warn!(%name, "granted the administrator role as configured in access.administrator");
+        tracing::info!(%name, "granted the administrator role as configured in access.administrator");
         applied.write(&name.to_string()).await;
     };
     tokio::select! {
