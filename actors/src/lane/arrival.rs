@@ -87,18 +87,19 @@ impl LaneActor {
             }
             return;
         };
+        let is_partial = ledger.takes_partial_pass(lane, case);
+        let is_repeat = (case.is_unannounced() || !ledger.is_observe_only(self.id)) && ledger.takes_repeat_pass(case);
         if lane.current == Some(case.no) {
             self.arrival = None;
         } else if let Some(pass) = self.pass.as_ref().filter(|pass| pass.is_repeat()) {
             // Ignore a second report of the container being scanned. Any other one waits until the lane is free.
             self.arrival.take_if(|_| pass.inspection == case.no);
         } else if lane.open
-            && (case.is_unannounced() || !ledger.is_observe_only(self.id))
-            && ledger.takes_repeat_pass(case)
+            && (is_partial || is_repeat)
             && (case.awaits_rescan() || !self.has_not_moved(ledger, lane, case))
             && self.sensors_attached_or_expected()
         {
-            // The container is already decided or has no documents, so its pass needs no call-up.
+            // The container is already decided, has no documents or needs further lanes, so its pass needs no call-up.
             if let Some(present) = self.ready_sensors(lane).filter(|_| lane.current.is_none()) {
                 self.expected_sensors = present;
                 self.begin_pass(ledger, lane, Arc::clone(case), case.next_scan_pass());
@@ -107,7 +108,9 @@ impl LaneActor {
             .barrier_order
             .as_mut()
             .filter(|order| order.inspection == case.no && order.repeat.is_some())
-            .filter(|_| !matches!(case.stage, Stage::Queued | Stage::Assigned { .. }) || case.is_unannounced())
+            .filter(|_| {
+                !matches!(case.stage, Stage::Queued | Stage::Assigned { .. }) || case.is_unannounced() || is_partial
+            })
         {
             // The container has not moved on since its repeat pass, so resend that order.
             order.sent = false;

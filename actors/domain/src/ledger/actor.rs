@@ -245,12 +245,16 @@ impl Ledger {
         })
     }
 
-    /// Whether a lane has every sensor that a container needs.
+    /// Whether a lane has every sensor that a container still needs.
     fn is_able(&self, lane: &Lane, case: &Inspection) -> Result<(), Refusal> {
         let (id, no) = (lane.spec.id, case.no);
         let can = self.sensors_of(lane);
         let (_, policy) = self.policy_in_force()?;
-        if let Some(missing) = case.needs(policy).into_iter().find(|one| !can.contains(one)) {
+        if let Some(missing) = self
+            .sensors_to_finish(case, policy)
+            .into_iter()
+            .find(|one| !can.contains(one))
+        {
             return Err(Refusal::new(
                 RefusalReason::LaneUnable,
                 "lane",

@@ -11,6 +11,7 @@ mod lanes;
 mod nearby_alarms;
 mod plates;
 mod registry;
+mod shared_sensors;
 mod traffic;
 mod trailers;
 mod uploads;
@@ -447,18 +448,19 @@ impl Ledger {
         }
         let (mut needs, lacking) = (case.needs(policy), case.sensors_lacking(policy));
         needs.retain(|need| need.is_measured());
-        let mut lanes = self.lanes.values().filter(|lane| lane.spec.terminal == case.terminal);
-        let mut by_lane = || lanes.any(|lane| self.lane_has(lane, &needs));
         let is_near = |scanner: &&Scanner| {
             let mut used = case
                 .usable_scans()
                 .filter_map(|one| self.scanner(one.scan.origin.scanner()?));
             scanner.spec.terminal == case.terminal || used.any(|one| one.spec.terminal == scanner.spec.terminal)
         };
-        let by_scanner = |need| self.scanners().filter(is_near).any(|one| one.provides(need));
+        let by_device = |need: &_| {
+            self.scanners().filter(is_near).any(|one| one.provides(need))
+                || (self.holds(Rule::AllPassesCount) && self.has_lane_with(case, std::slice::from_ref(need)))
+        };
         lacking.is_empty()
             || needs_examination
-            || (lacking.len() < needs.len() && !by_lane() && !lacking.iter().all(by_scanner))
+            || (lacking.len() < needs.len() && !self.has_lane_with(case, &needs) && !lacking.iter().all(by_device))
     }
 }
 

@@ -160,7 +160,9 @@ impl Ledger {
     pub(super) fn sensors_to_plan(&self, case: &Inspection, policy: &Policy) -> Vec<Modality> {
         match case.awaits_rescan() {
             true => case.rescan_sensors(policy),
-            false => case.needs(policy),
+            // One complete pass is preferred, because an earlier scan may grow too old meanwhile.
+            false if case.scans.is_empty() || self.has_lane_with(case, &case.needs(policy)) => case.needs(policy),
+            false => self.sensors_to_finish(case, policy),
         }
     }
 

@@ -18,7 +18,7 @@ use crate::screening::report::RecordedReport;
 use crate::screening::rescan::SecondLook;
 use crate::screening::rollout::CaseRollout;
 use crate::screening::ruling::{Attention, Awaited, Reservation};
-use crate::screening::scans::{FIRST_SCAN_PASS, RecordedScan};
+use crate::screening::scans::{FIRST_SCAN_PASS, RecordedScan, supersedes};
 use crate::screening::selection::{Channel, Ground, Targeting};
 use crate::screening::visit::Visit;
 use crate::sensing::evidence::{Evidence, Modality};
@@ -213,7 +213,7 @@ canonical!(struct Inspection {
 
 impl Inspection {
     /// Positions of the evidence that counts for a conclusion: the manifest's, as it was weighed last, that of the pass that
-    /// completed, and that of the one before a second look. Its usable scans supply the other sensors, or all of them without such a pass.
+    /// completed, and that of the one before a second look. Its usable scans supply the other sensors, and those that they measured more clearly.
     pub fn evidence_set(&self) -> Vec<u32> {
         let manifest = self.weighed_manifest();
         if let Some(set) = self.evidence_set_of_scans(manifest) {
@@ -235,8 +235,16 @@ impl Inspection {
         }
         let Some(conclusion) = &self.conclusion else {
             // Scans from before cluster version 6 have no lane, and never counted beside a pass.
-            return self.supplemented(set, self.usable_scans().filter(|one| one.scan.origin.lane().is_some()));
+            let scans = || self.usable_scans().filter(|one| one.scan.origin.lane().is_some());
+            let offered = self.evidence_at(&self.best_evidence(scans()));
+            set.retain(|at| {
+                !offered
+                    .iter()
+                    .any(|other| supersedes(other, &self.evidence[*at as usize].evidence))
+            });
+            return self.supplemented(set, scans());
         };
+        set.retain(|at| !self.is_superseded(*at, &conclusion.evidence));
         set.extend(
             conclusion
                 .evidence
@@ -245,6 +253,16 @@ impl Inspection {
         );
         set.sort_unstable();
         set
+    }
+
+    /// Whether `set` has a scan's evidence in place of this evidence of a completed pass.
+    fn is_superseded(&self, position: u32, set: &[u32]) -> bool {
+        let own = &self.evidence[position as usize];
+        let first = self.second_look.as_ref().map(|look| look.after);
+        let mut weighed = set.iter().filter_map(|at| self.evidence.get(*at as usize));
+        ((self.pass_complete && own.pass == self.passes) || first == Some(own.pass))
+            && !set.contains(&position)
+            && weighed.any(|one| one.pass >= FIRST_SCAN_PASS && one.evidence.modality == own.evidence.modality)
     }
 
     fn evidence_set_of_scans(&self, manifest: Option<usize>) -> Option<Vec<u32>> {
@@ -287,8 +305,21 @@ impl Inspection {
         now: Timestamp,
         adrift: &[ChartKey],
     ) -> Verdict {
+        // The findings of a superseded pass still count, as those of a scan do through its own verdict.
+        let mut findings = std::borrow::Cow::Borrowed(&self.findings[..]);
+        for (position, recorded) in (0..).zip(&self.evidence) {
+            if self.is_superseded(position, evidence) {
+                findings
+                    .to_mut()
+                    .extend(recorded.evidence.findings.iter().map(|noted| noted.finding.clone()));
+            }
+        }
         let evidence = self.evidence_at(evidence);
-        let verdict = rule.judge(&self.policy_for(policy), &self.as_case(&evidence, now, adrift));
+        let case = Case {
+            findings: &findings,
+            ..self.as_case(&evidence, now, adrift)
+        };
+        let verdict = rule.judge(&self.policy_for(policy), &case);
         self.through_gate(rule, self.with_outstanding(verdict))
     }
 

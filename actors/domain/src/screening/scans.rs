@@ -180,6 +180,26 @@ pub(crate) fn judge(policy: &Policy, scan: &Scan, case: &Case<'_>, is_copy: bool
     verdict
 }
 
+/// Whether a scan's evidence replaces that of a called-up pass: it is clearer, and the pass shows nothing that would be lost.
+pub(super) fn supersedes(scan: &Evidence, pass: &Evidence) -> bool {
+    let (Some(new), Some(old)) = (scan.total(), pass.total()) else {
+        return false;
+    };
+    let is_kept = |code: FindingCode| {
+        !code.is_about_the_container() || scan.findings.iter().any(|noted| noted.finding.code == code)
+    };
+    scan.modality == pass.modality
+        && new.ability < old.ability
+        && old
+            .weights
+            .0
+            .into_iter()
+            .zip(new.weights.0)
+            .all(|(old, new)| old <= new.max(0))
+        && pass.gases.is_empty()
+        && pass.findings.iter().all(|noted| is_kept(noted.finding.code))
+}
+
 impl RecordedScan {
     /// Whether nothing but its upload can be the reason that it needs an officer.
     pub(crate) fn is_clean_upload(&self) -> bool {
@@ -406,7 +426,7 @@ impl Inspection {
         set
     }
 
-    fn best_evidence<'a>(&'a self, scans: impl Iterator<Item = &'a RecordedScan>) -> Vec<u32> {
+    pub(super) fn best_evidence<'a>(&'a self, scans: impl Iterator<Item = &'a RecordedScan>) -> Vec<u32> {
         let mut offered: Vec<(&RecordedScan, u32, &Evidence)> = Vec::new();
         for scan in scans {
             let each = scan.evidence.iter().copied().zip(self.evidence_at(&scan.evidence));

@@ -5,6 +5,7 @@ mod inbox;
 mod joining;
 mod outages;
 mod scheduling;
+mod several_passes;
 mod stories;
 
 use std::collections::BTreeMap;

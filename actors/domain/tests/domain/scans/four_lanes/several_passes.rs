@@ -1,0 +1,142 @@
+//! Containers that are measured on two lanes, over every combination of transports (P24).
+
+use super::*;
+
+/// Whether the first and the second lane attach over gRPC.
+const COMBINATIONS: [[bool; 2]; 4] = [[false, false], [false, true], [true, false], [true, true]];
+
+/// A site whose only devices are these, on its first two lanes, and at which [`BOX`] waits.
+fn site_with(sensors: [&[Modality]; 2], live: [bool; 2]) -> Site {
+    let mut site = Site::unattended();
+    site.change_policy(|policy| {
+        policy.findings = vec![FindingRule {
+            code: FindingCode::ReadingRefused,
+            tier: Tier::Review,
+        }];
+    });
+    for lane in LANES {
+        for sensor in SENSORS {
+            command(&mut site, ScanCommand::Remove(scanner_name(lane, sensor)));
+        }
+    }
+    for ((lane, sensors), is_live) in LANES.into_iter().zip(sensors).zip(live) {
+        if is_live {
+            site.external("admin", ExternalBody::DefineLane(build::lane(lane, TERMINAL, sensors)))
+                .unwrap();
+        } else {
+            sensors.iter().for_each(|sensor| site.install(lane, *sensor));
+        }
+    }
+    site.land(BOX);
+    site
+}
+
+/// Records a live pass of [`BOX`] as a scan, or submits a clean record.
+fn scan_on(site: &mut Site, lane: LaneId, sensor: Modality, is_live: bool) {
+    if is_live {
+        let case = site.case(BOX);
+        let body = ActorBody::RecordEvidence {
+            inspection: case.no,
+            pass: case.next_scan_pass(),
+            evidence: site.measure(lane, Weights::ZERO),
+            completes_pass: true,
+        };
+        site.actor(ActorKey::Lane(lane), body).unwrap();
+        let scan = site.case(BOX).scans[case.scans.len()].scan.id;
+        site.loads.insert(scan, (vec![sensor], Load::default()));
+    } else {
+        let now = site.ledger.now();
+        site.write_on(lane, sensor, &[BOX], now, Load::default());
+    }
+    site.advance(JOIN_MS);
+}
+
+#[test]
+fn two_lanes_share_the_required_sensors() {
+    for live in COMBINATIONS {
+        let mut site = site_with([&[Radiography], &[Radiation]], live);
+        let is_partial = |site: &Site, lane| {
+            site.ledger
+                .takes_partial_pass(site.ledger.lane(lane).unwrap(), &site.case(BOX))
+        };
+        assert_eq!(site.instruction(BOX), Some(Instruction::GoToLane(None)));
+        assert!(is_partial(&site, LANE));
+        scan_on(&mut site, LANE, Radiography, live[0]);
+        site.schedule();
+        let (inspection, second) = (site.case(BOX).no, LANES[1]);
+        assert_eq!(
+            site.instruction(BOX),
+            Some(Instruction::GoToLane(Some(second))),
+            "{live:?}"
+        );
+        assert!(!is_partial(&site, second));
+        if live[1] {
+            site.actor(ActorKey::Lane(second), ActorBody::StartPass { inspection })
+                .unwrap();
+            let evidence = site.measure(second, Weights::ZERO);
+            site.finish_pass(inspection, second, evidence).unwrap();
+            site.run_actors();
+        } else {
+            scan_on(&mut site, second, Radiation, false);
+        }
+        assert_eq!(
+            (site.weighed(BOX), site.may_leave(BOX)),
+            (vec![Radiation, Radiography], true),
+            "{live:?}"
+        );
+        site.check();
+    }
+}
+
+#[test]
+fn the_clearest_image_counts_but_hides_nothing_that_a_worse_one_shows() {
+    let images = [
+        (0, None, true),
+        (CONTRABAND, None, false),
+        (0, Some(FindingCode::ReadingRefused), false),
+    ];
+    for live in COMBINATIONS {
+        for (weight, code, may_leave) in images {
+            let mut site = site_with([&[Radiography], &[Radiation, Radiography]], live);
+            scan_on(&mut site, LANE, Radiography, live[0]);
+            let (inspection, second, now) = (site.case(BOX).no, LANES[1], site.ledger.now());
+            let spoil = |evidence: &mut [Evidence]| {
+                let image = evidence.iter_mut().find(|one| one.modality == Radiography).unwrap();
+                image.steps[0].ability = Ability::Shielded;
+                image.steps[0].weights = build::narcotics(weight);
+                image.findings.extend(code.map(|code| Noted {
+                    sample: SampleNo(1),
+                    finding: Finding::new(code, "image", ""),
+                }));
+            };
+            if live[1] {
+                site.start_pass(inspection, second).unwrap();
+                let mut evidence = site.measure(second, Weights::ZERO);
+                spoil(&mut evidence);
+                site.finish_pass(inspection, second, evidence).unwrap();
+            } else {
+                site.write_on(second, Radiation, &[BOX], now, Load::default());
+                site.lanes_are_stalled = true;
+                site.write_on(second, Radiography, &[BOX], now, Load::default());
+                let task = site.ledger.records_due(second).next().unwrap();
+                let mut analysis = site.analysis(inspection, &task.scan);
+                spoil(&mut analysis.evidence);
+                let scan = task.scan.into();
+                site.actor(
+                    ActorKey::Lane(second),
+                    ActorBody::RecordPass {
+                        inspection,
+                        scan,
+                        analysis,
+                    },
+                )
+                .unwrap();
+            }
+            site.advance(JOIN_MS);
+            let case = site.case(BOX);
+            assert_eq!(case.evidence_set(), case.conclusion.as_ref().unwrap().evidence);
+            assert_eq!(site.may_leave(BOX), may_leave, "{live:?} {weight} {code:?}");
+            site.check();
+        }
+    }
+}
