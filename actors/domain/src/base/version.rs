@@ -126,7 +126,7 @@ rules! {
     V6 ExportsAwaitDeclaration "An export that was scanned before its goods were declared is not concluded until they are.",
     V6 ReleasesCoverOneLoad "Documents are compared with the load that was released, and a new seal with another mass is a difference of its own.",
     V6 ExitsSpendReleases "The release of a container that has left ends its visit.",
-    V6 EnforcementEndsObservation "When a lane starts to enforce, its observed containers that are still in the port come under review.",
+    V6 EnforcementEndsObservation "When a lane starts to enforce or is removed, its observed containers that are still in the port come under review.",
     V6 ObservedExitsAreExpected "An exit raises no alarm if only the automatic assessment of an observe-only scanner stops the container. Its case stays open.",
     V6 ScansCancelPermits "A permit that a scan or an analyst's verdict ends is cancelled by an entry of its own.",
     V6 DischargesMoveVisits "A container that nobody has seen yet moves to the terminal that discharges it.",

@@ -77,11 +77,11 @@ impl Ledger {
         let first = self
             .use_standing_permit(request.principal, &body)
             .or_else(|| self.reopen_for_hold(&body));
-        let undo = first.map(|event| {
-            let undo = (self.clone(), request.leaves.next());
+        let preceding = Vec::from_iter(first.into_iter().chain(self.observations_ended_by(&body)));
+        let undo = (!preceding.is_empty()).then(|| (self.clone(), request.leaves.next()));
+        for event in preceding {
             self.log_before(request, event);
-            undo
-        });
+        }
         let outcome = match body {
             ExternalBody::Announce(ref announcement)
             | ExternalBody::Document(DocumentCommand::Declare { ref announcement, .. })

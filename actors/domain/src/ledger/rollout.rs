@@ -132,18 +132,6 @@ impl Ledger {
     /// The events about single inspections that are logged before a command's own event. Empty if the command will be refused.
     pub(super) fn events_before_rollout(&self, command: &RolloutCommand) -> Vec<Event> {
         match command {
-            RolloutCommand::SetLaneMode {
-                lane,
-                observe_only: false,
-                reason,
-            } if self.set_lane_mode(*lane, false, reason.clone()).is_ok() => self
-                .reviewed_on_enforcement(*lane)
-                .into_iter()
-                .map(|case| Event::ObservationEnded {
-                    inspection: case.no,
-                    equipment: case.equipment.clone(),
-                })
-                .collect(),
             RolloutCommand::RecordResults(results) if self.record_results(results).is_ok() => {
                 results[..results.len() - 1].iter().map(reference::event).collect()
             }

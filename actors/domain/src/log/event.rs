@@ -1221,7 +1221,7 @@ events! {
             /// `None` retracts the earlier result.
             outcome: Option<ReferenceOutcome>,
         },
-        /// An observed container came under review, because its lane starts to enforce.
+        /// An observed container came under review, because its lane starts to enforce or is removed.
         241 => ObservationEnded as "observation_ended" about [inspection, equipment] {
             /// The inspection.
             inspection: InspectionNo,

@@ -5,6 +5,7 @@ use crate::base::refusal::Refusal;
 use crate::base::version::Rule;
 use crate::ledger::validation::check_reason;
 use crate::ledger::{Decision, Ledger};
+use crate::log::command::{ExternalBody, RolloutCommand};
 use crate::log::event::Event;
 use crate::log::outcome::Answer;
 use crate::screening::gate::Blocker;
@@ -70,6 +71,27 @@ impl Ledger {
             .map(|case| &**case)
             .filter(|case| case.stage == Stage::Observed && !case.is_simulated())
             .filter(|case| (is_last && case.terminal == spec.terminal) || was_scanned(case))
+            .collect()
+    }
+
+    /// The events that precede a command which makes an observe-only lane enforce, or removes it.
+    pub(in crate::ledger) fn observations_ended_by(&self, body: &ExternalBody) -> Vec<Event> {
+        let lane = match body {
+            ExternalBody::RemoveLane { lane }
+            | ExternalBody::Rollout(RolloutCommand::SetLaneMode {
+                lane,
+                observe_only: false,
+                ..
+            }) => Some(*lane),
+            ExternalBody::Scan(command) => self.lane_removed_by(command),
+            _ => None,
+        };
+        lane.into_iter()
+            .flat_map(|lane| self.reviewed_on_enforcement(lane))
+            .map(|case| Event::ObservationEnded {
+                inspection: case.no,
+                equipment: case.equipment.clone(),
+            })
             .collect()
     }
 

@@ -67,6 +67,16 @@ impl Ledger {
         }
     }
 
+    /// Queues the rescans that wait for an optional record, before a scanner is changed or removed. They may then have nothing to wait for.
+    pub(super) fn recheck_deferred_rescans(&mut self) {
+        let deferred = self
+            .inspections_from(InspectionNo(0))
+            .filter(|case| self.deferred_completion(case).is_some());
+        for no in Vec::from_iter(deferred.map(|case| case.no)) {
+            self.recheck_completion(no);
+        }
+    }
+
     /// The next entry that completes a container's evidence. It comes after all entries that could stop the container.
     pub(in crate::ledger) fn completion_entry_due(&mut self) -> Option<Event> {
         while let Some(&no) = self.scans.traffic.completion_checks.get_min() {

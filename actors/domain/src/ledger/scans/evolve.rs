@@ -33,9 +33,11 @@ impl Ledger {
                 sensors,
                 timing,
             } => {
+                self.recheck_deferred_rescans();
                 self.evolve_installed(spot, actor, spec, *lane, sensors, *timing);
             }
             Event::ScannerRemoved { scanner } => {
+                self.recheck_deferred_rescans();
                 let lane = self.scanner(scanner).and_then(Scanner::lane);
                 self.scans.remove(scanner);
                 self.alarms.forget(&AlarmKey::Scanner(scanner.clone()));

@@ -18,6 +18,7 @@ use crate::cluster::alarm::AlarmKey;
 use crate::cluster::placement::ActorKey;
 use crate::ledger::validation::refuse;
 use crate::ledger::{Decision, Ledger};
+use crate::log::command::ScanCommand;
 use crate::log::event::{Actor, Event};
 use crate::log::outcome::Answer;
 use crate::log::transitions::Spot;
@@ -329,9 +330,28 @@ impl Ledger {
 
     /// A lane whose number an operator chose stays, so that a replacement scanner finds it in the same mode.
     fn lane_removal_for(&self, id: LaneId) -> Option<Event> {
-        let lane = self.lane(id).filter(|_| id >= FIRST_AUTOMATIC_LANE)?;
-        let is_empty = self.has_only_scanners(lane) && !lane.is_busy() && self.scanners_of(id).next().is_none();
+        let is_empty = self.ends_with_last_scanner(id) && self.scanners_of(id).next().is_none();
         is_empty.then_some(Event::LaneRemoved { lane: id })
+    }
+
+    fn ends_with_last_scanner(&self, id: LaneId) -> bool {
+        id >= FIRST_AUTOMATIC_LANE
+            && self
+                .lane(id)
+                .is_some_and(|lane| self.has_only_scanners(lane) && !lane.is_busy())
+    }
+
+    /// The lane that a command would remove by taking its last scanner.
+    pub(in crate::ledger) fn lane_removed_by(&self, command: &ScanCommand) -> Option<LaneId> {
+        let (scanner, target) = match command {
+            ScanCommand::Remove(scanner) => (scanner, None),
+            ScanCommand::Install {
+                spec, lane: Some(lane), ..
+            } => (&spec.id, Some(*lane)),
+            _ => return None,
+        };
+        let id = self.scanner(scanner)?.lane()?;
+        (target != Some(id) && self.ends_with_last_scanner(id) && self.scanners_of(id).count() == 1).then_some(id)
     }
 
     /// Gives the first scanner without a lane its own, and declares the sensors that its scans have had.

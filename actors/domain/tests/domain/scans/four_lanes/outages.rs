@@ -335,3 +335,42 @@ fn a_rescan_waits_for_an_optional_device_as_long_as_a_first_pass() {
         [vec![80], to_bytes(&inspection)].concat()
     );
 }
+
+#[test]
+fn a_rescan_completes_when_the_optional_device_that_it_awaits_is_removed_moved_or_retyped() {
+    for change in [None, Some((LANES[1], Weighbridge)), Some((LANE, Ocr))] {
+        let mut site = Site::unattended();
+        site.land(BOX);
+        site.drive(BOX);
+        site.refer(BOX, Channel::Scan).unwrap();
+        site.all_write_numbers = true;
+        site.drive_with(
+            &[BOX],
+            Load {
+                lost: Some(Weighbridge),
+                ..Load::default()
+            },
+        );
+        assert!(site.case(BOX).awaits_rescan());
+        let spec = site
+            .ledger
+            .scanner(&scanner_name(LANE, Weighbridge))
+            .unwrap()
+            .spec
+            .clone();
+        let body = match change {
+            None => ScanCommand::Remove(spec.id),
+            Some((lane, sensor)) => ScanCommand::Install {
+                spec,
+                lane: Some(lane),
+                sensors: vec![sensor],
+                offset_ms: None,
+                window_ms: None,
+            },
+        };
+        command(&mut site, body);
+        site.advance(2 * MINUTE_MS);
+        assert!(site.may_leave(BOX), "{change:?}");
+        site.check();
+    }
+}

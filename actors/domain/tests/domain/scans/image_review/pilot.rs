@@ -243,3 +243,49 @@ fn results_are_recorded_atomically_for_open_and_ended_visits_and_decide_nothing(
     });
     port.compare_golden(Version::V6, "pilot-leaves.hex", &leaves);
 }
+
+#[apply(from_v6!)]
+fn removing_a_lane_puts_its_observed_containers_under_review_unless_it_is_refused(version: Version) {
+    let (mut port, lane) = (room(version, None), SCANNING);
+    observe(&mut port, lane);
+    declare(&mut port, BOX, "M");
+    port.settle(BOX);
+    assert_eq!(port.pass(BOX, lane), Ok(Stage::Observed));
+    assert_eq!(
+        port.external("ana", ExternalBody::RemoveLane { lane }),
+        Err(RefusalReason::LaneBusy)
+    );
+    assert_eq!(port.stage(BOX), Stage::Observed);
+    let (open, reason) = (false, "dismantled".to_owned());
+    port.external("ana", ExternalBody::SwitchLane { lane, open, reason })
+        .unwrap();
+    port.external("ana", ExternalBody::RemoveLane { lane }).unwrap();
+    assert_eq!(port.stage(BOX), Stage::UnderReview);
+    port.check();
+}
+
+#[apply(from_v6!)]
+fn a_lane_that_ends_with_its_last_scanner_puts_its_observed_containers_under_review(version: Version) {
+    for (lane, stage) in [
+        (None, Stage::UnderReview),
+        (Some(SCANNING), Stage::UnderReview),
+        (Some(LANE), Stage::Observed),
+    ] {
+        let mut port = pilot(version);
+        arrive(&mut port, 1, BOX, CLEAN);
+        let spec = port.ledger.scanners_of(LANE).next().unwrap().spec.clone();
+        let body = match lane {
+            None => ScanCommand::Remove(spec.id),
+            Some(_) => ScanCommand::Install {
+                spec,
+                lane,
+                sensors: vec![Modality::Radiography],
+                offset_ms: None,
+                window_ms: None,
+            },
+        };
+        command(&mut port, body);
+        assert_eq!(port.stage(BOX), stage);
+        port.check();
+    }
+}
