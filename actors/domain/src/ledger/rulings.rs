@@ -143,6 +143,14 @@ impl Ledger {
         Err(Refusal::new(RefusalReason::WrongStage, "inspection", why))
     }
 
+    /// Whether one officer could not release a container without an alarm.
+    pub(super) fn release_needs_two(&self, inspection: &Inspection) -> bool {
+        self.takes_two(inspection, Ruling::Release)
+            || !self.overridable(inspection).is_empty()
+            || inspection.awaited(self.now).is_some()
+            || inspection.targeting.examination_due
+    }
+
     /// Whether the active policy wants a second officer.
     fn takes_two(&self, inspection: &Inspection, ruling: Ruling) -> bool {
         let concluded = inspection.conclusion.as_ref().map(|conclusion| conclusion.verdict.tier);

@@ -3,6 +3,7 @@
 use super::End;
 use crate::base::id::InspectionNo;
 use crate::base::refusal::{Refusal, RefusalReason};
+use crate::base::version::Rule;
 use crate::ledger::exits::{is_cleared, is_free};
 use crate::ledger::validation::{check_reason, refuse};
 use crate::ledger::{Decision, Ledger};
@@ -101,12 +102,19 @@ impl Ledger {
             }
             false => case.was_seen() || case.suspicion() > Tier::Release,
         };
-        // The container may still be in the port, and one officer has ended what stopped it.
+        let needs_alarm = if case.left_unreleased() {
+            // After a suspicious scan on an observe-only lane, its exit has raised no alarm (P15). The lane may enforce by now.
+            self.holds(Rule::ObservedExitsAreExpected)
+                && case.suspicion() > Tier::Release
+                && (is_stopped || self.release_needs_two(&case))
+        } else {
+            // The container may still be in the port, and one officer has ended what stopped it.
+            was_seen || is_stopped
+        };
         if let (Closure::Officer(reason), Actor::External { principal, .. }) = (closure, by)
             && real
             && !cleared
-            && (was_seen || is_stopped)
-            && !case.left_unreleased()
+            && needs_alarm
         {
             let what = format!("{principal} closed {no} while it was {}, because {reason}", case.stage);
             self.raise_alone(spot, &case.equipment, &[principal], what);

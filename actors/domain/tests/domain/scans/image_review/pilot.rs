@@ -289,3 +289,38 @@ fn a_lane_that_ends_with_its_last_scanner_puts_its_observed_containers_under_rev
         port.check();
     }
 }
+
+#[apply(from_v6!)]
+fn closing_a_case_after_a_quiet_exit_raises_an_alarm_only_if_it_needs_two_officers(version: Version) {
+    for (has_rule, is_on_hold, verdict) in [
+        (false, false, Clear),
+        (true, false, Clear),
+        (false, true, Clear),
+        (false, false, Suspicious),
+    ] {
+        let mut port = pilot(version);
+        if has_rule {
+            let mut strict = (**port.ledger.policy().unwrap().1).clone();
+            strict.two_officers = vec![TwoOfficers {
+                concluded: Tier::Exam,
+                ruling: Ruling::Release,
+            }];
+            port.adopt(strict);
+        }
+        arrive(&mut port, 1, BOX, CONTRABAND);
+        gate_out(&mut port, BOX);
+        assert!(!alarms(&mut port).contains(&format!("exit:{BOX}")));
+        read(&mut port, verdict);
+        if is_on_hold {
+            port.hold(BOX).unwrap();
+        }
+        let (inspection, reason) = (port.case(BOX).no, "it has left".to_owned());
+        port.external("ana", ExternalBody::Visit(VisitCommand::Close { inspection, reason }))
+            .unwrap();
+        assert_eq!(
+            alarms(&mut port).contains(&format!("alone:{BOX}")),
+            has_rule || is_on_hold || verdict == Suspicious
+        );
+        port.check();
+    }
+}
