@@ -410,3 +410,32 @@ fn a_scanned_plate_goes_with_its_trader_or_without_a_container_by_name_and_by_re
         );
     }
 }
+
+#[test]
+fn retention_deletes_a_scanned_plate_and_its_signed_record_from_disk() {
+    let directory = tempfile::tempdir().unwrap();
+    let mut store = Store::open(directory.path(), KEY).unwrap();
+    let [old, _] = [(1, "hhxq4711"), (20, "hbzk815")].map(|(no, plate)| {
+        let ids = [
+            add(&mut store, no, Kind::Photo, &format!("signed {plate}")),
+            add(&mut store, no, Kind::Party(PartyRole::Vehicle), plate),
+        ];
+        apply(
+            &mut store,
+            no,
+            [Change::Paired(ids[0], ids[1]), Change::Departed(InspectionNo(no))],
+        );
+        ids
+    });
+    assert!(occurrences(directory.path(), "hhxq4711") > 0);
+    let (ordinary, found, lists) = (Timestamp(10), Timestamp(10), Timestamp(10));
+    let expired = store
+        .expired(Cutoffs { ordinary, found, lists }, 100, |_| true)
+        .unwrap();
+    apply(&mut store, 30, expired.iter().map(|one| Change::Erased(one.id)));
+    for id in old {
+        assert!(matches!(store.get(id).unwrap(), Lookup::Erased));
+    }
+    assert_eq!(occurrences(directory.path(), "hhxq4711"), 0);
+    assert!(occurrences(directory.path(), "hbzk815") > 0);
+}
