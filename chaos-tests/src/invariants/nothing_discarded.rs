@@ -1,9 +1,10 @@
 //! P22 for scans: an acknowledged scan is in the log exactly once for each container, with its vendor's alarms. The release gate
-//! (P19) then judges what follows from it.
+//! (P19) then judges what follows from it. A scan whose files were lost may be recorded again.
 
 use std::collections::BTreeMap;
 
 use portcullis_domain::event::{Actor, Event};
+use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::placement::ActorKey;
 use portcullis_domain::policy::Tier;
 use portcullis_proto::v1 as pb;
@@ -13,9 +14,25 @@ use super::{Evidence, Record, Violations};
 use crate::history::Request;
 use crate::write::Told;
 
+struct Entry {
+    tier: Tier,
+    files_lost: bool,
+}
+
+/// Adds a log entry of one scan and container. It replaces the previous one if that had lost its files.
+fn add(entries: &mut Vec<Entry>, tier: Tier, findings: &[Finding]) {
+    let files_lost = findings
+        .iter()
+        .any(|one| one.code == FindingCode::ScanUnreadable && one.field == "files");
+    if entries.last().is_some_and(|last| last.files_lost) {
+        entries.pop();
+    }
+    entries.push(Entry { tier, files_lost });
+}
+
 pub(super) fn check(evidence: &Evidence, record: &Record) -> Violations {
     let mut found = Violations::of("P22");
-    let mut recorded: BTreeMap<(&[u8], &str), Vec<Tier>> = BTreeMap::new();
+    let mut recorded: BTreeMap<(&[u8], &str), Vec<Entry>> = BTreeMap::new();
     for (_, leaf) in &record.leaves {
         if let (
             Actor::External { .. }
@@ -25,10 +42,8 @@ pub(super) fn check(evidence: &Evidence, record: &Record) -> Violations {
             Event::ScanRecorded { scan, result, .. },
         ) = (&leaf.actor, &leaf.event)
         {
-            recorded
-                .entry((&scan.id.0, scan.named.as_str()))
-                .or_default()
-                .push(result.verdict.tier);
+            let entries = recorded.entry((&scan.id.0, scan.named.as_str())).or_default();
+            add(entries, result.verdict.tier, &scan.findings);
         }
     }
     for operation in &evidence.history.operations {
@@ -45,7 +60,9 @@ pub(super) fn check(evidence: &Evidence, record: &Record) -> Violations {
                 .get(&(&response.scan[..], container.as_str()))
                 .map_or(&[][..], Vec::as_slice)
             {
-                [Tier::Release] if !sent.alarms.is_empty() => found.add(format!("{what}, and its alarm was ignored")),
+                [only] if only.tier == Tier::Release && !sent.alarms.is_empty() => {
+                    found.add(format!("{what}, and its alarm was ignored"))
+                }
                 [_] => {}
                 all => found.add(format!("{what}, and is in the log {} times", all.len())),
             }
@@ -58,6 +75,20 @@ pub(super) fn check(evidence: &Evidence, record: &Record) -> Violations {
 mod tests {
     use super::super::sample;
     use super::*;
+
+    #[test]
+    fn only_a_scan_that_lost_its_files_may_be_recorded_again() {
+        let mut entries = Vec::new();
+        add(
+            &mut entries,
+            Tier::Release,
+            &[Finding::new(FindingCode::ScanUnreadable, "files", "lost")],
+        );
+        for count in [1, 2] {
+            add(&mut entries, Tier::Review, &[]);
+            assert_eq!((entries.len(), entries[0].tier), (count, Tier::Review));
+        }
+    }
 
     #[test]
     fn an_acknowledged_scan_that_the_log_lacks_is_found() {
