@@ -11,14 +11,14 @@ use crate::base::id::{
 use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::screening::drift::ChartKey;
-use crate::screening::fusion::{Case, FusionRule, Verdict, required_of};
+use crate::screening::fusion::{Case, FusionRule, Reason, Verdict, required_of};
 use crate::screening::image_review::ImageReview;
 use crate::screening::policy::Policy;
 use crate::screening::report::RecordedReport;
 use crate::screening::rescan::SecondLook;
 use crate::screening::rollout::CaseRollout;
 use crate::screening::ruling::{Attention, Awaited, Reservation};
-use crate::screening::scans::{FIRST_SCAN_PASS, RecordedScan, supersedes};
+use crate::screening::scans::{FIRST_SCAN_PASS, RecordedScan, rank_reasons, supersedes};
 use crate::screening::selection::{Channel, Ground, Targeting};
 use crate::screening::visit::Visit;
 use crate::sensing::evidence::{Evidence, Modality};
@@ -236,12 +236,15 @@ impl Inspection {
         let Some(conclusion) = &self.conclusion else {
             // Scans from before cluster version 6 have no lane, and never counted beside a pass.
             let scans = || self.usable_scans().filter(|one| one.scan.origin.lane().is_some());
-            let offered = self.evidence_at(&self.best_evidence(scans()));
-            set.retain(|at| {
-                !offered
-                    .iter()
-                    .any(|other| supersedes(other, &self.evidence[*at as usize].evidence))
-            });
+            for offered in self.evidence_at(&self.best_evidence(scans())) {
+                let mut rivals = self
+                    .evidence_at(&set)
+                    .into_iter()
+                    .filter(|one| one.modality == offered.modality);
+                if rivals.all(|one| supersedes(offered, one)) {
+                    set.retain(|at| self.evidence[*at as usize].evidence.modality != offered.modality);
+                }
+            }
             return self.supplemented(set, scans());
         };
         set.retain(|at| !self.is_superseded(*at, &conclusion.evidence));
@@ -305,21 +308,19 @@ impl Inspection {
         now: Timestamp,
         adrift: &[ChartKey],
     ) -> Verdict {
+        let weighed = self.evidence_at(evidence);
+        let mut verdict = rule.judge(&self.policy_for(policy), &self.as_case(&weighed, now, adrift));
         // The findings of a superseded pass still count, as those of a scan do through its own verdict.
-        let mut findings = std::borrow::Cow::Borrowed(&self.findings[..]);
-        for (position, recorded) in (0..).zip(&self.evidence) {
-            if self.is_superseded(position, evidence) {
-                findings
-                    .to_mut()
-                    .extend(recorded.evidence.findings.iter().map(|noted| noted.finding.clone()));
+        let superseded = (0..)
+            .zip(&self.evidence)
+            .filter(|(at, _)| self.is_superseded(*at, evidence));
+        for noted in superseded.flat_map(|(_, one)| &one.evidence.findings) {
+            let code = noted.finding.code;
+            if let Some(tier) = policy.tier_of(code) {
+                verdict.reasons.push(Reason::Found { code, tier });
+                rank_reasons(&mut verdict);
             }
         }
-        let evidence = self.evidence_at(evidence);
-        let case = Case {
-            findings: &findings,
-            ..self.as_case(&evidence, now, adrift)
-        };
-        let verdict = rule.judge(&self.policy_for(policy), &case);
         self.through_gate(rule, self.with_outstanding(verdict))
     }
 

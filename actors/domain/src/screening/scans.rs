@@ -163,24 +163,31 @@ pub(crate) fn judge(policy: &Policy, scan: &Scan, case: &Case<'_>, is_copy: bool
     // Findings about the documents had their effect at the selection.
     verdict.reasons.retain(|reason| match reason {
         Reason::Found { code, .. } => codes.contains(code),
-        other => *other != Reason::NothingAgainst,
+        _ => true,
     });
     for code in codes {
         let least = ALWAYS_SUSPICIOUS.contains(&code).then_some(Tier::Review);
         let tier = policy.tier_of(code).max(least);
         verdict.reasons.extend(tier.map(|tier| Reason::Found { code, tier }));
     }
+    rank_reasons(&mut verdict);
+    verdict.stopped = false;
+    verdict
+}
+
+/// Puts the worst reason first, and gives the verdict its tier.
+pub(super) fn rank_reasons(verdict: &mut Verdict) {
+    verdict.reasons.retain(|reason| *reason != Reason::NothingAgainst);
     let worst_first = |a: &Reason, b: &Reason| b.tier().cmp(&a.tier()).then_with(|| a.cmp(b));
     verdict.reasons.sort_by(worst_first);
     verdict.reasons.dedup();
     if verdict.reasons.is_empty() {
         verdict.reasons.push(Reason::NothingAgainst);
     }
-    (verdict.tier, verdict.stopped) = (verdict.reasons[0].tier(), false);
-    verdict
+    verdict.tier = verdict.reasons[0].tier();
 }
 
-/// Whether a scan's evidence replaces that of a called-up pass: it is clearer, and the pass shows nothing that would be lost.
+/// Whether a scan's evidence replaces the same sensor's of a called-up pass: it is clearer, and the pass shows nothing that would be lost.
 pub(super) fn supersedes(scan: &Evidence, pass: &Evidence) -> bool {
     let (Some(new), Some(old)) = (scan.total(), pass.total()) else {
         return false;
@@ -188,8 +195,7 @@ pub(super) fn supersedes(scan: &Evidence, pass: &Evidence) -> bool {
     let is_kept = |code: FindingCode| {
         !code.is_about_the_container() || scan.findings.iter().any(|noted| noted.finding.code == code)
     };
-    scan.modality == pass.modality
-        && new.ability < old.ability
+    new.ability < old.ability
         && old
             .weights
             .0
