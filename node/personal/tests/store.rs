@@ -427,6 +427,7 @@ fn retention_deletes_a_scanned_plate_and_its_signed_record_from_disk() {
         );
         ids
     });
+    assert!(store.checkpoint().unwrap());
     assert!(occurrences(directory.path(), "hhxq4711") > 0);
     let (ordinary, found, lists) = (Timestamp(10), Timestamp(10), Timestamp(10));
     let expired = store
@@ -436,6 +437,7 @@ fn retention_deletes_a_scanned_plate_and_its_signed_record_from_disk() {
     for id in old {
         assert!(matches!(store.get(id).unwrap(), Lookup::Erased));
     }
+    assert!(store.checkpoint().unwrap());
     assert_eq!(occurrences(directory.path(), "hhxq4711"), 0);
     assert!(occurrences(directory.path(), "hbzk815") > 0);
 }
