@@ -436,7 +436,16 @@ impl Ledger {
     /// Whether a container is concluded on its scans instead of a lane pass: they have every sensor that it needs, or some of
     /// them, and no lane or other scanner will bring the rest. One that is to be examined anyway does not wait for the rest.
     pub fn is_satisfied_by_scans(&self, case: &Inspection) -> bool {
-        let waits = case.is_before_pass() && case.second_look.is_none();
+        let waits = case.is_before_pass();
+        if let Some(look) = &case.second_look {
+            let scans = case
+                .usable_scans()
+                .filter(|one| one.scan.is_lane_record() && self.is_from_enforcing_lane(one));
+            let mut evidence = scans.flat_map(|one| case.scan_evidence(one));
+            return waits
+                && evidence.any(|one| one.modality == look.with && one.total().is_some())
+                && !self.awaits_documents(case);
+        }
         let mut alarming = case.scans.iter().filter(|one| one.suspicion == Tier::Exam);
         let needs_examination = alarming.any(|one| !one.detached && one.copy_of.is_none() && !one.before_referral);
         if !waits || (!needs_examination && case.usable_scans().next().is_none()) || case.conclusion.is_some() {

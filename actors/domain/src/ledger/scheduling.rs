@@ -22,8 +22,9 @@ const QUEUE_MS: u64 = NO_SHOW_AGAIN_MS;
 /// The kinds of waiting containers, in the order in which they are planned.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum ScanKind {
-    /// A rescan that the policy requires. It needs a call-up to an enforcing lane.
+    /// A rescan that the policy requires. It needs an enforcing lane.
     SecondLook,
+    ExerciseSecondLook,
     /// A rescan that an officer has ordered. Live lanes take it without a call-up.
     Ordered,
     /// An exercise has no truck that could follow advice.
@@ -88,7 +89,8 @@ impl Ledger {
                 let needs = self.sensors_to_plan(case, policy);
                 let is_able =
                     |lane: &Candidate| lane.lane == advised && needs.iter().all(|need| lane.can.contains(need));
-                if !is_advisory(advised) || !lanes.iter().any(is_able) {
+                let would_not_count = case.second_look.is_some() && self.is_observe_only(advised);
+                if !is_advisory(advised) || would_not_count || !lanes.iter().any(is_able) {
                     commands.push(ActorBody::Advise {
                         inspection: case.no,
                         lane: None,
@@ -104,21 +106,24 @@ impl Ledger {
 
         // If every lane can take a second look, it competes with the other containers by its deadline.
         let has_advisory = lanes.iter().any(|lane| is_advisory(lane.lane));
-        let are_alike = !has_advisory && lanes.iter().all(|lane| !self.is_observe_only(lane.lane));
+        let are_alike = lanes.iter().all(|lane| !self.is_observe_only(lane.lane));
         let kind_of = |case: &Inspection| match case.awaits_rescan() {
             true => ScanKind::Ordered,
+            false if case.second_look.is_some() && case.is_simulated() && has_advisory => ScanKind::ExerciseSecondLook,
             false if case.second_look.is_some() && !are_alike => ScanKind::SecondLook,
             false if case.is_simulated() && has_advisory => ScanKind::Exercise,
             false => ScanKind::First,
         };
         for kind in [
             ScanKind::SecondLook,
+            ScanKind::ExerciseSecondLook,
             ScanKind::Ordered,
             ScanKind::Exercise,
             ScanKind::First,
         ] {
             let takes = |lane: &&Candidate| match kind {
-                ScanKind::SecondLook => !is_advisory(lane.lane) && !self.is_observe_only(lane.lane),
+                ScanKind::SecondLook => !self.is_observe_only(lane.lane),
+                ScanKind::ExerciseSecondLook => !is_advisory(lane.lane) && !self.is_observe_only(lane.lane),
                 ScanKind::Ordered => is_advisory(lane.lane) && !self.is_observe_only(lane.lane),
                 ScanKind::Exercise => !is_advisory(lane.lane),
                 ScanKind::First => true,
@@ -196,7 +201,7 @@ impl Ledger {
         }
         if let Some(id) = lane {
             let (no, lane, (_, policy)) = (case.no, self.known_lane(id)?, self.policy_in_force()?);
-            let is_queued = case.stage == Stage::Queued && case.second_look.is_none();
+            let is_queued = case.stage == Stage::Queued;
             let is_able =
                 lane.spec.terminal == case.terminal && self.lane_has(lane, &self.sensors_to_plan(case, policy));
             if !is_queued && !case.awaits_rescan() {

@@ -55,7 +55,9 @@ impl Ledger {
                 && !self.is_observe_only(lane.spec.id)
                 && lane.spec.scheduled
                 && lane.spec.terminal == case.terminal
-                && lane.spec.modalities().contains(&with)
+                && self.lane_has(lane, &[with])
+ // An exercise has no truck that an installed scanner could measure.
+ && (!case.is_simulated() || lane.spec.modalities().contains(&with))
         })
     }
 

@@ -206,6 +206,13 @@ pub(super) fn supersedes(scan: &Evidence, pass: &Evidence) -> bool {
         && pass.findings.iter().all(|noted| is_kept(noted.finding.code))
 }
 
+impl Scan {
+    /// Whether a lane recorded it under the rules of cluster version 6 or later, over any transport.
+    pub(crate) fn is_lane_record(&self) -> bool {
+        self.origin.lane().is_some() && self.can_satisfy_selection()
+    }
+}
+
 impl RecordedScan {
     /// Whether nothing but its upload can be the reason that it needs an officer.
     pub(crate) fn is_clean_upload(&self) -> bool {

@@ -36,7 +36,7 @@ impl Ledger {
 
     /// The lanes that measured a container that is ready for its conclusion; empty if it is not ready, or cannot be assessed.
     fn lanes_to_conclude_on(&self, case: &Inspection) -> Vec<LaneId> {
-        if case.pass_complete {
+        if case.pass_complete && !self.is_satisfied_by_scans(case) {
             Vec::from_iter(case.stage.lane())
         } else if self.holds(Rule::ScannersBelongToLanes) && self.is_satisfied_by_scans(case) {
             // The stored readings of a shared image can show the whole trailer, which a replay would compare with one manifest.

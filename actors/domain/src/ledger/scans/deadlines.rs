@@ -136,7 +136,10 @@ impl Ledger {
             || (self.holds(Rule::EvidenceIsAwaited) && case.scan_to_reanalyse().is_some())
         {
             return true;
-        } else if !self.holds(Rule::EvidenceIsAwaited) || case.is_simulated() || case.second_look.is_some() {
+        } else if !self.holds(Rule::EvidenceIsAwaited)
+            || case.is_simulated()
+            || (case.second_look.is_some() && case.is_before_pass() && !self.is_satisfied_by_scans(case))
+        {
             return false;
         }
         let (Some(pass), Some((_, policy))) = (self.latest_pass(case), self.policy()) else {

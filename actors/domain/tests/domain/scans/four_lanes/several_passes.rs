@@ -51,6 +51,52 @@ fn scan_on(site: &mut Site, lane: LaneId, sensor: Modality, is_live: bool) {
     site.advance(JOIN_MS);
 }
 
+/// Takes [`BOX`] through a lane with one sensor that the scheduler has chosen for it.
+fn follow_instruction(site: &mut Site, lane: LaneId, sensor: Modality, is_live: bool) {
+    if is_live {
+        let inspection = site.case(BOX).no;
+        site.actor(ActorKey::Lane(lane), ActorBody::StartPass { inspection })
+            .unwrap();
+        let evidence = site.measure(lane, Weights::ZERO);
+        site.finish_pass(inspection, lane, evidence).unwrap();
+        site.run_actors();
+    } else {
+        scan_on(site, lane, sensor, false);
+    }
+}
+
+#[test]
+fn the_policy_rescans_on_any_kind_of_lane() {
+    for live in COMBINATIONS {
+        let mut site = site_with([&[Radiography], &[Weighbridge]], live);
+        site.change_policy(|policy| {
+            policy.required.retain(|one| one.modality == Radiography);
+            policy.look_again = Some(portcullis_domain::rescan::LookAgain {
+                with: Weighbridge,
+                from: -60_000,
+                lowers: 0,
+                makes_up_for: Radiography,
+                wait_s: 1800,
+            });
+        });
+        site.schedule();
+        follow_instruction(&mut site, LANE, Radiography, live[0]);
+        site.schedule();
+        assert_eq!(
+            site.instruction(BOX),
+            Some(Instruction::ScanAgain(Some(LANES[1]))),
+            "{live:?}"
+        );
+        follow_instruction(&mut site, LANES[1], Weighbridge, live[1]);
+        assert_eq!(
+            (site.weighed(BOX), site.may_leave(BOX)),
+            (vec![Radiography, Weighbridge], true),
+            "{live:?}"
+        );
+        site.check();
+    }
+}
+
 #[test]
 fn two_lanes_share_the_required_sensors() {
     for live in COMBINATIONS {
@@ -63,22 +109,14 @@ fn two_lanes_share_the_required_sensors() {
         assert!(is_partial(&site, LANE));
         scan_on(&mut site, LANE, Radiography, live[0]);
         site.schedule();
-        let (inspection, second) = (site.case(BOX).no, LANES[1]);
+        let second = LANES[1];
         assert_eq!(
             site.instruction(BOX),
             Some(Instruction::GoToLane(Some(second))),
             "{live:?}"
         );
         assert!(!is_partial(&site, second));
-        if live[1] {
-            site.actor(ActorKey::Lane(second), ActorBody::StartPass { inspection })
-                .unwrap();
-            let evidence = site.measure(second, Weights::ZERO);
-            site.finish_pass(inspection, second, evidence).unwrap();
-            site.run_actors();
-        } else {
-            scan_on(&mut site, second, Radiation, false);
-        }
+        follow_instruction(&mut site, second, Radiation, live[1]);
         assert_eq!(
             (site.weighed(BOX), site.may_leave(BOX)),
             (vec![Radiation, Radiography], true),
