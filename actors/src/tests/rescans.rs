@@ -129,3 +129,30 @@ async fn wait_for_a_rescan_times_out() {
     assert!(case.conclusion.as_ref().unwrap().at >= ends);
     assert_eq!((case.stage, case.passes.0), (Stage::Released, 1));
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_lane_with_some_required_sensors_scans_once_without_a_call_up_and_stays_closed() {
+    let (cluster, _node) = cluster_with_rescan_policy().await;
+    cluster.apply_external(ExternalBody::AdoptPolicy {
+        policy: Policy::first().into(),
+        reason: "both lanes are required".to_owned(),
+    });
+    for (name, modality) in [("portal-1", Modality::Radiation), ("camera-1", Modality::Ocr)] {
+        spawn_sensor(TestDevice::attach(&cluster, LANE, name).await, modality);
+    }
+    let mut controller = TestDevice::attach(&cluster, LANE, "controller-1").await;
+    let no = cluster.announce(CONTAINER);
+    cluster
+        .wait_until("the container to queue", |ledger| {
+            ledger.inspection(no).unwrap().stage == Stage::Queued
+        })
+        .await;
+    // The second report is of a truck that has not moved.
+    for _ in 0..2 {
+        controller.arrive(&cluster.case(no).equipment).await;
+        let order = controller.expect_barrier().await;
+        assert!(matches!(order, ToDevice::Barrier { open: false, .. }), "{order:?}");
+        let case = cluster.case(no);
+        assert_eq!((case.stage, case.passes.0, case.scans.len()), (Stage::Queued, 0, 1));
+    }
+}

@@ -153,8 +153,7 @@ impl Ledger {
         Decision::event(Event::PolicyAdopted { policy, reason })
     }
 
-    /// A container is called up only to a lane that has every sensor its policy requires. So a policy under which no
-    /// scheduled lane of a terminal could take a container would make it wait for ever.
+    /// Refuses a policy that the scheduled lanes of a terminal cannot serve, because its containers would wait for ever.
     pub(super) fn check_lanes_can(&self, policy: &Policy) -> Result<(), Refusal> {
         let always = policy
             .required
@@ -165,7 +164,7 @@ impl Ledger {
             self.check_sensors(policy, &[], "policy.selection.passive")?;
         }
         for (terminal, equipped) in self.equipped() {
-            let can = |wanted: &BTreeSet<Modality>| equipped.iter().any(|has| wanted.is_subset(has));
+            let can = |wanted: &BTreeSet<Modality>| self.can_measure_all(&equipped, wanted);
             let unable = |field: String, what: String| {
                 let detail = format!(
                     "no scheduled lane of {terminal} has {what}, so containers would wait for ever; define such a lane first"
@@ -194,7 +193,7 @@ impl Ledger {
         Ok(())
     }
 
-    /// Refuses further sensors unless each terminal has a scheduled lane with them and all that any scan needs.
+    /// Refuses further sensors unless each terminal has scheduled lanes with them and all that any scan needs.
     pub(super) fn check_sensors(&self, policy: &Policy, further: &[Modality], field: &str) -> Result<(), Refusal> {
         let required = policy
             .required
@@ -222,7 +221,7 @@ impl Ledger {
         }
         match equipped
             .into_iter()
-            .find(|(_, lanes)| !lanes.iter().any(|has| wanted.is_subset(has)))
+            .find(|(_, lanes)| !self.can_measure_all(lanes, &wanted))
         {
             None => Ok(()),
             Some((terminal, _)) => Err(Refusal::new(
@@ -236,10 +235,19 @@ impl Ledger {
         }
     }
 
+    /// Whether lanes with these sensors can measure all that is wanted: together, or before cluster version 6 in one pass.
+    fn can_measure_all(&self, lanes: &BTreeSet<BTreeSet<Modality>>, wanted: &BTreeSet<Modality>) -> bool {
+        if self.holds(Rule::AllPassesCount) {
+            wanted.iter().all(|sensor| lanes.iter().any(|has| has.contains(sensor)))
+        } else {
+            lanes.iter().any(|has| wanted.is_subset(has))
+        }
+    }
+
     /// What the scheduled lanes of each terminal can measure; lanes that can measure the same are one.
     fn equipped(&self) -> BTreeMap<&TerminalId, BTreeSet<BTreeSet<Modality>>> {
         let mut equipped: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
-        // Scanners' records are also fused across lanes, so a terminal that has nothing else limits no policy.
+        // A scanner need not declare its sensors, so a terminal that has nothing else limits no policy.
         let scheduled = || self.lanes.values().filter(|lane| lane.spec.scheduled);
         let live = scheduled().filter(|lane| !self.has_only_scanners(lane));
         let terminals = BTreeSet::from_iter(live.map(|lane| &lane.spec.terminal));

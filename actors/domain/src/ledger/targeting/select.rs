@@ -316,7 +316,10 @@ impl Ledger {
         let scanners = || self.scanners().filter(|one| one.spec.terminal == case.terminal);
         further.is_empty()
             || lanes.any(|lane| self.lane_has(lane, &needs))
-            || needs.iter().all(|need| scanners().any(|one| one.provides(need)))
+            || needs.iter().all(|need| {
+                scanners().any(|one| one.provides(need))
+                    || (self.holds(Rule::AllPassesCount) && self.has_lane_with(case, &[*need]))
+            })
     }
 
     /// Whether a finding about its documents forbids a release, or the manifest alone reaches a threshold for examination.

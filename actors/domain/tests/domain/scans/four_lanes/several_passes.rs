@@ -101,6 +101,8 @@ fn the_policy_rescans_on_any_kind_of_lane() {
 fn two_lanes_share_the_required_sensors() {
     for live in COMBINATIONS {
         let mut site = site_with([&[Radiography], &[Radiation]], live);
+        // A policy can be adopted although no lane has all its sensors.
+        site.change_policy(|policy| policy.name = "shared".to_owned());
         let is_partial = |site: &Site, lane| {
             site.ledger
                 .takes_partial_pass(site.ledger.lane(lane).unwrap(), &site.case(BOX))
