@@ -497,7 +497,8 @@ impl Ledger {
                 format!("{no} has to be looked at again first, by {}", again.with.instrument()),
             ));
         }
-        if self.only_observes(case) {
+        let is_suspicious = self.holds(Rule::AllPassesCount) && case.is_suspected_by(&recomputed);
+        if self.only_observes(case) && !is_suspicious {
             return Decision::event(Event::Observed {
                 inspection: no,
                 equipment: case.equipment.clone(),

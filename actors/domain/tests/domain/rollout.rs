@@ -242,18 +242,25 @@ impl Port {
 }
 
 #[apply(from_v3!)]
-fn an_observe_only_lane_neither_releases_nor_holds_and_its_containers_leave_without_alarm(version: Version) {
+fn an_observe_only_lane_releases_nothing_and_observed_containers_leave_without_alarm(version: Version) {
     let mut port = Port::at(version, None);
     port.observe(true);
     let suspicious = weighing(Modality::Radiography, ThreatFamily::Narcotics, 60_000);
     assert_eq!(port.screen(BOX, clean).0, Stage::Observed);
-    assert_eq!(port.screen(&container(1), suspicious).0, Stage::Observed);
+    let stage = if version < Version::V6 {
+        Stage::Observed
+    } else {
+        Stage::Held
+    };
+    assert_eq!(port.screen(&container(1), suspicious).0, stage);
     let tiers = [BOX, &container(1)].map(|one| port.case(one).conclusion.as_ref().unwrap().verdict.tier);
     assert_eq!(tiers, [Tier::Release, Tier::Exam]);
     port.check_rollout();
-    let no = port.case(&container(1)).no;
-    port.examine(&container(1), false).unwrap();
-    port.depart(&container(1)).unwrap();
+    port.screen(&container(3), clean);
+    let observed = container(if stage == Stage::Observed { 1 } else { 3 });
+    let no = port.case(&observed).no;
+    port.examine(&observed, false).unwrap();
+    port.depart(&observed).unwrap();
     assert_eq!(Disposition::of(&port.rebuilt(no)), Disposition::Observed);
     assert!(port.leaves.iter().all(|leaf| leaf.event.clearance() != Some(true)));
     assert_eq!(port.ledger.alarms().iter().count(), 0);

@@ -8,8 +8,35 @@ use crate::ledger::{Decision, Ledger};
 use crate::log::command::{ExternalBody, RolloutCommand};
 use crate::log::event::Event;
 use crate::log::outcome::Answer;
+use crate::screening::fusion::{Reason, Verdict};
 use crate::screening::gate::Blocker;
 use crate::screening::inspection::{Inspection, Stage};
+use crate::screening::policy::Tier;
+use crate::screening::scans::FIRST_SCAN_PASS;
+
+impl Inspection {
+    /// Whether a verdict objects to what sensors measured, rather than only to documents or missing evidence.
+    pub(in crate::ledger) fn is_suspected_by(&self, verdict: &Verdict) -> bool {
+        let measured = || self.evidence.iter().filter(|one| one.evidence.modality.is_measured());
+        let mut objections = verdict.reasons.iter().filter(|reason| reason.tier() > Tier::Release);
+        objections.any(|reason| match reason {
+            Reason::Score { .. } => measured().next().is_some(),
+            Reason::Found { code, .. } => measured()
+                .flat_map(|one| &one.evidence.findings)
+                .any(|noted| noted.finding.code == *code),
+            _ => false,
+        })
+    }
+
+    /// Whether a binding conclusion objects to what sensors measured.
+    pub(in crate::ledger) fn has_suspicious_conclusion(&self) -> bool {
+        !self.rollout.observed
+            && self
+                .conclusion
+                .as_ref()
+                .is_some_and(|one| self.is_suspected_by(&one.verdict))
+    }
+}
 
 impl Ledger {
     /// Whether a lane records and proposes, and sends no barrier orders.
@@ -95,30 +122,40 @@ impl Ledger {
             .collect()
     }
 
-    /// Whether only the automatic assessment of observe-only scanners stops a container. The present process lets such containers
+    /// Whether only the automatic assessment of observe-only lanes stops a container. The present process lets such containers
     /// go every day, so the first exit raises no alarm. The case stays in the officers' queue.
     pub(in crate::ledger) fn is_exit_expected(&self, case: &Inspection) -> bool {
         use Blocker::{ImageReview, SuspiciousScan, UnreleasedExit, UploadedScan};
         let mut scans = case.scans.iter().filter(|one| !one.detached);
         let only_scan_is_open = || {
             let gate = self.release_gate(case);
-            (gate.contains(&SuspiciousScan) || gate.contains(&UploadedScan))
-                && gate
-                    .iter()
-                    .all(|one| matches!(one, SuspiciousScan | UploadedScan | ImageReview | UnreleasedExit))
+            (gate.contains(&SuspiciousScan) || gate.contains(&UploadedScan) || case.has_suspicious_conclusion())
+                && gate.iter().all(|one| {
+                    matches!(
+                        one,
+                        SuspiciousScan | UploadedScan | ImageReview | UnreleasedExit | Blocker::Decision
+                    )
+                })
         };
         // A hold from the time when the lane still enforced stays binding.
         let observed_at_conclusion = |lane: LaneId| {
             let both = self.rollout.observing.get(&lane).zip(case.conclusion.as_ref());
             both.is_some_and(|(since, conclusion)| *since < conclusion.entry)
         };
+        let was_pass_observed = || {
+            let of_pass = case.evidence.iter().filter(|one| one.pass < FIRST_SCAN_PASS);
+            of_pass.filter_map(|one| one.evidence.readings.as_ref()).all(|range| {
+                self.lanes()
+                    .any(|(id, lane)| lane.spec.device(&range.device).is_some() && observed_at_conclusion(id))
+            })
+        };
         self.holds(Rule::ObservedExitsAreExpected)
             && !self.is_frozen()
-            && case.passes.0 == 0
+            && (case.passes.0 == 0 || (case.passes.0 == 1 && case.pass_complete && was_pass_observed()))
             && (!case.left_unreleased() || self.is_same_exit(case.no))
             && case.adjudications.is_empty()
             && case.attention.awaited.is_none()
-            && case.usable_scans().next().is_some()
+            && (case.pass_complete || case.usable_scans().next().is_some())
             && !case.image_reviews.iter().any(|one| one.is_adverse())
             && scans.all(|one| self.lane_of_scan(&one.scan).is_some_and(observed_at_conclusion))
             && only_scan_is_open()

@@ -105,7 +105,7 @@ impl Ledger {
         let needs_alarm = if case.left_unreleased() {
             // After a suspicious scan on an observe-only lane, its exit has raised no alarm (P15). The lane may enforce by now.
             self.holds(Rule::ObservedExitsAreExpected)
-                && case.suspicion() > Tier::Release
+                && (case.suspicion() > Tier::Release || case.has_suspicious_conclusion())
                 && (is_stopped || self.release_needs_two(&case))
         } else {
             // The container may still be in the port, and one officer has ended what stopped it.

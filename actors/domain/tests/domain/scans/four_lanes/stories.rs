@@ -449,3 +449,25 @@ fn a_doubtful_pass_gets_the_second_look_that_the_policy_asks_for() {
         assert_eq!((site.weighed(BOX), site.may_leave(BOX)), (SENSORS.to_vec(), true));
     });
 }
+
+#[test]
+fn an_observe_only_lane_stops_a_suspicious_container_and_expects_its_exit() {
+    for (object, stage) in [(None, Stage::Observed), (Some(CONTRABAND), Stage::Held)] {
+        over(ALL, |site| {
+            crate::scans::lanes::observe(site, LANE);
+            site.land(BOX);
+            site.drive_with(
+                &[BOX],
+                Load {
+                    object,
+                    ..Load::default()
+                },
+            );
+            assert_eq!(site.stage(BOX), stage);
+            let (equipment, gate) = (id(BOX), String::new());
+            site.external("gate", ExternalBody::RecordExit { equipment, gate })
+                .unwrap();
+            assert!(!alarms(site).contains(&format!("exit:{BOX}")));
+        });
+    }
+}
