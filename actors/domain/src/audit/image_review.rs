@@ -9,7 +9,7 @@ use crate::base::finding::is_exercise;
 use crate::base::id::{Digest, InspectionNo};
 use crate::log::event::{Actor, Event, Leaf};
 use crate::screening::image_review::{ImageReading, ImageSource, ImageVerdict, ReviewGround};
-use crate::screening::images::is_of_defective_file;
+use crate::screening::images::is_defective;
 use crate::screening::policy::CERTAIN_PPM;
 use crate::sensing::evidence::Modality;
 
@@ -81,6 +81,7 @@ impl ImageReviews {
 
 impl Visit {
     fn follow(&mut self, entry: u64, leaf: &Leaf) -> Option<&'static str> {
+        self.image_replaceable |= leaf.event.evidence().iter().any(is_defective);
         let mut sensors = leaf.event.evidence().iter().map(|one| one.modality);
         let has_image = sensors.any(|one| matches!(one, Modality::Radiography | Modality::RadiographyAbove));
         match &leaf.event {
@@ -89,8 +90,7 @@ impl Visit {
                 completes_pass: true,
                 ..
             } if has_image => self.images.push(ImageSource::Pass(*pass)),
-            Event::ScanRecorded { scan, analysis, .. } => {
-                self.image_replaceable |= analysis.evidence.iter().any(is_of_defective_file);
+            Event::ScanRecorded { scan, .. } => {
                 self.images.retain(|one| *one != ImageSource::Scan(scan.id));
                 self.images.extend(has_image.then_some(ImageSource::Scan(scan.id)));
             }

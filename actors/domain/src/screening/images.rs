@@ -8,8 +8,8 @@ use crate::screening::gate::Blocker;
 use crate::screening::image_review::{ImageReview, ImageSource, ImageVerdict, ReviewGround};
 use crate::screening::inspection::{Inspection, RecordedEvidence, Stage};
 use crate::screening::scans::RecordedScan;
-use crate::sensing::evidence::{Evidence, Modality, Weights};
-use crate::sensing::scan::{FileKind, Origin, Scan};
+use crate::sensing::evidence::{Ability, Evidence, Modality, Weights};
+use crate::sensing::scan::{FileKind, Scan};
 
 /// The X-ray views of one scan or pass.
 pub(crate) struct Image {
@@ -35,6 +35,13 @@ pub(crate) fn is_of_defective_file(evidence: &Evidence) -> bool {
         .findings
         .iter()
         .any(|noted| noted.finding.code == FindingCode::ImageUnusable && noted.finding.field == "file")
+}
+
+/// Whether an image shows nothing because of a fault of its file or its strips, rather than because of the load.
+pub(crate) fn is_defective(evidence: &Evidence) -> bool {
+    let has = |code: FindingCode| evidence.findings.iter().any(|noted| noted.finding.code == code);
+    let is_blind = evidence.total().is_some_and(|step| step.ability == Ability::Shielded);
+    is_of_defective_file(evidence) || (is_blind && has(FindingCode::ImageUnusable) && !has(FindingCode::NotPenetrated))
 }
 
 pub(crate) fn views_of<'a>(evidence: impl IntoIterator<Item = &'a Evidence>) -> Vec<(Modality, Digest)> {
@@ -81,24 +88,26 @@ impl Inspection {
         views.iter().filter_map(latest).collect()
     }
 
-    /// Whether these readings are of a defective image file, which a good one can replace from cluster version 6.
+    /// Whether these readings are of a defective image, which a good one can replace from cluster version 6.
     pub(crate) fn is_defective_image(&self, readings: Digest) -> bool {
         let is_replaceable = |pass| {
             self.scans
                 .iter()
-                .any(|one| one.pass == pass && matches!(one.scan.origin, Origin::LaneScanner { .. }))
+                .all(|one| one.pass != pass || one.scan.is_lane_record())
         };
-        self.evidence.iter().any(|one| {
-            one.evidence.digest == readings && is_of_defective_file(&one.evidence) && is_replaceable(one.pass)
-        })
+        self.evidence
+            .iter()
+            .any(|one| one.evidence.digest == readings && is_defective(&one.evidence) && is_replaceable(one.pass))
     }
 
     pub(crate) fn shows_defective_image(&self, review: &ImageReview) -> bool {
-        review
-            .task
-            .views
-            .iter()
-            .any(|(_, readings)| self.is_defective_image(*readings))
+        // Only such a record can replace it, so the reviews of earlier cluster versions stay as they were.
+        self.scans.iter().any(|one| one.scan.is_lane_record())
+            && review
+                .task
+                .views
+                .iter()
+                .any(|(_, readings)| self.is_defective_image(*readings))
     }
 
     /// Whether a review is of a defective file, and a later good image, which analysts read too, is weighed in its place.

@@ -8,7 +8,6 @@ use crate::screening::image_review::{ImageReview, ImageSource, ImageVerdict};
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::lane_work::Completion;
 use crate::screening::policy::Tier;
-use crate::sensing::scan::Origin;
 
 impl Inspection {
     /// Other events change nothing.
@@ -39,8 +38,7 @@ impl Inspection {
 
     /// Keeps a rescan or a late record from deciding a case that officers had begun to decide. Neither exists before cluster version 6.
     pub(super) fn note_discarded_ruling(&mut self, by: &Event) {
-        let is_record =
-            matches!(by, Event::ScanRecorded { scan, .. } if matches!(scan.origin, Origin::LaneScanner { .. }));
+        let is_record = matches!(by, Event::ScanRecorded { scan, .. } if scan.is_lane_record());
         self.visit.lane_work.needs_ruling |= self.awaits_rescan() || (is_record && self.awaits_late_evidence());
     }
 

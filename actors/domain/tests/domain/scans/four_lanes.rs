@@ -58,7 +58,7 @@ struct Load {
     object: Option<i32>,
     has_source: bool,
     is_overweight: bool,
-    /// The X-ray scanner writes a defective file.
+    /// The X-ray scanner delivers a defective image.
     is_image_defective: bool,
     /// The sensor that records nothing.
     lost: Option<Modality>,
@@ -219,7 +219,12 @@ impl Site {
             ..build::evidence(sensor, self.ledger.now(), weights)
         };
         if sensor == Radiography && load.is_image_defective {
-            let finding = Finding::new(FindingCode::ImageUnusable, "file", "it is truncated");
+            let field = if self.transport.is_live(sensor) {
+                "image_strip"
+            } else {
+                "file"
+            };
+            let finding = Finding::new(FindingCode::ImageUnusable, field, "it is truncated");
             evidence.findings.push(Noted {
                 sample: SampleNo(1),
                 finding,

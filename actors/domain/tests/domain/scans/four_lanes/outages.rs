@@ -374,3 +374,25 @@ fn a_rescan_completes_when_the_optional_device_that_it_awaits_is_removed_moved_o
         site.check();
     }
 }
+
+#[test]
+fn another_pass_replaces_a_defective_image_but_lifts_no_suspicion() {
+    for (object, may_leave) in [(None, true), (Some(CONTRABAND), false)] {
+        over(ALL, |site| {
+            site.land(BOX);
+            site.drive_with(
+                &[BOX],
+                Load {
+                    object,
+                    is_image_defective: true,
+                    ..Load::default()
+                },
+            );
+            site.read(Unreadable);
+            site.drive(BOX);
+            assert!(!site.may_leave(BOX), "the new image is read first");
+            site.read(Clear);
+            assert_eq!(site.may_leave(BOX), may_leave);
+        });
+    }
+}
