@@ -8,6 +8,7 @@ use crate::cluster::placement::{ActorKey, shard_of};
 use crate::log::command::{AbortCause, ActorBody, ActorCommand};
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Outcome, Refusal, RefusalReason};
+use crate::screening::drift::ChartKey;
 use crate::screening::fusion::Verdict;
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::Policy;
@@ -553,13 +554,16 @@ impl Ledger {
 
     /// The verdict on what is recorded, at log time: what an engine proposes and the ledger checks.
     pub fn verdict_of(&self, case: &Inspection, policy: &Policy) -> Verdict {
-        case.judged_by(
-            self.fusion_rule(),
-            policy,
-            &case.evidence_set(),
-            self.now,
-            &self.charts.adrift(),
-        )
+        self.verdict_with_drift(case, policy, &self.charts.adrift())
+    }
+
+    pub(super) fn verdict_with_drift(&self, case: &Inspection, policy: &Policy, drifting: &[ChartKey]) -> Verdict {
+        let verdict = case.judged_by(self.fusion_rule(), policy, &case.evidence_set(), self.now, drifting);
+        if self.holds(Rule::AllPassesCount) {
+            case.with_mandatory_findings(verdict)
+        } else {
+            verdict
+        }
     }
 
     pub(super) fn policy_in_force(&self) -> Result<(Digest, &Policy), Refusal> {

@@ -13,12 +13,12 @@ use crate::freight::manifest::packed::PackedManifest;
 use crate::screening::drift::ChartKey;
 use crate::screening::fusion::{Case, FusionRule, Reason, Verdict, required_of};
 use crate::screening::image_review::ImageReview;
-use crate::screening::policy::Policy;
+use crate::screening::policy::{Policy, Tier};
 use crate::screening::report::RecordedReport;
 use crate::screening::rescan::SecondLook;
 use crate::screening::rollout::CaseRollout;
 use crate::screening::ruling::{Attention, Awaited, Reservation};
-use crate::screening::scans::{FIRST_SCAN_PASS, RecordedScan, rank_reasons, supersedes};
+use crate::screening::scans::{ALWAYS_SUSPICIOUS, FIRST_SCAN_PASS, RecordedScan, rank_reasons, supersedes};
 use crate::screening::selection::{Channel, Ground, Targeting};
 use crate::screening::visit::Visit;
 use crate::sensing::evidence::{Evidence, Modality};
@@ -321,7 +321,28 @@ impl Inspection {
                 rank_reasons(&mut verdict);
             }
         }
-        self.through_gate(rule, self.with_outstanding(verdict))
+        let verdict = self.through_gate(rule, self.with_outstanding(verdict));
+        match &self.conclusion {
+            // A release from before cluster version 6 re-derives without these findings.
+            Some(conclusion) if conclusion.verdict.tier > Tier::Release => self.with_mandatory_findings(verdict),
+            _ => verdict,
+        }
+    }
+
+    /// Turns a release into a review if a called-up pass has a finding that needs an officer under every policy.
+    /// A scan has such findings in its own verdict.
+    pub(crate) fn with_mandatory_findings(&self, mut verdict: Verdict) -> Verdict {
+        let of_passes = self.evidence.iter().filter(|one| one.pass < FIRST_SCAN_PASS);
+        let mut codes = of_passes
+            .flat_map(|one| &one.evidence.findings)
+            .map(|noted| noted.finding.code);
+        if verdict.tier == Tier::Release
+            && let Some(code) = codes.find(|code| ALWAYS_SUSPICIOUS.contains(code))
+        {
+            let tier = Tier::Review;
+            (verdict.tier, verdict.reasons) = (tier, vec![Reason::Found { code, tier }]);
+        }
+        verdict
     }
 
     /// The verdict of a policy on the evidence of a conclusion alone. Holds, selections and the wait for an analyst are left out,

@@ -23,7 +23,7 @@ const EXPORT_EARLY_MAX_MS: u64 = 6 * 3600 * 1000;
 /// A score that has risen by at most this much, in milli-decibans, is taken to show the same load: twice the odds.
 const SCORE_NOISE: i32 = 3_000;
 /// These findings need an officer under every policy.
-const ALWAYS_SUSPICIOUS: [FindingCode; 5] = [
+pub(super) const ALWAYS_SUSPICIOUS: [FindingCode; 5] = [
     FindingCode::ScanUnassigned,
     FindingCode::AlarmNearby,
     FindingCode::RecognitionAlarm,

@@ -166,13 +166,7 @@ impl Ledger {
         if named.is_some_and(|(_, evidence)| evidence != recorded) {
             return Err("it weighs other evidence than the entries before it record".to_owned());
         }
-        let derived = case.judged_by(
-            self.fusion_rule(),
-            policy,
-            &recorded,
-            self.now,
-            &drifting_charts(verdict),
-        );
+        let derived = self.verdict_with_drift(&case, policy, &drifting_charts(verdict));
         match derived == *verdict {
             true => Ok(()),
             false => Err(format!(

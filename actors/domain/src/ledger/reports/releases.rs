@@ -13,7 +13,7 @@ use crate::ledger::Ledger;
 use crate::ledger::exits::{SEEN_AGAIN_MS, UNREPORTED_GATE, is_cleared};
 use crate::log::event::Event;
 use crate::screening::comparison::Baseline;
-use crate::screening::images::is_of_defective_file;
+use crate::screening::images::is_defective;
 use crate::screening::inspection::{Inspection, Ruling, Stage};
 use crate::screening::scans::RecordedScan;
 use crate::screening::visit::Closure;
@@ -196,7 +196,7 @@ impl Ledger {
 fn has_image_since(case: &Inspection, since: Timestamp) -> bool {
     let is_image = |scan: &RecordedScan| {
         let mut own = case.evidence.iter().filter(|one| one.pass == scan.pass);
-        own.any(|one| one.evidence.modality == Modality::Radiography && !is_of_defective_file(&one.evidence))
+        own.any(|one| one.evidence.modality == Modality::Radiography && !is_defective(&one.evidence))
     };
     case.usable_scans()
         .any(|one| one.at > since && one.scan.captured_at > since && is_image(one))

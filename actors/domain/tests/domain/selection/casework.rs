@@ -11,10 +11,10 @@ use portcullis_domain::id::SampleNo;
 use portcullis_domain::inspection::{Ruling, Stage};
 use portcullis_domain::outcome::RefusalReason;
 use portcullis_domain::version::Version;
-use portcullis_driver::from_v3;
+use portcullis_driver::{from_v3, from_v6};
 
 use super::BOX;
-use super::port::{NOTE, Port, SCANNING, id};
+use super::port::{NOTE, Port, SCANNING, id, policy};
 
 /// A port with one scanned container, of which one modality has these findings and this nuclear weight.
 fn scanned(version: Version, modality: Modality, weight: i32, findings: &[(FindingCode, &str)]) -> Port {
@@ -52,6 +52,26 @@ fn a_source_raises_an_alarm_that_names_its_nuclides_until_the_container_is_seize
     port.rule(BOX, Ruling::Seize).unwrap();
     assert_eq!(port.ledger.alarms().get(&key), None);
     assert!(port.case(BOX).radiation_alarm().is_some(), "the case still shows it");
+    port.check();
+}
+
+#[apply(from_v6!)]
+fn neutrons_in_a_live_pass_stop_a_container_under_a_policy_without_a_rule_for_them(version: Version) {
+    let mut port = Port::at(version, None);
+    let mut lenient = policy(None);
+    lenient.findings.clear();
+    port.adopt(lenient);
+    port.announce(BOX, "DE");
+    let add_neutrons = |evidence: &mut Evidence| {
+        if evidence.modality == Modality::Radiation {
+            evidence.findings.push(Noted {
+                sample: SampleNo(1),
+                finding: Finding::new(FindingCode::NeutronAlarm, "neutron", ""),
+            });
+        }
+    };
+    assert_eq!(port.pass_with(BOX, SCANNING, add_neutrons), Ok(Stage::UnderReview));
+    assert!(port.ledger.alarms().get(&AlarmKey::Radiation(id(BOX))).is_some());
     port.check();
 }
 
