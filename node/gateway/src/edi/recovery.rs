@@ -97,7 +97,7 @@ impl Reporter {
         let stopped = |(container, kind): (&String, Kind)| {
             (is_due(container, kind) && !self.rejected.contains(&key(container))).then(|| v1::StoppedContainer {
                 equipment_id: container.clone(),
-                review_only: kind < Kind::Detained,
+                review_only: kind < Kind::Detained && !outbox.borrow().stops().is_examination(container),
             })
         };
         let due = Vec::from_iter(outbox.borrow().stops().unreported().filter_map(stopped));

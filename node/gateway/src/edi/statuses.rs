@@ -429,6 +429,9 @@ fn differences(outbox: &Outbox, latest: &Latest, alarmed: &BTreeSet<String>, at:
             }
             continue;
         }
+        if status == Status::Examination {
+            stops.mark_examination(container);
+        }
         let status = if is_alarmed { Status::Review } else { status };
         if at.frozen && status.lifts_hold() {
             continue;

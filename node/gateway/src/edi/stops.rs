@@ -32,6 +32,9 @@ struct Stop {
     log_size: Option<u64>,
     /// The sensors that its scan requires.
     sensors: BTreeSet<String>,
+    /// It is due for an examination, so a recovery must not take it for a container that only awaited an analyst.
+    #[serde(default)]
+    examination: bool,
 }
 
 impl Stop {
@@ -42,6 +45,7 @@ impl Stop {
             absent_since_ms: None,
             log_size: None,
             sensors: BTreeSet::new(),
+            examination: false,
         }
     }
 }
@@ -104,6 +108,17 @@ impl Stops {
         self.containers.iter().filter_map(|(container, stop)| {
             (stop.kind == Kind::Detained && stop.absent_since_ms.is_none()).then_some(container)
         })
+    }
+
+    /// Marks the stop that was just observed as one for an examination.
+    pub(super) fn mark_examination(&mut self, container: &str) {
+        if let Some(stop) = self.containers.get_mut(container) {
+            stop.examination = true;
+        }
+    }
+
+    pub(super) fn is_examination(&self, container: &str) -> bool {
+        self.containers.get(container).is_some_and(|stop| stop.examination)
     }
 
     pub(super) fn mark_reported(&mut self, container: &str) {
