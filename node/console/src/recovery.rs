@@ -6,7 +6,7 @@ use axum::response::Response;
 use axum::routing::{get, post};
 use maud::{Markup, html};
 use portcullis_proto::v1 as pb;
-use portcullis_proto::v1::recovery_entry::{Kind, State};
+use portcullis_proto::v1::recovery_entry::{Check, Kind, State};
 
 use crate::Backend;
 use crate::api_client::ApiClient;
@@ -86,11 +86,12 @@ async fn confirm(api: ApiClient, frame: Frame, Form(sent): Form<Vec<(String, Str
     }
 }
 
-/// The entry numbers in all fields of this name.
+/// The entry numbers in all fields of this name. A field can have several, separated by commas.
 fn numbers(draft: &Draft, name: &str) -> Result<Vec<u32>, String> {
     let fields = draft.fields.0.iter().filter(|(field, _)| field == name);
     fields
-        .map(|(_, text)| text.parse().map_err(|_| say!("recovery-bad-entry", text = text)))
+        .flat_map(|(_, list)| list.split(','))
+        .map(|text| text.parse().map_err(|_| say!("recovery-bad-entry", text = text)))
         .collect()
 }
 
@@ -151,6 +152,7 @@ fn content(frame: &Frame, recovery: &pb::GetRecoveryResponse, draft: &Draft) -> 
                 section.rule #open {
                     header { h2 { (say!("recovery-open", count = open.len())) } }
                     @if open.is_empty() { p.m { (say!("recovery-none-open")) } }
+                    @if confirms { (accept_together(&open, &accepted)) }
                     ul.entries {
                         @for one in &open {
                             li { (entry(one)) (actions(frame, one, confirms.then(|| accepted.contains(&one.number)))) }
@@ -160,13 +162,43 @@ fn content(frame: &Frame, recovery: &pb::GetRecoveryResponse, draft: &Draft) -> 
                 @if !settled.is_empty() {
                     section.rule #settled {
                         header { h2 { (say!("recovery-settled", count = settled.len())) } }
-                        ul.entries { @for one in settled { li { (entry(one)) } } }
+                        ul.entries {
+                            @for one in settled {
+                                li {
+                                    (entry(one))
+                                    @if recovery.frozen && one.check() == Check::Verdict { (actions(frame, one, None)) }
+                                }
+                            }
+                        }
                     }
                 }
             }
             div {
-                (holds(frame, open.iter().filter(|one| takes_hold(one)).count()))
+                (holds(frame, open.iter().filter(|one| takes_hold(one) && one.check() == Check::Unspecified).count(),
+                    recovery.frozen && recovery.entries.iter().any(takes_hold)))
                 (confirmations(frame, recovery, confirms.then_some(draft)))
+            }
+        }
+    }
+}
+
+/// One checkbox for each group of routine entries. It carries their numbers, so it covers none that opens later.
+fn accept_together(open: &[&pb::RecoveryEntry], accepted: &[u32]) -> Markup {
+    let [exits, verdicts] = [Check::Exit, Check::Verdict]
+        .map(|check| Vec::from_iter(open.iter().filter(|one| one.check() == check).map(|one| one.number)));
+    let groups = [
+        (say!("recovery-accept-exits", count = exits.len()), exits),
+        (say!("recovery-accept-verdicts", count = verdicts.len()), verdicts),
+    ];
+    html! {
+        @for (text, group) in groups.iter().filter(|(_, group)| group.len() > 1) {
+            div.ticks {
+                label {
+                    input type="checkbox" form="confirm" name="accept"
+                        value=(Vec::from_iter(group.iter().map(u32::to_string)).join(","))
+                        checked[group.iter().all(|number| accepted.contains(number))];
+                    (text)
+                }
             }
         }
     }
@@ -190,6 +222,7 @@ fn entry(entry: &pb::RecoveryEntry) -> Markup {
                 @match entry.kind() {
                     Kind::Container => a href=(address("/search", &[("q", subject)])) { (container(subject)) },
                     Kind::Bill => a href=(bill_address(subject)) { (say!("recovery-bill", number = subject)) },
+                    Kind::Gateway if entry.check() == Check::Scanner => (say!("recovery-scanner", name = subject)),
                     Kind::Gateway => (say!("recovery-gateway", terminal = subject)),
                     Kind::Change | Kind::Unspecified => (say!("recovery-change")),
                 }
@@ -199,10 +232,11 @@ fn entry(entry: &pb::RecoveryEntry) -> Markup {
             @if entry.state() == State::Accepted { span.tag { (say!("recovery-accepted")) } }
             span.m { (say!("recovery-source", who = person(&entry.source))) }
         }
-        @match of_code("recovery-detail", &entry.detail.replace([' ', '\''], "-"), "") {
+        @match of_code("recovery-detail", &entry.detail.replace(';', "").replace([' ', '\''], "-"), "") {
             Some(detail) => p { (detail) },
             None => p lang="en" { (sentence(&entry.detail)) },
         }
+        @if entry.check() == Check::Scanner && entry.state() == State::Open { p.s.m { (say!("recovery-scanner-means")) } }
     }
 }
 
@@ -223,15 +257,16 @@ fn actions(frame: &Frame, entry: &pb::RecoveryEntry, accepted: Option<bool>) -> 
     }
 }
 
-fn holds(frame: &Frame, missing: usize) -> Markup {
+/// `any_container` is whether some entry has its own button, which submits this form too.
+fn holds(frame: &Frame, missing: usize, any_container: bool) -> Markup {
     html! {
         form.panel.stacked #holds method="post" action=(HOLDS) {
             h2 { (say!("recovery-holds-title")) }
             p.s.m { @if missing == 0 { (say!("recovery-no-holds")) } @else { (say!("recovery-holds-means")) } }
-            @if missing > 0 && frame.may(PLACE) {
+            @if any_container && frame.may(PLACE) {
                 (request_field())
                 (frame.name_field())
-                button.go { (say!("recovery-hold-all", count = missing)) }
+                @if missing > 0 { button.go { (say!("recovery-hold-all", count = missing)) } }
             }
         }
     }
@@ -297,6 +332,25 @@ mod tests {
             ..Default::default()
         };
         content(&Frame::of(name, methods), &recovery, &draft(fields)).into_string()
+    }
+
+    #[test]
+    fn one_checkbox_accepts_the_listed_exits_and_no_button_holds_them_all() {
+        let exit = |number| pb::RecoveryEntry {
+            number,
+            kind: Kind::Container.into(),
+            check: Check::Exit.into(),
+            state: State::Open.into(),
+            ..Default::default()
+        };
+        let recovery = pb::GetRecoveryResponse {
+            frozen: true,
+            entries: vec![exit(2), exit(5)],
+            ..Default::default()
+        };
+        let frame = Frame::of("person/ana", &[PLACE, CONFIRM]);
+        let page = content(&frame, &recovery, &draft(&[("accept", "2,5")])).into_string();
+        assert!(page.contains("value=\"2,5\" checked") && page.contains("No hold is missing"));
     }
 
     #[test]

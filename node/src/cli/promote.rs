@@ -114,6 +114,7 @@ fn next_steps(ledger: &Ledger, serving: bool) -> Vec<String> {
             "Webhook {name} is suspended during the freeze. To deliver holds now: `portcullis webhook replay {name}`."
         )
     }));
+    steps.extend(super::recovery::scan_steps(ledger));
     let general = [
         "Point gateways, devices and clients at this node, unless they list it already.",
         "Releases are frozen until two officers confirm. Start with `portcullis recovery show`.",

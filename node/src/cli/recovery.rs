@@ -7,9 +7,11 @@ use std::path::{Path, PathBuf};
 use clap::Subcommand;
 use portcullis_command::files;
 use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::ledger::Ledger;
 use portcullis_domain::recovery::REPORT_MAX;
+use portcullis_domain::version::Rule;
 use portcullis_proto::v1;
-use portcullis_proto::v1::recovery_entry::{Kind, State};
+use portcullis_proto::v1::recovery_entry::{Check, Kind, State};
 use serde_json::json;
 
 use super::json::to_json;
@@ -53,7 +55,7 @@ Examples:
   portcullis recovery hold
   portcullis recovery hold 2,5-9")]
     Hold {
-        /// Entries of `recovery show`; by default all open ones.
+        /// Entries of `recovery show`; by default all reported stops, except containers that only await an analyst.
         #[arg(value_name = "ENTRIES", value_delimiter = ',', value_parser = range)]
         entries: Vec<RangeInclusive<u16>>,
         /// Request options.
@@ -278,14 +280,71 @@ fn table(entries: &[v1::RecoveryEntry], layout: Layout) -> String {
     layout.table(&COLUMNS, rows.collect())
 }
 
+/// The open entries with this check, in the syntax of `--accept`.
+fn open_ranges(state: &v1::GetRecoveryResponse, check: Check) -> String {
+    let open = state
+        .entries
+        .iter()
+        .filter(|one| one.check() == check && one.state() == State::Open);
+    let numbers = Vec::from_iter(open.map(|one| one.number));
+    let ranges = numbers.chunk_by(|one, next| one + 1 == *next).map(|run| match run {
+        [first, .., last] => format!("{first}-{last}"),
+        single => single.iter().map(u32::to_string).collect(),
+    });
+    Vec::from_iter(ranges).join(",")
+}
+
+/// The steps about scanners and verdicts after a restore or promotion of this state.
+pub(super) fn scan_steps(restored: &Ledger) -> Vec<String> {
+    let scanners = Vec::from_iter(restored.scanners().map(|scanner| scanner.spec.id.to_string())).join(", ");
+    let has_analysts = restored
+        .policy()
+        .is_some_and(|(_, policy)| policy.image_review.is_some());
+    let mut steps = Vec::new();
+    if (has_analysts || !scanners.is_empty()) && !restored.holds(Rule::RecoveryCoversScans) {
+        steps.push(
+            "Run `portcullis cluster upgrade finish` before gateways and analysts resume. Until then, the freeze covers \
+             neither scanners nor lost verdicts."
+                .to_owned(),
+        );
+    }
+    if !scanners.is_empty() {
+        steps.push(format!(
+            "Start the gateways of the scanners {scanners}. The freeze waits until they have resubmitted the lost scans."
+        ));
+    }
+    if has_analysts {
+        steps.push(
+            "Analysts' later verdicts are lost. `portcullis recovery show` lists the containers concerned, and clearing \
+             their images takes two readers."
+                .to_owned(),
+        );
+    }
+    steps
+}
+
 fn next_steps(state: &v1::GetRecoveryResponse) -> Vec<String> {
     let is_open = |kind| {
         state
             .entries
             .iter()
-            .any(|one| one.kind() == kind && one.state() == State::Open)
+            .any(|one| one.kind() == kind && one.check() == Check::Unspecified && one.state() == State::Open)
     };
+    let [scanners, verdicts, exits] =
+        [Check::Scanner, Check::Verdict, Check::Exit].map(|check| open_ranges(state, check));
+    let await_scanners = format!(
+        "First wait for the scanners' gateways to catch up (entries {scanners}). For a scanner without a gateway, or with one \
+         of 0.5.0, check that its scans are back, and accept its entry."
+    );
+    let check_verdicts = format!(
+        "Verdicts may be lost (entries {verdicts}). Ask the analysts and officers, hold the containers that they had stopped \
+         with `portcullis recovery hold ENTRIES`, and accept the others."
+    );
+    let settle_exits = format!(
+        "Settle the containers that left after the backup: confirm with --accept {exits}. Hold any that should not have left."
+    );
     let steps = [
+        (!scanners.is_empty(), await_scanners.as_str()),
         (
             is_open(Kind::Gateway),
             "Point EDI gateways at this cluster. Ask other terminals for their lists: `portcullis recovery report --terminal`.",
@@ -298,6 +357,8 @@ fn next_steps(state: &v1::GetRecoveryResponse) -> Vec<String> {
             is_open(Kind::Container) || is_open(Kind::Bill),
             "Place the holds again: `portcullis recovery hold`.",
         ),
+        (!verdicts.is_empty(), check_verdicts.as_str()),
+        (!exits.is_empty(), settle_exits.as_str()),
         (
             is_open(Kind::Change),
             "Repeat the other changes, and name their entries with --accept when you confirm.",
@@ -317,6 +378,26 @@ fn next_steps(state: &v1::GetRecoveryResponse) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_next_steps_name_the_exits_as_ranges_and_ask_for_no_hold_on_them() {
+        let exit = |number| v1::RecoveryEntry {
+            number,
+            kind: Kind::Container.into(),
+            check: Check::Exit.into(),
+            state: State::Open.into(),
+            ..Default::default()
+        };
+        let state = v1::GetRecoveryResponse {
+            entries: [2, 4, 5, 6].map(exit).to_vec(),
+            ..Default::default()
+        };
+        let steps = next_steps(&state).concat();
+        assert!(
+            steps.contains("--accept 2,4-6.") && !steps.contains("Place the holds"),
+            "{steps}"
+        );
+    }
 
     #[test]
     fn entry_numbers_are_ranges_that_are_never_empty() {

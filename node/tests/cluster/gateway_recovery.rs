@@ -442,6 +442,15 @@ async fn a_scanner_gateway_submits_the_lost_scans_again_and_none_to_the_former_c
     sites.logs("1 files are submitted again").await;
     has_scan(&sites, RECOVERY, LATE_ORDINARY).await;
     has_scan(&sites, RECOVERY, ORDINARY).await;
+    // No EDI gateway runs, so only the scanner's entry can resolve.
+    let recovery = sites.shows(RECOVERY, BEN, "recovery show", "\"resolved\"").await.json();
+    let entries = recovery["entries"].as_array().unwrap();
+    assert!(
+        entries
+            .iter()
+            .any(|one| one["subject"] == "north" && one["state"] == "resolved"),
+        "{recovery}"
+    );
 
     sites.main_site_returns().await;
     sites.logs("belongs to the former cluster").await;

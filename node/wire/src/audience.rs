@@ -101,6 +101,7 @@ impl Audience {
             E::RuleAdded { .. }
             | E::StopPlaced { .. }
             | E::RecoveryReported { .. }
+            | E::ScannerCaughtUp { .. }
             | E::RecoveryConfirmed { .. }
             | E::Reported { .. }
             | E::WithdrawalRequested { .. }
@@ -441,7 +442,13 @@ mod tests {
             samples::reconciliation_events().split_off(1),
         ]
         .concat();
-        let withheld = ["recovery_reported", "recovery_confirmed", "air_measured", "job_changed"];
+        let withheld = [
+            "recovery_reported",
+            "scanner_caught_up",
+            "recovery_confirmed",
+            "air_measured",
+            "job_changed",
+        ];
         for event in samples::events()
             .iter()
             .filter(|event| withheld.contains(&event.kind()))

@@ -5,10 +5,10 @@ use portcullis_domain::event::Event;
 use portcullis_domain::id::{ClusterId, EntryNo};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::manifest::TEXT_MAX;
-use portcullis_domain::recovery::{Confirmation, Entry, EntryState, Lost, REPORT_MAX};
+use portcullis_domain::recovery::{Check, Confirmation, Entry, EntryState, Lost, REPORT_MAX};
 use portcullis_domain::visit::{Agency, StopTarget};
 use portcullis_proto::v1 as pb;
-use portcullis_proto::v1::recovery_entry::{Kind, State};
+use portcullis_proto::v1::recovery_entry::{self, Kind, State};
 
 use crate::announcement::decode_equipment;
 use crate::audience::{Audience, CLEARANCE_CHANGED, WITHHELD};
@@ -122,7 +122,22 @@ fn encode_entry(ledger: &Ledger, number: u16, entry: &Entry, state: EntryState) 
         EntryState::Resolved => State::Resolved,
         EntryState::Accepted => State::Accepted,
     };
-    let stage = match entry.lost.target() {
+    let (mut shown, check) = (encode_lost(&entry.lost), ledger.recovery_check(number));
+    if let Some(check) = check {
+        let (kind, subject, check) = match check {
+            Check::Scanner(id) => (Kind::Gateway, id.to_string(), recovery_entry::Check::Scanner),
+            Check::Verdict { equipment, .. } => {
+                (Kind::Container, equipment.to_string(), recovery_entry::Check::Verdict)
+            }
+            Check::Exit { equipment, .. } => (Kind::Container, equipment.to_string(), recovery_entry::Check::Exit),
+        };
+        (shown.kind, shown.subject, shown.check) = (kind.into(), subject, check.into());
+    } else if ledger.is_explained_by_reading(&entry.lost) {
+        shown.set_check(recovery_entry::Check::Verdict);
+        "was under review; its image is the only known cause and takes two readers".clone_into(&mut shown.detail);
+    }
+    let checked = check.and_then(Check::equipment).cloned().map(StopTarget::Container);
+    let stage = match entry.lost.target().or(checked) {
         Some(StopTarget::Container(equipment)) => ledger.open_inspection(&equipment).map(|case| case.stage),
         _ => None,
     };
@@ -138,7 +153,7 @@ fn encode_entry(ledger: &Ledger, number: u16, entry: &Entry, state: EntryState) 
         source: entry.by.as_ref().map_or("restore", |by| by.as_str()).to_owned(),
         state: state.into(),
         stage: stage.to_owned(),
-        ..encode_lost(&entry.lost)
+        ..shown
     }
 }
 

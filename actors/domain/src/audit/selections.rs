@@ -16,6 +16,7 @@ use crate::screening::policy::Tier;
 use crate::screening::scans::ScanResult;
 use crate::screening::selection::{Controls, Draw};
 use crate::screening::targeting::Action;
+use crate::screening::visit::Closure;
 
 /// How long a withdrawn container has to keep its draw and its controls, in milliseconds: 90 days.
 const INHERITED_MS: u64 = 90 * 24 * 3600 * 1000;
@@ -201,6 +202,15 @@ impl Selections {
                 released: true,
                 ..
             } => released = Some((inspection, equipment)),
+            // Two officers have settled its exit in a recovery, so the next visit inherits nothing.
+            Event::VisitClosed {
+                inspection,
+                closure: Closure::LeftEarly,
+                cleared: false,
+                ..
+            } => {
+                self.visits.remove(inspection);
+            }
             Event::Withdrawn {
                 inspection, equipment, ..
             }

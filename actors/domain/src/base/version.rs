@@ -114,6 +114,7 @@ rules! {
     V5 StandbysNeverVote "A standby is a member that never votes, runs actors or counts as a replica.",
     V6 ScannersBelongToLanes "Every installed scanner is a device of a lane, whose mode, drift charts and canary apply to its scans.",
     V6 AccountsAreLocal "People enrol local accounts, which count as their sponsors until confirmed, and a restore ends all sessions.",
+    V6 RecoveryCoversScans "A freeze waits for scanners' gateways, an image whose verdict may be lost takes two readers, and the confirmation settles exits after the backup.",
     V6 OfficersConcede "Either of two officers who disagree can adopt the other's decision.",
     V6 AlarmsAreJoined "A portal alarm without a container number stops the containers that passed its lane at that time, and a clean record opens no case.",
     V6 WorkersRunJobs "Backups, test restores and training are jobs that a worker runs, and a failed or overdue backup raises an alarm.",

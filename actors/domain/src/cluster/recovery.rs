@@ -1,9 +1,9 @@
 //! The state of a disaster recovery: the release freeze, and what the restore may have lost.
 
-use imbl::Vector;
+use imbl::{OrdMap, OrdSet, Vector};
 
 use crate::base::codec::canonical;
-use crate::base::id::{Digest, EntryNo, Principal, TerminalId, Timestamp, WebhookName};
+use crate::base::id::{DeviceId, Digest, EntryNo, InspectionNo, Principal, TerminalId, Timestamp, WebhookName};
 use crate::freight::equipment::EquipmentId;
 use crate::freight::manifest::TEXT_MAX;
 use crate::screening::visit::{Agency, StopKey, StopTarget};
@@ -74,6 +74,51 @@ pub struct Entry {
 
 canonical!(struct Entry { lost, by });
 
+/// The subject of an entry that the ledger adds and tracks itself, from cluster version 6. The entry holds only its description.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Check {
+    /// This scanner's gateway may have scans that the cluster lacks.
+    Scanner(DeviceId),
+    /// The former cluster may have had a verdict on an image that is unread here.
+    Verdict {
+        /// The visit.
+        inspection: InspectionNo,
+        /// The container.
+        equipment: EquipmentId,
+    },
+    /// A container left after the backup. Accepting the entry ends its visit and cancels its reviews.
+    Exit {
+        /// The visit.
+        inspection: InspectionNo,
+        /// The container.
+        equipment: EquipmentId,
+    },
+}
+
+canonical!(enum Check { 1 => Scanner(id), 2 => Verdict { inspection, equipment }, 3 => Exit { inspection, equipment } });
+
+impl Check {
+    /// The container, if it is about one.
+    pub fn equipment(&self) -> Option<&EquipmentId> {
+        match self {
+            Self::Scanner(_) => None,
+            Self::Verdict { equipment, .. } | Self::Exit { equipment, .. } => Some(equipment),
+        }
+    }
+}
+
+/// The checks of a recovery, indexed by entry number in both directions.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(crate) struct Checks {
+    pub(crate) by_number: OrdMap<u16, Check>,
+    pub(crate) numbers: OrdMap<Check, u16>,
+    pub(crate) caught_up: OrdMap<DeviceId, Timestamp>,
+    /// The visits that the confirmation has yet to end. Empty between commands.
+    pub(crate) settling: OrdSet<InspectionNo>,
+}
+
+canonical!(struct Checks { by_number, numbers, caught_up } besides { settling });
+
 /// Whether an entry still needs attention.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum EntryState {
@@ -121,9 +166,11 @@ pub struct Recovery {
     pub(crate) confirmations: Vector<Confirmation>,
     /// The leading digits of this cluster's epochs: the minute of the restore.
     pub(crate) generation: u64,
+    /// None unless the freeze lasted into cluster version 6.
+    pub(crate) checks: Option<Checks>,
 }
 
-canonical!(struct Recovery { since, at, restored_until, ended, reporters, entries, reported, confirmations, generation });
+canonical!(struct Recovery { since, at, restored_until, ended, reporters, entries, reported, confirmations, generation } besides { checks });
 
 /// An epoch is its command number plus this many for each generation.
 pub(crate) const EPOCHS_PER_GENERATION: u64 = 10_000_000_000;

@@ -112,9 +112,17 @@ impl Ledger {
             } => self.reanalyse_scan(*inspection, *scan, analysis.clone()),
             ClusterCommand::Allocation(command) => self.decide_allocation(command.clone()),
             ClusterCommand::LapseVisit { inspection } => self.lapse(*inspection),
-            ClusterCommand::ScannerHeartbeat { scanner, .. } => {
+            ClusterCommand::ScannerHeartbeat {
+                scanner,
+                folder_readable,
+                delivered_until,
+                ..
+            } => {
                 self.known_scanner(scanner)?;
-                Decision::nothing_new(Answer::Done)
+                Ok(Decision {
+                    event: self.catch_up_event(scanner, delivered_until.filter(|_| *folder_readable)),
+                    answer: Answer::Done,
+                })
             }
             ClusterCommand::NoteBill { inspection, bill } => self.note_bill(*inspection, bill),
             ClusterCommand::SetZone { node, zone } => self.set_zone(*node, zone),

@@ -34,6 +34,13 @@ impl Ledger {
         } = leaf;
         let spot = Spot { entry, number, at };
         let candidate_check = super::scans::CandidateCheck::of(&event);
+        let may_add_checks = matches!(
+            event,
+            Event::RecoveryStarted { .. }
+                | Event::VersionActivated { .. }
+                | Event::ScannerDefined { .. }
+                | Event::ScannerInstalled { .. }
+        );
         match event {
             events_in!(Cluster) => self.evolve_cluster(spot, actor, event),
             events_in!(Lane) => self.evolve_lane(spot, event),
@@ -67,6 +74,9 @@ impl Ledger {
             Event::JobChanged { change } => self.evolve_job(spot, actor, change),
             Event::WebhookChanged { name, change } => self.evolve_webhook(spot, name, change),
             Event::WebhooksAdvanced { cursors } => self.evolve_webhook_cursors(cursors),
+        }
+        if may_add_checks {
+            self.list_checks();
         }
         self.check_candidates(candidate_check);
         Vec::new()

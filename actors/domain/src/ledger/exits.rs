@@ -62,7 +62,7 @@ impl Departures {
     }
 
     /// The inspection of a container that left no longer ago than this, milliseconds.
-    fn within(&self, equipment: &EquipmentId, ms: u64, now: Timestamp) -> Option<InspectionNo> {
+    pub(super) fn within(&self, equipment: &EquipmentId, ms: u64, now: Timestamp) -> Option<InspectionNo> {
         let (inspection, at) = self.of.get(equipment)?;
         (now.millis_since(*at) <= ms).then_some(*inspection)
     }

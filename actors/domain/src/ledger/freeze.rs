@@ -185,6 +185,10 @@ impl Ledger {
         let earlier = self.recovery.take();
         let unconfirmed = earlier.as_ref().filter(|one| one.ended.is_none());
         let mut entries = unconfirmed.map(|one| one.entries.clone()).unwrap_or_default();
+        let mut checks = unconfirmed.and_then(|one| one.checks.clone());
+        if let Some(checks) = &mut checks {
+            checks.caught_up.clear();
+        }
         own.retain(|lost| entries.iter().all(|entry| entry.lost != *lost));
         entries.extend(own.into_iter().map(|lost| Entry { lost, by: None }));
         self.recovery = Some(Arc::new(Recovery {
@@ -194,6 +198,7 @@ impl Ledger {
             ended: None,
             reporters: Vector::new(),
             entries,
+            checks,
             reported: Vector::new(),
             confirmations: Vector::new(),
             generation: (spot.at.0 / 60_000).max(earlier.map_or(0, |one| one.generation) + 1),

@@ -139,6 +139,8 @@ impl Ledger {
                 format!("{by} counts as the uploader of the image of review {review}; somebody else has to clear it");
             return refuse(RefusalReason::OwnRuling, "context.principal", why);
         }
+        let needs_second = lot % CERTAIN_PPM < self.image_review_policy().second_read_ppm
+            || (report.verdict == ImageVerdict::Clear && self.may_have_lost_verdict(open));
         let reading = ImageReading {
             by: by.clone(),
             at: self.now,
@@ -146,7 +148,7 @@ impl Ledger {
             report,
             held_ms,
             undeclared: self.cases.get(open.inspection).is_some_and(|case| case.lacks_goods()),
-            second_due: round == Round::First && lot % CERTAIN_PPM < self.image_review_policy().second_read_ppm,
+            second_due: round == Round::First && needs_second,
         };
         Decision::event(Event::ImageRead {
             inspection: open.inspection,

@@ -1,5 +1,8 @@
 //! The list of what a restore may have lost: reports add to it, holds resolve it, and two officers confirm it.
 
+mod checks;
+mod exits;
+
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -9,7 +12,7 @@ use super::{Decision, Ledger};
 use crate::auth::webhook::Suspension;
 use crate::base::id::{EntryNo, Principal, TerminalId};
 use crate::cluster::alarm::{AlarmKey, RecoveryAlarm};
-use crate::cluster::recovery::{Confirmation, ENTRIES_MAX, Entry, EntryState, HOLD_NOTE, Lost, Recovery};
+use crate::cluster::recovery::{Check, Confirmation, ENTRIES_MAX, Entry, EntryState, HOLD_NOTE, Lost, Recovery};
 use crate::log::command::{ExternalBody, RecoveryCommand, VisitCommand};
 use crate::log::event::{Actor, Event, events_outside};
 use crate::log::outcome::{Answer, Outcome, Refusal, RefusalReason};
@@ -37,6 +40,12 @@ impl Ledger {
                     Some(second) if second.accepted.binary_search(&number).is_ok() => EntryState::Accepted,
                     // Its hold was in force at the confirmation, or was placed with its late report.
                     Some(_) if entry.lost.target().is_some() => EntryState::Resolved,
+                    _ if self
+                        .recovery_check(number)
+                        .is_some_and(|check| self.is_check_resolved(check)) =>
+                    {
+                        EntryState::Resolved
+                    }
                     _ if self.has_made_good(&entry.lost) => EntryState::Resolved,
                     _ => EntryState::Open,
                 };
@@ -103,7 +112,8 @@ impl Ledger {
             ),
             RecoveryCommand::PlaceHolds(numbers) => {
                 for number in numbers {
-                    if known_entry(recovery, "entries", number)?.lost.target().is_none() {
+                    let entry = known_entry(recovery, "entries", number)?;
+                    if self.loss_to_hold(number, entry).target().is_none() {
                         let why = format!("entry {number} is about no container or bill, so no hold resolves it");
                         return refuse(RefusalReason::InvalidArgument, "entries", why);
                     }
@@ -117,6 +127,12 @@ impl Ledger {
                 self.confirm_recovery(by, reason, &BTreeSet::from_iter(accepted))
             }
         }
+    }
+
+    /// The loss that a hold for this entry would make good.
+    fn loss_to_hold(&self, number: u16, entry: &Entry) -> Lost {
+        let equipment = self.recovery_check(number).and_then(Check::equipment);
+        equipment.map_or_else(|| entry.lost.clone(), |one| Lost::hold(one.clone()))
     }
 
     fn confirm_recovery(&self, by: &Principal, reason: String, named: &BTreeSet<u16>) -> Result<Decision, Refusal> {
@@ -159,8 +175,11 @@ impl Ledger {
             let numbers = BTreeSet::from_iter(numbers);
             let named = self
                 .recovery_entries()
-                .filter(|(number, ..)| numbers.is_empty() || numbers.contains(number));
-            wanted.extend(named.map(|(_, entry, _)| entry.lost.clone()));
+                .filter(|(number, entry, _)| match numbers.is_empty() {
+                    true => entry.lost.target().is_some() && !self.is_explained_by_reading(&entry.lost),
+                    false => numbers.contains(number),
+                });
+            wanted.extend(named.map(|(number, entry, _)| self.loss_to_hold(number, entry)));
         }
         let decision = self.decide_recovery(request.principal, command);
         if let Ok(Decision {
@@ -204,6 +223,11 @@ impl Ledger {
         };
         match (event, self.recovery.as_mut().map(Arc::make_mut).zip(by)) {
             (Event::RecoveryStarted { former, size, until }, _) => self.freeze(spot, former, EntryNo(size), until),
+            (Event::ScannerCaughtUp { scanner }, _) => {
+                if let Some(checks) = self.checks_mut() {
+                    checks.caught_up.insert(scanner, spot.at);
+                }
+            }
             (Event::RecoveryReported { lost, completes }, Some((recovery, by))) => {
                 recovery.reported.extend(completes);
                 if is_new_reporter(recovery, &by) {
@@ -251,6 +275,7 @@ impl Ledger {
                 if first.is_some() {
                     recovery.ended = Some(spot.entry);
                     self.thaw(spot);
+                    self.settle_exits(spot);
                 }
             }
             (event @ (Event::ReleaseSuspended { inspection, .. } | Event::ReleaseResumed { inspection, .. }), _) => {

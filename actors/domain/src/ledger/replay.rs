@@ -118,6 +118,11 @@ impl Ledger {
             | Event::ReleaseSuspended { .. }
             | Event::ReleaseResumed { .. }
             | Event::ImageReviewOpened { .. }
+            | Event::VisitClosed {
+                closure: Closure::LeftEarly,
+                cleared: false,
+                ..
+            }
             | Event::CauseRemoved { .. } => Err(NO_CAUSE.to_owned()),
             Event::RolloutStopped { .. } | Event::EvidenceCompleted { .. } if leaf.actor == Actor::Cluster => {
                 Err(NO_CAUSE.to_owned())
@@ -216,6 +221,13 @@ impl Ledger {
                     false => Err("it ends a visit that has more than clean scans".to_owned()),
                 };
             }
+            // An excerpt lacks the recovery that has settled this exit.
+            Event::VisitClosed {
+                inspection,
+                closure: Closure::LeftEarly,
+                cleared: false,
+                ..
+            } if self.is_outside(*inspection) => return Ok(()),
             Event::VisitClosed {
                 inspection,
                 closure: Closure::LeftEarly,

@@ -1,6 +1,8 @@
 //! The ledger as bytes, for snapshots. Their format follows the active cluster version: as long as the first one is active, every
 //! program reads them.
 
+use std::sync::Arc;
+
 use imbl::OrdMap;
 
 use super::Ledger;
@@ -145,6 +147,9 @@ impl Canonical for Ledger {
         }
         if self.holds(Rule::RestoresFreeze) {
             self.recovery.put(out);
+            if let Some(recovery) = self.recovery().filter(|_| self.holds(Rule::RecoveryCoversScans)) {
+                recovery.checks.put(out);
+            }
         }
         if self.holds(Rule::ImagesAreReviewed) {
             self.cases.put_image_reviews(out);
@@ -325,6 +330,11 @@ impl Canonical for Ledger {
         }
         if ledger.holds(Rule::RestoresFreeze) {
             ledger.recovery = Canonical::take(from)?;
+            if ledger.holds(Rule::RecoveryCoversScans)
+                && let Some(recovery) = &mut ledger.recovery
+            {
+                Arc::make_mut(recovery).checks = Canonical::take(from)?;
+            }
         }
         if ledger.holds(Rule::ImagesAreReviewed) {
             ledger.cases.take_image_reviews(from)?;

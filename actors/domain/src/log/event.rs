@@ -1395,6 +1395,11 @@ events! {
             /// The terminal whose report this completes.
             completes: Option<TerminalId>,
         },
+        /// A scanner's records from before the restore are all delivered and interpreted.
+        243 => ScannerCaughtUp as "scanner_caught_up" about [] {
+            /// The scanner.
+            scanner: DeviceId,
+        },
         /// An officer confirmed that releases may resume.
         165 => RecoveryConfirmed as "recovery_confirmed" about [] {
             /// What the officer checked.

@@ -253,7 +253,8 @@ pub enum Closure {
     Unannounced,
     /// Only a scan had opened it, and that scan now belongs to another container.
     Identified,
-    /// The container had left before its release, so that exit has spent the release. It needs cluster version 6.
+    /// The container had left before its release, so that exit has spent the release. If it is not cleared, two officers have
+    /// settled its exit in a recovery. It needs cluster version 6.
     LeftEarly,
 }
 

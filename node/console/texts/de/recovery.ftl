@@ -6,13 +6,17 @@ recovery-banner = Freigaben sind gesperrt.
 recovery-banner-means = Der Cluster wurde wiederhergestellt. Kein Container darf abfahren, bis zwei Personen bestätigen.
 recovery-link = Mögliche Verluste prüfen
 recovery-never = Dieser Cluster war noch nie nach einer Wiederherstellung gesperrt.
-recovery-restored = Wiederhergestellt ist alles bis { $until }. Spätere Sperren, Entscheidungen und Dokumente können fehlen. Gleichen Sie auch mit dem Zollsystem ab: Diese Liste enthält nur, was gemeldet wurde.
+recovery-restored = Wiederhergestellt ist alles bis { $until }. Spätere Sperren, Entscheidungen und Dokumente können fehlen. Gleichen Sie auch mit dem Zollsystem ab: Diese Liste kann nicht vollständig sein.
 recovery-ended = Die Wiederherstellung ist bestätigt, Freigaben laufen wieder.
 recovery-open = Offen ({ $count })
 recovery-none-open = Kein Eintrag ist offen.
 recovery-settled = Erledigt ({ $count })
 recovery-bill = Konnossement { $number }
 recovery-gateway = Terminal { $terminal }
+recovery-scanner = Scanner { $name }
+recovery-scanner-means = Warten Sie darauf, bevor Sie Sperren setzen. Hat der Scanner kein Gateway oder eines der Version 0.5.0, prüfen Sie, ob seine Scans wieder da sind, und akzeptieren Sie den Eintrag.
+recovery-accept-exits = Alle { $count } nach der Sicherung ausgefahrenen Container erledigen. Jeder mit erfasstem Verdacht erhält einen eigenen Alarm.
+recovery-accept-verdicts = Alle { $count } offenen Einträge zu Bildern akzeptieren. Sperren Sie zuvor die Container, die jemand angehalten hatte.
 recovery-change = Zu wiederholende Änderung
 recovery-source = Gemeldet von { $who }
 recovery-resolved = Erledigt
@@ -22,7 +26,7 @@ recovery-unknown = Kein offener Aufenthalt
 recovery-accept = Eintrag { $number } akzeptieren: nichts weiter zu tun
 recovery-hold = Erneut sperren
 recovery-holds-title = 1. Sperren erneut setzen
-recovery-holds-means = Sperrt alle offenen Container und Konnossemente, auch noch nicht angemeldete. Aufheben lässt sich eine Sperre nur zu zweit. Beschlagnahmen erfassen Sie erneut im Fall.
+recovery-holds-means = Sperrt alle zuvor angehaltenen Container und Konnossemente, auch noch nicht angemeldete. Aufheben lässt sich eine Sperre nur zu zweit. Beschlagnahmen erfassen Sie erneut im Fall.
 recovery-hold-all = { $count ->
     [one] 1 Sperre setzen
    *[other] { $count } Sperren setzen
@@ -48,6 +52,11 @@ recovery-detail-was-held-or-seized = War gesperrt oder beschlagnahmt.
 recovery-detail-awaited-an-officer-or-a-control = Wartete auf eine Entscheidung oder Kontrolle.
 recovery-detail-the-bill-had-a-customs-hold = Das Konnossement war vom Zoll gesperrt.
 recovery-detail-the-terminal-s-report-of-stopped-containers = Die Meldung des Terminals über angehaltene Container.
+recovery-detail-its-gateway-has-to-deliver-the-scans-from-before-the-restore = Sein Gateway muss die Scans aus der Zeit vor der Wiederherstellung liefern.
+recovery-detail-a-verdict-on-its-image-may-be-lost-clearing-it-takes-two-readers = Ein Befund zu seinem Bild kann fehlen; zwei Personen müssen es als unauffällig bewerten.
+recovery-detail-was-under-review-its-image-is-the-only-known-cause-and-takes-two-readers = War in Prüfung; einziger bekannter Grund ist sein Bild, das zwei Personen auswerten müssen.
+recovery-detail-left-between-the-backup-and-the-restore = Zwischen Sicherung und Wiederherstellung ausgefahren.
+recovery-detail-left-at-an-unknown-time-check-that-it-was-before-the-restore = Zu unbekannter Zeit ausgefahren; prüfen Sie, ob es vor der Wiederherstellung war.
 alarm-recovery = { $about ->
     [frozen] Der Cluster wurde wiederhergestellt; Freigaben sind gesperrt.
     [exits] Abfahrten aus der Zeit vor der Wiederherstellung wurden nachgemeldet.
@@ -55,6 +64,7 @@ alarm-recovery = { $about ->
 }
 event-recovery_started = Freigaben nach Wiederherstellung gesperrt
 event-recovery_reported = Mögliche Verluste gemeldet
+event-scanner_caught_up = Scans nach Wiederherstellung nachgeliefert
 event-recovery_confirmed = Wiederherstellung bestätigt
 event-release_suspended = Freigabe ausgesetzt
 event-release_resumed = Freigabe gilt wieder

@@ -6,13 +6,17 @@ recovery-banner = Releases are frozen.
 recovery-banner-means = The cluster was restored. No container may leave until two officers confirm.
 recovery-link = Check what may be lost
 recovery-never = This cluster has never been frozen after a restore.
-recovery-restored = The restore has everything up to { $until }. Later holds, decisions and documents may be lost. Compare with the customs system too: this list has only what was reported.
+recovery-restored = The restore has everything up to { $until }. Later holds, decisions and documents may be lost. Compare with the customs system too: this list cannot be complete.
 recovery-ended = The recovery is confirmed, and releases have resumed.
 recovery-open = Open ({ $count })
 recovery-none-open = No entry is open.
 recovery-settled = Settled ({ $count })
 recovery-bill = Bill { $number }
 recovery-gateway = Terminal { $terminal }
+recovery-scanner = Scanner { $name }
+recovery-scanner-means = Wait for this before you place holds. If the scanner has no gateway, or one of version 0.5.0, check that its scans are back, and accept the entry.
+recovery-accept-exits = Settle all { $count } containers that left after the backup. Any with a recorded suspicion gets its own alarm.
+recovery-accept-verdicts = Accept all { $count } open entries about images. First hold the containers that an analyst or officer had stopped.
 recovery-change = Change to repeat
 recovery-source = Reported by { $who }
 recovery-resolved = Resolved
@@ -22,7 +26,7 @@ recovery-unknown = No open visit
 recovery-accept = Accept entry { $number }: no further action
 recovery-hold = Hold again
 recovery-holds-title = 1. Place the holds again
-recovery-holds-means = Puts each open container and bill on hold, even if it has no pre-arrival notice yet. Lifting a hold takes two officers. Record seizures again on the case page.
+recovery-holds-means = Puts each container and bill that was stopped on hold, even if it has no pre-arrival notice yet. Lifting a hold takes two officers. Record seizures again on the case page.
 recovery-hold-all = { $count ->
     [one] Place 1 hold
    *[other] Place { $count } holds

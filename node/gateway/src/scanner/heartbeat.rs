@@ -2,12 +2,13 @@
 //!
 //! Heartbeats run beside the folder's watcher, so that neither a long upload nor a hung file server stops them.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::time::{Duration, Instant};
 
 use portcullis_proto::v1;
 use tokio::time::sleep;
 
+use super::catch_up::CatchUp;
 use super::sender::Sender;
 
 const INTERVAL: Duration = Duration::from_secs(5);
@@ -28,6 +29,7 @@ pub(super) struct FolderHealth {
     unread_files: Cell<usize>,
     /// The watcher's latest backlog, and when it was computed.
     backlog: Cell<Option<(Duration, Instant)>>,
+    catch_up: RefCell<CatchUp>,
 }
 
 impl FolderHealth {
@@ -52,6 +54,14 @@ impl FolderHealth {
 
     pub(super) fn note_backlog(&self, backlog: Option<Duration>, now: Instant) {
         self.backlog.set(backlog.map(|backlog| (backlog, now)));
+        if let Some(until) = backlog.and_then(|backlog| now.checked_sub(backlog)) {
+            self.catch_up.borrow_mut().note_delivered(until, now);
+        }
+    }
+
+    /// Notes the cluster that the journal follows.
+    pub(super) fn note_cluster(&self, cluster_id: &str) {
+        self.catch_up.borrow_mut().note_cluster(cluster_id, Instant::now());
     }
 
     /// It keeps growing while the watcher hangs.
@@ -80,6 +90,7 @@ pub(super) async fn send_forever<T>(sender: &Sender, scanner: &str, folder: &Fol
                 folder_unreadable: folder.is_unreadable(Instant::now()),
                 unread_files: u32::try_from(unread_files).unwrap_or(u32::MAX),
                 backlog_ms: folder.backlog_ms(Instant::now()),
+                caught_up_cluster_id: folder.catch_up.borrow().cluster_id(),
             };
             if sender.send_heartbeat(&request).await.is_err() {
                 folder.note_unread_files(unread_files);

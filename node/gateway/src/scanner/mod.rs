@@ -1,5 +1,6 @@
 //! `portcullis scanner run` and `submit`: take the files of installed scanners from their folders to the cluster.
 
+mod catch_up;
 mod groups;
 mod heartbeat;
 mod journal;

@@ -255,6 +255,7 @@ impl<'a> Watcher<'a> {
                 "{name}: the cluster was restored or replaced; {lost} files are submitted again if they are still in the folder."
             ));
         }
+        self.health.note_cluster(&registration.cluster_id);
         Ok(registration)
     }
 

@@ -102,7 +102,7 @@ fn closure(closure: &v1::Closure, inspection: &v1::Inspection) -> String {
         _ => "without a reported departure",
     };
     match (closure.later_visit, closure.reason.as_str()) {
-        _ if closure.left_early => "at its release, because the container had left already".to_owned(),
+        _ if closure.left_early => "at its release or in a recovery, because the container had left already".to_owned(),
         (true, _) => format!("{state}, because the container arrived again"),
         (false, "") => format!("{state}, by an officer"),
         (false, reason) => format!("{state}, by an officer: {reason}"),

@@ -10,6 +10,7 @@ use portcullis_domain::codec::from_bytes;
 use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::gate::Blocker;
 use portcullis_domain::id::{ClusterId, InspectionNo};
+use portcullis_domain::image_review::ImageVerdict;
 use portcullis_domain::inspection::{Inspection, Ruling, Stage};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::recovery::Lost;
@@ -19,6 +20,7 @@ use portcullis_server::losses;
 use serde::Serialize;
 
 use crate::cli::backup::work_directory;
+use crate::cli::recovery::scan_steps;
 use crate::failure::plain;
 use crate::layout::Layout;
 use crate::ownership::Owner;
@@ -42,6 +44,8 @@ pub(super) struct Undone {
     /// What the new cluster lists for its officers.
     #[serde(skip)]
     lost: Vec<Lost>,
+    #[serde(skip)]
+    scan_steps: Vec<String>,
 }
 
 /// An entry of the former cluster's log that the new cluster lacks.
@@ -82,6 +86,7 @@ impl Undone {
             restored_until_ms: ledger.now().0,
             unknown_after_ms: ledger.now().0,
             suspended_webhooks: ledger.webhooks().iter().map(|(name, _)| name.to_string()).collect(),
+            scan_steps: scan_steps(ledger),
             ..Self::default()
         };
         if let Some(url) = store {
@@ -118,6 +123,10 @@ impl Undone {
                 _ if case.targeting.hold.is_some() => Some(Lost::hold(case.equipment.clone())),
                 // Its hold is listed, and lifting that has to release it.
                 _ if newer.ledger().release_gate(case) == [Blocker::Stop] => None,
+                // As a review, it would pass for a container that only awaited an analyst.
+                _ if !case.image_reviews.is_empty() && !case.awaits_only_analyst() => {
+                    Some(Lost::hold(case.equipment.clone()))
+                }
                 _ => Some(Lost::Review(case.equipment.clone())),
             });
             self.containers.push(Stopped {
@@ -157,6 +166,7 @@ impl Undone {
             "Releases are frozen. Holds, referrals and seizures after {since} are lost. EDI gateways report the containers that \
              they had stopped; add those that customs and other agencies know of: `portcullis recovery report`."
         ));
+        steps.extend_from_slice(&self.scan_steps);
         steps.push("List what may be lost with `portcullis recovery show`, and place the holds with `portcullis recovery hold`.".to_owned());
         steps.push(format!(
             "Repeat every `portcullis privacy erase`, legal hold, rule, watch-list import and webhook change after {since}."
@@ -189,13 +199,26 @@ impl Undone {
     }
 }
 
-/// Compares stages, which also finds the stops that no person ordered, such as conclusions and watch-list hits.
+/// Compares stages and release gates, which also finds the stops that no person ordered, such as conclusions and watch-list hits.
 fn stopped<'a>(restored: &Ledger, newer: &'a Ledger) -> Vec<(&'a Inspection, Option<Stage>)> {
     let changed = newer.inspections_from(InspectionNo(0)).filter_map(|case| {
         let before = restored.open_inspection(&case.equipment).map(|before| before.stage);
         let stopped = matches!(case.stage, Stage::UnderReview | Stage::Held | Stage::Seized);
-        (before != Some(case.stage) && (stopped || before == Some(Stage::Released)) && !case.is_simulated())
-            .then_some((&**case, before))
+        let is_stricter = || {
+            let known = restored
+                .open_inspection(&case.equipment)
+                .map(|one| restored.release_gate(one))
+                .unwrap_or_default();
+            stopped
+                && newer
+                    .release_gate(case)
+                    .iter()
+                    .any(|one| *one != Blocker::Decision && !known.contains(one))
+        };
+        ((before != Some(case.stage) || is_stricter())
+            && (stopped || before == Some(Stage::Released))
+            && !case.is_simulated())
+        .then_some((&**case, before))
     });
     changed.collect()
 }
@@ -217,6 +240,10 @@ fn describe(event: &Event) -> Option<String> {
         Event::HoldPlaced { equipment, .. } => format!("hold on {equipment}"),
         Event::RescanOrdered { equipment, reason, .. } => format!("rescan of {equipment}: {reason}"),
         Event::Selected { equipment, reason, .. } if !reason.is_empty() => format!("referral of {equipment}: {reason}"),
+        Event::ImageRead { equipment, reading, .. } if reading.report.verdict != ImageVerdict::Clear => format!(
+            "verdict on the image of {equipment}: {}",
+            reading.report.verdict.as_str()
+        ),
         Event::StopPlaced { key, .. } => key.to_string(),
         Event::Adjudicated { equipment, ruling, .. } | Event::Ruled { equipment, ruling, .. }
             if *ruling != Ruling::Release =>

@@ -17,6 +17,9 @@ pub(super) fn encode_details(event: &Event) -> Option<Details> {
             entries: lost.iter().map(encode_lost).collect(),
             terminal: completes.as_ref().map(ToString::to_string).unwrap_or_default(),
         }),
+        Event::ScannerCaughtUp { scanner } => Details::ScannerCaughtUp(of::ScannerCaughtUp {
+            scanner: scanner.to_string(),
+        }),
         Event::RecoveryConfirmed {
             reason,
             accepted,

@@ -69,7 +69,8 @@ impl Ledger {
                             self.forget_involved(&key);
                         }
                     }
-                    self.departures.add(equipment, inspection, at);
+                    self.departures.add(equipment.clone(), inspection, at);
+                    self.list_departure(inspection, &equipment);
                 }
             }
             // The container never arrived, so it does not count as a departure.
@@ -92,7 +93,9 @@ impl Ledger {
                     "" => what,
                     gate => format!("{what}; gate {gate}"),
                 };
-                if !case.is_some_and(|case| self.is_exit_expected(case)) {
+                if !case.is_some_and(|case| self.is_exit_expected(case))
+                    && !inspection.is_some_and(|no| self.list_exit(spot, &actor, no, gate))
+                {
                     self.raise(AlarmKey::Exit(equipment.clone()), entry, at, detail);
                 }
                 if let Some(seizer) = inspection.and_then(|no| self.seizer_of(no)) {

@@ -87,9 +87,9 @@ impl Ledger {
             .iter()
             .filter(|(queue, _)| self.serves(analyst, duty, queue))
         {
-            let free = ids
-                .iter()
-                .filter(|id| !taken.contains(*id) && !self.is_own_upload(analyst, **id));
+            let free = ids.iter().filter(|id| {
+                !taken.contains(*id) && !self.is_own_upload(analyst, **id) && !self.awaits_settlement(**id)
+            });
             oldest.extend(free.take(DRAWN_AMONG).map(|id| (queue.ended, *id)));
         }
         // Containers that wait go before those that have left.

@@ -58,6 +58,8 @@ impl Ledger {
                     ended: case.is_none(),
                     dispensable: case.is_some_and(|case| case.is_simulated()),
                 });
+                self.list_review(spot.entry);
+                self.list_departure(inspection, equipment);
                 self.follow(spot, inspection, actor, event);
             }
             Event::ImageRead {
@@ -130,6 +132,12 @@ impl Ledger {
                 second
             };
             self.check_pair(spot, equipment, &agreeing.by, &senior.by);
+        }
+        if let [first, second] = &open.review.readings[..]
+            && outcome == Some(ImageVerdict::Clear)
+            && self.may_have_lost_verdict(open)
+        {
+            self.check_pair(spot, equipment, &first.by, &second.by);
         }
         if outcome == Some(ImageVerdict::Suspicious) {
             self.share_suspicion(spot, open);

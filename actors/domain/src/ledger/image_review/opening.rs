@@ -158,6 +158,10 @@ impl Ledger {
                 return Some(ReviewGround::Score);
             }
         }
+        // The former cluster's draw is lost, and may have led to a verdict.
+        if section.share_ppm > 0 && case.is_some_and(|case| self.is_resubmitted(case, image.source)) {
+            return Some(ReviewGround::Random);
+        }
         // Nobody knows the image's bytes, and the millisecond of its entry, before the container is scanned.
         let [a, b, c, d, ..] = Digest::of(&to_bytes(&(image.key, image.at))).0;
         (u32::from_be_bytes([a, b, c, d]) % CERTAIN_PPM < section.share_ppm).then_some(ReviewGround::Random)

@@ -23,7 +23,8 @@ pub struct OpenReview {
     pub holder: Option<Principal>,
     /// Its visit has ended, so no container waits for it.
     pub ended: bool,
-    /// It is an exercise, or another review has taken its image over. It ends with its visit, or when its scan is detached.
+    /// It is an exercise, another review has taken its image over, or a recovery has settled its exit.
+    /// It ends with its visit, or when its scan is detached.
     pub(super) dispensable: bool,
 }
 
@@ -100,11 +101,19 @@ impl ReadingRoom {
         }
     }
 
+    /// Has the reviews of a visit cancelled once it has ended.
+    pub(in crate::ledger) fn cancel_with_visit(&mut self, no: InspectionNo) {
+        for id in Vec::from_iter(self.of_inspection(no).map(|open| open.review.id)) {
+            self.change(id, |open| open.dispensable = true);
+            self.unchecked.insert(no);
+        }
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.open.is_empty()
     }
 
-    pub(super) fn of_inspection(&self, no: InspectionNo) -> impl Iterator<Item = &OpenReview> {
+    pub(in crate::ledger) fn of_inspection(&self, no: InspectionNo) -> impl Iterator<Item = &OpenReview> {
         let ids = self.by_inspection.range((no, EntryNo(0))..=(no, EntryNo(u64::MAX)));
         ids.filter_map(|(_, id)| self.open.get(id).map(Arc::as_ref))
     }

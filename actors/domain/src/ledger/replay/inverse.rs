@@ -207,6 +207,12 @@ impl Ledger {
 
     fn cluster_command(&self, event: &Event) -> Option<ClusterCommand> {
         Some(match *event {
+            Event::ScannerCaughtUp { ref scanner } => ClusterCommand::ScannerHeartbeat {
+                scanner: scanner.clone(),
+                valid_ms: 0,
+                folder_readable: true,
+                delivered_until: Some(self.now),
+            },
             Event::Founded { cluster, ref policy } => ClusterCommand::Found {
                 cluster,
                 policy: Arc::clone(policy),

@@ -306,7 +306,9 @@ impl Ledger {
             .map(|one| one.at)
             .or(case.conclusion.as_ref().map(|one| one.at));
         let is_early = |(left_at, judged_at): (Timestamp, Timestamp)| {
-            left_at > case.announced_at && judged_at.millis_since(left_at) > SAME_MOVE_MS
+            left_at > case.announced_at
+                && judged_at.millis_since(left_at) > SAME_MOVE_MS
+                && !self.is_in_lost_period(left_at)
         };
         if self.is_released(case)
             && !is_permitted

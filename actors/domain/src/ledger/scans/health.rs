@@ -1,7 +1,7 @@
 //! The health of installed scanners, from their gateways' heartbeats and the time since their last scan.
 //!
 //! Heartbeats are replicated, so that every node and a new leader know them. They are not in the decision log, so no decision may depend
-//! on them. Only the alarms that the leader derives from them are logged.
+//! on them. Only what follows from them is logged: alarms, and that a gateway has caught up after a restore.
 
 use super::Scanner;
 use crate::base::codec::canonical;

@@ -334,6 +334,7 @@ impl Ledger {
             .or_else(|| self.permit_entry_due())
             .or_else(|| self.freeze_entry_due())
             .or_else(|| self.spent_release_entry_due())
+            .or_else(|| self.settled_exit_entry_due())
             .or_else(|| self.lane_entry_due())
             .or_else(|| self.nearby_alarm_entry_due())
             .or_else(|| self.correction_entry_due())

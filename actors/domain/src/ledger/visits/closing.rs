@@ -81,6 +81,9 @@ impl Ledger {
             for one in &case.scans {
                 self.scans.detach(one.scan.id, no);
             }
+        } else if *closure == Closure::LeftEarly && !cleared {
+            // Two officers have settled its exit in a recovery, so the next visit inherits nothing.
+            self.departures.add(case.equipment.clone(), no, spot.at);
         } else if !cleared {
             self.carry_selection(no, spot.at);
         } else if real {

@@ -122,6 +122,7 @@ impl Event {
             | Self::DeliveryConfirmed { .. }
             | Self::RecoveryStarted { .. }
             | Self::RecoveryReported { .. }
+            | Self::ScannerCaughtUp { .. }
             | Self::RecoveryConfirmed { .. }
             | Self::DutyStarted { .. }
             | Self::DutyEnded { .. }

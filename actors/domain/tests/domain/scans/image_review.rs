@@ -3,6 +3,7 @@
 mod allocation;
 mod pilot;
 mod properties;
+mod recovery;
 mod release;
 mod uploads;
 

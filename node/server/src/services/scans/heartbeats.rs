@@ -42,13 +42,19 @@ impl ScannerGatewayService for Gateway {
             }
         }
         let (now, clock) = (self.core.now(ledger), self.core.port_time.rate);
-        let backlog = request.backlog_ms.map(Duration::from_millis);
+        // Until a gateway has noticed a restore, its backlog omits the lost records.
+        let is_awaited = ledger.awaits_gateway(&id);
+        let has_caught_up = is_awaited && request.caught_up_cluster_id == ledger.cluster().map(|one| one.to_string());
+        let backlog = request
+            .backlog_ms
+            .filter(|_| has_caught_up || !is_awaited)
+            .map(Duration::from_millis);
         let delivered_until = backlog.map(|backlog| Timestamp(now.0.saturating_sub(clock.port_ms(backlog))));
         let join_waits = scanner
             .lane()
             .zip(delivered_until)
             .is_some_and(|(lane, until)| ledger.has_unjoined_record(lane, until));
-        if join_waits || scanner.needs_heartbeat(now, folder_readable) {
+        if has_caught_up || join_waits || scanner.needs_heartbeat(now, folder_readable) {
             let command = ClusterCommand::ScannerHeartbeat {
                 scanner: id,
                 valid_ms: clock.port_ms(HEARTBEAT_VALIDITY),

@@ -47,6 +47,27 @@ fn a_waiting_record_delays_a_release_on_documents_and_raises_an_alarm_if_it_stay
 }
 
 #[test]
+fn a_freeze_awaits_a_gateway_while_its_scanner_has_a_waiting_record() {
+    let mut site = Site::unattended();
+    site.land(BOX);
+    site.store(Radiography, &[BOX], SUSPECT);
+    site.ledger = site.ledger.detached();
+    let (cluster, until) = (ClusterId([2; 16]), site.ledger.now());
+    site.cluster(ClusterCommand::RestoreFrozen { cluster, until }).unwrap();
+    for (sensor, is_awaited) in [(Radiography, true), (Weighbridge, false)] {
+        let scanner = scanner_name(LANE, sensor);
+        let heartbeat = ClusterCommand::ScannerHeartbeat {
+            scanner: scanner.clone(),
+            valid_ms: MINUTE_MS,
+            folder_readable: true,
+            delivered_until: Some(site.ledger.now()),
+        };
+        site.cluster(heartbeat).unwrap();
+        assert_eq!(site.ledger.awaits_gateway(&scanner), is_awaited);
+    }
+}
+
+#[test]
 fn a_waiting_record_delays_a_conclusion() {
     let mut site = Site::unattended();
     site.land(BOX);

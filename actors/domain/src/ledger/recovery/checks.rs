@@ -1,0 +1,166 @@
+//! The entries that the ledger adds to a recovery for scanners' gateways and for verdicts that may be lost.
+
+use std::sync::Arc;
+
+use crate::base::id::{DeviceId, EntryNo, Timestamp};
+use crate::base::version::Rule;
+use crate::cluster::recovery::{Check, Checks, Entry, Lost, Recovery};
+use crate::ledger::{Ledger, OpenReview};
+use crate::log::event::Event;
+use crate::screening::image_review::{ImageReview, ImageSource};
+use crate::screening::inspection::{Inspection, Stage};
+
+/// With the entries of reports, their numbers still fit into 16 bits. Beyond it, images still take two readings, and each exit
+/// raises its own alarm.
+const CHECKS_MAX: usize = 20_000;
+
+impl Ledger {
+    /// None unless the latest freeze lasted into cluster version 6.
+    pub(super) fn checks(&self) -> Option<(&Recovery, &Checks)> {
+        let recovery = self.recovery()?;
+        Some((recovery, recovery.checks.as_ref()?))
+    }
+
+    pub(super) fn checks_mut(&mut self) -> Option<&mut Checks> {
+        Arc::make_mut(self.recovery.as_mut()?).checks.as_mut()
+    }
+
+    /// The check behind an entry of the recovery, if it is one.
+    pub fn recovery_check(&self, number: u16) -> Option<&Check> {
+        self.checks()?.1.by_number.get(&number)
+    }
+
+    pub(super) fn is_listed(&self, check: &Check) -> bool {
+        self.checks()
+            .is_some_and(|(_, checks)| checks.numbers.contains_key(check))
+    }
+
+    /// Adds an entry, unless it exists or the list is full.
+    pub(super) fn list_check(&mut self, check: Check, description: &str) {
+        if let Some(recovery) = self.recovery.as_mut().map(Arc::make_mut)
+            && let Some(checks) = &mut recovery.checks
+            && !checks.numbers.contains_key(&check)
+            && (checks.numbers.len() < CHECKS_MAX || matches!(check, Check::Scanner(_)))
+            && let Ok(number) = u16::try_from(recovery.entries.len() + 1)
+        {
+            checks.numbers.insert(check.clone(), number);
+            checks.by_number.insert(number, check);
+            let lost = Lost::Change(description.to_owned());
+            recovery.entries.push_back(Entry { lost, by: None });
+        }
+    }
+
+    /// Lists the scanners and open reviews of a frozen cluster that have no entry yet.
+    pub(in crate::ledger) fn list_checks(&mut self) {
+        let applies = self.holds(Rule::RecoveryCoversScans);
+        let Some(recovery) = self.recovery.as_mut().filter(|one| applies && one.ended.is_none()) else {
+            return;
+        };
+        Arc::make_mut(recovery).checks.get_or_insert_default();
+        for id in Vec::from_iter(self.scanners().map(|scanner| scanner.spec.id.clone())) {
+            self.list_check(
+                Check::Scanner(id),
+                "its gateway has to deliver the scans from before the restore",
+            );
+        }
+        for id in Vec::from_iter(self.open_reviews().map(|open| open.review.id)) {
+            self.list_review(id);
+        }
+    }
+
+    /// Lists the container of an open review if the former cluster may have had its verdict.
+    pub(in crate::ledger) fn list_review(&mut self, id: EntryNo) {
+        let Some(open) = self.open_review(id).filter(|open| self.may_have_lost_verdict(open)) else {
+            return;
+        };
+        let (inspection, equipment) = (open.inspection, open.equipment.clone());
+        if !self.is_outside(inspection) {
+            let description = "a verdict on its image may be lost; clearing it takes two readers";
+            self.list_check(Check::Verdict { inspection, equipment }, description);
+        }
+    }
+
+    pub(super) fn is_check_resolved(&self, check: &Check) -> bool {
+        match check {
+            Check::Scanner(id) => self.scanner(id).is_none() || self.caught_up_at(id).is_some(),
+            // A container that does not wait for its readers would leave with the confirmation.
+            Check::Verdict { inspection, .. } => self.cases.get(*inspection).is_none_or(|case| {
+                let is_unread = |one: &ImageReview| one.settled.is_none() && self.predates_restore(case, one);
+                !matches!(case.stage, Stage::Released | Stage::Observed) || !case.image_reviews.iter().any(is_unread)
+            }),
+            Check::Exit { equipment, .. } => self.hold_on(equipment).is_some() || !self.is_frozen(),
+        }
+    }
+
+    fn caught_up_at(&self, scanner: &DeviceId) -> Option<Timestamp> {
+        self.checks()?.1.caught_up.get(scanner).copied()
+    }
+
+    /// Whether the freeze waits for this scanner's gateway.
+    pub fn awaits_gateway(&self, scanner: &DeviceId) -> bool {
+        self.is_frozen() && self.checks().is_some() && self.caught_up_at(scanner).is_none()
+    }
+
+    /// The event that resolves a scanner's entry, once every record from before the restore is delivered and interpreted.
+    pub(in crate::ledger) fn catch_up_event(
+        &self,
+        scanner: &DeviceId,
+        delivered_until: Option<Timestamp>,
+    ) -> Option<Event> {
+        let is_complete = delivered_until? >= self.recovery()?.at && self.oldest_in_inbox(scanner).is_none();
+        (is_complete && self.awaits_gateway(scanner)).then(|| Event::ScannerCaughtUp {
+            scanner: scanner.clone(),
+        })
+    }
+
+    /// Whether the former cluster may have had a verdict on this review's container, whose visit is still open.
+    pub(in crate::ledger) fn may_have_lost_verdict(&self, open: &OpenReview) -> bool {
+        self.cases
+            .get(open.inspection)
+            .is_some_and(|case| self.predates_restore(case, &open.review))
+    }
+
+    fn predates_restore(&self, case: &Inspection, review: &ImageReview) -> bool {
+        let Some((recovery, _)) = self.checks().filter(|_| !case.is_simulated()) else {
+            return false;
+        };
+        review.id < recovery.since
+            || match review.task.source {
+                // A live lane cannot resubmit, so this pass may repeat one that is lost with its verdict.
+                ImageSource::Pass(_) => case.announced_at < recovery.at,
+                source @ ImageSource::Scan(_) => self.is_resubmitted(case, source),
+            }
+    }
+
+    /// Whether a scan was recorded after the restore, and may have been made before it. A scanner's clock can be ahead, so this
+    /// includes everything that arrived before its gateway had caught up.
+    pub(in crate::ledger) fn is_resubmitted(&self, case: &Inspection, source: ImageSource) -> bool {
+        let (Some((recovery, _)), ImageSource::Scan(id)) = (self.checks(), source) else {
+            return false;
+        };
+        case.scan(id).is_some_and(|one| {
+            let confirmed_at = recovery
+                .ended
+                .and(recovery.confirmations.back())
+                .map(|second| second.at);
+            let caught_up_at = one.scan.origin.scanner().and_then(|scanner| self.caught_up_at(scanner));
+            let is_backlog = caught_up_at.or(confirmed_at).is_none_or(|at| one.at <= at);
+            one.at >= recovery.at && (is_backlog || one.scan.captured_at < recovery.at)
+        })
+    }
+
+    /// Whether a container that a terminal reported as under review shows no other cause here than the reading of its image.
+    /// Terminals are not told causes, so officers accept such an entry, or hold it by its number.
+    pub fn is_explained_by_reading(&self, lost: &Lost) -> bool {
+        let Lost::Review(equipment) = lost else {
+            return false;
+        };
+        self.open_inspection(equipment).is_some_and(|case| {
+            case.image_reviews
+                .iter()
+                .any(|one| case.waits_for(one) && self.predates_restore(case, one))
+                && !case.left_unreleased()
+                && self.is_unsuspected(case)
+        })
+    }
+}

@@ -1,0 +1,236 @@
+//! A recovery covers scanners' gateways, lost verdicts and the exits after the backup (P23).
+
+use portcullis_domain::command::{DocumentCommand, RecoveryCommand, ReportCommand};
+use portcullis_domain::id::ClusterId;
+use portcullis_domain::manifest::Manifest;
+use portcullis_domain::recovery::EntryState::{self, Open, Resolved};
+use portcullis_domain::recovery::Lost;
+use portcullis_domain::report::{Report, ReportKind};
+use portcullis_domain::visit::Collector;
+
+use super::*;
+
+/// Restores an hour later. Entry 1 is the terminal, which has reported, and entry 2 the scanner. Returns a time in between.
+fn restore(port: &mut Port) -> Timestamp {
+    let (cluster, until) = (
+        ClusterId([port.ledger.cluster().unwrap().0[0] + 1; 16]),
+        port.ledger.now(),
+    );
+    port.wait(HOUR_MS);
+    port.ledger = port.ledger.detached();
+    port.cluster(ClusterCommand::RestoreFrozen { cluster, until }).unwrap();
+    report_lost(port, Vec::new());
+    until.plus_millis(HOUR_MS / 2)
+}
+
+fn report_lost(port: &mut Port, lost: Vec<Lost>) {
+    let command = RecoveryCommand::Report {
+        terminal: "north".parse().ok(),
+        lost,
+        complete: true,
+    };
+    port.external("edi", ExternalBody::Recovery(command)).unwrap();
+}
+
+fn heartbeat(port: &mut Port, delivered_until: Option<Timestamp>, folder_readable: bool) {
+    let (scanner, valid_ms) = ("north-1".parse().unwrap(), HOUR_MS);
+    port.cluster(ClusterCommand::ScannerHeartbeat {
+        scanner,
+        valid_ms,
+        folder_readable,
+        delivered_until,
+    })
+    .unwrap();
+}
+
+fn catch_up(port: &mut Port) {
+    heartbeat(port, Some(port.ledger.now()), true);
+}
+
+fn hold(port: &mut Port, entries: &[u16]) {
+    port.external(
+        "ana",
+        ExternalBody::Recovery(RecoveryCommand::PlaceHolds(entries.to_vec())),
+    )
+    .unwrap();
+}
+
+fn states(port: &Port) -> Vec<EntryState> {
+    port.ledger.recovery_entries().map(|(_, _, state)| state).collect()
+}
+
+/// Both officers accept every open entry.
+fn confirm(port: &mut Port) {
+    let accepted = Vec::from_iter(port.ledger.recovery_entries().map(|(number, ..)| number));
+    let command = RecoveryCommand::Confirm {
+        reason: "compared".to_owned(),
+        accepted,
+    };
+    for officer in ["ana", "ben"] {
+        port.external(officer, ExternalBody::Recovery(command.clone())).unwrap();
+    }
+}
+
+fn gate_out(port: &mut Port, by: &str, moved_at: Option<Timestamp>) {
+    let mut content = Manifest::default();
+    content.routing.details.moved_at = moved_at;
+    let report = Report {
+        kind: ReportKind::GateOut,
+        terminal: "north".parse().unwrap(),
+        content: content.into(),
+        remark: String::new(),
+    };
+    let command = ReportCommand {
+        equipment: id(BOX),
+        report,
+        collector: Collector::default(),
+        findings: Vec::new(),
+    };
+    port.external(by, ExternalBody::Document(DocumentCommand::Report(command.into())))
+        .unwrap();
+}
+
+fn has_exit_alarm(port: &mut Port) -> bool {
+    alarms(port).contains(&format!("exit:{BOX}"))
+}
+
+/// The backup has only the container's documents.
+fn declared() -> Port {
+    let mut port = room(Version::V6, None);
+    declare(&mut port, BOX, "M");
+    port.settle(BOX);
+    port
+}
+
+fn resubmit(port: &mut Port, captured_at: Timestamp, weight: i32) {
+    let lost = Scan {
+        captured_at,
+        ..record(port, 1, BOX)
+    };
+    submit(port, &lost, weight);
+    settle(port, BOX);
+}
+
+#[test]
+fn a_scanner_is_awaited_after_each_restore_until_it_has_caught_up_or_is_removed() {
+    let mut port = declared();
+    let earlier = restore(&mut port);
+    for (until, readable) in [(None, true), (Some(earlier), true), (Some(port.ledger.now()), false)] {
+        heartbeat(&mut port, until, readable);
+        assert_eq!(states(&port), [Resolved, Open]);
+    }
+    catch_up(&mut port);
+    assert_eq!(states(&port), [Resolved, Resolved]);
+    let leaf = port.leaves.last().unwrap().clone();
+    port.compare_golden(
+        Version::V6,
+        "catch-up-leaves.hex",
+        &[(leaf.event.kind().to_owned(), leaf)],
+    );
+    restore(&mut port);
+    assert_eq!(states(&port), [Resolved, Open]);
+    command(&mut port, ScanCommand::Remove("north-1".parse().unwrap()));
+    assert_eq!(states(&port), [Resolved, Resolved]);
+    port.check();
+}
+
+#[test]
+fn a_waiting_or_resubmitted_image_is_listed_and_takes_two_readers_but_no_hold() {
+    for is_in_backup in [true, false] {
+        let mut port = if is_in_backup { waiting(Version::V6) } else { declared() };
+        let earlier = restore(&mut port);
+        if !is_in_backup {
+            resubmit(&mut port, earlier, CLEAN);
+        }
+        catch_up(&mut port);
+        report_lost(&mut port, vec![Lost::Review(id(BOX))]);
+        hold(&mut port, &[]);
+        assert_eq!(states(&port), [Resolved, Resolved, Resolved, Open]);
+        confirm(&mut port);
+        read(&mut port, Clear);
+        assert_eq!(gate(&port, BOX), [Blocker::ImageReview]);
+        read_as(&mut port, "jan", Clear, ONCE);
+        assert!(may_leave(&port, BOX));
+        arrive(&mut port, 2, SECOND, CLEAN);
+        read(&mut port, Clear);
+        assert!(may_leave(&port, SECOND), "a new scan takes one reader");
+        port.check();
+    }
+}
+
+#[test]
+fn a_resubmitted_image_is_not_drawn_again() {
+    let mut port = declared();
+    set_section(
+        &mut port,
+        Some(ImageReviewPolicy {
+            share_ppm: 1,
+            ..every_image()
+        }),
+    )
+    .unwrap();
+    let earlier = restore(&mut port);
+    resubmit(&mut port, earlier, CLEAN);
+    assert_eq!(grounds(&port, BOX), [ReviewGround::Random]);
+}
+
+#[test]
+fn the_confirmation_settles_an_exit_without_an_alarm_a_reading_or_an_effect_on_the_next_visit() {
+    for (is_dated, exit_first) in [(true, true), (true, false), (false, false)] {
+        let mut port = declared();
+        let earlier = restore(&mut port);
+        for is_exit in [exit_first, !exit_first] {
+            match is_exit {
+                true => gate_out(&mut port, "person/eva", is_dated.then_some(earlier.plus_millis(1000))),
+                false => resubmit(&mut port, earlier, CLEAN),
+            }
+        }
+        assert_eq!(states(&port).last(), Some(&Open));
+        sign_on(&mut port, "ida");
+        allocate(&mut port);
+        assert!(held(&port, "ida").is_empty());
+        confirm(&mut port);
+        assert!(port.ledger.open_inspection(&id(BOX)).is_none() && !has_exit_alarm(&mut port));
+        assert_eq!(port.ledger.open_reviews().count(), 0);
+        declare(&mut port, BOX, "N");
+        port.settle(BOX);
+        assert!(!gate(&port, BOX).contains(&Blocker::DocumentCheck));
+        port.check();
+    }
+}
+
+#[test]
+fn a_suspicion_keeps_its_own_alarm_whether_it_arrives_before_or_after_the_exit() {
+    let suspicions: [fn(&mut Port); 3] = [
+        |port| scan(port, 2, BOX, CONTRABAND),
+        |port| report_lost(port, vec![Lost::Review(id(BOX))]),
+        |port| hold(port, &[3]),
+    ];
+    for suspect in suspicions {
+        for exit_first in [true, false] {
+            let mut port = waiting(Version::V6);
+            let earlier = restore(&mut port);
+            for is_exit in [exit_first, !exit_first] {
+                match is_exit {
+                    true => gate_out(&mut port, "tos", Some(earlier)),
+                    false => suspect(&mut port),
+                }
+            }
+            assert!(exit_first || has_exit_alarm(&mut port));
+            confirm(&mut port);
+            assert!(has_exit_alarm(&mut port) && !may_leave(&port, BOX));
+            port.check();
+        }
+    }
+}
+
+#[test]
+fn an_exit_during_the_freeze_raises_its_alarm_at_once() {
+    for is_dated in [true, false] {
+        let mut port = waiting(Version::V6);
+        restore(&mut port);
+        let moved_at = is_dated.then_some(port.ledger.now());
+        gate_out(&mut port, "system/gate", moved_at);
+        assert!(has_exit_alarm(&mut port));
+    }
+}
