@@ -86,7 +86,7 @@ pub enum Check {
         /// The container.
         equipment: EquipmentId,
     },
-    /// A container left after the backup. Accepting the entry ends its visit and cancels its reviews.
+    /// A container left after the backup. Accepting the entry ends its visit and cancels the reviews that it had to wait for.
     Exit {
         /// The visit.
         inspection: InspectionNo,

@@ -145,6 +145,14 @@ impl Ledger {
             );
             return refuse(RefusalReason::ControlOutstanding, "accepted", why);
         }
+        let unread = accepted.iter().filter(|number| self.would_drive_on_unread(**number));
+        let unread = some_of(unread.map(u16::to_string));
+        if !unread.is_empty() {
+            let why = format!(
+                "the containers of entries {unread} would leave although their verdicts may be lost; have their images read, or hold them with `recovery hold ENTRIES`"
+            );
+            return refuse(RefusalReason::ControlOutstanding, "accepted", why);
+        }
         let first = self.recovery_confirmations().next().map(|one| one.by.clone());
         if let Some(first) = &first {
             self.check_two_people(first, by)?;

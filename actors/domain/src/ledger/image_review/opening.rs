@@ -117,13 +117,17 @@ impl Ledger {
         })
     }
 
-    /// Whether a released container keeps its release while this image is read. Never if the release rests on the image's scan.
+    /// Whether a released container keeps its release while this image is read. Never if the release rests on the image's scan,
+    /// or if a restore may have lost its verdict.
     fn drives_on(&self, case: &Inspection, image: &Image) -> bool {
         let is_extra =
             matches!(image.source, ImageSource::Scan(id) if case.scan(id).is_some_and(|scan| !case.rests_on(scan)));
         let by_policy = self.review_section().is_some_and(|section| section.drive_on);
         let by_examination = self.holds(Rule::ExaminationsStand) && case.is_released_after_examination();
-        case.stage == Stage::Released && is_extra && (by_policy || by_examination)
+        case.stage == Stage::Released
+            && is_extra
+            && (by_policy || by_examination)
+            && !self.is_resubmitted(case, image.source)
     }
 
     /// Why the active policy has an image read. `case` is none if its visit has ended.

@@ -101,12 +101,10 @@ impl ReadingRoom {
         }
     }
 
-    /// Has the reviews of a visit cancelled once it has ended.
-    pub(in crate::ledger) fn cancel_with_visit(&mut self, no: InspectionNo) {
-        for id in Vec::from_iter(self.of_inspection(no).map(|open| open.review.id)) {
-            self.change(id, |open| open.dispensable = true);
-            self.unchecked.insert(no);
-        }
+    /// Has a review cancelled once its visit has ended.
+    pub(in crate::ledger) fn cancel_with_visit(&mut self, no: InspectionNo, review: EntryNo) {
+        self.change(review, |open| open.dispensable = true);
+        self.unchecked.insert(no);
     }
 
     pub(super) fn is_empty(&self) -> bool {

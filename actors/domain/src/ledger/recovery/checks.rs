@@ -92,6 +92,18 @@ impl Ledger {
         }
     }
 
+    /// Whether the confirmation would let this entry's container drive on, although its lost verdict may have stopped it.
+    pub(super) fn would_drive_on_unread(&self, number: u16) -> bool {
+        let Some(Check::Verdict { inspection, .. }) = self.recovery_check(number) else {
+            return false;
+        };
+        self.cases.get(*inspection).is_some_and(|case| {
+            let is_unread =
+                |one: &ImageReview| one.settled.is_none() && !case.waits_for(one) && self.predates_restore(case, one);
+            case.stage == Stage::Released && !self.is_outside(case.no) && case.image_reviews.iter().any(is_unread)
+        })
+    }
+
     fn caught_up_at(&self, scanner: &DeviceId) -> Option<Timestamp> {
         self.checks()?.1.caught_up.get(scanner).copied()
     }
@@ -152,13 +164,16 @@ impl Ledger {
     /// Whether a container that a terminal reported as under review shows no other cause here than the reading of its image.
     /// Terminals are not told causes, so officers accept such an entry, or hold it by its number.
     pub fn is_explained_by_reading(&self, lost: &Lost) -> bool {
-        let Lost::Review(equipment) = lost else {
+        let (Lost::Review(equipment), Some(recovery)) = (lost, self.recovery()) else {
             return false;
         };
+        // A new pass says nothing about what the sensors found in a lost one.
+        let is_original =
+            |one: &ImageReview| one.id < recovery.since || matches!(one.task.source, ImageSource::Scan(_));
         self.open_inspection(equipment).is_some_and(|case| {
             case.image_reviews
                 .iter()
-                .any(|one| case.waits_for(one) && self.predates_restore(case, one))
+                .any(|one| is_original(one) && case.waits_for(one) && self.predates_restore(case, one))
                 && !case.left_unreleased()
                 && self.is_unsuspected(case)
         })

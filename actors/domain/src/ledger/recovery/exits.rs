@@ -7,13 +7,13 @@ use crate::base::id::{EntryNo, InspectionNo, Timestamp};
 use crate::cluster::alarm::AlarmKey;
 use crate::cluster::recovery::Check;
 use crate::freight::equipment::EquipmentId;
-use crate::ledger::Ledger;
 use crate::ledger::exits::UNREPORTED_GATE;
+use crate::ledger::{Ledger, OpenReview};
 use crate::log::event::{Actor, Event};
 use crate::log::transitions::Spot;
 use crate::screening::fusion::Reason;
 use crate::screening::gate::Blocker;
-use crate::screening::image_review::{ImageReview, ImageVerdict};
+use crate::screening::image_review::{ImageReview, ImageVerdict, ReviewGround};
 use crate::screening::inspection::{Inspection, Ruling, Stage};
 use crate::screening::policy::Tier;
 use crate::screening::visit::{Closure, StopTarget};
@@ -142,9 +142,22 @@ impl Ledger {
             .departures
             .within(equipment, self.now.millis_since(recovery.at), self.now)
             == Some(no);
-        if ended_in_freeze && self.room.of_inspection(no).next().is_some() {
+        if ended_in_freeze && self.room.of_inspection(no).any(|open| self.exit_implies_verdict(open)) {
             self.list_check(exit_check(no, equipment), DATED);
         }
+    }
+
+    /// Whether the container could leave only after this image was cleared. Under drive-on and on an observe-only lane, trucks
+    /// leave before the verdict. An ended visit no longer says which applied, so its image is read if either may have.
+    fn exit_implies_verdict(&self, open: &OpenReview) -> bool {
+        let case = self.cases.get(open.inspection);
+        let may_drive_on = open.review.task.ground == ReviewGround::DriveOn
+            || (self.image_review_policy().drive_on && case.is_none_or(|case| case.conclusion.is_none()));
+        let is_observed = case.map_or(!self.rollout.observing.is_empty(), |case| {
+            let mut lanes = case.scans.iter().filter_map(|one| one.scan.origin.lane());
+            case.rollout.observed || lanes.any(|lane| self.is_observe_only(lane))
+        });
+        !may_drive_on && !is_observed
     }
 
     fn may_settle(&self, no: InspectionNo, equipment: &EquipmentId) -> bool {
@@ -166,6 +179,7 @@ impl Ledger {
         self.is_frozen()
             && self.open_review(review).is_some_and(|open| {
                 self.is_listed(&exit_check(open.inspection, &open.equipment))
+                    && self.exit_implies_verdict(open)
                     && self.may_settle(open.inspection, &open.equipment)
             })
     }
@@ -190,7 +204,13 @@ impl Ledger {
                 self.raise(AlarmKey::Exit(equipment), spot.entry, spot.at, detail);
                 continue;
             }
-            self.room.cancel_with_visit(inspection);
+            let cleared = self
+                .room
+                .of_inspection(inspection)
+                .filter(|open| self.exit_implies_verdict(open));
+            for review in Vec::from_iter(cleared.map(|open| open.review.id)) {
+                self.room.cancel_with_visit(inspection, review);
+            }
             if let Some(checks) = self.checks_mut() {
                 checks.settling.insert(inspection);
             }

@@ -1,7 +1,7 @@
 //! A recovery covers scanners' gateways, lost verdicts and the exits after the backup (P23).
 
 use portcullis_domain::command::{DocumentCommand, RecoveryCommand, ReportCommand};
-use portcullis_domain::id::ClusterId;
+use portcullis_domain::id::{ClusterId, LaneId};
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::recovery::EntryState::{self, Open, Resolved};
 use portcullis_domain::recovery::Lost;
@@ -9,6 +9,7 @@ use portcullis_domain::report::{Report, ReportKind};
 use portcullis_domain::visit::Collector;
 
 use super::*;
+use crate::scans::lanes::observe;
 
 /// Restores an hour later. Entry 1 is the terminal, which has reported, and entry 2 the scanner. Returns a time in between.
 fn restore(port: &mut Port) -> Timestamp {
@@ -233,4 +234,84 @@ fn an_exit_during_the_freeze_raises_its_alarm_at_once() {
         gate_out(&mut port, "system/gate", moved_at);
         assert!(has_exit_alarm(&mut port));
     }
+}
+
+/// The container is released on its documents, and may drive on while an image is read.
+fn driving_on() -> Port {
+    let mut port = port(Version::V6, Some(SelectionPolicy::with_budget(0)));
+    set_section(
+        &mut port,
+        Some(ImageReviewPolicy {
+            drive_on: true,
+            ..every_image()
+        }),
+    )
+    .unwrap();
+    declare(&mut port, BOX, "M");
+    port.settle(BOX);
+    assert!(may_leave(&port, BOX));
+    port
+}
+
+#[test]
+fn no_container_drives_on_while_its_verdict_may_be_lost() {
+    for is_in_backup in [true, false] {
+        let mut port = driving_on();
+        let original = record(&port, 1, BOX);
+        if is_in_backup {
+            submit(&mut port, &original, CLEAN);
+        }
+        restore(&mut port);
+        if is_in_backup {
+            let accept = RecoveryCommand::Confirm {
+                reason: "compared".to_owned(),
+                accepted: vec![2, 3],
+            };
+            assert_eq!(
+                port.external("ana", ExternalBody::Recovery(accept)),
+                Err(RefusalReason::ControlOutstanding)
+            );
+        } else {
+            submit(&mut port, &original, CLEAN);
+            assert_eq!(gate(&port, BOX), [Blocker::ImageReview]);
+        }
+        read(&mut port, Clear);
+        read_as(&mut port, "jan", Clear, ONCE);
+        confirm(&mut port);
+        assert!(may_leave(&port, BOX));
+        port.check();
+    }
+}
+
+#[test]
+fn an_image_is_still_read_if_its_truck_did_not_have_to_wait_for_the_verdict() {
+    let mut observed = declared();
+    observe(&mut observed, LaneId(9001));
+    for mut port in [driving_on(), observed] {
+        let earlier = restore(&mut port);
+        resubmit(&mut port, earlier, CLEAN);
+        gate_out(&mut port, "tos", Some(earlier.plus_millis(1000)));
+        confirm(&mut port);
+        assert!(port.ledger.open_inspection(&id(BOX)).is_none() && !has_exit_alarm(&mut port));
+        read(&mut port, Suspicious);
+        assert!(alarms(&mut port).contains(&format!("late:{BOX}")));
+        port.check();
+    }
+}
+
+#[test]
+fn a_repeated_live_pass_takes_two_readers_and_explains_no_reported_review() {
+    let mut port = declared();
+    port.pass(BOX, SCANNING).unwrap();
+    restore(&mut port);
+    assert!(port.ledger.is_explained_by_reading(&Lost::Review(id(BOX))));
+
+    let mut port = declared();
+    restore(&mut port);
+    port.pass(BOX, SCANNING).unwrap();
+    read(&mut port, Clear);
+    assert_eq!(gate(&port, BOX), [Blocker::ImageReview]);
+    report_lost(&mut port, vec![Lost::Review(id(BOX))]);
+    hold(&mut port, &[]);
+    assert!(port.ledger.hold_on(&id(BOX)).is_some());
 }

@@ -402,6 +402,9 @@ fn a_clear_verdict_does_not_pass_a_freeze(version: Version) {
     let (cluster, until) = (ClusterId([2; 16]), port.ledger.now());
     port.cluster(ClusterCommand::RestoreFrozen { cluster, until }).unwrap();
     read(&mut port, Clear);
+    if version >= Version::V6 {
+        read_as(&mut port, "jan", Clear, ONCE);
+    }
     assert_eq!(
         (gate(&port, BOX), may_leave(&port, BOX)),
         (vec![Blocker::Frozen], false)
