@@ -9,7 +9,6 @@ use portcullis_command::files;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::recovery::REPORT_MAX;
-use portcullis_domain::version::Rule;
 use portcullis_proto::v1;
 use portcullis_proto::v1::recovery_entry::{Check, Kind, State};
 use serde_json::json;
@@ -301,7 +300,7 @@ pub(super) fn scan_steps(restored: &Ledger) -> Vec<String> {
         .policy()
         .is_some_and(|(_, policy)| policy.image_review.is_some());
     let mut steps = Vec::new();
-    if (has_analysts || !scanners.is_empty()) && !restored.holds(Rule::RecoveryCoversScans) {
+    if restored.recovery_needs_upgrade() {
         steps.push(
             "Run `portcullis cluster upgrade finish` before gateways and analysts resume. Until then, the freeze covers \
              neither scanners nor lost verdicts."
@@ -318,6 +317,11 @@ pub(super) fn scan_steps(restored: &Ledger) -> Vec<String> {
             "Analysts' later verdicts are lost. `portcullis recovery show` lists the containers concerned, and clearing \
              their images takes two readers."
                 .to_owned(),
+        );
+    }
+    if !steps.is_empty() {
+        steps.push(
+            "Resend the lost gate-outs before officers confirm. Afterwards, each can raise its own alarm.".to_owned(),
         );
     }
     steps

@@ -566,6 +566,21 @@ mod tests {
     }
 
     #[test]
+    fn a_stop_records_whether_an_examination_is_due() {
+        let base = tempfile::tempdir().unwrap();
+        let mut outbox = started(base.path());
+        outbox.partner.statuses = Scope::Terminal;
+        for (stage, is_due) in [(Stage::Held, true), (Stage::UnderReview, false)] {
+            let mut case = at(1, stage);
+            case.set_channel(v1::Channel::Examination);
+            let latest = Latest::from([(BOX.to_owned(), Some(case))]);
+            let stops = differences(&outbox, &latest, &BTreeSet::new(), Moment::default()).stops;
+            assert_eq!(stops.is_examination(BOX), is_due);
+            outbox.set_stops(stops);
+        }
+    }
+
+    #[test]
     fn each_change_is_sent_once_and_a_new_visit_starts_with_a_hold() {
         use Stage::{Announced, Departed, Held, Queued, Released, Withdrawn};
         let visits = [

@@ -4,12 +4,13 @@ use std::time::Duration;
 
 use portcullis_consensus::{Consensus, Consistency};
 use portcullis_domain::codec::from_bytes;
-use portcullis_domain::command::{ClusterCommand, Command, CommandBody, ExternalBody};
+use portcullis_domain::command::{ClusterCommand, Command, CommandBody, ExternalBody, RecoveryCommand};
 use portcullis_domain::event::Leaf;
 use portcullis_domain::id::{ClusterId, NodeId, Timestamp};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::Outcome;
 use portcullis_domain::policy::Policy;
+use portcullis_domain::recovery::Lost;
 use portcullis_domain::version::Version;
 use tokio_util::sync::CancellationToken;
 
@@ -32,7 +33,9 @@ pub async fn found(cluster: ClusterId, consensus: Consensus, heartbeats: Heartbe
             let view = consensus.read_within(Consistency::Quorum, QUORUM_READ_TIMEOUT).await;
             let commands = match &view {
                 Ok(view) if view.ledger.former().is_some() => {
-                    vec![restore_command(cluster, &consensus, &view.ledger).await]
+                    let mut commands = vec![restore_command(cluster, &consensus, &view.ledger).await];
+                    commands.extend(upgrade_reminder(cluster, &view.ledger));
+                    commands
                 }
                 Ok(view) => bootstrap_commands(cluster, &view.ledger, common_version(&consensus, &heartbeats)),
                 Err(_) => Vec::new(),
@@ -76,6 +79,24 @@ async fn restore_command(cluster: ClusterId, consensus: &Consensus, ledger: &Led
     unstamped(
         CommandBody::Cluster(ClusterCommand::RestoreFrozen { cluster, until }),
         String::new(),
+    )
+}
+
+/// An entry that keeps officers from confirming, unaware, a freeze that covers no scans.
+fn upgrade_reminder(cluster: ClusterId, ledger: &Ledger) -> Option<Command> {
+    if !ledger.recovery_needs_upgrade() {
+        return None;
+    }
+    let what = "scanners and lost verdicts are listed only after `portcullis cluster upgrade finish`; run it before analysts resume";
+    let report = RecoveryCommand::Report {
+        terminal: None,
+        lost: vec![Lost::Change(what.to_owned())],
+        complete: false,
+    };
+    configured(
+        format!("restore-{cluster}"),
+        Some("restore".to_owned()),
+        ExternalBody::Recovery(report),
     )
 }
 

@@ -25,6 +25,12 @@ impl Ledger {
         Arc::make_mut(self.recovery.as_mut()?).checks.as_mut()
     }
 
+    /// Whether the port has scanners or analysts, and a cluster version whose freeze does not cover them.
+    pub fn recovery_needs_upgrade(&self) -> bool {
+        let has_analysts = self.policy().is_some_and(|(_, policy)| policy.image_review.is_some());
+        (has_analysts || self.scanners().next().is_some()) && !self.holds(Rule::RecoveryCoversScans)
+    }
+
     /// The check behind an entry of the recovery, if it is one.
     pub fn recovery_check(&self, number: u16) -> Option<&Check> {
         self.checks()?.1.by_number.get(&number)

@@ -315,3 +315,15 @@ fn a_repeated_live_pass_takes_two_readers_and_explains_no_reported_review() {
     hold(&mut port, &[]);
     assert!(port.ledger.hold_on(&id(BOX)).is_some());
 }
+
+#[test]
+fn an_upgrade_during_the_freeze_lists_the_scanners_and_unread_images_of_an_older_backup() {
+    let mut port = waiting(Version::V5);
+    restore(&mut port);
+    assert!(port.ledger.recovery_needs_upgrade());
+    assert_eq!(states(&port), [Resolved]);
+    port.external("admin", ExternalBody::FinishUpgrade { version: Version::V6 })
+        .unwrap();
+    assert!(!port.ledger.recovery_needs_upgrade());
+    assert_eq!(states(&port), [Resolved, Open, Resolved]);
+}
