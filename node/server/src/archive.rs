@@ -25,7 +25,7 @@ use tokio::sync::OnceCell;
 use tokio::time::Instant;
 use url::{Host, Url};
 
-use self::transfer::{download, timed, upload};
+use self::transfer::{download, is_cold, timed, upload};
 
 /// Opens the store that a configuration names.
 pub type OpenArchive = Arc<dyn Fn(&ArchiveSection) -> Result<Arc<dyn ObjectStore>, String> + Send + Sync>;
@@ -109,7 +109,7 @@ impl Archive {
                 Ok(content) if blob_key(&content) == digest => return Ok(Some(content)),
                 Ok(_) => return Err(self.failed(&format!("the object at {place} has unexpected content"))),
                 Err(Error::NotFound { .. }) => {}
-                Err(error) if error.to_string().contains("InvalidObjectState") => {
+                Err(error) if is_cold(&error) => {
                     return Err(self.failed(&format!(
                         "{place} is in cold storage; restore that object with the store's tools, then retry"
                     )));

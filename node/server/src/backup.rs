@@ -42,6 +42,7 @@ pub use self::recovery::recover;
 pub use self::status::{last_made_ms, last_off_site_ms, note_made, note_off_site, note_restore_test};
 pub(crate) use self::status::{last_restore_test_ms, restore_test_failed};
 use crate::access_log::Look;
+use crate::archive::transfer::is_cold;
 
 /// The file that makes a folder a backup. Written last.
 pub const MANIFEST: &str = "manifest";
@@ -445,7 +446,9 @@ pub fn is_damage(error: &anyhow::Error) -> bool {
     let is_environment = |cause: &(dyn std::error::Error + 'static)| {
         let io = cause.downcast_ref::<io::Error>();
         io.is_some_and(|error| !matches!(error.kind(), InvalidData | NotFound | UnexpectedEof))
-            || cause.is::<object_store::Error>()
+            || cause
+                .downcast_ref::<object_store::Error>()
+                .is_some_and(|error| !is_cold(error))
             || matches!(cause.downcast_ref(), Some(portcullis_personal::Error::Storage(_)))
     };
     !error.chain().any(is_environment)

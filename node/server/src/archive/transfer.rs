@@ -29,9 +29,27 @@ pub(crate) async fn timed<T>(request: impl Future<Output = Result<T>>) -> Result
 }
 
 /// The client does not report the progress of an upload, so the timeout grows with the size.
-pub(crate) async fn upload(store: &dyn ObjectStore, key: &Path, content: Bytes) -> Result<PutResult> {
+///
+/// A store that refuses overwrites may have this content already, which is a success without a result.
+pub(crate) async fn upload(store: &dyn ObjectStore, key: &Path, content: Bytes) -> Result<Option<PutResult>> {
     let timeout = TIMEOUT + Duration::from_secs(content.len() as u64 / SLOWEST);
-    within(timeout, store.put(key, content.into())).await
+    match within(timeout, store.put(key, content.clone().into())).await {
+        Err(refusal @ (Error::PermissionDenied { .. } | Error::AlreadyExists { .. } | Error::Precondition { .. })) => {
+            match download(store, key).await {
+                Ok(existing) if existing == content => Ok(None),
+                _ => Err(refusal),
+            }
+        }
+        result => result.map(Some),
+    }
+}
+
+/// Whether a read failed because the object is in an archive tier of S3 or Azure.
+pub(crate) fn is_cold(error: &Error) -> bool {
+    let message = error.to_string();
+    ["InvalidObjectState", "BlobArchived", "BlobBeingRehydrated"]
+        .iter()
+        .any(|code| message.contains(code))
 }
 
 /// Continues for as long as data arrives.

@@ -15,6 +15,8 @@ mod access_log;
 mod delta;
 mod download;
 mod inventory;
+#[cfg(test)]
+mod protected_tests;
 mod prune;
 mod records;
 mod restore_test;
@@ -25,7 +27,7 @@ mod upload;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use anyhow::{Context as _, bail};
 use bytes::Bytes;
@@ -39,7 +41,7 @@ pub use self::stored::Stored;
 use self::stored::Unreadable;
 pub use self::upload::Made;
 use super::CACHE;
-use crate::archive::transfer::{self, timed};
+use crate::archive::transfer::{self, is_cold, timed};
 
 const DAY_MS: u64 = 24 * 3600 * 1000;
 /// Objects that move at the same time.
@@ -64,10 +66,31 @@ impl Catalog {
         };
         if let Some(key) = self.damaged.iter().find(|key| !superseded(key)) {
             bail!(
-                "{key}, the newest backup in {url}, is damaged; make a new one, or restore an older one with --backup (`portcullis cluster list-backups`)"
+                "{key}, the newest backup in {url}, is damaged or in an archive tier; make a new one, or restore an older one with --backup (`portcullis cluster list-backups`)"
             );
         }
         Ok(())
+    }
+}
+
+/// What backups have found out about a store's protection against deletion.
+#[derive(Debug, Clone, Default)]
+#[non_exhaustive]
+pub struct Protection {
+    /// It keeps deleted objects as noncurrent versions.
+    pub versioned: bool,
+    /// The error of the first delete that failed.
+    pub delete_error: Option<String>,
+    /// Objects that were due for pruning remain.
+    unpruned: bool,
+    /// The cluster has erased personal data or deleted readings.
+    has_erasures: bool,
+}
+
+impl Protection {
+    /// Whether the store may keep erased data after the last backup with it was due for pruning.
+    pub fn blocks_erasure(&self) -> bool {
+        self.has_erasures && (self.versioned || self.unpruned)
     }
 }
 
@@ -76,6 +99,7 @@ pub struct Store {
     url: String,
     remote: bool,
     objects: Arc<dyn ObjectStore>,
+    protection: Mutex<Protection>,
 }
 
 impl Store {
@@ -94,12 +118,27 @@ impl Store {
             url: url.to_owned(),
             remote: crate::archive::is_remote(&section, std::env::vars()),
             objects,
+            protection: Mutex::default(),
         })
     }
 
     /// Whether it is an object store on another machine.
     pub fn is_remote(&self) -> bool {
         self.remote
+    }
+
+    /// What [`make`](Self::make) has found out so far.
+    pub fn protection(&self) -> Protection {
+        self.protection_mut().clone()
+    }
+
+    fn protection_mut(&self) -> MutexGuard<'_, Protection> {
+        self.protection.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Whether the cache of a data directory shows a finished backup to this store.
+    pub fn was_used_by(&self, data_dir: &Path) -> bool {
+        self.cache(data_dir).join(state::PREVIOUS).exists()
     }
 
     fn is_directory(&self) -> bool {
@@ -116,18 +155,44 @@ impl Store {
     async fn put(&self, key: &str, content: Bytes) -> anyhow::Result<Option<String>> {
         let path = Key::from(key);
         let put = retried(|| transfer::upload(&*self.objects, &path, content.clone())).await;
-        put.map(|put| put.e_tag)
-            .with_context(|| format!("writing {key} to {}", self.url))
+        let Some(put) = put.with_context(|| format!("writing {key} to {}", self.url))? else {
+            return Ok(None);
+        };
+        // Google returns a generation for every object, also without versioning.
+        let has_version = put.version.is_some_and(|version| version != "null");
+        self.protection_mut().versioned |= has_version && !self.url.starts_with("gs:");
+        Ok(put.e_tag)
     }
 
     async fn get(&self, key: &str) -> anyhow::Result<Option<Bytes>> {
         let path = Key::from(key);
         match retried(|| transfer::download(&*self.objects, &path)).await {
             Err(object_store::Error::NotFound { .. }) => Ok(None),
+            Err(error) if is_cold(&error) => Err(error).with_context(|| {
+                format!(
+                    "{key} in {} is in an archive tier; restore it with the store's tools, or make a new backup",
+                    self.url
+                )
+            }),
             got => got
                 .map(Some)
                 .with_context(|| format!("reading {key} from {}", self.url)),
         }
+    }
+
+    /// Like [`get`](Self::get), but an object in an archive tier is empty, so that it counts as damaged.
+    async fn get_online(&self, key: &str) -> anyhow::Result<Option<Bytes>> {
+        match self.get(key).await {
+            Err(error) if error.downcast_ref::<object_store::Error>().is_some_and(is_cold) => Ok(Some(Bytes::new())),
+            got => got,
+        }
+    }
+
+    /// Whether an object is in an archive tier. Listings do not say, so this reads one byte.
+    async fn is_cold(&self, key: &str) -> bool {
+        let path = Key::from(key);
+        let read = timed(self.objects.get_range(&path, 0..1)).await;
+        read.is_err_and(|error| is_cold(&error))
     }
 
     /// An object without which a backup cannot be restored.
@@ -140,10 +205,16 @@ impl Store {
         })
     }
 
-    async fn delete(&self, key: &str) -> anyhow::Result<()> {
+    /// Returns whether the object is gone. A failure is only noted: stores refuse deletes by design, each with an error of its own.
+    async fn delete(&self, key: &str) -> bool {
         match timed(self.objects.delete(&Key::from(key))).await {
-            Err(object_store::Error::NotFound { .. }) => Ok(()),
-            deleted => deleted.with_context(|| format!("deleting {key} from {}", self.url)),
+            Ok(()) | Err(object_store::Error::NotFound { .. }) => true,
+            Err(error) => {
+                self.protection_mut()
+                    .delete_error
+                    .get_or_insert_with(|| format!("{key}: {error}"));
+                false
+            }
         }
     }
 
@@ -162,7 +233,7 @@ impl Store {
         records.retain(|key, _| key.ends_with(".json"));
         let mut catalog = Catalog::default();
         for key in records.into_keys() {
-            match self.get(&key).await?.map(|record| Stored::parse(&key, &record)) {
+            match self.get_online(&key).await?.map(|record| Stored::parse(&key, &record)) {
                 Some(Ok(stored)) => catalog.backups.push(stored),
                 Some(Err(Unreadable::Damaged)) => catalog.damaged.push(key),
                 Some(Err(Unreadable::Newer)) => {

@@ -56,7 +56,7 @@ pub(super) async fn upload(
                     .nth(1)
                     .and_then(|length| piece.get(..length.parse::<usize>().ok()?));
                 if *other != key && start.is_some_and(|start| matches_key(other, start)) {
-                    inventory.store.delete(other).await?;
+                    inventory.progress().superseded.push(other.clone());
                 }
             }
         }
@@ -70,9 +70,18 @@ pub(super) async fn upload(
 /// Moves aside the damaged pieces that this node could not replace. Their node may be gone, and every test restore would fail.
 async fn quarantine(inventory: &Inventory<'_>, cluster: &str) -> anyhow::Result<()> {
     for (key, _) in Vec::from_iter(inventory.under(format!("{cluster}/{DIRECTORY}/"))) {
-        if let Some(piece) = inventory.store.get(key).await?.filter(|piece| !matches_key(key, piece)) {
+        if let Some(piece) = inventory
+            .store
+            .get_online(key)
+            .await?
+            .filter(|piece| !matches_key(key, piece))
+        {
+            // It may be the only copy, and cannot be moved.
+            if inventory.store.is_cold(key).await {
+                continue;
+            }
             inventory.put(&key.replacen('/', "/damaged/", 1), piece).await?;
-            inventory.store.delete(key).await?;
+            inventory.store.delete(key).await;
             inventory.progress().lost.insert(key.clone());
         }
     }

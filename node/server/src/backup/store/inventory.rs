@@ -27,6 +27,8 @@ const SAMPLE_OF_DIRECTORY: f64 = 256e6;
 const SAMPLE_OF_BUCKET: f64 = 2e6;
 /// The time for verifying stored readings. With an empty cache that could take days, and the log would have no backup meanwhile.
 const READINGS_BUDGET: Duration = Duration::from_secs(600);
+/// By default, S3 moves no smaller object to another tier.
+const TRANSITION_BYTES: u64 = 128 << 10;
 
 pub(super) struct Inventory<'a> {
     pub(super) store: &'a Store,
@@ -34,7 +36,7 @@ pub(super) struct Inventory<'a> {
     /// The cluster's objects before this backup.
     listed: BTreeMap<String, ObjectMeta>,
     /// The probability that a verified object is read again.
-    sample: f64,
+    pub(super) sample: f64,
     /// The content of [`SUSPECT`].
     pub(super) suspects: Option<BTreeSet<Digest>>,
     readings_deadline: OnceLock<Instant>,
@@ -50,6 +52,10 @@ pub(super) struct Progress {
     pub(super) lost: BTreeSet<String>,
     /// The readings that are listed, and that there was no time to verify.
     pub(super) unverified: u64,
+    /// The objects to delete once the backup is committed, oldest first.
+    pub(super) superseded: Vec<String>,
+    /// Some objects are in an archive tier, which leaves their ETag unchanged. So each one has to be probed.
+    has_cold: bool,
 }
 
 fn fingerprint(key: &str, size: u64, etag: Option<&str>) -> Option<Digest> {
@@ -79,9 +85,26 @@ fn digests_in(file: &Path) -> Option<BTreeSet<Digest>> {
     )
 }
 
+/// The objects that a lifecycle rule would move first: of each kind, the oldest small one and the oldest large one.
+fn oldest_keys(listed: &BTreeMap<String, ObjectMeta>) -> Vec<String> {
+    let mut oldest = BTreeMap::new();
+    for (key, object) in listed {
+        let class = (key.split('/').nth(1), object.size >= TRANSITION_BYTES);
+        let known = oldest.entry(class).or_insert(object);
+        if object.last_modified < known.last_modified {
+            *known = object;
+        }
+    }
+    oldest.into_values().map(|object| object.location.to_string()).collect()
+}
+
 impl<'a> Inventory<'a> {
     pub(super) async fn take(store: &'a Store, cluster: &str, cache: &Path) -> anyhow::Result<Self> {
         let listed = store.objects_under(cluster).await?;
+        let mut has_cold = false;
+        for key in oldest_keys(&listed) {
+            has_cold = has_cold || store.is_cold(&key).await;
+        }
         let known = digests_in(&cache.join(VERIFIED)).unwrap_or_default();
         let verified = listed
             .values()
@@ -103,6 +126,7 @@ impl<'a> Inventory<'a> {
             readings_deadline: OnceLock::new(),
             progress: Mutex::new(Progress {
                 verified,
+                has_cold,
                 ..Progress::default()
             }),
         })
@@ -142,6 +166,8 @@ impl<'a> Inventory<'a> {
         };
         let is_late = is_reading(key)
             && *self.readings_deadline.get_or_init(|| Instant::now() + READINGS_BUDGET) <= Instant::now();
+        let has_cold = self.progress().has_cold;
+        let must_read = must_read || (has_cold && self.store.is_cold(key).await);
         if !must_read && (is_late || (verified && rand::random::<f64>() >= self.sample)) {
             self.progress().unverified += u64::from(!verified);
             return Ok(true);
@@ -149,10 +175,12 @@ impl<'a> Inventory<'a> {
         let digest_of = if is_reading(key) { blob_key } else { Digest::of };
         let intact = self
             .store
-            .get(key)
+            .get_online(key)
             .await?
             .is_some_and(|content| digest_of(&content) == sha256);
+        let is_cold = !intact && !has_cold && self.store.is_cold(key).await;
         let mut progress = self.progress();
+        progress.has_cold |= is_cold;
         if intact {
             progress.verified.extend(fingerprint);
         } else {
@@ -222,6 +250,7 @@ mod tests {
             url: "memory:///".to_owned(),
             remote: true,
             objects,
+            protection: Mutex::default(),
         };
         let cache = tempfile::tempdir().unwrap();
         let take = async || {

@@ -6,7 +6,7 @@ use portcullis_consensus::HistoryReader;
 use portcullis_domain::replica_placement::Mention;
 
 use super::inventory::Inventory;
-use super::{Catalog, DAY_MS, Stored};
+use super::{Catalog, DAY_MS, Store, Stored};
 
 /// The newest backups that are kept, whatever their day.
 const NEWEST_KEPT: usize = 12;
@@ -30,21 +30,35 @@ pub(super) async fn after(
     kept.extend(backups.iter().position(|stored| stored.id == made.id));
     let last_of_node: BTreeMap<u64, usize> = backups.iter().map(|stored| stored.node).zip(0..).collect();
     kept.extend(last_of_node.into_values().filter(|at| is_recent(times[*at])));
-    let Some(first_kept) = kept.first().map(|at| &backups[*at]) else {
+    let Some(&first_kept) = kept.first() else {
         return Ok(0);
     };
-    let pruned: Vec<&Stored> = (0..backups.len())
-        .filter(|at| !kept.contains(at))
-        .map(|at| &backups[at])
-        .collect();
-
-    let mut garbage: BTreeSet<String> = pruned.iter().flat_map(|stored| stored.prunable_keys()).collect();
-    for mention in reader.mentions_in(backups[0].log_size..first_kept.log_size) {
-        if let Mention::Deleted { inspections, .. } = mention? {
-            let readings = inspections
-                .into_iter()
-                .flat_map(|no| inventory.under(format!("{cluster}/readings/{}/", no.0)));
-            garbage.extend(readings.map(|(key, _)| key.clone()));
+    let (mut garbage, mut pruned, mut refused) = (BTreeSet::new(), 0, false);
+    // A record goes before its state and personal data, so that a backup which the store protects stays whole.
+    for (at, stored) in backups.iter().enumerate() {
+        if refused || kept.contains(&at) {
+            kept.insert(at);
+            continue;
+        }
+        let mut keys = Vec::new();
+        // Readings go first: without the record, no later run would look for them.
+        if at < first_kept {
+            for mention in reader.mentions_in(stored.log_size..backups[at + 1].log_size) {
+                if let Mention::Deleted { inspections, .. } = mention? {
+                    let readings = inspections
+                        .into_iter()
+                        .flat_map(|no| inventory.under(format!("{cluster}/readings/{}/", no.0)));
+                    keys.extend(readings.map(|(key, _)| key.clone()));
+                }
+            }
+        }
+        keys.push(stored.key());
+        if delete_in_order(store, keys).await {
+            garbage.extend(stored.prunable_keys());
+            pruned += 1;
+        } else {
+            kept.insert(at);
+            refused = true;
         }
     }
     // Interrupted backups leave objects that no record names.
@@ -60,12 +74,24 @@ pub(super) async fn after(
     for key in needed.flat_map(Stored::prunable_keys) {
         garbage.remove(&key);
     }
-    // Records go last, so that an interrupted run is repeated.
-    let records: Vec<String> = pruned.iter().map(|stored| stored.key()).chain(damaged).collect();
-    for key in garbage.iter().chain(&records) {
-        store.delete(key).await?;
+    for key in garbage {
+        refused |= !store.delete(&key).await;
     }
-    Ok(records.len())
+    for key in damaged {
+        pruned += usize::from(store.delete(&key).await);
+    }
+    store.protection_mut().unpruned |= refused;
+    Ok(pruned)
+}
+
+/// Stops at the first object that cannot be deleted. Returns whether all are gone.
+pub(super) async fn delete_in_order(store: &Store, keys: Vec<String>) -> bool {
+    for key in keys {
+        if !store.delete(&key).await {
+            return false;
+        }
+    }
+    true
 }
 
 /// Which of the backups that were made at these times are kept, by position.

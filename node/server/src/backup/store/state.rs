@@ -14,7 +14,7 @@ use super::stored::{Chain, matches_key};
 use super::{DAY_MS, Store, Stored, delta};
 
 /// In the cache.
-const PREVIOUS: &str = "snapshot";
+pub(super) const PREVIOUS: &str = "snapshot";
 /// Limits the work of a restore: a day of backups every five minutes.
 const DELTAS_MAX: usize = 288;
 /// Limits the backups that depend on one base.

@@ -113,6 +113,9 @@ impl Store {
             _ => stored.state = Some(state::upload(&inventory, &stored, previous, &state).await?),
         }
         self.commit(&inventory, &stored).await?;
+        self.protection_mut().has_erasures |= reader.ledger().has_deleted_readings();
+        let superseded = std::mem::take(&mut inventory.progress().superseded);
+        prune::delete_in_order(self, superseded).await;
         if inventory
             .suspects
             .as_ref()
@@ -155,7 +158,7 @@ impl Store {
             needed.retain(|key| !listed.contains_key(key));
         }
         if let Some(key) = needed.first() {
-            self.delete(&stored.key()).await?;
+            self.delete(&stored.key()).await;
             bail!("{key} was deleted from {} during the backup; run it again", self.url);
         }
         Ok(())
@@ -206,6 +209,9 @@ impl Source<'_> {
         };
         let (mut packer, mut segments, mut parts) = (Packer::default(), Vec::new(), BTreeMap::new());
         let (gap, damage) = personal::survey(self.data_dir, self.reader, |id, record| {
+            if record.is_none() {
+                self.inventory.store.protection_mut().has_erasures = true;
+            }
             if stored.format == DELTAS
                 && let Some(segment) = packer.push(id, record.as_ref())
             {
