@@ -10,6 +10,7 @@
 //! [`store`] keeps incremental backups in an object store, and [`recover`] goes on from the folder of the last node.
 
 mod access_log;
+pub(crate) mod alarms;
 mod personal;
 mod readings;
 mod recovery;
@@ -39,7 +40,9 @@ use tonic::transport::Endpoint;
 pub use self::personal::{PersonalGap, PersonalRecords};
 pub use self::recovery::promotion::Promotion;
 pub use self::recovery::recover;
-pub use self::status::{last_made_ms, last_off_site_ms, note_made, note_off_site, note_restore_test};
+pub use self::status::{
+    last_made_ms, last_off_site_ms, note_erasure_blocked, note_failure, note_made, note_off_site, note_restore_test,
+};
 pub(crate) use self::status::{last_restore_test_ms, restore_test_failed};
 use crate::access_log::Look;
 use crate::archive::transfer::is_cold;

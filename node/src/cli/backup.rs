@@ -1,6 +1,7 @@
 //! `portcullis cluster backup`, `list-backups` and `check-backup`.
 
 pub(super) mod jobs;
+mod mount;
 mod nodes;
 mod restore_test;
 
@@ -14,6 +15,7 @@ use portcullis_server::backup::{self, Backup, PersonalGap};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
+use self::mount::Mount;
 use self::nodes::RemoteNodes;
 pub use self::restore_test::TestRestoreArgs;
 pub(super) use self::restore_test::test_restore;
@@ -41,6 +43,12 @@ pub struct BackupArgs {
     /// Omit the raw readings, which make up most of a backup.
     #[arg(long)]
     without_readings: bool,
+    /// Omit the raw readings only if the cluster keeps them on several machines.
+    #[arg(long, conflicts_with = "without_readings")]
+    without_replicated_readings: bool,
+    /// The worker runs this backup, and raises the alarm about a failure itself.
+    #[arg(long, hide = true)]
+    job: bool,
     /// Number of days for which a store keeps the last backup of each day, in addition to the twelve newest [default:
     /// 14].
     #[arg(long, value_name = "DAYS")]
@@ -201,29 +209,103 @@ pub(super) async fn make(global: &GlobalOptions, output: &mut Output, args: &Bac
         .or_else(|| args.data_dir.clone())
         .unwrap_or_default();
     write_privately();
+    let mut args = args.clone();
+    args.without_readings |= args.without_replicated_readings && Box::pin(nodes::has_several_machines(&cluster)).await;
+    let alarm_dir = (!args.job && data_dir.join("meta/node").exists()).then(|| data_dir.clone());
+    let raise_alarm = move |cause: &str| {
+        if let Some(data_dir) = &alarm_dir {
+            warn_unrecorded(backup::note_failure(data_dir, Some(cause)));
+            // The failure of the backup is the one to report.
+            let _ = hand_back(data_dir);
+        }
+    };
+    let mount = Mount::of(&args.to);
+    let _watchdog = mount.as_ref().map(|mount| mount.watch(raise_alarm.clone()));
+    // Naming an existing backup is a usage error, and no fault of the destination.
+    let is_taken = url.is_none() && args.to.read_dir().is_ok_and(|mut entries| entries.next().is_some());
+    let exit = Box::pin(write(&cluster, output, &data_dir, &args, mount.as_ref())).await;
+    match &exit {
+        Ok(_) => warn_unrecorded(backup::note_failure(&data_dir, None)),
+        Err(_) if is_taken => {}
+        Err(failure) => raise_alarm(&failure.what),
+    }
+    hand_back(&data_dir)?;
+    exit
+}
+
+fn warn_unrecorded(recorded: anyhow::Result<()>) {
+    if let Err(error) = recorded {
+        remark(format!(
+            "The result could not be recorded for the node's alarms: {error:#}"
+        ));
+    }
+}
+
+/// Warns about a store that keeps what pruning deletes.
+fn report_protection(store: &Store, data_dir: &Path) {
+    let (protection, mut causes) = (store.protection(), Vec::new());
+    if protection.versioned {
+        causes
+            .push("the store is versioned, and needs a lifecycle rule such as NoncurrentVersionExpiration".to_owned());
+    }
+    if let Some(error) = &protection.delete_error {
+        causes.push(format!("the store did not delete {error}"));
+    }
+    let cause = causes.join("; ");
+    if !cause.is_empty() {
+        remark(format!(
+            "The backup was written, but erased data may stay in its store: {cause}."
+        ));
+    }
+    warn_unrecorded(backup::note_erasure_blocked(
+        data_dir,
+        protection.blocks_erasure().then_some(cause.as_str()),
+    ));
+}
+
+async fn write(
+    cluster: &Cluster,
+    output: &mut Output,
+    data_dir: &Path,
+    args: &BackupArgs,
+    mount: Option<&Mount>,
+) -> Result<Exit, Failure> {
     let now_ms = now_ms();
-    let store = url.map(Store::open).transpose().map_err(|error| failed(&error))?;
+    let store = store_url(&args.to)
+        .map(Store::open)
+        .transpose()
+        .map_err(|error| failed(&error))?;
+    if let Some(mount) = mount {
+        mount.check(
+            data_dir,
+            store.as_ref().is_some_and(|store| store.was_used_by(data_dir)),
+        )?;
+    }
     let off_site = args.off_site.unwrap_or(store.as_ref().is_some_and(Store::is_remote));
     let exit = match &store {
-        Some(store) => into_store(&cluster, output, (&data_dir, store), args, now_ms, off_site).await,
-        None => into_directory(&cluster, output, &data_dir, &args.to, !args.without_readings).await,
+        Some(store) => into_store(cluster, output, (data_dir, store), args, now_ms, off_site).await?,
+        None => into_directory(cluster, output, data_dir, &args.to, !args.without_readings).await?,
     };
+    if let Some(mount) = mount {
+        // The disk may have gone during the backup.
+        mount.check(data_dir, false)?;
+        warn_unrecorded(mount.remember(data_dir).context("recording the destination"));
+    }
     let note_off_site = |()| {
         if off_site {
-            backup::note_off_site(&data_dir, now_ms)
+            backup::note_off_site(data_dir, now_ms)
         } else {
             Ok(())
         }
     };
-    if matches!(exit, Ok(Exit::Ok))
-        && let Err(error) = backup::note_made(&data_dir, now_ms).and_then(note_off_site)
+    if exit == Exit::Ok
+        && let Err(error) = backup::note_made(data_dir, now_ms).and_then(note_off_site)
     {
         remark(format!(
             "The backup is complete, but could not be recorded in the node's metrics: {error:#}"
         ));
     }
-    hand_back(&data_dir)?;
-    exit
+    Ok(exit)
 }
 
 async fn into_store(
@@ -250,6 +332,9 @@ async fn into_store(
             (told["uploaded_bytes"], told["pruned"]) = (uploaded.into(), pruned.into());
             (told["lost_objects"], told["damage"]) = (json!(lost_objects), json!(damage));
             (told["off_site"], told["readings_unverified"]) = (off_site.into(), readings_unverified.into());
+            let protection = store.protection();
+            told["erasure_blocked"] = protection.blocks_erasure().into();
+            (told["versioned"], told["delete_error"]) = (protection.versioned.into(), json!(protection.delete_error));
             told
         },
         |layout| {
@@ -265,6 +350,7 @@ async fn into_store(
             ])
         },
     )?;
+    report_protection(store, data_dir);
     if readings_unverified > 0 {
         remark(format!(
             "{readings_unverified} raw readings are in the store but not verified yet; the next backup continues with them."
@@ -272,7 +358,7 @@ async fn into_store(
     }
     if let Some(first) = lost_objects.first() {
         remark(format!(
-            "The store had lost or damaged {} of its objects, such as {first}. This backup does not rely on them, but older ones may. Check the store's disks and expiry rules.",
+            "The store had lost or damaged {} of its objects, such as {first}. This backup does not rely on them, but older ones may. Check the store's disks, and its rules for expiry and archive tiers.",
             lost_objects.len()
         ));
     }

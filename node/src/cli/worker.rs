@@ -315,7 +315,7 @@ impl Worker {
         let mut command = Command::new(&self.program);
         match job.kind() {
             v1::JobKind::Backup => command
-                .args(["cluster", "backup", "--to", self.store_url.as_str()])
+                .args(["cluster", "backup", "--job", "--to", self.store_url.as_str()])
                 .arg(format!("--keep-days={}", self.keep_days))
                 .arg("--data-dir")
                 .arg(&self.data_dir),

@@ -108,7 +108,7 @@ pub enum AlarmKey {
     },
     /// Images are not being read.
     ImageReview(ReviewAlarm),
-    /// The worker's backups need attention.
+    /// Backups need attention.
     Backup(BackupAlarm),
 }
 
@@ -153,7 +153,7 @@ impl ReviewAlarm {
     }
 }
 
-/// The fault of the worker's backups.
+/// The fault of backups. Those without a node are about the worker's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum BackupAlarm {
     /// The last backup failed.
@@ -162,9 +162,13 @@ pub enum BackupAlarm {
     Overdue,
     /// The last test restore failed.
     TestFailed,
+    /// The last backup of this node by the command or the timer failed.
+    Node(NodeId),
+    /// The store of this node's last backup may keep erased data.
+    Erasure(NodeId),
 }
 
-canonical!(enum BackupAlarm { 1 => Failed, 2 => Overdue, 3 => TestFailed });
+canonical!(enum BackupAlarm { 1 => Failed, 2 => Overdue, 3 => TestFailed, 9 => Node(node), 10 => Erasure(node) });
 
 /// What needs attention after a restore.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -359,6 +363,8 @@ impl fmt::Display for AlarmKey {
             Self::Backup(BackupAlarm::Failed) => f.write_str("failed"),
             Self::Backup(BackupAlarm::Overdue) => f.write_str("overdue"),
             Self::Backup(BackupAlarm::TestFailed) => f.write_str("test-failed"),
+            Self::Backup(BackupAlarm::Node(node)) => write!(f, "node:{}", node.0),
+            Self::Backup(BackupAlarm::Erasure(node)) => write!(f, "erasure:{}", node.0),
             Self::Drift(chart) => write!(f, "{chart}"),
             Self::Node(node) | Self::Clock(node) | Self::Disk(node) | Self::Archive(node) | Self::Algorithm(node) => {
                 write!(f, "{}", node.0)
@@ -428,6 +434,11 @@ impl FromStr for AlarmKey {
             Some(("backup", "failed")) => Ok(Self::Backup(BackupAlarm::Failed)),
             Some(("backup", "overdue")) => Ok(Self::Backup(BackupAlarm::Overdue)),
             Some(("backup", "test-failed")) => Ok(Self::Backup(BackupAlarm::TestFailed)),
+            Some(("backup", rest)) => match rest.split_once(':') {
+                Some(("node", node)) => node.parse().map(BackupAlarm::Node).map(Self::Backup),
+                Some(("erasure", node)) => node.parse().map(BackupAlarm::Erasure).map(Self::Backup),
+                _ => Err(invalid()),
+            },
             Some(("lost", readings)) => readings.parse().map(Self::Lost).map_err(|_| invalid()),
             Some(("lost-personal", records)) => records.parse().map(Self::LostPersonal).map_err(|_| invalid()),
             Some(("account", user)) => user.parse().map(Self::Account),

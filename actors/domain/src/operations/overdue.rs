@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use crate::base::id::{InspectionNo, Timestamp};
 use crate::base::version::Rule;
-use crate::cluster::alarm::{ALARMS_MAX, AlarmKey};
+use crate::cluster::alarm::{ALARMS_MAX, AlarmKey, BackupAlarm};
 use crate::freight::equipment::EquipmentId;
 use crate::ledger::{Ledger, ScannerState};
 use crate::log::command::ClusterCommand;
@@ -38,6 +38,12 @@ pub fn alarm_changes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> V
     let causes = causes(ledger, deadlines, now);
     let over = ledger.alarms().iter().filter(|(key, _)| {
         use AlarmKey::{Backup, ImageReview, Manifest, Scan, Scanner, Storage, Transit, Undelivered};
+        // A member clears these itself.
+        if let Backup(BackupAlarm::Node(node) | BackupAlarm::Erasure(node)) = key
+            && ledger.roster().any(|(id, enrolment)| id == *node && !enrolment.removed)
+        {
+            return false;
+        }
         let own = matches!(
             key,
             Manifest(_) | Storage(_) | Transit(_) | Scan(_) | Scanner(_) | Undelivered(_) | ImageReview(_) | Backup(_)

@@ -183,6 +183,8 @@ pub(crate) fn remedy(alarm: &pb::Alarm) -> String {
         "alone" => say!("remedy-alone"),
         "lost" | "lost-personal" => say!("remedy-lost"),
         "archive" => say!("remedy-archive"),
+        "backup" if alarm.name.starts_with("backup:erasure:") => say!("remedy-backup-erasure"),
+        "backup" if alarm.name.starts_with("backup:node:") => say!("remedy-backup-node"),
         "backup" => say!("remedy-backup"),
         "security" => say!("remedy-security"),
         "account" => say!("remedy-account"),

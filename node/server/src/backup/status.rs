@@ -1,4 +1,5 @@
-//! The results of backups and test restores, kept in the data directory for the node's metrics. Times are milliseconds since 1970.
+//! The results of backups and test restores, kept in the data directory for the node's metrics and alarms.
+//! Times are milliseconds since 1970.
 
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt as _;
@@ -12,8 +13,12 @@ const OFF_SITE: &str = "meta/backup-off-site";
 const TEST_PASSED: &str = "meta/restore-test";
 /// 1 if the latest test restore failed.
 const TEST_FAILED: &str = "meta/restore-test-failed";
+/// Why the latest backup failed; absent if it did not. `portcullis-backup-failed.service` writes it too.
+pub(super) const FAILURE: &str = "meta/backup-failure";
+/// Why the store of the latest backup may keep erased data; absent if it does not.
+pub(super) const ERASURE_BLOCKED: &str = "meta/backup-erasure-blocked";
 
-fn write(path: &Path, value: u64) -> anyhow::Result<()> {
+fn write(path: &Path, value: impl std::fmt::Display) -> anyhow::Result<()> {
     let written = StdDisk.publish(path, format!("{value}\n").as_bytes());
     // The node has to read it also if root made the backup.
     let written = written.and_then(|()| std::fs::set_permissions(path, Permissions::from_mode(0o644)));
@@ -38,6 +43,32 @@ pub fn note_made(data_dir: &Path, at_ms: u64) -> anyhow::Result<()> {
 /// When the data directory cannot be written.
 pub fn note_off_site(data_dir: &Path, at_ms: u64) -> anyhow::Result<()> {
     write(&data_dir.join(OFF_SITE), at_ms)
+}
+
+fn write_or_remove(path: &Path, text: Option<&str>) -> anyhow::Result<()> {
+    match text {
+        Some(text) => write(path, text),
+        None if path.exists() => StdDisk
+            .remove(path)
+            .with_context(|| format!("deleting {}", path.display())),
+        None => Ok(()),
+    }
+}
+
+/// Records why a backup failed, or that it did not. The node raises or clears its alarm.
+///
+/// # Errors
+/// When the data directory cannot be written.
+pub fn note_failure(data_dir: &Path, cause: Option<&str>) -> anyhow::Result<()> {
+    write_or_remove(&data_dir.join(FAILURE), cause)
+}
+
+/// Records why a store may keep erased data, or that it does not. The node raises or clears its alarm.
+///
+/// # Errors
+/// When the data directory cannot be written.
+pub fn note_erasure_blocked(data_dir: &Path, cause: Option<&str>) -> anyhow::Result<()> {
+    write_or_remove(&data_dir.join(ERASURE_BLOCKED), cause)
 }
 
 /// Records the result of a test restore.

@@ -12,7 +12,7 @@ use super::startup::{Peers, Startup};
 use crate::access::grant_first_administrator;
 use crate::personal::PersonalData;
 use crate::tasks::{Tasks, supervise};
-use crate::{alarms, losses, members, overdue, retention};
+use crate::{alarms, backup, losses, members, overdue, retention};
 
 /// Starts the tasks and returns the node's readiness. The order matters: see `Process::start`.
 pub(super) fn start(
@@ -156,6 +156,14 @@ fn start_maintenance(startup: &Startup, peers: &Peers, personal: &PersonalData) 
         stop,
         [consensus, heartbeats],
         alarms::watch(consensus, heartbeats, stop)
+    );
+    let data_dir = &config.node.data_dir;
+    supervise!(
+        tasks,
+        "backup-alarms",
+        stop,
+        [data_dir, platform, consensus],
+        backup::alarms::watch(data_dir, platform, consensus, stop)
     );
     let (port_time, deadlines) = (&startup.port_time, config.visits.deadlines());
     supervise!(

@@ -1,5 +1,7 @@
 //! What a backup requests from the running nodes.
 
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
@@ -143,4 +145,41 @@ async fn only(cluster: &Cluster, node: NodeId, timeout: Duration) -> anyhow::Res
     let found = status.nodes.iter().find(|known| known.id == node.0);
     let found = found.with_context(|| format!("{node} is not a member of the cluster at this endpoint"))?;
     Ok(Nodes::new([found.address.as_str()], timeout)?)
+}
+
+/// Whether readings are kept on more than one machine. False if that is unknown, so that a backup includes them.
+pub(super) async fn has_several_machines(cluster: &Cluster) -> bool {
+    let Ok(status) = cluster.status().await else {
+        return false;
+    };
+    let Some(copies) = readings::copies(cluster).await else {
+        return false;
+    };
+    let keepers = status
+        .nodes
+        .iter()
+        .filter(|node| copies.nodes.iter().any(|keeper| keeper.node == node.id));
+    count_hosts(keepers.map(|node| node.address.as_str())) > 1
+}
+
+fn count_hosts<'a>(addresses: impl Iterator<Item = &'a str>) -> usize {
+    let hosts = addresses.map(|address| match address.parse::<SocketAddr>() {
+        Ok(socket) if socket.ip().is_loopback() => "localhost",
+        _ => address.rsplit_once(':').map_or(address, |(host, _)| host),
+    });
+    BTreeSet::from_iter(hosts).len()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn nodes_on_one_host_are_one_machine() {
+        assert_eq!(count_hosts(["127.0.0.2:1", "[::1]:2", "localhost:3"].into_iter()), 1);
+        assert_eq!(
+            count_hosts(["a.example:1", "a.example:2", "b.example:1"].into_iter()),
+            2
+        );
+    }
 }

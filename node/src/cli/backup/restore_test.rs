@@ -43,6 +43,13 @@ pub(in crate::cli) async fn test_restore(output: &mut Output, args: &TestRestore
         .map(|config| config.node.data_dir)
         .or_else(|| args.data_dir.clone());
     write_privately();
+    let node_dir = data_dir.clone();
+    let record_hang = move |_: &str| {
+        if let Some(data_dir) = node_dir {
+            super::warn_unrecorded(backup::note_restore_test(&data_dir, now_ms(), false));
+        }
+    };
+    let _watchdog = super::Mount::of(Path::new(&args.from)).map(|mount| mount.watch(record_hang));
     let mut lost = Vec::new();
     let result = run(output, args, data_dir.as_deref(), &mut lost).await;
     if let Some(data_dir) = data_dir.filter(|data_dir| data_dir.join("meta/node").exists()) {

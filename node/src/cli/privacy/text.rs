@@ -238,7 +238,7 @@ pub(super) fn erasure(done: &v1::ErasePersonalDataResponse, layout: Layout) -> S
             list(&done.watch_lists)
         ));
     }
-    lines.push("Existing backups keep the data until they are deleted; see docs/privacy.md.".to_owned());
+    lines.push("Existing backups keep the data until they are deleted, which a versioned or locked bucket can prevent; see docs/privacy.md.".to_owned());
     lines
         .iter()
         .map(|line| layout.paragraph(line))

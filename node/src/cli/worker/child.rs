@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 use std::process::Stdio;
+use std::time::Duration;
 
 use portcullis_domain::manifest::TEXT_MAX;
 use portcullis_proto::v1::update_job_request::Progress;
@@ -14,6 +15,8 @@ use crate::output::remark;
 
 const KEPT_LINES: usize = 30;
 const ERROR_PREFIX: &str = "error: ";
+/// How long a process may stay silent after its error. One that is blocked on a hung mount may never exit.
+const EXIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(super) async fn run(mut command: Command, progress: &watch::Sender<Progress>) -> Result<(), Failure> {
     let failed = |error: std::io::Error| Failure::new(Exit::Error, format!("cannot run the job's process: {error}"));
@@ -22,10 +25,17 @@ pub(super) async fn run(mut command: Command, progress: &watch::Sender<Progress>
         .stdout(Stdio::null())
         .stderr(Stdio::piped());
     let mut child = command.kill_on_drop(true).spawn().map_err(failed)?;
-    let mut messages = VecDeque::new();
+    let mut messages = VecDeque::<String>::new();
     if let Some(stderr) = child.stderr.take() {
         let mut lines = BufReader::new(stderr).lines();
-        while let Some(line) = lines.next_line().await.map_err(failed)? {
+        loop {
+            let has_failed = messages.front().is_some_and(|first| first.starts_with(ERROR_PREFIX));
+            let line = match tokio::time::timeout(EXIT_TIMEOUT, lines.next_line()).await {
+                Ok(line) => line.map_err(failed)?,
+                Err(_) if has_failed => return Err(Failure::new(Exit::Error, cause(&Vec::from(messages).join("\n")))),
+                Err(_) => continue,
+            };
+            let Some(line) = line else { break };
             remark(&line);
             if let Some(step) = parse_progress(&line) {
                 progress.send_replace(step);

@@ -20,6 +20,7 @@ fn samples() -> Vec<AlarmKey> {
     let mut subjects = ids.to_vec();
     for id in &ids {
         subjects.extend((0..=u8::MAX).map(|variant| [id.as_slice(), &[variant]].concat()));
+        subjects.extend((0..=u8::MAX).map(|variant| [&[variant][..], id.as_slice()].concat()));
     }
     let mut all = Vec::new();
     for tag in 0..=u8::MAX {
@@ -43,7 +44,7 @@ fn pattern(key: &AlarmKey) -> String {
     let subject = subject.unwrap_or_else(|| panic!("{prefix} is missing from: {usage}"));
     match subject.starts_with('<') && subject != "<kind>" {
         true => format!("{prefix}{}", subject.replace(['<', '>'], "").to_uppercase()),
-        false => key.to_string(),
+        false => key.to_string().replace(":1", ":ID"),
     }
 }
 

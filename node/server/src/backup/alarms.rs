@@ -1,0 +1,58 @@
+//! On every node: raises and clears the alarms that its backups have recorded in the data directory.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use portcullis_consensus::Consensus;
+use portcullis_domain::alarm::{AlarmKey, BackupAlarm};
+use portcullis_domain::command::{ClusterCommand, CommandBody};
+use portcullis_domain::id::NodeId;
+use portcullis_domain::ledger::Ledger;
+use portcullis_domain::manifest::TEXT_MAX;
+use tokio_util::sync::CancellationToken;
+
+use super::status::{ERASURE_BLOCKED, FAILURE};
+use crate::actor_ports::unstamped;
+use crate::platform::Platform;
+
+const INTERVAL: Duration = Duration::from_secs(5);
+
+pub(crate) async fn watch(data_dir: PathBuf, platform: Platform, consensus: Consensus, stop: CancellationToken) {
+    let node = NodeId(consensus.node());
+    while tokio::time::timeout(INTERVAL, stop.cancelled()).await.is_err() {
+        for (file, alarm, summary) in [
+            (FAILURE, BackupAlarm::Node(node), "failed"),
+            (ERASURE_BLOCKED, BackupAlarm::Erasure(node), "may keep erased data"),
+        ] {
+            let (disk, path) = (platform.disk.clone(), data_dir.join(file));
+            let read = move || disk.exists(&path).then(|| disk.read(&path)).transpose();
+            let Ok(cause) = platform.blocking.run(read).await else {
+                continue;
+            };
+            let detail = cause.map(|cause| {
+                format!(
+                    "the backup of {node} {summary}: {}",
+                    String::from_utf8_lossy(&cause).trim()
+                )
+            });
+            if let Some(command) = consensus.peek(|ledger| change(ledger, AlarmKey::Backup(alarm), detail)) {
+                // A failure is retried with the next check.
+                let command = unstamped(CommandBody::Cluster(command), String::new());
+                let _ = stop.run_until_cancelled(consensus.propose(vec![command])).await;
+            }
+        }
+    }
+}
+
+fn change(ledger: &Ledger, alarm: AlarmKey, detail: Option<String>) -> Option<ClusterCommand> {
+    match (detail, ledger.alarms().stands(&alarm)) {
+        (Some(mut detail), false) if alarm.since().number() <= ledger.version() && !ledger.alarms().is_full() => {
+            while detail.len() > TEXT_MAX {
+                detail.pop();
+            }
+            Some(ClusterCommand::RaiseAlarm { alarm, detail })
+        }
+        (None, true) => Some(ClusterCommand::ClearAlarm { alarm }),
+        _ => None,
+    }
+}

@@ -1,0 +1,185 @@
+//! Detects that the file system of a backup's destination has vanished or hangs.
+
+use std::fs;
+use std::os::unix::ffi::OsStrExt as _;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::time::Duration;
+
+use portcullis_domain::id::{ClusterId, Digest};
+
+use super::store_url;
+use crate::failure::{Exit, Failure};
+use crate::output::remark;
+
+/// An operator creates this file to accept a new, empty destination. Unlike a flag, it also reaches the timer and the worker, and
+/// the next backup uses it up.
+const NEW_STORE: &str = "portcullis-new-store";
+const PROBE_INTERVAL: Duration = Duration::from_secs(2);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// The directory that receives backups: a store, or the parent of a full backup.
+pub(super) struct Mount {
+    directory: PathBuf,
+    is_store: bool,
+}
+
+/// Watches a file system until it is dropped.
+pub(super) struct Watchdog {
+    _stop: mpsc::Sender<()>,
+}
+
+impl Watchdog {
+    fn start(probe: impl Fn() + Send + 'static, timeout: Duration, on_hang: impl FnOnce() + Send + 'static) -> Self {
+        let ((stop, stopped), (beat, beats)) = (mpsc::channel::<()>(), mpsc::channel::<()>());
+        std::thread::spawn(move || {
+            loop {
+                probe();
+                if beat.send(()).is_err() || stopped.recv_timeout(PROBE_INTERVAL) != Err(RecvTimeoutError::Timeout) {
+                    return;
+                }
+            }
+        });
+        std::thread::spawn(move || {
+            loop {
+                match beats.recv_timeout(timeout) {
+                    Ok(()) => {}
+                    Err(RecvTimeoutError::Timeout) => return on_hang(),
+                    Err(RecvTimeoutError::Disconnected) => return,
+                }
+            }
+        });
+        Self { _stop: stop }
+    }
+}
+
+impl Mount {
+    /// None for a bucket. Does not touch the file system.
+    pub(super) fn of(destination: &Path) -> Option<Self> {
+        let url = store_url(destination);
+        let directory = match url {
+            Some(url) => url::Url::parse(url)
+                .ok()
+                .filter(|url| url.scheme() == "file")?
+                .to_file_path()
+                .ok()?,
+            None => std::path::absolute(destination).ok()?.parent()?.to_owned(),
+        };
+        Some(Self {
+            directory: directory.components().collect(),
+            is_store: url.is_some(),
+        })
+    }
+
+    /// If the file system hangs, passes the cause to `record` and ends the process, because a blocked system call cannot be cancelled.
+    pub(super) fn watch(&self, record: impl FnOnce(&str) + Send + 'static) -> Watchdog {
+        let directory = self.directory.clone();
+        let cause = format!(
+            "{} has not responded for {} s; check its mount and its file server",
+            directory.display(),
+            PROBE_TIMEOUT.as_secs()
+        );
+        let probe = move || {
+            // Clients of network file systems cache listings, but not the free space.
+            let _ = rustix::fs::statvfs(directory.as_path());
+            let _ = fs::read_dir(&directory).map(|mut entries| entries.next());
+        };
+        Watchdog::start(probe, PROBE_TIMEOUT, move || {
+            record(&cause);
+            remark(format!("error: {cause}"));
+            std::process::exit(1);
+        })
+    }
+
+    /// The file that holds the mount point at the time of the last backup.
+    fn record(&self, data_dir: &Path) -> PathBuf {
+        let name = Digest::of(self.directory.as_os_str().as_bytes()).to_string();
+        let kind = if self.is_store { "store" } else { "parent" };
+        data_dir.join(format!("meta/backup-{kind}-{}", &name[..16]))
+    }
+
+    /// Device numbers change with each mount, so a file system is identified by the top directory that it has on this path.
+    fn mount_point(&self) -> Option<PathBuf> {
+        let real = self.directory.ancestors().find_map(|path| path.canonicalize().ok())?;
+        let device = |path: &Path| path.metadata().ok().map(|metadata| metadata.dev());
+        let own = device(&real);
+        real.ancestors()
+            .take_while(|path| device(path) == own)
+            .last()
+            .map(Path::to_owned)
+    }
+
+    /// Fails if the directory has had a backup, and is now empty or unmounted. `was_used` covers backups by earlier releases.
+    pub(super) fn check(&self, data_dir: &Path, was_used: bool) -> Result<(), Failure> {
+        let before = fs::read_to_string(self.record(data_dir)).ok().map(PathBuf::from);
+        let marker = self.directory.join(NEW_STORE);
+        if (before.is_none() && !was_used) || marker.exists() {
+            return Ok(());
+        }
+        let is_cluster = |entry: fs::DirEntry| entry.file_name().to_string_lossy().parse::<ClusterId>().is_ok();
+        let is_empty =
+            self.is_store && fs::read_dir(&self.directory).is_ok_and(|entries| !entries.flatten().any(is_cluster));
+        let what = match before.zip(self.mount_point()) {
+            Some((before, now)) if before != now && before.starts_with(&now) => {
+                format!("{} is no longer mounted", before.display())
+            }
+            _ if is_empty => format!("{} had backups and now has none", self.directory.display()),
+            _ => return Ok(()),
+        };
+        Err(
+            Failure::new(Exit::Error, format!("{what}; mount its disk")).next(format!(
+                "or, to start a new store there, create the file {}",
+                marker.display()
+            )),
+        )
+    }
+
+    /// Records that a backup was written.
+    pub(super) fn remember(&self, data_dir: &Path) -> std::io::Result<()> {
+        fs::write(
+            self.record(data_dir),
+            self.mount_point().unwrap_or_default().as_os_str().as_bytes(),
+        )?;
+        let marker = self.directory.join(NEW_STORE);
+        if marker.exists() {
+            fs::remove_file(marker)
+        } else {
+            Ok(())
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_blocked_probe_is_reported() {
+        let ((_unblock, blocked), (report, reported)) = (mpsc::channel::<()>(), mpsc::channel());
+        let probe = move || blocked.recv().unwrap_or_default();
+        let _watchdog = Watchdog::start(probe, Duration::from_millis(1), move || report.send(()).unwrap());
+        assert_eq!(reported.recv_timeout(PROBE_TIMEOUT), Ok(()));
+    }
+
+    #[test]
+    fn a_former_mount_point_takes_no_full_backup_until_it_is_marked_as_new() {
+        let work = tempfile::tempdir().unwrap();
+        let root = work.path().canonicalize().unwrap();
+        fs::create_dir(root.join("meta")).unwrap();
+        let mount = Mount::of(&root.join("monday")).unwrap();
+        assert!(mount.check(&root, false).is_ok());
+        fs::write(mount.record(&root), root.as_os_str().as_bytes()).unwrap();
+        assert!(
+            mount
+                .check(&root, false)
+                .unwrap_err()
+                .what
+                .contains("no longer mounted")
+        );
+        fs::write(root.join(NEW_STORE), "").unwrap();
+        assert!(mount.check(&root, false).is_ok());
+        mount.remember(&root).unwrap();
+        assert!(!root.join(NEW_STORE).exists() && mount.check(&root, false).is_ok());
+    }
+}
