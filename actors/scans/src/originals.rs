@@ -28,6 +28,9 @@ use crate::{fingerprint, numbered, sensor_evidence, trailer};
 /// A container of at least this length does not share a trailer, in millimetres.
 const LONG_MM: f64 = 9_000.0;
 
+/// Computed one at a time, because the readings of an image are large.
+type Results<'a> = Box<dyn Iterator<Item = (Measured, Option<Derivation>)> + 'a>;
+
 /// The decoded images and portal records of one record.
 #[derive(Debug)]
 pub struct Originals {
@@ -257,7 +260,13 @@ impl Originals {
     /// Like [`Self::measure`]. For an intact image, also returns how to compute its readings again, so that they need not be stored.
     pub fn measure_with_derivations(&self, subject: &Subject<'_>) -> Vec<(Measured, Option<Derivation>)> {
         let severity = |(one, _): &(Measured, _)| subject.severity(&one.evidence);
-        let images = self.images.iter().filter_map(|image| {
+        let by_sensor = self.measure_each_file(subject).into_iter();
+        by_sensor.filter_map(|results| results.max_by_key(severity)).collect()
+    }
+
+    /// The result of every file, by sensor: X-ray, portal, weighbridge and camera.
+    pub fn measure_each_file<'a>(&'a self, subject: &'a Subject<'a>) -> [Results<'a>; 4] {
+        let images = self.images.iter().filter_map(move |image| {
             let (measured, recipe) = self.measure_image(image, subject)?;
             let files = image.files.clone();
             // Repairs may change between releases, so their result has to be stored.
@@ -267,7 +276,7 @@ impl Originals {
             ))
         });
         // A portal cannot tell the containers of a trailer apart.
-        let passes = self.passes.iter().filter_map(|pass| {
+        let passes = self.passes.iter().filter_map(move |pass| {
             let readings = pass.clone().into_readings();
             let evidence = subject.evidence(Modality::Radiation, &readings, subject.declared)?;
             Some((Measured { evidence, readings }, None))
@@ -278,13 +287,12 @@ impl Originals {
             .filter_map(|file| Some((file.measure(subject)?, None)));
         let (weighings, numbers) =
             others.partition::<Vec<_>, _>(|(one, _)| one.evidence.modality == Modality::Weighbridge);
-        let worst = [
-            images.max_by_key(severity),
-            passes.max_by_key(severity),
-            weighings.into_iter().max_by_key(severity),
-            numbers.into_iter().max_by_key(severity),
-        ];
-        worst.into_iter().flatten().collect()
+        [
+            Box::new(images),
+            Box::new(passes),
+            Box::new(weighings.into_iter()),
+            Box::new(numbers.into_iter()),
+        ]
     }
 
     /// Compares a weighing that is too heavy for its container with both containers of the trailer. None unless their declared total

@@ -1,13 +1,16 @@
 //! Inspections as their events tell them: closed ones are in the decision log alone, and are rebuilt from it.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 use portcullis_consensus::{Consensus, ReadError};
 use portcullis_domain::codec;
 use portcullis_domain::event::{Event, Leaf};
-use portcullis_domain::id::{EntryNo, InspectionNo};
+use portcullis_domain::id::{Digest, EntryNo, InspectionNo};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::rebuilding::rebuild;
 use portcullis_domain::retention::{DeletionRule, Fate};
+use portcullis_domain::scan::Scan;
 
 /// The most events of one inspection. With at most 256 pieces of evidence and a few passes an ordinary one has some ten.
 const COURSE_MAX: usize = 10_000;
@@ -48,14 +51,32 @@ pub async fn read(consensus: &Consensus, no: InspectionNo) -> Result<Option<(Ins
     if course.is_empty() {
         return Ok(None);
     }
+    Ok(Some((replay(no, &course)?, course)))
+}
+
+/// An inspection as it was after these events, which start with its first.
+pub(crate) fn replay(no: InspectionNo, course: &[(u64, Bytes)]) -> Result<Inspection, CourseError> {
     let damaged = |why: String| CourseError::Damaged(format!("the log about {no}: {why}"));
     let mut leaves = Vec::with_capacity(course.len());
-    for (entry, bytes) in &course {
+    for (entry, bytes) in course {
         let leaf: Leaf = codec::from_bytes(bytes).map_err(|error| damaged(format!("entry {entry}: {error}")))?;
         leaves.push((EntryNo(*entry), leaf));
     }
-    let inspection = rebuild(leaves).map_err(|error| damaged(error.to_string()))?;
-    Ok(Some((inspection, course)))
+    rebuild(leaves).map_err(|error| damaged(error.to_string()))
+}
+
+/// Every revision and analysis of an inspection's scans: the position of its event, the scan, and the raw readings that it names.
+pub(crate) fn logged_scans(course: &Course) -> Vec<(usize, Arc<Scan>, Vec<Digest>)> {
+    let scans = course.iter().enumerate().filter_map(|(at, (_, leaf))| {
+        let event = codec::from_bytes::<Leaf>(leaf).ok()?.event;
+        match &event {
+            Event::RecordReceived { scan, .. } | Event::ScanRecorded { scan, .. } => {
+                Some((at, Arc::clone(scan), event.readings()))
+            }
+            _ => None,
+        }
+    });
+    scans.collect()
 }
 
 /// What took the readings of an inspection from the nodes' disks.

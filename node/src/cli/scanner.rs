@@ -85,6 +85,9 @@ Example:
         #[arg(long, value_name = "DIR")]
         to: Option<PathBuf>,
     },
+    /// List the scans and passes whose images or other readings are lost.
+    #[command(after_help = "Example:\n  portcullis scanner lost")]
+    Lost,
     /// Assign a scan to the container that it really shows.
     #[command(after_help = "\
 Example:
@@ -237,6 +240,7 @@ pub(super) async fn run(global: &GlobalOptions, output: &mut Output, args: &Scan
             )?;
             Ok(Exit::Ok)
         }
+        ScannerCommand::Lost => Box::pin(super::import::lost::list(&global.cluster()?, output)).await,
         ScannerCommand::Show { inspection, to } => show(&global.cluster()?, output, &inspection, to).await,
         ScannerCommand::Identify {
             inspection,

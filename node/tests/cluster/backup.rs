@@ -1,6 +1,7 @@
 //! A node's folder is backed up, while it runs or after it has stopped, and restored as a new cluster, which serves what the old one
 //! knew.
 
+mod lost_images;
 mod verified;
 
 use std::path::Path;

@@ -79,8 +79,9 @@ async fn submit(api: &ApiClient, frame: &Frame, sent: &Received) -> Result<Marku
     Ok(html! {
         div.notice #upload-summary role="status" {
             p { (say!("upload-scan-stored", time = typed::short_date(stored.captured_at_ms))) }
+            @if stored.restored > 0 { p { (say!("upload-scan-restored")) } }
             @for part in &stored.parts {
-                p { (results::link(frame, &part.equipment_id, Some(part.inspection))) @if part.known { ": " (say!("upload-row-duplicate")) } }
+                p { (results::link(frame, &part.equipment_id, Some(part.inspection))) @if part.known && stored.restored == 0 { ": " (say!("upload-row-duplicate")) } }
             }
         }
         p { (say!("upload-scan-second-person")) }

@@ -60,6 +60,7 @@ upload-scanner = Scanner
 upload-scan-numbers = Containernummer, falls nicht im Datensatz oder Dateinamen
 upload-scan-time = Zeit des Scans, falls nicht im Datensatz
 upload-scan-send = Scan hochladen
+upload-scan-restored = Verlorene Dateien dieses Scans wurden wiederhergestellt.
 upload-scan-stored = Der Scan vom { $time } ist gespeichert für:
 upload-scan-source = { $scanner }, hochgeladen von { $name }
 

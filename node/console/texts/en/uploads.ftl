@@ -60,6 +60,7 @@ upload-scanner = Scanner
 upload-scan-numbers = Container number, unless the record or file name has it
 upload-scan-time = Time of the scan, unless the record has it
 upload-scan-send = Upload scan
+upload-scan-restored = Lost files of this scan were restored.
 upload-scan-stored = The scan of { $time } is stored for:
 upload-scan-source = { $scanner }, uploaded by { $name }
 

@@ -172,10 +172,10 @@ fn report(
     response: &v1::SubmitScanResponse,
 ) -> Result<(), Failure> {
     let (at_ms, scanner, problems) = (time::now(), &record.scanner, &record.problems);
-    let result = if response.parts.iter().all(|part| part.known) {
-        "known"
-    } else {
-        "recorded"
+    let result = match response.parts.iter().all(|part| part.known) {
+        true if response.restored > 0 => "restored",
+        true => "known",
+        false => "recorded",
     };
     let json = || {
         let parts = to_json("SubmitScanResponse", response)["parts"].take();

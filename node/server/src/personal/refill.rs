@@ -157,6 +157,18 @@ impl PersonalData {
         wanted.map(Arc::new).collect()
     }
 
+    /// Replicates those records that the log names and this node lacks, and returns their number. Erased ones stay erased.
+    pub(crate) async fn restore(&self, records: Vec<Arc<Record>>) -> Result<usize, Status> {
+        let wanted = self.read(move |store| wanted_among(store, records)).await;
+        let wanted = wanted.map_err(not_applied)?;
+        let count = wanted.len();
+        if count > 0 {
+            self.store(wanted).await?;
+            self.0.hurry.notify_one();
+        }
+        Ok(count)
+    }
+
     /// Replicates those records of a stream that this node lacks, and returns their number.
     pub(crate) async fn import(
         &self,
@@ -169,13 +181,8 @@ impl PersonalData {
             bytes += next.as_ref().map_or(0, |record| record.bytes().len());
             batch.extend(next.map(Arc::new));
             if ended || bytes >= BATCH_BYTES || batch.len() >= IDS_MAX {
-                let records = std::mem::take(&mut batch);
-                let wanted = self.read(move |store| wanted_among(store, records)).await;
-                let wanted = wanted.map_err(not_applied)?;
-                (imported, bytes) = (imported + wanted.len() as u64, 0);
-                if !wanted.is_empty() {
-                    self.store(wanted).await?;
-                }
+                imported += self.restore(std::mem::take(&mut batch)).await? as u64;
+                bytes = 0;
             }
             if ended {
                 self.0.hurry.notify_one();

@@ -18,7 +18,8 @@ use tonic::{Status, Streaming};
 
 use super::closed::unreadable;
 use super::{AGAIN_AFTER, Core, ReadingExpander, absent, failed_read};
-use crate::closed::{course, deletion};
+use crate::access::Caller;
+use crate::closed::{self, course, deletion, logged_scans};
 
 /// How long another node may take to say how far it is.
 const ANSWER: Duration = Duration::from_secs(1);
@@ -28,6 +29,8 @@ const LOOK: Duration = Duration::from_millis(250);
 const CHECK_LAG: u64 = 2_048;
 /// Missing personal records in one page.
 const PAGE: u32 = 1_024;
+/// Lost readings in one page with descriptions, each of which reads an inspection from the log.
+const DESCRIBED_PAGE: usize = 100;
 
 impl Core {
     /// Refuses to remove a node that is down while some reading may be on no node that is up. One that is up gives its readings away
@@ -143,6 +146,7 @@ impl Core {
 
     pub(super) async fn lost_readings(
         &self,
+        caller: &Caller,
         request: pb::ListLostReadingsRequest,
     ) -> Result<pb::ListLostReadingsResponse, Status> {
         let after = match request.after[..].try_into() {
@@ -160,10 +164,40 @@ impl Core {
         let encode = |(digest, inspection): (Digest, InspectionNo)| pb::LostReading {
             digest: digest.0.to_vec().into(),
             inspection: inspection.0,
+            ..Default::default()
         };
-        Ok(pb::ListLostReadingsResponse {
-            readings: lost.into_iter().map(encode).collect(),
-        })
+        let mut readings = Vec::from_iter(lost.into_iter().map(encode));
+        if request.describe {
+            readings.truncate(DESCRIBED_PAGE);
+            for reading in &mut readings {
+                self.describe_lost(caller, reading).await?;
+            }
+        }
+        Ok(pb::ListLostReadingsResponse { readings })
+    }
+
+    async fn describe_lost(&self, caller: &Caller, lost: &mut pb::LostReading) -> Result<(), Status> {
+        let read = closed::read(&self.consensus, InspectionNo(lost.inspection)).await;
+        let read = read.map_err(|error| unreadable(&error))?;
+        let Some((case, events)) = read.filter(|(case, _)| self.reader(caller).covers(&case.terminal)) else {
+            return Ok(());
+        };
+        let digest = Digest(lost.digest[..].try_into().unwrap_or_default());
+        lost.equipment_id = case.equipment.to_string();
+        if let Some(one) = case.evidence.iter().find(|one| one.evidence.digest == digest)
+            && let Some(range) = &one.evidence.readings
+        {
+            (lost.device, lost.captured_at_ms) = (range.device.to_string(), one.evidence.captured_at.0);
+        }
+        if let Some((_, scan, _)) = logged_scans(&events)
+            .into_iter()
+            .find(|(_, _, named)| named.contains(&digest))
+            && let Some(scanner) = scan.origin.scanner()
+        {
+            lost.scan = scan.id.0.to_vec().into();
+            (lost.device, lost.captured_at_ms) = (scanner.to_string(), scan.captured_at.0);
+        }
+        Ok(())
     }
 
     /// Whether any event of an inspection names this blob. That includes the original files of its scans, in every revision.

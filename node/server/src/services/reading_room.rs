@@ -7,7 +7,8 @@ mod reviewed;
 use portcullis_consensus::View;
 use portcullis_domain::command::{ExternalBody, ImageReviewCommand};
 use portcullis_domain::id::{Digest, EntryNo, Principal};
-use portcullis_domain::image_review::{ImageReport, ImageReview, ReviewGround};
+use portcullis_domain::image_review::{ImageReport, ImageReview, ImageVerdict, ReviewGround};
+use portcullis_domain::outcome::{Refusal, RefusalReason};
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::reading_room_service_server::ReadingRoomService;
 use portcullis_wire::context::Context;
@@ -87,6 +88,7 @@ impl ReadingRoomService for Gateway {
         let mut request = request.into_inner();
         let context = asked.context(&mut request.context)?;
         let report = self.seal_report(request.report).await?;
+        Box::pin(self.check_image_exists(EntryNo(request.review), &report, &asked)).await?;
         let command = ImageReviewCommand::Read {
             review: EntryNo(request.review),
             report,
@@ -107,6 +109,7 @@ impl ReadingRoomService for Gateway {
         let mut request = request.into_inner();
         let context = asked.context(&mut request.context)?;
         let (review, report) = (EntryNo(request.review), self.seal_report(request.report).await?);
+        Box::pin(self.check_image_exists(review, &report, &asked)).await?;
         // The check of the caller's terminal needs the review.
         self.core.view(pb::Consistency::Lease.into(), &asked).await?;
         let command = context.command(ExternalBody::ImageReview(ImageReviewCommand::Arbitrate {
@@ -203,6 +206,37 @@ impl ReadingRoomService for Gateway {
 }
 
 impl Gateway {
+    /// Refuses to clear an image that nobody can see. The ledger cannot check this, because it does not know what the disks hold.
+    async fn check_image_exists(&self, review: EntryNo, report: &ImageReport, asked: &Asked) -> Result<(), Status> {
+        if report.verdict != ImageVerdict::Clear {
+            return Ok(());
+        }
+        let Viewed { view, .. } = self.core.view(pb::Consistency::Lease.into(), asked).await?;
+        // The ledger refuses the verdict, or answers its retry.
+        let Some(open) = view.ledger.open_review(review) else {
+            return Ok(());
+        };
+        let case = find(&self.core, &view, open.inspection.0).await?;
+        let mut views = Vec::from_iter(case.review_evidence(&open.review).iter().map(|one| one.evidence.digest));
+        if views.is_empty() {
+            views.extend(open.review.task.views.iter().map(|(_, digest)| *digest));
+        }
+        for digest in views {
+            if !self.scans.is_available(digest).await? {
+                let why = format!(
+                    "the image of review {review} is lost, so it cannot be cleared; have its files submitted again, or call it \
+                     unreadable, so that officers order a rescan or an examination"
+                );
+                return Err(status::refused(&Refusal::new(
+                    RefusalReason::InvalidArgument,
+                    "verdict",
+                    why,
+                )));
+            }
+        }
+        Ok(())
+    }
+
     /// Decodes a report, and puts its texts into the personal data store.
     async fn seal_report(&self, report: Option<pb::ImageReport>) -> Result<ImageReport, Status> {
         let (mut report, note) = decode_image_report(report).map_err(|invalid| status::invalid(&invalid))?;

@@ -108,7 +108,9 @@ impl ReadingService for Gateway {
             let why = match request.here {
                 true => format!("readings {digest} are not on this node"),
                 false => {
-                    format!("readings {digest} are on no node of the cluster; the port's rules may have deleted them")
+                    format!(
+                        "readings {digest} are on no node of the cluster; they are lost, or the port's rules may have deleted them"
+                    )
                 }
             };
             return Err(status::reading_missing(field, &why));
@@ -183,7 +185,11 @@ impl ReadingService for Gateway {
         &self,
         request: Request<pb::ListLostReadingsRequest>,
     ) -> Result<Response<pb::ListLostReadingsResponse>, Status> {
-        self.core.lost_readings(request.into_inner()).await.map(Response::new)
+        let caller = Caller::of(&request);
+        self.core
+            .lost_readings(&caller, request.into_inner())
+            .await
+            .map(Response::new)
     }
 
     async fn import_reading(

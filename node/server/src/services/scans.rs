@@ -8,6 +8,7 @@ mod interpretation;
 mod plates;
 mod reanalysis;
 mod records;
+mod repair;
 mod stored;
 mod upload;
 

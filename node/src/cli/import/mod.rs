@@ -1,5 +1,6 @@
 //! `portcullis cluster import`: recovers lost raw readings and personal records from a data directory or from backups.
 
+pub(super) mod lost;
 mod personal;
 mod readings;
 
@@ -55,6 +56,9 @@ pub(super) async fn import(cluster: &Cluster, output: &mut Output, from: &Path) 
             format!("{}\n{}", line("readings", readings), line("personal records", personal))
         },
     )?;
+    if readings.still_lost > 0 {
+        remark("`portcullis scanner lost` lists the containers and scans of the lost readings.");
+    }
     match [readings, personal]
         .iter()
         .all(|done| done.still_lost == 0 && done.complete)

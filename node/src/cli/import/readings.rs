@@ -19,6 +19,7 @@ use crate::cli::backup::{failed, store_url};
 use crate::cli::readings;
 use crate::client::Cluster;
 use crate::failure::{CallKind, Failure};
+use crate::output::remark;
 
 const LOOK_EVERY: Duration = Duration::from_millis(250);
 
@@ -72,32 +73,39 @@ pub(super) async fn import(cluster: &Cluster, from: &Path) -> Result<Imported, F
     // A node checks a recipe against its original file, so recipes go last.
     let mut recipes = Vec::new();
     loop {
-        let page = cluster.ask(&v1::ListLostReadingsRequest { after }).await?.readings;
+        let page = cluster
+            .ask(&v1::ListLostReadingsRequest { after, describe: false })
+            .await?
+            .readings;
         let Some(last) = page.last() else { break };
         after = last.digest.clone();
         for lost in &page {
             let digest = Digest(lost.digest[..].try_into().unwrap_or_default());
-            match source
-                .get(InspectionNo(lost.inspection), digest)
-                .await
-                .map_err(|error| failed(&error))?
-            {
-                Some(content) if DerivedReadings::decode(&content).is_some() => {
+            match source.get(InspectionNo(lost.inspection), digest).await {
+                Ok(Some(content)) if DerivedReadings::decode(&content).is_some() => {
                     recipes.push((lost.inspection, content))
                 }
-                Some(content) => {
-                    let sent = send(cluster, lost.inspection, &content).await;
-                    sent.map_err(|status| interrupted(&status, imported))?;
-                    imported += 1;
+                Ok(Some(content)) => match send_or_skip(cluster, lost.inspection, &content).await {
+                    Ok(true) => imported += 1,
+                    Ok(false) => absent += 1,
+                    Err(status) => return Err(interrupted(&status, imported)),
+                },
+                Ok(None) => absent += 1,
+                Err(error) => {
+                    remark(format!(
+                        "Skipping a reading of insp-{}: {}",
+                        lost.inspection,
+                        failed(&error).what
+                    ));
+                    absent += 1;
                 }
-                None => absent += 1,
             }
         }
     }
     for (inspection, recipe) in recipes {
-        match send(cluster, inspection, &recipe).await {
-            Ok(()) => imported += 1,
-            Err(status) if status.code() == Code::NotFound => absent += 1,
+        match send_or_skip(cluster, inspection, &recipe).await {
+            Ok(true) => imported += 1,
+            Ok(false) => absent += 1,
             Err(status) => return Err(interrupted(&status, imported)),
         }
     }
@@ -117,8 +125,9 @@ pub(super) async fn import(cluster: &Cluster, from: &Path) -> Result<Imported, F
     })
 }
 
-/// Gives one reading to the first node that takes it.
-async fn send(cluster: &Cluster, inspection: u64, content: &Bytes) -> Result<(), Status> {
+/// Gives one reading to the first node that takes it. Returns false if this reading is refused, and fails if others would fail too.
+async fn send_or_skip(cluster: &Cluster, inspection: u64, content: &Bytes) -> Result<bool, Status> {
+    let mut refusal = None;
     let mut last = Status::unavailable("no node was queried");
     for number in 0..cluster.size() {
         let part = |data: &[u8]| v1::ImportReadingRequest {
@@ -131,10 +140,18 @@ async fn send(cluster: &Cluster, inspection: u64, content: &Bytes) -> Result<(),
                 .import_reading(within(parts, cluster.timeout()))
                 .await
         };
-        match sent.await {
-            Ok(_) => return Ok(()),
+        let sent: Result<_, Status> = sent.await;
+        match sent {
+            Ok(_) => return Ok(true),
+            Err(status) if matches!(status.code(), Code::InvalidArgument | Code::NotFound | Code::Internal) => {
+                refusal = Some(status)
+            }
             Err(status) => last = status,
         }
     }
-    Err(last)
+    remark(format!(
+        "Skipping a reading of insp-{inspection}: {}",
+        refusal.ok_or(last)?.message()
+    ));
+    Ok(false)
 }

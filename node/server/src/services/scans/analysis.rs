@@ -46,7 +46,7 @@ pub(super) fn add_decoded(scan: &mut Scan, originals: &mut Originals) {
     scan.findings.truncate(FINDINGS_MAX);
 }
 
-fn declared(case: &Inspection) -> Declared<'_> {
+pub(super) fn declared(case: &Inspection) -> Declared<'_> {
     Declared {
         manifest: &case.manifest,
         equipment: &case.equipment,

@@ -111,6 +111,20 @@ impl Scans {
             .proved()
             .is_some_and(is_limited)
             .then(|| spec.terminal.clone());
+        let is_known = ledger.is_in_inbox(scan.id) || ledger.inspections_with_scan(scan.id).next().is_some();
+        let mut restored = 0;
+        if is_known || sender == Sender::Clerk {
+            let readings = Box::pin(self.repair(&ledger, &scan, &named, &files)).await;
+            let records = Box::pin(self.core.personal.restore(personal.clone())).await;
+            let is_repeat = matches!(
+                ledger.scan_target((scan.id, scan.revision), 0, &named[0], scan.captured_at),
+                ScanTarget::Recorded(..)
+            );
+            // A failed repair must not delay a new revision, which may stop a container.
+            let readings = if is_repeat { readings? } else { readings.unwrap_or(0) };
+            // A faulty personal data store has an alarm of its own.
+            restored = readings + records.unwrap_or(0);
+        }
         let (route, _slot) = if ledger.holds(Rule::LanesInterpretRecords) {
             let same_plate = self.records_with_same_plate(&ledger, &submission, &scan).await;
             (
@@ -168,6 +182,7 @@ impl Scans {
         Ok(pb::SubmitScanResponse {
             scan: scan.id.0.to_vec().into(),
             parts,
+            restored: restored as u32,
         })
     }
 
@@ -180,16 +195,19 @@ impl Scans {
             personal.push(Arc::new(record));
             id
         };
+        let digests = submission.files.iter().filter_map(|file| file.content.as_ref());
+        let all_files = Digest::of(&Vec::from_iter(digests.flat_map(|(_, digest)| digest.0)));
         let files = Vec::from_iter(submission.files.iter().map(|file| {
             let content = file.content.as_ref().filter(|_| file.kind.is_personal());
             let stored = content.map(|(content, digest)| {
-                // Nobody can guess a photo, so its salt may follow from it. Updates of a record then store it only once.
-                let derived = Digest::of(&[submission.id.0, digest.0].concat()).0;
-                let salt = match file.kind {
-                    FileKind::Photo => std::array::from_fn(|at| derived[at]),
-                    _ => rand::random(),
+                // A salt that follows from the files lets a resubmission restore a lost one.
+                let derived = match file.kind {
+                    // Nobody can guess a photo. Updates of a record then store it only once.
+                    FileKind::Photo => Digest::of(&[submission.id.0, digest.0].concat()),
+                    // Confirming a guess takes every file of the record, as it does with the revision in the log.
+                    _ => Digest::of(&[submission.id.0, digest.0, all_files.0].concat()),
                 };
-                commit(Kind::Photo, salt, content)
+                commit(Kind::Photo, std::array::from_fn(|at| derived.0[at]), content)
             });
             let (kind, size) = (file.kind, file.size);
             ScanFile { kind, size, stored }
@@ -327,14 +345,7 @@ impl Intake<'_> {
                 case => case.cloned().ok_or(equipment),
             };
             let case = match target(ledger) {
-                ScanTarget::Recorded(no, equipment) => {
-                    // A restore may have lost the files of a record that still waits for its lane.
-                    if ledger.is_in_inbox(scan.id) && ledger.has_record_in_inbox(no) {
-                        let copies = copy_files(&mut scan.clone(), no, &self.files);
-                        Box::pin(self.scans.store(no, copies)).await?;
-                    }
-                    return Ok(encode_part(no, &equipment, true));
-                }
+                ScanTarget::Recorded(no, equipment) => return Ok(encode_part(no, &equipment, true)),
                 ScanTarget::Unannounced(equipment) => open(equipment),
                 ScanTarget::Visit(no, _) => match ledger.inspection(no) {
                     Some(case) => Ok(Arc::clone(case)),

@@ -13,7 +13,9 @@ use tonic::Status;
 
 use super::Scans;
 use super::analysis::read_originals;
+use crate::closed::{course, deletion};
 use crate::personal::{Kind, Lookup};
+use crate::services::closed::unreadable;
 use crate::services::examinations::find;
 use crate::services::{Asked, absent};
 
@@ -92,10 +94,21 @@ impl Scans {
         let missing = |why| status::reading_missing("file", why);
         let digest = file.stored.ok_or_else(|| missing("the file stayed at the scanner"))?;
         let content = match file.kind.is_personal() {
-            true => self.core.personal.get(digest).await?.found().map(Into::into),
+            true => match self.core.personal.get(digest).await? {
+                Lookup::Erased => return Err(missing("the file was erased, on request or by the retention rules")),
+                lookup => lookup.found().map(Into::into),
+            },
             false => self.original(digest).await?,
         };
-        let content = content.ok_or_else(|| missing("the file was erased, or deleted by the retention rules"))?;
+        let Some(content) = content else {
+            let events = course(&self.core.consensus, case.no)
+                .await
+                .map_err(|error| unreadable(&error))?;
+            return Err(missing(match deletion(&events).filter(|_| !file.kind.is_personal()) {
+                Some(_) => "the file was deleted by the retention rules",
+                None => "the file is lost; submit its record again with `scanner submit`, or run `cluster import`",
+            }));
+        };
         if let Some(one) = scan.filter(|_| request.decode) {
             let read = read_originals(&[(request.file as usize, file.kind, content)], one.scan.setup);
             let Some(strips) = read.first_image() else {

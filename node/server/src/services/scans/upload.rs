@@ -46,8 +46,13 @@ impl Scans {
             record: Some(record),
             signature: Bytes::new(),
         };
-        let parts = Box::pin(self.submit(asked, request, Sender::Clerk)).await?.parts;
-        Ok(pb::UploadScanResponse { parts, captured_at_ms })
+        let pb::SubmitScanResponse { parts, restored, .. } =
+            Box::pin(self.submit(asked, request, Sender::Clerk)).await?;
+        Ok(pb::UploadScanResponse {
+            parts,
+            captured_at_ms,
+            restored,
+        })
     }
 }
 

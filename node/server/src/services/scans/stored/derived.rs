@@ -38,6 +38,25 @@ impl Owner<'_> {
 }
 
 impl Scans {
+    /// Whether readings are stored, with every file that they are derived from. Decodes no image.
+    pub(in crate::services) async fn is_available(&self, digest: Digest) -> Result<bool, Status> {
+        let Some(blob) = self.readings.reading(digest).await? else {
+            return Ok(false);
+        };
+        let Some(derived) = DerivedReadings::decode(&blob) else {
+            return Ok(true);
+        };
+        let Ok(((_, originals), _)) = from_bytes::<Recipe>(derived.recipe) else {
+            return Ok(false);
+        };
+        for original in originals {
+            if self.readings.reading(original).await?.is_none() {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
     /// Returns the readings that a stored blob holds or stands in for. May wait for a decoding slot, so the caller must not hold one.
     ///
     /// Fails with `NOT_FOUND` if an original is gone, and with `INTERNAL` if the result does not have the recorded digest.

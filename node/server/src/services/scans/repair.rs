@@ -1,0 +1,174 @@
+//! Restores lost files and readings from a record that is submitted again.
+//!
+//! Only bytes with a digest that the log names are stored, so a repair cannot change what a decision rested on.
+
+use std::collections::BTreeSet;
+
+use bytes::Bytes;
+use portcullis_actors::block_in_place;
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::id::{Digest, InspectionNo, Timestamp};
+use portcullis_domain::inspection::Inspection;
+use portcullis_domain::ledger::Ledger;
+use portcullis_domain::scan::{FileKind, Scan, placeholder, sensor_device};
+use portcullis_domain::version::Rule;
+use portcullis_scans::originals::Subject;
+use tonic::Status;
+
+use super::Scans;
+use super::analysis::{declared, read_originals};
+use super::stored::{Original, Owner};
+use crate::closed::{course, deletion, logged_scans, replay};
+use crate::services::closed::unreadable;
+use crate::services::failed_read;
+
+/// The most visits of one container that are searched.
+const VISITS_MAX: usize = 1_000;
+
+impl Scans {
+    /// Repairs every visit that has or had these files. Returns the number of restored blobs.
+    pub(super) async fn repair(
+        &self,
+        ledger: &Ledger,
+        submitted: &Scan,
+        named: &[EquipmentId],
+        files: &[Original],
+    ) -> Result<usize, Status> {
+        let mut visits = BTreeSet::from_iter(ledger.inspections_with_scan(submitted.id));
+        // A visit keeps its copies after a scan has moved to another container.
+        let unnamed = [placeholder(submitted.id, 0), placeholder(submitted.id, 1)];
+        for container in [named, &unnamed[..]].concat() {
+            let found = self
+                .core
+                .consensus
+                .inspections_of_container(&container, 0, VISITS_MAX)
+                .await;
+            visits.extend(
+                found
+                    .map_err(|error| failed_read(&error))?
+                    .into_iter()
+                    .map(InspectionNo),
+            );
+        }
+        let mut restored = 0;
+        for no in visits {
+            restored += Box::pin(self.repair_visit(ledger, no, submitted.captured_at, files)).await?;
+        }
+        Ok(restored)
+    }
+
+    async fn repair_visit(
+        &self,
+        ledger: &Ledger,
+        no: InspectionNo,
+        captured_at: Timestamp,
+        files: &[Original],
+    ) -> Result<usize, Status> {
+        let consensus = &self.core.consensus;
+        let events = course(consensus, no).await.map_err(|error| unreadable(&error))?;
+        if deletion(&events).is_some() {
+            return Ok(0);
+        }
+        let (mut checked, mut missing, mut restored) = (BTreeSet::new(), BTreeSet::new(), 0);
+        for (at, scan, named) in logged_scans(&events) {
+            if !files.iter().any(|file| may_have(&scan, file)) {
+                continue;
+            }
+            for &digest in &named {
+                // While a node that may have it is down, nothing is known to be lost.
+                if checked.insert(digest) && matches!(consensus.reading(digest).await, Ok(None)) {
+                    missing.insert(digest);
+                }
+            }
+            // The ledger gives a rewritten record the time of its first revision, after its files were stored.
+            for time in BTreeSet::from([scan.captured_at, captured_at]) {
+                if scan.readings().any(|digest| missing.contains(&digest)) {
+                    let mut blobs = block_in_place(|| pack_originals(&scan, no, time, files));
+                    blobs.retain(|(digest, _)| missing.remove(digest));
+                    restored += blobs.len();
+                    self.store(no, blobs).await?;
+                }
+            }
+            if named.iter().any(|digest| missing.contains(digest)) {
+                // The readings of an image depend on the size that was declared at that time.
+                let case = replay(no, &events[..=at]).map_err(|error| unreadable(&error))?;
+                let mut blobs = self.derive_again(ledger, &case, &scan, captured_at, &missing).await?;
+                blobs.retain(|(digest, _)| missing.remove(digest));
+                restored += blobs.len();
+                self.store(no, blobs).await?;
+            }
+        }
+        if restored > 0 {
+            tracing::info!(inspection = %no, restored, "restored lost readings from a resubmitted record");
+        }
+        Ok(restored)
+    }
+
+    /// Those of the `missing` readings that the stored originals of a scan yield.
+    async fn derive_again(
+        &self,
+        ledger: &Ledger,
+        case: &Inspection,
+        scan: &Scan,
+        submitted_at: Timestamp,
+        missing: &BTreeSet<Digest>,
+    ) -> Result<Vec<(Digest, Bytes)>, Status> {
+        let _slot = self.slots.acquire().await;
+        let files = self.originals(scan, FileKind::is_interpreted).await?;
+        let (Some(files), Some((_, policy)), Some(scanner)) = (files, ledger.policy(), scan.origin.scanner()) else {
+            return Ok(Vec::new());
+        };
+        let (originals, models) = (read_originals(&files, scan.setup), self.models.of(ledger));
+        let subject = Subject {
+            declared: declared(case),
+            neighbour: None,
+            position: scan.position,
+            containers: scan.containers,
+            policy,
+            images: &models.images,
+            at: scan.captured_at,
+        };
+        let mut blobs = Vec::new();
+        block_in_place(|| {
+            for (measured, derivation) in originals.measure_each_file(&subject).into_iter().flatten() {
+                let device = sensor_device(scanner, measured.evidence.modality);
+                let derivation = derivation.filter(|_| ledger.holds(Rule::ScannersBelongToLanes));
+                for captured_at in BTreeSet::from([scan.captured_at, submitted_at]) {
+                    let owner = Owner {
+                        device: &device,
+                        inspection: case.no,
+                        captured_at,
+                    };
+                    let (digest, bytes) = owner.pack(&measured.readings);
+                    if missing.contains(&digest) {
+                        let recipe = derivation.clone().and_then(|one| owner.pack_recipe(digest, one, scan));
+                        blobs.push((digest, recipe.unwrap_or(bytes)));
+                    }
+                }
+            }
+        });
+        Ok(blobs)
+    }
+}
+
+/// Compares sizes and not record ids, because an upload of a gateway's files has an id of its own.
+fn may_have(scan: &Scan, (_, _, content): &Original) -> bool {
+    scan.files.iter().any(|file| file.size == content.len() as u64)
+}
+
+fn pack_originals(
+    scan: &Scan,
+    inspection: InspectionNo,
+    captured_at: Timestamp,
+    files: &[Original],
+) -> Vec<(Digest, Bytes)> {
+    let Some(device) = scan.origin.scanner() else {
+        return Vec::new();
+    };
+    let owner = Owner {
+        device,
+        inspection,
+        captured_at,
+    };
+    files.iter().map(|(_, _, content)| owner.pack_file(content)).collect()
+}

@@ -1,0 +1,78 @@
+//! `portcullis scanner lost`: the scans and passes whose images or other readings no node has.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use portcullis_proto::v1;
+use serde_json::json;
+
+use crate::cli::readings;
+use crate::client::Cluster;
+use crate::failure::{Exit, Failure};
+use crate::layout::{Column, or_dash};
+use crate::output::{Output, remark};
+
+const COLUMNS: [Column<'_>; 6] = [
+    Column::key("CONTAINER"),
+    Column::key("INSPECTION"),
+    Column::main("DEVICE"),
+    Column::main("CAPTURED"),
+    Column::main("SCAN"),
+    Column::main("LOST").number(),
+];
+
+pub(in crate::cli) async fn list(cluster: &Cluster, output: &mut Output) -> Result<Exit, Failure> {
+    let copies = readings::copies_after_a_change(cluster).await;
+    let complete = copies.is_some_and(|copies| readings::is_checked(&copies) && copies.missing == 0);
+    let mut scans = BTreeMap::<_, (v1::LostReading, Vec<String>)>::new();
+    let mut after = Bytes::new();
+    loop {
+        let page = cluster
+            .ask(&v1::ListLostReadingsRequest { after, describe: true })
+            .await?
+            .readings;
+        let Some(last) = page.last() else { break };
+        after = last.digest.clone();
+        for lost in page {
+            let (key, digest) = (
+                (lost.inspection, lost.device.clone(), lost.scan.to_vec()),
+                hex::encode(&lost.digest),
+            );
+            scans.entry(key).or_insert((lost, Vec::new())).1.push(digest);
+        }
+    }
+    output.document(
+        || {
+            let lost = scans.values().map(|(one, digests)| {
+                json!({
+                    "equipment_id": one.equipment_id, "inspection": one.inspection, "device": one.device,
+                    "captured_at_ms": one.captured_at_ms, "scan": hex::encode(&one.scan), "digests": digests,
+                })
+            });
+            json!({ "lost": Vec::from_iter(lost), "complete": complete })
+        },
+        |layout| {
+            if scans.is_empty() && !layout.is_csv() {
+                return "No reading is known to be lost.".to_owned();
+            }
+            let rows = scans.values().map(|(one, digests)| {
+                vec![
+                    one.equipment_id.clone(),
+                    format!("insp-{}", one.inspection),
+                    one.device.clone(),
+                    or_dash((one.captured_at_ms > 0).then(|| layout.time(one.captured_at_ms))),
+                    or_dash(one.scan.get(..6).map(hex::encode)),
+                    digests.len().to_string(),
+                ]
+            });
+            layout.table(&COLUMNS, rows.collect())
+        },
+    )?;
+    if !complete {
+        remark("The nodes are still checking what they lack; run this again when they have finished.");
+    }
+    if !scans.is_empty() {
+        remark("Restore them with `portcullis scanner submit FOLDER` or `portcullis cluster import --from DIR`.");
+    }
+    Ok(Exit::Ok)
+}
