@@ -6,8 +6,8 @@ use std::time::Duration;
 use bytes::{Buf, BufMut, Bytes};
 use futures::future::BoxFuture;
 use portcullis_proto::Call;
+use portcullis_transfer::{Activity, PacedChannel, RESPONSE_TIMEOUT_HEADER};
 use prost::Message;
-use tokio::time::timeout;
 use tonic::client::Grpc;
 use tonic::codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
 use tonic::codegen::http::uri::PathAndQuery;
@@ -16,6 +16,8 @@ use tonic::{Request, Status};
 
 /// The longest answer that is taken, bytes: a page of inspections with everything that is known of them.
 const ANSWER_MAX: usize = 64 << 20;
+/// The upload of a larger request does not count against its timeout.
+const SMALL_REQUEST_BYTES: usize = 32 << 10;
 
 /// Takes messages as bytes and gives them as bytes.
 #[derive(Debug, Clone, Copy, Default)]
@@ -56,7 +58,7 @@ impl Decoder for Raw {
     }
 }
 
-/// Asks a node, which has so long to answer. A status is its refusal, or that it did not answer.
+/// Asks a node, which may be silent for `limit`. A status is its refusal, or that it did not answer.
 pub async fn call<R: Call>(node: &Channel, request: &R, limit: Duration) -> Result<R::Answer, Status> {
     let body = Bytes::from(request.encode_to_vec());
     decode(call_raw(node.clone(), R::METHOD, body, limit).await?)
@@ -83,16 +85,23 @@ pub(crate) fn send(
     limit: Duration,
 ) -> BoxFuture<'static, Result<Bytes, Status>> {
     Box::pin(async move {
-        let mut client = Grpc::new(node).max_decoding_message_size(ANSWER_MAX);
+        let mut client = Grpc::new(PacedChannel::new(node)).max_decoding_message_size(ANSWER_MAX);
         request.set_timeout(limit);
-        let answered = timeout(limit, async {
+        if request.get_ref().len() > SMALL_REQUEST_BYTES
+            && let Some(value) = request.metadata_mut().remove("grpc-timeout")
+        {
+            request.metadata_mut().insert(RESPONSE_TIMEOUT_HEADER, value);
+        }
+        let activity = Activity::default();
+        let request = activity.track(request);
+        let answered = activity.timeout(limit, async {
             let no_connection = |error| Status::unavailable(crate::channel::chain(&error));
             client.ready().await.map_err(no_connection)?;
             client.unary(request, PathAndQuery::from_static(method), Raw).await
         });
         match answered.await {
             Ok(answer) => Ok(answer?.into_inner()),
-            Err(_) => Err(Status::deadline_exceeded("the request timed out")),
+            Err(stalled) => Err(stalled.into()),
         }
     })
 }

@@ -22,3 +22,4 @@ pub mod signal;
 
 pub use call::call;
 pub use channel::{channel, within};
+pub use portcullis_transfer::{Activity, PacedChannel};

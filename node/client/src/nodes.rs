@@ -133,7 +133,7 @@ impl Nodes {
         }
     }
 
-    /// How long a call may take in all.
+    /// How long a call may take in all. A transfer that makes progress may take longer.
     pub fn timeout(&self) -> Duration {
         self.timeout
     }

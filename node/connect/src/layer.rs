@@ -9,7 +9,8 @@ use axum::http::header::{ALLOW, CONTENT_TYPE};
 use axum::http::{HeaderMap, HeaderValue, Method, Request, Response};
 use bytes::Bytes;
 use futures::future::{BoxFuture, Either};
-use tokio::time::{Instant, timeout_at};
+use portcullis_transfer::{Activity, watch_body};
+use tokio::time::Instant;
 use tonic::Status;
 use tonic::body::Body;
 use tower::{Layer, Service};
@@ -95,7 +96,12 @@ async fn respond(
         });
     });
     let timeout = timeout(&request.headers, node.call_timeout())?;
-    let deadline = received + timeout.mul_f64(SHARE_OF_TIMEOUT);
+    let (activity, idle) = (Activity::default(), timeout.mul_f64(SHARE_OF_TIMEOUT));
+    // A client's own deadline includes the upload.
+    let body = match request.headers.contains_key("connect-timeout-ms") {
+        true => body,
+        false => watch_body(body, &activity),
+    };
     let timed_out = |_| {
         let why = format!("no response within {} ms; retry the same request", timeout.as_millis());
         Status::deadline_exceeded(why)
@@ -105,7 +111,9 @@ async fn respond(
         OPENAPI => Ok(response::json(blocking::run(true, || DOCUMENT.clone()))),
         events::PATH => {
             let subscriber = events::Subscriber::new(node, &request);
-            let opened = timeout_at(deadline, events::open(services, request, timeout));
+            let opened = activity
+                .timeout(idle, events::open(services, request, timeout))
+                .since(received);
             subscriber.respond(opened.await.map_err(timed_out).flatten())
         }
         path => {
@@ -130,17 +138,16 @@ async fn respond(
             if method.is_server_streaming() {
                 let (format, path) = (Format::of(&request.headers, true)?, methods::path(&method));
                 let message = format.read(method.input(), body, limit);
-                let opened = timeout_at(deadline, grpc::call(services, request, &path, timeout, message)).await;
+                let call = grpc::call(services, request, &path, timeout, message);
+                let opened = activity.timeout(idle, call).since(received).await;
                 return Ok(streaming::respond(
                     opened.map_err(timed_out).flatten(),
                     format,
                     method.output(),
                 ));
             }
-            let called = timeout_at(
-                deadline,
-                unary::call(services, &method, (request, body), timeout, limit),
-            );
+            let call = unary::call(services, &method, (request, body), timeout, limit);
+            let called = activity.timeout(idle, call).since(received);
             let response = called.await.map_err(timed_out).flatten();
             Ok(response.unwrap_or_else(|status| error::respond(&status, methods::is_write(&method))))
         }

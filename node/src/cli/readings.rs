@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use bytes::Bytes;
-use portcullis_client::identity;
+use portcullis_client::{Activity, PacedChannel, identity};
 use portcullis_consensus::blob_key;
 use portcullis_domain::id::Digest;
 use portcullis_proto::v1;
@@ -16,7 +16,7 @@ use portcullis_server::services::AS_STORED_HEADER;
 use portcullis_wire::kept::decode_kept;
 use prost::Message as _;
 use serde_json::json;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep};
 use tonic::metadata::MetadataValue;
 use tonic::{Code, Status};
 use tonic_types::StatusExt as _;
@@ -191,6 +191,7 @@ pub(super) async fn get(cluster: &Cluster, target: &ReadingTarget) -> Result<Vec
 async fn get_in_form(cluster: &Cluster, target: &ReadingTarget, form: Form) -> Result<Vec<v1::SignedReading>, Status> {
     let mut last = Status::unavailable("no node was queried");
     for number in 0..cluster.size() {
+        let activity = Activity::default();
         let asked = async {
             let (channel, _) = cluster.connect(number).await?;
             let request = v1::GetReadingRequest {
@@ -203,8 +204,8 @@ async fn get_in_form(cluster: &Cluster, target: &ReadingTarget, form: Form) -> R
                     .metadata_mut()
                     .insert(AS_STORED_HEADER, MetadataValue::from_static("1"));
             }
-            let mut answers = ReadingServiceClient::new(channel)
-                .get_reading(request)
+            let mut answers = ReadingServiceClient::new(PacedChannel::new(channel))
+                .get_reading(activity.track(request))
                 .await?
                 .into_inner();
             let (mut readings, mut count) = (Vec::new(), 0);
@@ -217,7 +218,7 @@ async fn get_in_form(cluster: &Cluster, target: &ReadingTarget, form: Form) -> R
                 false => Err(Status::unavailable("the node returned incomplete readings")),
             }
         };
-        match timeout(cluster.timeout(), asked).await {
+        match activity.timeout(cluster.timeout(), asked).await {
             Ok(Ok(readings)) => return Ok(readings),
             // That no node has them says more than that the next node is down.
             _ if last.code() == Code::NotFound => {}

@@ -1,12 +1,12 @@
-//! Limits the time until a response begins. The server applies a shorter `grpc-timeout` of the caller by itself.
+//! Limits the time until a response begins, counted from the latest progress of the upload.
+//! The server applies a shorter `grpc-timeout` of the caller by itself.
 
 use std::task::{Context, Poll};
 use std::time::Duration;
 
 use futures::FutureExt as _;
 use futures::future::Map;
-use tokio::time::error::Elapsed;
-use tokio::time::{Timeout, timeout};
+use portcullis_transfer::{Activity, IdleTimeout, Stalled, watch_body};
 use tonic::body::Body;
 use tonic::codegen::http::header::CONTENT_TYPE;
 use tonic::codegen::http::{Request, Response};
@@ -15,7 +15,7 @@ use tower::{Layer, Service};
 
 /// The console's forms with files. Each checks the user's role before it reads the body, and ends a stalled transfer.
 const UPLOAD_PATHS: [&str; 3] = ["/examinations/", "/pilot/results/", "/uploads/"];
-/// Enough for the largest upload at 300 kbit/s.
+/// A form may make many calls after its upload.
 const UPLOAD_TIMEOUT: Duration = Duration::from_secs(3600);
 
 /// Holds the limit for everything but uploads.
@@ -37,12 +37,12 @@ pub(super) struct RequestTimeout<S> {
 }
 
 type Outcome<E> = Result<Response<Body>, E>;
-type Finish<E> = fn(Result<Outcome<E>, Elapsed>) -> Outcome<E>;
+type Finish<E> = fn(Result<Outcome<E>, Stalled>) -> Outcome<E>;
 
 impl<S: Service<Request<Body>, Response = Response<Body>>> Service<Request<Body>> for RequestTimeout<S> {
     type Response = Response<Body>;
     type Error = S::Error;
-    type Future = Map<Timeout<S::Future>, Finish<S::Error>>;
+    type Future = Map<IdleTimeout<S::Future>, Finish<S::Error>>;
 
     fn poll_ready(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), S::Error>> {
         self.inner.poll_ready(cx)
@@ -51,12 +51,14 @@ impl<S: Service<Request<Body>, Response = Response<Body>>> Service<Request<Body>
     fn call(&mut self, request: Request<Body>) -> Self::Future {
         let limit = if is_upload(&request) { UPLOAD_TIMEOUT } else { self.call };
         let finish: Finish<S::Error> = or_expired;
-        timeout(limit, self.inner.call(request)).map(finish)
+        let activity = Activity::default();
+        let request = request.map(|body| watch_body(body, &activity));
+        activity.timeout(limit, self.inner.call(request)).map(finish)
     }
 }
 
 /// Responds to an expired request as the server does for `grpc-timeout`.
-fn or_expired<E>(outcome: Result<Outcome<E>, Elapsed>) -> Outcome<E> {
+fn or_expired<E>(outcome: Result<Outcome<E>, Stalled>) -> Outcome<E> {
     outcome.unwrap_or_else(|_| Ok(Status::cancelled(TimeoutExpired(()).to_string()).into_http()))
 }
 
@@ -92,6 +94,33 @@ mod tests {
             let Ok(response) = service.call(request.body(Body::empty()).unwrap()).await;
             let status = Status::from_header_map(response.headers());
             assert_eq!(status.map(|status| status.code()), expected, "{path}");
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_slow_upload_succeeds_unless_it_stalls_or_trickles() {
+        use futures::{StreamExt as _, stream};
+
+        let inner = tower::service_fn(|request: Request<Body>| async move {
+            let body = axum::body::Body::new(request.into_body());
+            axum::body::to_bytes(body, usize::MAX).await.unwrap();
+            Ok::<_, Infallible>(Response::new(Body::empty()))
+        });
+        let call = Duration::from_secs(10);
+        let mut service = RequestTimeout { inner, call };
+        for (bytes, pause, succeeds) in [
+            (16_000, call / 2, true),
+            (16_000, call * 2, false),
+            (1, call / 2, false),
+        ] {
+            let chunks = stream::iter(0..20).then(move |_| async move {
+                tokio::time::sleep(pause).await;
+                Ok::<_, Infallible>(vec![0_u8; bytes])
+            });
+            let body = Body::new(axum::body::Body::from_stream(chunks));
+            let Ok(response) = service.call(Request::new(body)).await;
+            let status = Status::from_header_map(response.headers());
+            assert_eq!(status.is_none(), succeeds, "{bytes} bytes every {pause:?}");
         }
     }
 }

@@ -217,6 +217,7 @@ impl Asked {
         let longest = core.config.limits.call;
         let stated = metadata
             .get("grpc-timeout")
+            .or_else(|| metadata.get(portcullis_transfer::RESPONSE_TIMEOUT_HEADER))
             .and_then(|value| grpc_timeout(value.to_str().ok()?));
         let traceparent = metadata
             .get("traceparent")

@@ -4,13 +4,12 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use bytes::Bytes;
-use portcullis_client::channel::within;
+use portcullis_client::{Activity, PacedChannel, identity, within};
 use portcullis_domain::id::Digest;
 use portcullis_proto::v1;
 use portcullis_proto::v1::privacy_service_client::PrivacyServiceClient;
 use portcullis_server::backup::PersonalRecords;
 use portcullis_server::backup::store::{Store, Stored};
-use tonic::transport::Channel;
 use tonic::{Code, Status};
 
 use super::{Imported, PART_BYTES};
@@ -46,7 +45,7 @@ impl Source {
 /// One node, and the records that it lacks.
 struct Target<'a> {
     cluster: &'a Cluster,
-    node: PrivacyServiceClient<Channel>,
+    node: PrivacyServiceClient<PacedChannel>,
     missing: BTreeSet<Digest>,
     imported: u64,
 }
@@ -106,7 +105,7 @@ impl<'a> Target<'a> {
     }
 
     async fn of_node(cluster: &'a Cluster, number: usize) -> Result<Self, Status> {
-        let mut node = PrivacyServiceClient::new(cluster.connect(number).await?.0);
+        let mut node = PrivacyServiceClient::new(PacedChannel::new(cluster.connect(number).await?.0));
         let (mut missing, mut after) = (BTreeSet::new(), 0);
         loop {
             let request = within(v1::ListMissingPersonalDataRequest { after }, cluster.timeout());
@@ -156,8 +155,11 @@ impl<'a> Target<'a> {
     }
 
     async fn send(&mut self, parts: Vec<v1::ImportPersonalDataRequest>) -> Result<(), Failure> {
-        let request = within(futures::stream::iter(parts), self.cluster.timeout());
-        let response = self.node.import_personal_data(request).await.map_err(|status| {
+        let activity = Activity::default();
+        let request = activity.track(identity::request(futures::stream::iter(parts)));
+        let call = activity.timeout(self.cluster.timeout(), self.node.import_personal_data(request));
+        let response = call.await.map_err(Status::from).flatten();
+        let response = response.map_err(|status| {
             let next = format!(
                 "{} personal records were imported; run the command again for the rest",
                 self.imported

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use portcullis_client::channel::within;
+use portcullis_client::{Activity, PacedChannel, identity};
 use portcullis_consensus::{DerivedReadings, StdDisk, StoredReadings};
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_proto::v1;
@@ -136,9 +136,10 @@ async fn send_or_skip(cluster: &Cluster, inspection: u64, content: &Bytes) -> Re
         };
         let parts = futures::stream::iter(content.chunks(PART_BYTES).map(part).collect::<Vec<_>>());
         let sent = async {
-            ReadingServiceClient::new(cluster.connect(number).await?.0)
-                .import_reading(within(parts, cluster.timeout()))
-                .await
+            let mut node = ReadingServiceClient::new(PacedChannel::new(cluster.connect(number).await?.0));
+            let activity = Activity::default();
+            let call = node.import_reading(activity.track(identity::request(parts)));
+            activity.timeout(cluster.timeout(), call).await?
         };
         let sent: Result<_, Status> = sent.await;
         match sent {

@@ -1,0 +1,104 @@
+//! When a transfer last made progress, and a timeout that counts from then.
+
+use std::pin::Pin;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::task::{Context, Poll, ready};
+use std::time::Duration;
+
+use tokio::time::{Instant, Sleep, sleep};
+use tonic::{Request, Status};
+
+/// The time of a transfer's latest progress. Clones share it.
+#[derive(Debug, Clone, Default)]
+pub struct Activity(Arc<Mutex<Option<Instant>>>);
+
+/// A transfer made no progress within its timeout.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Stalled;
+
+/// The future of [`Activity::timeout`].
+pub struct IdleTimeout<F> {
+    future: Pin<Box<F>>,
+    timer: Pin<Box<Sleep>>,
+    activity: Activity,
+    limit: Duration,
+}
+
+impl Activity {
+    /// Has a [`PacedChannel`](crate::PacedChannel) record the progress of this request and its response here.
+    pub fn track<T>(&self, mut request: Request<T>) -> Request<T> {
+        request.extensions_mut().insert(self.clone());
+        request
+    }
+
+    /// Runs `future` until there has been no progress for `limit`.
+    pub fn timeout<F: Future>(&self, limit: Duration, future: F) -> IdleTimeout<F> {
+        IdleTimeout {
+            future: Box::pin(future),
+            timer: Box::pin(sleep(limit)),
+            activity: self.clone(),
+            limit,
+        }
+    }
+
+    /// The time of the latest progress, if there was any.
+    pub fn latest(&self) -> Option<Instant> {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn record(&self) {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
+    }
+}
+
+impl From<Stalled> for Status {
+    fn from(_: Stalled) -> Self {
+        Self::deadline_exceeded("the request timed out")
+    }
+}
+
+impl<F> IdleTimeout<F> {
+    /// Counts from `start` instead of from now.
+    #[must_use]
+    pub fn since(mut self, start: Instant) -> Self {
+        self.timer.as_mut().reset(start + self.limit);
+        self
+    }
+}
+
+impl<F: Future> Future for IdleTimeout<F> {
+    type Output = Result<F::Output, Stalled>;
+
+    fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
+        let this = self.get_mut();
+        if let Poll::Ready(output) = this.future.as_mut().poll(cx) {
+            return Poll::Ready(Ok(output));
+        }
+        loop {
+            ready!(this.timer.as_mut().poll(cx));
+            match this.activity.latest().map(|latest| latest + this.limit) {
+                Some(deadline) if deadline > this.timer.deadline() => this.timer.as_mut().reset(deadline),
+                _ => return Poll::Ready(Err(Stalled)),
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn the_timeout_counts_from_the_latest_progress() {
+        let (activity, start) = (Activity::default(), Instant::now());
+        let transfer = async {
+            for _ in 0..10 {
+                sleep(Duration::from_secs(2)).await;
+                activity.record();
+            }
+            std::future::pending::<()>().await;
+        };
+        assert_eq!(activity.timeout(Duration::from_secs(3), transfer).await, Err(Stalled));
+        assert_eq!(start.elapsed().as_secs(), 23);
+    }
+}
