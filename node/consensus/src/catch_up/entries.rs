@@ -1,21 +1,14 @@
 //! Reading any part of the decision log: what this replica lacks is fetched first.
 
 use std::sync::Arc;
-use std::time::Duration;
-
-use tokio::time::{Instant, timeout_at};
 
 use crate::catch_up::fetch::Fetcher;
 use crate::decision_log::{FoundLeaves, Leaves};
 use crate::errors::ReadError;
 
-/// How long a read waits for a bundle that has to be fetched.
-const PATIENCE: Duration = Duration::from_secs(10);
-
 /// Up to `max` entries from number `from` on: see [`Consensus::entries`](crate::Consensus::entries).
 pub(crate) async fn read_entries(fetcher: &Fetcher, from: u64, max: usize) -> Result<Leaves, ReadError> {
     let replica = &fetcher.replica;
-    let deadline = Instant::now() + PATIENCE;
     loop {
         let decision_log = Arc::clone(&replica.decision_log);
         // In memory most of the time; then there is no need for another thread.
@@ -33,8 +26,7 @@ pub(crate) async fn read_entries(fetcher: &Fetcher, from: u64, max: usize) -> Re
             FoundLeaves::Here(leaves) => return Ok(leaves),
             FoundLeaves::InMissingBundle(bundle) => bundle,
         };
-        let fetched = timeout_at(deadline, fetcher.bundles(bundle..bundle + 1)).await;
-        let fetched = fetched.unwrap_or_else(|_| Err("the request timed out".to_owned()));
+        let fetched = fetcher.bundles(bundle..bundle + 1).await;
         fetched.map_err(|detail| ReadError::NotHere { entry: from, detail })?;
     }
 }

@@ -12,8 +12,9 @@ use bytes::{Bytes, BytesMut};
 use portcullis_domain::backoff::Backoff;
 use portcullis_domain::id::{Digest, NodeId};
 use portcullis_proto::internal::v1 as pb;
-use tokio::sync::mpsc;
-use tokio::time::{Instant, timeout};
+use portcullis_transfer::Activity;
+use tokio::sync::{Mutex, mpsc};
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tonic::{Code, Status, Streaming};
 
@@ -28,7 +29,8 @@ use crate::state::state_machine::Raft;
 const PATIENCE: Duration = Duration::from_secs(10);
 /// After no node had the missing bundles.
 const RETRY: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(8));
-/// Bundles that one call asks for.
+/// One call asks for as many bundles as arrive in this time, up to `RANGE`. Readers get their turn between calls.
+const CALL_DURATION: Duration = Duration::from_secs(1);
 const RANGE: u64 = 1024;
 /// What is made durable together: so many bundles or so many bytes.
 const BATCH: usize = 8;
@@ -45,6 +47,8 @@ pub(crate) struct Fetcher {
     pub(crate) peers: Peers,
     pub(crate) raft: Raft,
     pub(crate) replica: Arc<Replica>,
+    /// Held during a download of bundles, so that several readers do not fetch the same one.
+    pub(crate) bundle_download: Arc<Mutex<()>>,
 }
 
 impl Fetcher {
@@ -66,9 +70,9 @@ impl Fetcher {
 
     async fn fetch_all(&self) {
         let (start, mut count, mut bytes) = (Instant::now(), 0, 0);
-        let mut backoff = RETRY;
+        let (mut backoff, mut range) = (RETRY, 1);
         loop {
-            let missing = self.replica.decision_log.bundles.missing(RANGE);
+            let missing = self.replica.decision_log.bundles.missing(range);
             if missing.is_empty() {
                 break;
             }
@@ -77,6 +81,7 @@ impl Fetcher {
                 Ok(kept) => {
                     count += kept.bundles;
                     bytes += kept.bytes;
+                    range = kept.next_range();
                     backoff.reset();
                 }
                 Err(detail) => {
@@ -93,8 +98,16 @@ impl Fetcher {
     }
 
     /// Gets bundles in a row from the first node that has any of them, checks them and keeps them. Ok when at least one was
-    /// kept.
+    /// kept, or the first has arrived meanwhile.
     pub(crate) async fn bundles(&self, wanted: Range<u64>) -> Result<Kept, String> {
+        let _download = self.bundle_download.lock().await;
+        let present = wanted
+            .clone()
+            .find(|number| self.replica.decision_log.bundles.holds(*number));
+        let wanted = wanted.start..present.unwrap_or(wanted.end);
+        if wanted.is_empty() {
+            return Ok(Kept::default());
+        }
         let mut said = Vec::new();
         for (node, member) in self.others() {
             let kept = self.bundles_from(node, &member, wanted.clone()).await;
@@ -117,8 +130,9 @@ impl Fetcher {
             first: wanted.start,
             count: u32::try_from(wanted.end - wanted.start).unwrap_or(u32::MAX),
         };
-        let request = self.peers.request(node, request);
-        let pieces = match timeout(PATIENCE, client.get_bundles(request)).await {
+        let (activity, start) = (Activity::default(), Instant::now());
+        let request = activity.track(self.peers.request(node, request));
+        let pieces = match activity.timeout(PATIENCE, client.get_bundles(request)).await {
             Ok(Ok(response)) => response.into_inner(),
             Ok(Err(status)) => return (Kept::default(), Err(status.message().to_owned())),
             Err(_) => return (Kept::default(), Err(silent())),
@@ -126,7 +140,9 @@ impl Fetcher {
         let (batches, arrived) = mpsc::channel(1);
         let mut kept = Kept::default();
         // Receiving ends when keeping fails, because nobody takes the batches any more.
-        let (received, stored) = tokio::join!(receive(pieces, wanted, batches), self.keep(arrived, &mut kept));
+        let receiving = receive(pieces, &activity, wanted, batches);
+        let (received, stored) = tokio::join!(receiving, self.keep(arrived, &mut kept));
+        kept.elapsed = start.elapsed();
         (kept, stored.and(received))
     }
 
@@ -171,15 +187,15 @@ impl Fetcher {
         Ok(())
     }
 
-    /// Gets one blob and checks it.
-    pub(crate) async fn blob(&self, digest: Digest) -> Result<Bytes, NoBlob> {
+    /// Gets one blob and checks it. Downloads that may queue behind each other share their `activity`.
+    pub(crate) async fn blob(&self, digest: Digest, activity: &Activity) -> Result<Bytes, NoBlob> {
         let (mut said, mut lack) = (Vec::new(), 0);
         for (node, member) in self.others() {
             let mut client = self.peers.client(node, &member, TrafficClass::Bulk);
             let request = pb::GetBlobRequest {
                 digest: Bytes::copy_from_slice(&digest.0),
             };
-            let request = self.peers.request(node, request);
+            let request = activity.track(self.peers.request(node, request));
             let call = async {
                 let mut chunks = client.get_blob(request).await?.into_inner();
                 let mut data = BytesMut::new();
@@ -191,7 +207,7 @@ impl Fetcher {
                 }
                 Ok::<_, Status>(data.freeze())
             };
-            match timeout(PATIENCE, call).await {
+            match activity.timeout(PATIENCE, call).await {
                 Ok(Ok(data)) if blob_key(&data) == digest => return Ok(data),
                 Ok(Ok(_)) => said.push(format!("node {node}: sent unexpected data")),
                 Ok(Err(status)) if status.code() == Code::NotFound => lack += 1,
@@ -237,11 +253,21 @@ pub(crate) struct Kept {
     /// Bundles that are durable here now.
     pub(crate) bundles: u64,
     bytes: u64,
+    elapsed: Duration,
+}
+
+impl Kept {
+    /// How many bundles to request next.
+    fn next_range(&self) -> u64 {
+        let fitting = u128::from(self.bundles) * CALL_DURATION.as_millis() / self.elapsed.as_millis().max(1);
+        u64::try_from(fitting + 1).unwrap_or(RANGE).min(RANGE)
+    }
 }
 
 /// Puts the pieces of files together and hands on whole files.
 async fn receive(
     mut pieces: Streaming<pb::BundlePiece>,
+    activity: &Activity,
     wanted: Range<u64>,
     batches: mpsc::Sender<Batch>,
 ) -> Result<(), String> {
@@ -250,7 +276,7 @@ async fn receive(
     let mut next = wanted.start;
     let mut part = BytesMut::new();
     let ended = loop {
-        let piece = match timeout(PATIENCE, pieces.message()).await {
+        let piece = match activity.timeout(PATIENCE, pieces.message()).await {
             Ok(Ok(Some(piece))) => piece,
             Ok(Ok(None)) if part.is_empty() => break Ok(()),
             Ok(Ok(None)) => break Err(format!("the transfer of bundle {next} was interrupted")),
@@ -298,5 +324,22 @@ fn refusals(said: Vec<String>) -> String {
     match said.is_empty() {
         true => "there is no other node to ask".to_owned(),
         false => said.join("; "),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_range_of_a_call_follows_the_speed_of_the_last() {
+        for (bundles, ms, expected) in [(0, 0, 1), (4, 20_000, 1), (10, 100, 101), (500, 1, RANGE)] {
+            let kept = Kept {
+                bundles,
+                bytes: 0,
+                elapsed: Duration::from_millis(ms),
+            };
+            assert_eq!(kept.next_range(), expected);
+        }
     }
 }

@@ -9,12 +9,11 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use tonic::Status;
 
+use crate::network::peers::PIECE_BYTES;
 use crate::state::replica::Replica;
 
 /// The longest time that the receiver may take for one piece.
-const SILENCE: Duration = Duration::from_secs(15);
-/// The largest piece, bytes: most bundles are one piece.
-const PIECE_BYTES: usize = 4 << 20;
+const SILENCE: Duration = Duration::from_secs(60);
 
 /// Sends the files of bundles in a row, until one is not here or the caller does not take them any more.
 pub(crate) async fn send_bundles(

@@ -104,6 +104,7 @@ pub(super) async fn open(settings: Settings, connector: Connector) -> Result<Con
         settings.timing.election_max,
     );
     let fetcher = Fetcher {
+        bundle_download: Arc::default(),
         peers: peers.clone(),
         raft: raft.clone(),
         replica: Arc::clone(&replica),
@@ -214,6 +215,7 @@ fn known(replica: &Replica, node: u64) -> KnownNode {
         Some(enrolment) => KnownNode {
             incarnation: enrolment.incarnation,
             gone: enrolment.removed && address.is_none(),
+            standby: ledger.is_standby(NodeId(node)),
             address,
         },
         None => KnownNode {

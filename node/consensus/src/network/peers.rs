@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use portcullis_domain::id::{ClusterId, Incarnation};
 use portcullis_proto::internal::v1::raft_client::RaftClient;
+use portcullis_transfer::PacedChannel;
 use tokio::sync::watch;
 use tonic::metadata::{MetadataMap, MetadataValue};
 use tonic::transport::{Channel, Endpoint};
@@ -20,8 +21,8 @@ pub type Connector = Arc<dyn Fn(&str, Option<u64>) -> Channel + Send + Sync>;
 
 /// The largest message between nodes, bytes.
 pub const MESSAGE_BYTES: usize = 16 << 20;
-/// The largest piece of a snapshot, bundle or blob, bytes.
-pub(crate) const PIECE_BYTES: usize = 1 << 20;
+/// The largest piece of a snapshot, bundle or blob, bytes. Small, because some timeouts apply to each piece.
+pub(crate) const PIECE_BYTES: usize = 128 << 10;
 
 const CLUSTER: &str = "portcullis-cluster";
 const GROUP_KEY: &str = "portcullis-group";
@@ -52,6 +53,7 @@ pub(crate) struct KnownNode {
     pub(crate) incarnation: Option<Incarnation>,
     /// It was removed, and is no member any more.
     pub(crate) gone: bool,
+    pub(crate) standby: bool,
     /// Where it is as a member. It may move.
     pub(crate) address: Option<String>,
 }
@@ -119,17 +121,21 @@ impl Peers {
     }
 
     /// The connection to a node for a class of traffic. Does not connect yet.
-    pub(crate) fn channel(&self, node: u64, address: &str, class: TrafficClass) -> Channel {
+    pub(crate) fn channel(&self, node: u64, address: &str, class: TrafficClass) -> PacedChannel {
         let mut channels = self.channels.lock().unwrap_or_else(PoisonError::into_inner);
         let channel = channels.entry((node, address.to_owned(), class));
-        channel.or_insert_with(|| (self.connector)(address, Some(node))).clone()
+        PacedChannel::new(channel.or_insert_with(|| (self.connector)(address, Some(node))).clone())
     }
 
     /// A client for a node.
-    pub(crate) fn client(&self, node: u64, address: &str, class: TrafficClass) -> RaftClient<Channel> {
+    pub(crate) fn client(&self, node: u64, address: &str, class: TrafficClass) -> RaftClient<PacedChannel> {
         RaftClient::new(self.channel(node, address, class))
             .max_decoding_message_size(MESSAGE_BYTES)
             .max_encoding_message_size(MESSAGE_BYTES)
+    }
+
+    pub(crate) fn is_standby(&self, node: u64) -> bool {
+        (self.roster)(node).standby
     }
 
     /// Where a member is now.
@@ -221,7 +227,7 @@ impl Peers {
 }
 
 /// Connects over TCP without encryption, with the settings that consensus needs: no delay, a dead peer is noticed within
-/// seconds, windows that do not bound a snapshot.
+/// seconds, receive windows that keep a download from flooding a slow link.
 pub fn tcp_connector() -> Connector {
     Arc::new(|address, _| tuned(address).connect_lazy())
 }
@@ -240,8 +246,8 @@ pub fn tuned(address: &str) -> Endpoint {
         .http2_keep_alive_interval(Duration::from_secs(2))
         .keep_alive_timeout(Duration::from_secs(2))
         .keep_alive_while_idle(true)
-        .initial_stream_window_size(8 << 20)
-        .initial_connection_window_size(32 << 20)
+        .initial_stream_window_size(256 << 10)
+        .initial_connection_window_size(1 << 20)
 }
 
 #[cfg(test)]
@@ -259,6 +265,7 @@ mod tests {
         let known = KnownNode {
             incarnation: known.map(incarnation),
             gone: false,
+            standby: false,
             address: None,
         };
         let roster = Arc::new(move |_| known.clone());

@@ -1,14 +1,16 @@
 //! What openraft sends to the other nodes, over gRPC.
 //!
-//! Entries go over a stream that stays open, one answer for each request. Everything has a deadline: a reply that is lost
-//! must not hold up replication for ever.
+//! Entries go over a stream that stays open, one answer for each request. A lost reply must not hold up replication
+//! for ever, so every call has a timeout. That of entries and snapshots limits silence, not the length of the transfer.
 
 use std::future::Future;
 use std::path::PathBuf;
+use std::pin::Pin;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use futures::{Stream, StreamExt, stream};
+use futures::stream::Peekable;
+use futures::{FutureExt as _, Stream, StreamExt, stream};
 use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Timeout, Unreachable};
 use openraft::network::{
@@ -22,15 +24,16 @@ use openraft::{OptionalSend, RPCTypes};
 use portcullis_proto::internal::v1 as pb;
 use portcullis_proto::internal::v1::raft_client::RaftClient;
 use portcullis_proto::internal::v1::snapshot_progress::Progress;
+use portcullis_transfer::{Activity, PacedChannel};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout, timeout_at};
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::{CancellationToken, DropGuard};
-use tonic::transport::Channel;
 use tonic::{Code, Status};
 
 use crate::network::messages::{self, WireError};
 use crate::network::peers::{PIECE_BYTES, Peers, TrafficClass};
+use crate::raft_log::record::Record;
 use crate::raft_log::types::{Member, TypeConfig, Vote};
 use crate::snapshots::SnapshotFile;
 use crate::state::state_machine::RaftSnapshot;
@@ -39,6 +42,10 @@ use crate::storage::disk::Disk;
 
 /// How long word of a commit waits for entries to go with.
 const COALESCE: Duration = Duration::from_millis(1);
+/// How long an append to a standby may make no progress. It shares its link with readings, and no commit waits for it.
+const STANDBY_TIMEOUT: Duration = Duration::from_secs(15);
+/// The most payload in a request that searches for the end of a follower's log, unless one entry is larger.
+const SEARCH_BYTES: usize = 8 << 10;
 
 /// Makes the connections that openraft asks for.
 #[derive(Debug, Clone)]
@@ -46,7 +53,7 @@ pub(crate) struct Network {
     pub(crate) peers: Peers,
     pub(crate) disk: Arc<dyn Disk>,
     pub(crate) blocking: Blocking,
-    /// How long an append may take at least. openraft's own limit is the heartbeat interval, which a slow fsync exceeds.
+    /// How long an append may make no progress. openraft's own limit is the heartbeat interval, which a slow fsync exceeds.
     pub(crate) patience: Duration,
 }
 
@@ -89,7 +96,7 @@ pub(crate) struct Peer {
 
 impl Peer {
     /// Asked for each call: a member may move, and openraft keeps its clients.
-    fn client(&self, class: TrafficClass) -> RaftClient<Channel> {
+    fn client(&self, class: TrafficClass) -> RaftClient<PacedChannel> {
         let peers = &self.network.peers;
         let address = peers.address_of(self.target);
         peers.client(self.target, address.as_ref().unwrap_or(&self.address), class)
@@ -154,31 +161,37 @@ type Appended = Result<AppendResult<TypeConfig>, RPCError<TypeConfig>>;
 impl NetStreamAppend<TypeConfig> for Peer {
     fn stream_append<'s, S>(
         &'s mut self,
-        mut input: S,
+        input: S,
         option: RPCOption,
     ) -> BoxFuture<'s, Result<BoxStream<'s, Appended>, RPCError<TypeConfig>>>
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
     {
         let peer = self.clone();
+        let standby = self.network.peers.is_standby(self.target);
         let limit = match self.appends {
+            TrafficClass::Control if standby => self.network.patience,
             // openraft sends no further heartbeat while one is unanswered, so a long wait would let the follower start an election.
             TrafficClass::Control => option.hard_ttl(),
+            _ if standby => STANDBY_TIMEOUT,
             _ => option.soft_ttl().max(self.network.patience),
         };
         Box::pin(async move {
+            let mut input = input.peekable();
             // Dial only once there is a request to send.
-            let Some(first) = input.next().await else {
+            let Some(mut first) = input.next().await else {
                 let nothing: BoxStream<'s, Appended> = Box::pin(stream::empty());
                 return Ok(nothing);
             };
+            shorten_search(&mut first, &mut input);
             let watch = Arc::new(Outstanding::default());
             let requests =
                 coalesced(stream::iter(Some(first)).chain(input)).map(|request| messages::put_append(&request));
             let requests = Arc::clone(&watch).track(requests);
             let (requests, answered) = until_dropped(requests);
             let mut client = peer.client(peer.appends);
-            let responses = match timeout(limit, client.append(peer.request(requests))).await {
+            let request = watch.activity.track(peer.request(requests));
+            let responses = match watch.activity.timeout(limit, client.append(request)).await {
                 Ok(Ok(response)) => response.into_inner(),
                 Ok(Err(status)) => return Err(failed(&status)),
                 Err(_) => return Err(peer.late(RPCTypes::AppendEntries, limit)),
@@ -199,6 +212,21 @@ impl NetStreamAppend<TypeConfig> for Peer {
             let results: BoxStream<'s, Appended> = Box::pin(results);
             Ok(results)
         })
+    }
+}
+
+/// openraft finds the end of a follower's log by bisection, with streams of one full batch each. The follower rejects or already has
+/// most of those entries, so only the first few are sent. openraft continues after the last one that is acknowledged.
+fn shorten_search<S: Stream + Unpin>(first: &mut AppendEntriesRequest<TypeConfig>, rest: &mut Peekable<S>) {
+    let mut bytes = 0;
+    let excess = first.entries.iter().position(|entry| {
+        bytes += Record::of(&entry.payload).body.len() + size_of::<pb::RaftLogId>();
+        bytes > SEARCH_BYTES
+    });
+    if let Some(excess) = excess
+        && matches!(Pin::new(rest).peek().now_or_never(), Some(None))
+    {
+        first.entries.truncate(excess.max(1));
     }
 }
 
@@ -250,6 +278,7 @@ fn says_it_too(next: &AppendEntriesRequest<TypeConfig>, empty: &AppendEntriesReq
 #[derive(Debug, Default)]
 struct Outstanding {
     state: Mutex<(u64, Option<Instant>)>,
+    activity: Activity,
 }
 
 impl Outstanding {
@@ -272,10 +301,11 @@ impl Outstanding {
     }
 
     fn waiting_since(&self) -> Option<Instant> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner).1
+        let since = self.state.lock().unwrap_or_else(PoisonError::into_inner).1?;
+        Some(since).max(self.activity.latest())
     }
 
-    /// The next answer; `Err(None)` when it is later than `limit`.
+    /// The next answer; `Err(None)` after `limit` without progress.
     async fn next(
         &self,
         responses: &mut (impl Stream<Item = Result<pb::AppendResponse, Status>> + Unpin),
@@ -532,5 +562,15 @@ mod tests {
         let begun = Instant::now();
         assert!(requests.next().await.is_some_and(|request| request.entries.is_empty()));
         assert_eq!(begun.elapsed(), COALESCE);
+    }
+
+    #[test]
+    fn only_a_stream_of_one_request_is_shortened() {
+        let mut first = request(5, 1000, 5);
+        shorten_search(&mut first, &mut stream::pending::<()>().peekable());
+        shorten_search(&mut first, &mut stream::iter([()]).peekable());
+        assert_eq!(first.entries.len(), 1000);
+        shorten_search(&mut first, &mut stream::empty::<()>().peekable());
+        assert!((1..500).contains(&first.entries.len()));
     }
 }

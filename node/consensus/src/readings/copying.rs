@@ -5,7 +5,7 @@
 //! own and whether it is here. That yields to everything else: beside a busy log it hardly moves, and between copies it rests.
 //! A standby copies every reading this way, and does not yield.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::io;
 use std::time::Duration;
 
@@ -14,6 +14,7 @@ use futures::future::join_all;
 use portcullis_domain::health_alarms::is_running_full;
 use portcullis_domain::id::{Digest, InspectionNo};
 use portcullis_domain::replica_placement::{COPIES, Layout, readings_of};
+use portcullis_transfer::Activity;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
@@ -43,9 +44,11 @@ const MISSING_MAX: usize = 100_000;
 const DELETE_AGAIN: Duration = Duration::from_secs(10);
 /// Progress is written down when it is this old.
 const SAVE_AFTER: Duration = Duration::from_secs(30);
-/// A standby polls this often, and fetches this many readings at once to hide the latency of its link.
+/// A standby polls this often, and fetches up to this many readings at once to hide the latency of its link.
 const STANDBY_POLL: Duration = Duration::from_millis(100);
 const STANDBY_FETCHES: usize = 8;
+/// After a slower round of fetches, the batch is stored and the next begins with one fetch. That leaves room for the log.
+const SLOW_ROUND: Duration = Duration::from_secs(1);
 /// An import does not reach a standby, so it requests a batch of the lost readings again this often.
 const STANDBY_RETRY_LOST: Duration = Duration::from_secs(5);
 
@@ -246,6 +249,16 @@ impl Readings {
         }
     }
 
+    /// Leaves out the readings that have arrived since they were found missing.
+    pub(super) async fn still_absent(&self, readings: Vec<(InspectionNo, Digest)>) -> Vec<(InspectionNo, Digest)> {
+        let (blobs, mut absent) = (self.0.blobs.clone(), readings.clone());
+        let checked = self.0.fetcher.replica.blocking.run(move || {
+            absent.retain(|(_, digest)| !blobs.has(*digest).unwrap_or(false));
+            Ok(absent)
+        });
+        checked.await.unwrap_or(readings)
+    }
+
     /// Copies some of what is missing. False if nothing came of it.
     async fn copy_some(&self, progress: &mut Progress, standby: bool) -> bool {
         if progress.missing.is_empty() || !self.has_room().await {
@@ -255,8 +268,9 @@ impl Readings {
         let mut from = Vec::new();
         let mut lost: Vec<(InspectionNo, Digest)> = Vec::new();
         let mut unanswered = VecDeque::new();
+        let mut concurrency = 1;
         while copied.len() < BATCH && copied.iter().map(|(_, content)| content.len()).sum::<usize>() < BATCH_BYTES {
-            let count = progress.missing.len().min(if standby { STANDBY_FETCHES } else { 1 });
+            let count = progress.missing.len().min(concurrency);
             if count == 0 || unanswered.len() >= UNANSWERED_MAX {
                 break;
             }
@@ -271,7 +285,12 @@ impl Readings {
                 }
             };
             progress.missing.drain(..count);
-            let fetches = Vec::from_iter(next.iter().map(|(_, digest)| self.0.fetcher.blob(*digest)));
+            // Several entries can name one reading, such as a scan of two containers.
+            let mut next = self.still_absent(next).await;
+            let mut requested = BTreeSet::from_iter(copied.iter().map(|(digest, _)| *digest));
+            next.retain(|(_, digest)| requested.insert(*digest));
+            let (activity, start) = (Activity::default(), Instant::now());
+            let fetches = Vec::from_iter(next.iter().map(|(_, digest)| self.0.fetcher.blob(*digest, &activity)));
             for (fetched, (inspection, digest)) in join_all(fetches).await.into_iter().zip(next) {
                 match fetched {
                     Ok(content) => {
@@ -285,6 +304,12 @@ impl Readings {
                         unanswered.push_back((inspection, digest));
                     }
                 }
+            }
+            if start.elapsed() > SLOW_ROUND && !copied.is_empty() {
+                break;
+            }
+            if standby {
+                concurrency = (2 * concurrency).min(STANDBY_FETCHES);
             }
         }
         // Others first: it may take long until the node is back that has it.

@@ -10,7 +10,8 @@ use portcullis_domain::replica_placement::Layout;
 use portcullis_domain::version::Rule;
 use portcullis_proto::internal::v1 as pb;
 use portcullis_proto::internal::v1::reading_copies_client::ReadingCopiesClient;
-use tokio::time::{sleep, timeout};
+use portcullis_transfer::Activity;
+use tokio::time::sleep;
 
 use super::Readings;
 use crate::network::peers::{PIECE_BYTES, TrafficClass};
@@ -18,7 +19,7 @@ use crate::network::peers::{PIECE_BYTES, TrafficClass};
 /// A node that has not kept readings by then gets company: one more node is asked to. Long enough that a machine which is only
 /// busy does not get more to do for it.
 const SLOW: Duration = Duration::from_secs(2);
-/// How long one node may take.
+/// How long one node may be silent.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 impl Readings {
@@ -100,7 +101,8 @@ impl Readings {
         let address = peers.address_of(to.0).ok_or("it is not a member")?;
         let mut client = ReadingCopiesClient::new(peers.channel(to.0, &address, TrafficClass::Readings));
         let request = peers.request(to.0, stream::iter(blobs.into_iter().flat_map(pieces)));
-        match timeout(PATIENCE, client.keep(request)).await {
+        let activity = Activity::default();
+        match activity.timeout(PATIENCE, client.keep(activity.track(request))).await {
             Ok(Ok(_)) => Ok(()),
             Ok(Err(status)) => Err(status.message().to_owned()),
             Err(_) => Err(format!("no response within {} s", PATIENCE.as_secs())),

@@ -30,6 +30,7 @@ use bytes::Bytes;
 use portcullis_domain::id::{Digest, InspectionNo, NodeId};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::replica_placement::Layout;
+use portcullis_transfer::Activity;
 use tokio::sync::watch;
 use tokio_util::task::TaskTracker;
 
@@ -121,7 +122,7 @@ impl Readings {
         if let Ok(Some(content)) = here {
             return Ok(Ok(content));
         }
-        let elsewhere = self.0.fetcher.blob(digest).await;
+        let elsewhere = self.0.fetcher.blob(digest, &Activity::default()).await;
         match (here, elsewhere) {
             (Err(error), Err(_)) => Err(error),
             (_, elsewhere) => Ok(elsewhere),

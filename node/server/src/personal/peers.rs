@@ -14,9 +14,9 @@ use portcullis_domain::replica_placement::Layout;
 use portcullis_personal::{Lookup, Record};
 use portcullis_proto::internal::v1 as pb;
 use portcullis_proto::internal::v1::personal_records_client::PersonalRecordsClient;
+use portcullis_transfer::{Activity, PacedChannel};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::time::{Instant, timeout};
-use tonic::transport::Channel;
 use tonic::{Request, Status};
 
 use super::pieces;
@@ -33,7 +33,7 @@ const WRITES_MAX: usize = 256;
 const BATCHED_BYTES_MAX: usize = 64 << 10;
 /// A write that has its quorum checks this often whether a node in another zone is still worth waiting for.
 const ZONE_CHECK: Duration = Duration::from_millis(100);
-/// How long a node may take to send the next record, if it is up and if it seems down.
+/// How long a node may be silent during a fetch, if it is up and if it seems down.
 const RECORD_WITHIN: Duration = Duration::from_secs(10);
 const DOWN_WITHIN: Duration = Duration::from_millis(500);
 
@@ -41,7 +41,7 @@ const DOWN_WITHIN: Duration = Duration::from_millis(500);
 struct Peer {
     node: NodeId,
     address: String,
-    client: PersonalRecordsClient<Channel>,
+    client: PersonalRecordsClient<PacedChannel>,
     writes: Arc<Semaphore>,
     batch: Arc<Batch>,
 }
@@ -127,7 +127,7 @@ impl Peers {
         for (node, member) in members {
             known.entry(node).or_insert_with(|| Peer {
                 node: NodeId(node),
-                client: PersonalRecordsClient::new((self.connector)(&member.address, Some(node))),
+                client: PersonalRecordsClient::new(PacedChannel::new((self.connector)(&member.address, Some(node)))),
                 address: member.address,
                 writes: Arc::new(Semaphore::new(WRITES_MAX)),
                 batch: Arc::default(),
@@ -163,6 +163,10 @@ impl Peers {
         let (done, mut results) = mpsc::channel(peers.len().max(1));
         let mut pending = Vec::new();
         for peer in peers {
+            // A standby fetches a record once the log names it, so a push that is still in flight then would be a second copy.
+            if !voters.contains(&peer.node.0) && self.is_standby(peer.node) && !is_small(records) {
+                continue;
+            }
             // Writes do not queue up for a standby or a node that is down: it fetches what it lacks later.
             if peer.writes.available_permits() > 0 || (self.is_up(peer.node) && !self.is_standby(peer.node)) {
                 pending.push(peer.node);
@@ -219,14 +223,16 @@ impl Peers {
             } else {
                 DOWN_WITHIN
             };
-            let call = peer.client.get(request(self.cluster, pb::GetPersonalRequest { ids }));
+            let activity = Activity::default();
+            let get = activity.track(request(self.cluster, pb::GetPersonalRequest { ids }));
+            let call = peer.client.get(get);
             let Ok(Ok(response)) = timeout(within, call).await else {
                 responded = false;
                 continue;
             };
             let mut records = response.into_inner();
             loop {
-                let next = timeout(RECORD_WITHIN, pieces::next(&mut records)).await;
+                let next = activity.timeout(RECORD_WITHIN, pieces::next(&mut records)).await;
                 responded &= matches!(next, Ok(Ok(_)));
                 let Ok(Ok(Some((id, record)))) = next else { break };
                 if let Lookup::Found(record) = &record {
