@@ -102,7 +102,7 @@ impl Readings {
                     }
                 };
             }
-            self.queue_repairs(&mut progress);
+            self.queue_repairs(&mut progress).await;
             let looked = self.look_on(&mut progress, &mut inventory).await;
             if standby && progress.missing.is_empty() && lost_retried.0.elapsed() >= STANDBY_RETRY_LOST {
                 let page = self.lost_page(lost_retried.1).into_iter().take(BATCH);

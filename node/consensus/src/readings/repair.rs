@@ -18,6 +18,8 @@ const CATCH_UP_WITHIN: Duration = Duration::from_secs(10);
 pub(super) struct Repairs {
     /// Absent, and not handed to copying yet.
     found: BTreeMap<Digest, InspectionNo>,
+    /// The number of entries that the search for those covered.
+    searched: u64,
     /// Handed over, and neither copied nor counted as lost yet.
     queued: BTreeSet<Digest>,
     /// Every reading that was handed over and was still absent at the last search. A lost one is not queued again.
@@ -56,35 +58,72 @@ impl Readings {
                 .is_ok()
         };
         let in_time = tokio::time::timeout(CATCH_UP_WITHIN, caught_up).await == Ok(true);
-        let blobs = self.0.blobs.clone();
-        let mut absent = BTreeMap::from_iter(again.missing.iter().map(|(no, digest)| (*digest, *no)));
-        let still = self.0.fetcher.replica.blocking.run(move || {
-            absent.retain(|digest, _| !blobs.has(*digest).unwrap_or(false));
-            Ok(absent)
-        });
-        if let Ok(absent) = still.await
-            && in_time
-            && again.layout == self.own_layout()
-        {
+        let absent = self.still_absent(again.missing.into()).await;
+        if in_time && again.layout == self.own_layout() {
+            let absent = BTreeMap::from_iter(absent.into_iter().map(|(no, digest)| (digest, no)));
             let mut repairs = self.repairs();
             repairs.tried.retain(|digest| absent.contains_key(digest));
             repairs.found = absent;
+            repairs.searched = again.checked;
         }
     }
 
     /// Adds what was found absent to the missing readings, and forgets the repairs that copying has dealt with.
-    pub(super) fn queue_repairs(&self, progress: &mut Progress) {
-        let mut repairs = self.repairs();
-        if repairs.found.is_empty() && repairs.queued.is_empty() {
+    pub(super) async fn queue_repairs(&self, progress: &mut Progress) {
+        let found = self.repairs().take_found(progress);
+        if found.is_empty() {
             return;
         }
-        let missing = BTreeSet::from_iter(progress.missing.iter().map(|(_, digest)| *digest));
-        repairs.queued.retain(|digest| missing.contains(digest));
-        for (digest, inspection) in std::mem::take(&mut repairs.found) {
-            if !missing.contains(&digest) && !self.lost().contains_key(&digest) && repairs.tried.insert(digest) {
+        // A reading that was being copied during the search is here by now.
+        let absent = self.still_absent(found).await;
+        let mut repairs = self.repairs();
+        for (inspection, digest) in absent {
+            if !self.lost().contains_key(&digest) && repairs.tried.insert(digest) {
                 repairs.queued.insert(digest);
                 progress.missing.push_back((inspection, digest));
             }
         }
+    }
+}
+
+impl Repairs {
+    /// Forgets finished repairs, and takes the absent readings that copying has passed and is not about to fetch.
+    fn take_found(&mut self, progress: &Progress) -> Vec<(InspectionNo, Digest)> {
+        if self.found.is_empty() && self.queued.is_empty() {
+            return Vec::new();
+        }
+        let missing = BTreeSet::from_iter(progress.missing.iter().map(|(_, digest)| *digest));
+        self.queued.retain(|digest| missing.contains(digest));
+        // Copying starts again from the first entry when the members change.
+        if progress.checked < self.searched {
+            return Vec::new();
+        }
+        std::mem::take(&mut self.found)
+            .into_iter()
+            .filter(|(digest, _)| !missing.contains(digest))
+            .map(|(digest, inspection)| (inspection, digest))
+            .collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reading_that_copying_has_yet_to_reach_or_fetch_is_not_damage() {
+        let (case, pending, damaged) = (InspectionNo(1), Digest([1; 32]), Digest([2; 32]));
+        let mut repairs = Repairs {
+            found: [(pending, case), (damaged, case)].into(),
+            searched: 100,
+            ..Repairs::default()
+        };
+        assert!(repairs.take_found(&Progress::default()).is_empty());
+        let progress = Progress {
+            checked: 100,
+            missing: [(case, pending)].into(),
+            ..Progress::default()
+        };
+        assert_eq!(repairs.take_found(&progress), [(case, damaged)]);
     }
 }
