@@ -73,6 +73,7 @@ kinds! {
         Held "held" "messages of a node are held back, and come all at once"
         SlowLinks "slow-links" "messages between all nodes take a tenth of a second and more"
         SlowNode "slow-node" "messages to and from one node take up to half a second"
+        LowBandwidth "low-bandwidth" "the links between one node and the others carry 0.25 to 2 Mbit/s"
         Loss "loss" "some messages are lost, and with them their connections"
         ClientsCut "clients-cut" "clients and devices do not reach a node"
         AllClientsCut "all-clients-cut" "clients and devices reach no node"

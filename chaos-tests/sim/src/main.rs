@@ -1,5 +1,6 @@
 //! One seed of the simulation, in one process: `portcullis-chaos sim` runs many.
 
+mod bandwidth;
 mod control;
 mod fault;
 mod fault_kind;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, PoisonError};
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use futures::{FutureExt as _, StreamExt as _};
@@ -13,8 +13,14 @@ use portcullis_consensus::{Connector, tuned};
 use portcullis_server::peer::Peer;
 use portcullis_server::platform::{Connection, Listen};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::time::{Sleep, sleep};
 use tonic::transport::Uri;
 use turmoil::net::{TcpListener, TcpStream};
+
+use crate::bandwidth::{Bandwidth, Route};
+
+/// The most that one read returns under a bandwidth limit.
+const PACKET_BYTES: usize = 1500;
 
 /// What went from one machine to another.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -31,6 +37,7 @@ pub(crate) struct Meter {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Meters {
     pairs: Arc<Mutex<BTreeMap<(String, String), Meter>>>,
+    pub(crate) bandwidth: Bandwidth,
 }
 
 impl Meters {
@@ -67,12 +74,34 @@ struct Metered {
     meters: Meters,
     /// Is this the side that made the connection?
     made: bool,
+    /// The direction that this side reads.
+    inbound: Route,
+    pause: Option<Pin<Box<Sleep>>>,
+}
+
+impl Metered {
+    fn poll_read_limited(&mut self, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        if !self.meters.bandwidth.is_limited(&self.inbound) {
+            return Pin::new(&mut self.stream).poll_read(cx, buf);
+        }
+        if let Some(pause) = &mut self.pause {
+            ready!(pause.as_mut().poll(cx));
+            self.pause = None;
+        }
+        let mut packet = [0; PACKET_BYTES];
+        let mut packet = ReadBuf::new(&mut packet[..buf.remaining().min(PACKET_BYTES)]);
+        ready!(Pin::new(&mut self.stream).poll_read(cx, &mut packet))?;
+        buf.put_slice(packet.filled());
+        let bytes = packet.filled().len() as u64;
+        self.pause = Some(Box::pin(sleep(self.meters.bandwidth.consume(&self.inbound, bytes))));
+        Poll::Ready(Ok(()))
+    }
 }
 
 impl AsyncRead for Metered {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         let before = buf.filled().len();
-        let polled = Pin::new(&mut self.stream).poll_read(cx, buf);
+        let polled = self.poll_read_limited(cx, buf);
         let read = (buf.filled().len() - before) as u64;
         if read > 0 && !self.made {
             self.meters
@@ -131,6 +160,8 @@ async fn connect(from: String, uri: Uri, meters: Meters) -> io::Result<TokioIo<M
     match stream {
         Ok(stream) => Ok(TokioIo::new(Metered {
             stream,
+            inbound: (name.clone(), from.clone()),
+            pause: None,
             pair: Arc::new((from, name)),
             meters,
             made: true,
@@ -158,6 +189,8 @@ pub(crate) fn listen(to: &str, meters: &Meters) -> Listen {
                         Connection::new(
                             Metered {
                                 stream,
+                                inbound: (from.clone(), to.clone()),
+                                pause: None,
                                 pair: Arc::new((from, to)),
                                 meters,
                                 made: false,

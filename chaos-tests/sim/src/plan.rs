@@ -24,6 +24,8 @@ const STORE_LOST_EVERY: u64 = 2;
 const INSTALLED_LANE_EVERY: u64 = 7;
 /// One seed in so many, from seed 1 on, tries out candidate policies.
 const ROLLOUTS_EVERY: u64 = 4;
+/// One seed in so many, from seed 3 on, also has a bandwidth limit.
+const LOW_BANDWIDTH_EVERY: u64 = 5;
 
 /// One fault of a run.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -73,7 +75,8 @@ impl Plan {
         let nodes = if rng.random_ratio(1, 6) { 5 } else { 3 };
         let mut port = PortOptions::drawn(seed);
         port.lanes = port.lanes.min(4);
-        let kinds = Vec::from_iter(Kind::ALL.iter().copied().filter(|kind| *kind != Kind::StoreLost));
+        let added_later = [Kind::StoreLost, Kind::LowBandwidth];
+        let kinds = Vec::from_iter(Kind::ALL.iter().copied().filter(|kind| !added_later.contains(kind)));
         let mut faults = Vec::new();
         let mut at = Duration::from_millis(rng.random_range(500..3000));
         for _ in 0..PAIRS {
@@ -124,6 +127,15 @@ impl Plan {
                 kind: Kind::StoreLost,
                 at: at.mul_f64(rng.random()),
                 lasts: Duration::from_millis(300),
+                draw: rng.random(),
+            });
+        }
+        if seed % LOW_BANDWIDTH_EVERY == 3 {
+            plan.faults.push(Planned {
+                number: plan.faults.len() as u32,
+                kind: Kind::LowBandwidth,
+                at: (at / 2).mul_f64(rng.random()),
+                lasts: at / 3,
                 draw: rng.random(),
             });
         }

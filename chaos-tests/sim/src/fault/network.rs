@@ -96,6 +96,14 @@ pub(super) fn begin(world: &mut World, kind: Kind, rng: &mut ChaCha8Rng, _: Dura
             let most = Duration::from_millis(rng.random_range(100..500));
             Slow::begin(world, both(one), most)
         }
+        Kind::LowBandwidth => {
+            let links = both(any(world, rng)?);
+            let kbit: u64 = rng.random_range(250..=2000);
+            for link in &links {
+                world.meters.bandwidth.limit(link.clone(), kbit * 1000 / 8);
+            }
+            Some(Box::new(Throttled { links, kbit, bytes: 0 }))
+        }
         Kind::Loss => Loss::begin(world, rng),
         _ => None,
     }
@@ -259,6 +267,23 @@ impl Active for Slow {
     fn proof(&mut self, world: &mut World) -> Option<String> {
         let slow = received(world, &self.links) - self.before;
         (slow > 0).then(|| format!("{slow} bytes took up to {} ms", self.most.as_millis()))
+    }
+}
+
+/// Links with a bandwidth limit.
+struct Throttled {
+    links: Vec<Link>,
+    kbit: u64,
+    bytes: u64,
+}
+
+impl Active for Throttled {
+    fn end(&mut self, world: &mut World) {
+        self.bytes = self.links.iter().map(|link| world.meters.bandwidth.lift(link)).sum();
+    }
+
+    fn proof(&mut self, _: &mut World) -> Option<String> {
+        (self.bytes > 0).then(|| format!("{} bytes were limited to {} kbit/s", self.bytes, self.kbit))
     }
 }
 
