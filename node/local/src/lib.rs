@@ -6,9 +6,11 @@
 //! | [`cluster`] | the configuration, keys and directories of a local cluster |
 //! | [`simulated_port`] | simulated devices and a terminal system that use the public API |
 //! | [`certificates`] | certificates for local nodes |
+//! | [`link`] | a slow link to a standby |
 //! | [`process`] | starts, kills, pauses and stops node processes |
 
 pub mod certificates;
 pub mod cluster;
+pub mod link;
 pub mod process;
 pub mod simulated_port;

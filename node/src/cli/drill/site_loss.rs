@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use portcullis_client::signal::asked_to_stop;
+use portcullis_local::link::parse_bandwidth;
 use serde_json::json;
 
 use crate::drill::site_loss::{self, RECOVERY_POINT_MAX_MS, RECOVERY_TIME_MAX_MS, Report};
@@ -17,6 +18,9 @@ pub struct SiteLossArgs {
     /// Delay of the link to the standby in each direction, in milliseconds, up to 100.
     #[arg(long, value_name = "MS", default_value_t = 20, value_parser = clap::value_parser!(u64).range(0..=100))]
     delay_ms: u64,
+    /// Bandwidth of the link in each direction, in Mbit/s; unlimited by default.
+    #[arg(long, value_name = "MBIT", value_parser = parse_bandwidth)]
+    bandwidth: Option<f64>,
     /// Containers to announce before the site is lost, 20 to 10000, at up to 50 a second.
     #[arg(long, value_name = "N", default_value_t = 200, value_parser = clap::value_parser!(u32).range(20..=10_000))]
     containers: u32,
@@ -25,8 +29,9 @@ pub struct SiteLossArgs {
 pub(super) async fn run(output: &mut Output, args: &SiteLossArgs) -> Result<Exit, Failure> {
     let dir = tempfile::Builder::new().prefix("portcullis-site-loss-").tempdir();
     let dir = dir.map_err(|error| Failure::new(Exit::Error, error.to_string()).field("TMPDIR"))?;
+    let delay = Duration::from_millis(args.delay_ms);
     let result = tokio::select! {
-        result = site_loss::run(dir.path(), Duration::from_millis(args.delay_ms), args.containers as usize) => result,
+        result = site_loss::run(dir.path(), delay, args.bandwidth, args.containers as usize) => result,
         () = asked_to_stop() => return Err(Failure::new(Exit::DrillAborted, "The drill was interrupted")),
     };
     let passed = result.as_ref().is_ok_and(Report::passed);

@@ -1,6 +1,5 @@
 //! The site-loss drill: loses the main site under load, promotes the standby, and lets the old site return.
 
-mod link;
 mod load;
 mod sites;
 mod terminal;
@@ -31,6 +30,10 @@ const OFFICERS: [&str; 2] = ["person-officer-1", "person-officer-2"];
 #[derive(Debug, Default, Serialize)]
 pub(crate) struct Report {
     pub(crate) link_delay_ms: u64,
+    pub(crate) link_bandwidth_mbit: Option<f64>,
+    /// The traffic until the link failed. It includes the standby's own requests only with a bandwidth limit.
+    pub(crate) link_bytes_to_standby: u64,
+    pub(crate) link_bytes_to_main: u64,
     /// The age of the oldest lost write when the link failed.
     pub(crate) recovery_point_ms: u64,
     /// From the death of the main site to the first write that the promoted standby acknowledged.
@@ -70,9 +73,14 @@ struct Drill {
 }
 
 /// Runs the drill in an empty directory. Fails if a step cannot be completed.
-pub(crate) async fn run(dir: &Path, delay: Duration, containers: usize) -> anyhow::Result<Report> {
+pub(crate) async fn run(
+    dir: &Path,
+    delay: Duration,
+    bandwidth: Option<f64>,
+    containers: usize,
+) -> anyhow::Result<Report> {
     remark("Starting three nodes, a standby and an EDI gateway");
-    let sites = Sites::start(dir, delay).await?;
+    let sites = Sites::start(dir, delay, bandwidth).await?;
     let mut drill = Drill {
         old: Client::new(&sites.main_addresses())?,
         new: Client::new(std::slice::from_ref(&sites.standby.address))?,
@@ -82,6 +90,7 @@ pub(crate) async fn run(dir: &Path, delay: Duration, containers: usize) -> anyho
         nameless: BTreeSet::new(),
         report: Report {
             link_delay_ms: ms(delay),
+            link_bandwidth_mbit: bandwidth,
             ..Report::default()
         },
     };
@@ -132,6 +141,8 @@ impl Drill {
         };
         // The load has to end first, or a write that the crash interrupts would fail the drill.
         futures::future::try_join_all(sites.main.iter_mut().map(Server::kill)).await?;
+        self.report.link_bytes_to_standby = sites.link.bytes_to_standby();
+        self.report.link_bytes_to_main = sites.link.bytes_to_main();
         sites.standby.resume();
         sites.link.set_up(true);
         Ok(link_failed)

@@ -1,5 +1,6 @@
 //! The drill's processes: three voters, a standby and an EDI gateway, all with TLS.
 
+use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -9,11 +10,11 @@ use portcullis_client::loopback::addresses;
 use portcullis_config::PeerAddress;
 use portcullis_domain::id::ClusterId;
 use portcullis_local::certificates::Certificates;
+use portcullis_local::link::Link;
 use portcullis_local::process::Server;
 use serde_json::Value;
 use tokio::process::Command;
 
-use super::link::Link;
 use super::{STEP_TIMEOUT, terminal};
 
 const STANDBY: u64 = 4;
@@ -29,12 +30,19 @@ pub(super) struct Sites {
 
 impl Sites {
     /// Starts everything, and waits until the standby has caught up.
-    pub(super) async fn start(dir: &Path, delay: Duration) -> anyhow::Result<Self> {
+    pub(super) async fn start(dir: &Path, delay: Duration, bandwidth: Option<f64>) -> anyhow::Result<Self> {
         let addresses = addresses(STANDBY as u32, 0)?;
         let certificates = Certificates::make(&dir.join("certificates"), addresses.keys().copied())?;
-        let link = Link::to(addresses[&STANDBY], delay)
+        let mut link = Link::to(addresses[&STANDBY], delay)
             .await
             .context("starting the link")?;
+        link.set_bandwidth(bandwidth);
+        let mut proxies = BTreeMap::from([(STANDBY, link.address)]);
+        if bandwidth.is_some() {
+            for (id, address) in addresses.range(..STANDBY) {
+                proxies.insert(*id, link.add_main_node(*address).await.context("starting the link")?);
+            }
+        }
         let mut nodes = Server::nodes(dir, ClusterId(rand::random()), &addresses, &[], |config| {
             certificates.configure(config);
             // All nodes share one machine.
@@ -42,11 +50,16 @@ impl Sites {
             config.raft.election_min = Duration::from_millis(400);
             config.raft.election_max = Duration::from_millis(600);
             config.cluster.peers.retain(|peer| peer.id.0 != STANDBY);
+            config.node.advertise = proxies.get(&config.node.id.0).copied().map(PeerAddress::from);
+            for peer in &mut config.cluster.peers {
+                if let Some(proxy) = proxies.get(&peer.id.0) {
+                    peer.address = PeerAddress::from(*proxy);
+                }
+            }
             config.node.zone = Some("main".to_owned());
             if config.node.id.0 == STANDBY {
                 config.cluster.join = config.cluster.peers.drain(..).map(|peer| peer.address).collect();
                 config.cluster.standby = true;
-                config.node.advertise = Some(PeerAddress::from(link.address));
                 config.node.zone = Some("second".to_owned());
             }
         })?;
@@ -73,6 +86,7 @@ impl Sites {
         sites.main.iter_mut().rev().try_for_each(Server::start)?;
         certificates.grant(&sites.main_addresses()).await?;
         sites.standby.start()?;
+        sites.link.set_standby_pid(sites.standby.pid());
         let wait = format!("cluster wait --node {STANDBY}");
         sites.command(&sites.main[0], "person-operator", &wait).await?;
         sites.gateway.start()?;
