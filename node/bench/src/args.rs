@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand, ValueEnum};
 use portcullis_command::duration::parse_duration;
+use portcullis_local::link::parse_bandwidth;
 
 /// `portcullis bench`.
 #[derive(Debug, Clone, Subcommand)]
@@ -46,6 +47,8 @@ Examples:
     Month(MonthArgs),
     /// Measure a node as complete visits accumulate: CPU, disk writes, memory, restart, backup and restore.
     Visits(VisitsBenchArgs),
+    /// Measure a standby that catches up over a slow link: bytes sent against bytes needed.
+    Standby(StandbyBenchArgs),
     /// Measure this machine's raw gRPC and disk limits.
     Ceiling(CeilingArgs),
     /// Echo server; started by the benchmark itself.
@@ -385,6 +388,29 @@ pub struct VisitsBenchArgs {
     #[arg(long, value_name = "FILE")]
     pub(crate) program: Option<PathBuf>,
     /// Directory for the node's data and backups, kept afterwards; by default a temporary one that is removed.
+    #[arg(long, value_name = "DIR")]
+    pub(crate) dir: Option<PathBuf>,
+}
+
+/// `portcullis bench standby`.
+#[derive(Debug, Clone, Args)]
+pub struct StandbyBenchArgs {
+    /// Bandwidth of the link in each direction, in Mbit/s.
+    #[arg(long, value_name = "MBIT", default_value_t = 2.0, value_parser = parse_bandwidth)]
+    pub(crate) bandwidth: f64,
+    /// Containers announced while the standby is down.
+    #[arg(long, default_value_t = 2_000, value_parser = clap::value_parser!(u64).range(1..=100_000))]
+    pub(crate) containers: u64,
+    /// Scans of about 1 MB submitted while the standby is down.
+    #[arg(long, default_value_t = 8, value_parser = clap::value_parser!(u64).range(0..=1_000))]
+    pub(crate) scans: u64,
+    /// Give up on a catch-up after this time.
+    #[arg(long, value_name = "TIME", default_value = "90s", value_parser = parse_duration)]
+    pub(crate) within: Duration,
+    /// Measure another portcullis binary, 0.5.0 or later.
+    #[arg(long, value_name = "FILE")]
+    pub(crate) program: Option<PathBuf>,
+    /// Directory for the nodes' data, kept afterwards; by default a temporary one that is removed.
     #[arg(long, value_name = "DIR")]
     pub(crate) dir: Option<PathBuf>,
 }

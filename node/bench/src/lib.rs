@@ -32,6 +32,7 @@ mod schedule;
 mod search;
 mod single_node;
 mod stages;
+mod standby;
 mod submit;
 mod system;
 mod tally;
@@ -82,6 +83,10 @@ pub fn run(global: &GlobalOptions, command: BenchCommand) -> anyhow::Result<Exit
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
             runtime.block_on(growth::run(global, &args))
         }
+        BenchCommand::Standby(args) => {
+            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+            runtime.block_on(standby::run(global, &args))
+        }
         BenchCommand::Month(args) => {
             let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
             runtime.block_on(month::run(global, &args))
@@ -120,6 +125,7 @@ async fn measure(global: &GlobalOptions, command: BenchCommand) -> anyhow::Resul
         | BenchCommand::Scan(_)
         | BenchCommand::Schedule(_)
         | BenchCommand::Visits(_)
+        | BenchCommand::Standby(_)
         | BenchCommand::Report(_)
         | BenchCommand::Search(_)
         | BenchCommand::Audit(_)
@@ -170,6 +176,7 @@ async fn on(harness: &mut Harness, global: &GlobalOptions, command: &BenchComman
         | BenchCommand::Scan(_)
         | BenchCommand::Schedule(_)
         | BenchCommand::Visits(_)
+        | BenchCommand::Standby(_)
         | BenchCommand::Report(_)
         | BenchCommand::Search(_)
         | BenchCommand::Audit(_)

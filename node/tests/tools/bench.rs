@@ -28,6 +28,8 @@ async fn bench(arguments: &[&str]) -> Value {
     let settings = match arguments[0] {
         // These start one node, or none.
         "audit" | "report" | "schedule" | "search" | "visits" => &[],
+        // It has one voter.
+        "standby" => &[],
         "failover" | "restart" => Timeouts::Short.settings(),
         _ => Timeouts::Long.settings(),
     };
@@ -106,6 +108,19 @@ async fn commits_are_measured_for_each_number_of_clients_and_the_machine_is_name
     for key in ["cores", "memory_mb", "fdatasync_p50_us", "fdatasync_p99_us"] {
         assert!(number(machine, key) > 0.0, "{key}: {machine}");
     }
+}
+
+#[tokio::test]
+#[ignore = "slow: consensus"]
+async fn a_standby_catches_up_over_a_slow_link_without_repeated_transfers() {
+    let report = bench(&["standby", "--containers", "600", "--scans", "2"]).await;
+    let result = &report["results"][0];
+    assert_eq!(result["limited"]["caught_up"], true, "{result}");
+    assert!(
+        number(&result["limited"], "bytes_sent") > 2e6,
+        "the scans bypassed the link: {result}"
+    );
+    assert!(number(result, "ratio") < 1.5, "{result}");
 }
 
 #[tokio::test]

@@ -1,0 +1,252 @@
+//! `bench standby`: the bytes sent to a standby that catches up over a slow link, against those on an unlimited link.
+
+use std::ffi::OsString;
+use std::net::SocketAddr;
+use std::path::Path;
+use std::process::ExitCode;
+use std::time::Duration;
+
+use anyhow::{Context as _, anyhow, ensure};
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use portcullis_client::loopback::addresses;
+use portcullis_command::client::Cluster as Client;
+use portcullis_command::failure::{Exit, Failure};
+use portcullis_command::global::{GlobalOptions, print_document};
+use portcullis_command::time;
+use portcullis_domain::id::ClusterId;
+use portcullis_local::link::Link;
+use portcullis_local::process::Server;
+use portcullis_local::simulated_port::{TERMINAL, demo_context};
+use portcullis_proto::v1 as pb;
+use serde::Serialize;
+use serde_json::json;
+use tokio::time::{Instant, sleep};
+
+use super::body::Series;
+use super::harness::Harness;
+use super::restart::until;
+use super::system::{Kind, System};
+use crate::args::StandbyBenchArgs;
+
+const VOTER: u64 = 1;
+const STANDBY: u64 = 2;
+const SCANNER: &str = "bench";
+/// In each direction.
+const DELAY: Duration = Duration::from_millis(20);
+const STEP_TIMEOUT: Duration = Duration::from_secs(60);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+const CONCURRENT_ANNOUNCEMENTS: usize = 32;
+/// The vendor's own file of each scan.
+const RAW_BYTES: usize = 1_000_000;
+
+#[derive(Serialize)]
+struct CatchUp {
+    caught_up: bool,
+    seconds: f64,
+    bytes_sent: u64,
+}
+
+impl CatchUp {
+    fn text(&self) -> String {
+        let outcome = if self.caught_up { "caught up" } else { "still behind" };
+        let megabytes = self.bytes_sent as f64 / 1e6;
+        format!("{outcome} after {:.1} s and {megabytes:.2} MB", self.seconds)
+    }
+}
+
+fn failed(failure: Failure) -> anyhow::Error {
+    anyhow!("{failure}")
+}
+
+pub(super) async fn run(global: &GlobalOptions, args: &StandbyBenchArgs) -> anyhow::Result<ExitCode> {
+    ensure!(
+        !global.endpoints_given,
+        "bench standby starts its own nodes: omit --endpoint"
+    );
+    let program = match &args.program {
+        Some(path) => path
+            .canonicalize()
+            .with_context(|| format!("--program: finding {}", path.display()))?,
+        None => std::env::current_exe().context("locating the portcullis binary")?,
+    };
+    let measured = Harness::run(args.dir.as_deref(), async |harness| {
+        let unlimited = Box::pin(measure(harness, args, &program, None)).await?;
+        ensure!(
+            unlimited.caught_up,
+            "the standby did not catch up on an unlimited link; raise --within"
+        );
+        let limited = Box::pin(measure(harness, args, &program, Some(args.bandwidth))).await?;
+        Ok((unlimited, limited, harness.machine.clone()))
+    });
+    let Some((unlimited, limited, machine)) = measured.await? else {
+        return Ok(Exit::Interrupted.into());
+    };
+    let ratio = limited
+        .caught_up
+        .then_some(limited.bytes_sent as f64 / unlimited.bytes_sent as f64);
+    let mut facts = vec![
+        ("unlimited link", unlimited.text()),
+        (
+            "limited link",
+            format!("{} at {} Mbit/s", limited.text(), args.bandwidth),
+        ),
+    ];
+    facts.extend(ratio.map(|ratio| ("sent", format!("{ratio:.2} times the bytes needed"))));
+    facts.extend(machine.facts());
+    let result =
+        json!({ "bandwidth_mbit": args.bandwidth, "unlimited": unlimited, "limited": limited, "ratio": ratio });
+    print_document(
+        global,
+        || json!({ "results": [&result], "machine": &machine }),
+        |layout| layout.facts(&facts),
+    )?;
+    Ok(Exit::Ok.into())
+}
+
+/// Starts a new cluster, writes the backlog while its standby is down, and measures the standby's return.
+async fn measure(
+    harness: &mut Harness,
+    args: &StandbyBenchArgs,
+    program: &Path,
+    bandwidth: Option<f64>,
+) -> anyhow::Result<CatchUp> {
+    let dir = harness.dir().join(bandwidth.map_or("unlimited", |_| "limited"));
+    let (listen, cluster) = (addresses(2, 0)?, ClusterId(rand::random()));
+    let mut link = Link::to(listen[&STANDBY], DELAY).await?;
+    let main = link.add_main_node(listen[&VOTER]).await?;
+    let bootstrap = format!("id = '{cluster}'\nbootstrap = true");
+    let join = format!("id = '{cluster}'\nstandby = true\njoin = ['{main}']");
+    let voter = configure(program, &dir, VOTER, listen[&VOTER], main, &bootstrap)?;
+    let standby = configure(program, &dir, STANDBY, listen[&STANDBY], link.address, &join)?;
+    let address = voter.address.clone();
+    harness.systems = vec![System::of(
+        Kind::Portcullis,
+        [(VOTER, voter), (STANDBY, standby)].into(),
+    )];
+    let system = &mut harness.systems[0];
+    system.server(VOTER)?.start()?;
+    until(system, &address, STEP_TIMEOUT, |status| {
+        status.has_quorum && status.leader.is_some()
+    })
+    .await?;
+    let client = Client::new(&[address], STEP_TIMEOUT).map_err(failed)?;
+    let joined = catch_up(system, &client, &link, STEP_TIMEOUT).await?;
+    ensure!(joined.caught_up, "the standby did not join; keep its log with --dir");
+    system.server(STANDBY)?.kill().await?;
+    announce(&client, args.containers).await.map_err(failed)?;
+    submit_scans(&client, args.scans).await.map_err(failed)?;
+    harness.wait_until_idle().await;
+
+    link.set_bandwidth(bandwidth);
+    let measured = catch_up(&mut harness.systems[0], &client, &link, args.within).await;
+    harness.systems[0].stop().await;
+    measured
+}
+
+/// Writes only the keys that differ from the defaults, because an older binary refuses newer ones.
+fn configure(
+    program: &Path,
+    dir: &Path,
+    id: u64,
+    listen: SocketAddr,
+    advertise: SocketAddr,
+    cluster: &str,
+) -> anyhow::Result<Server> {
+    let dir = dir.join(format!("node-{id}"));
+    let (config, log) = (dir.join("node.toml"), dir.join("log.txt"));
+    let data = serde_json::to_string(&dir.join("data")).context("--dir: expected a UTF-8 path")?;
+    let node =
+        format!("id = {id}\nzone = 'site-{id}'\ndata_dir = {data}\nlisten = '{listen}'\nadvertise = '{advertise}'");
+    std::fs::create_dir_all(&dir)
+        .and_then(|()| std::fs::write(&config, format!("[cluster]\n{cluster}\n[node]\n{node}\n")))
+        .with_context(|| format!("writing {}", config.display()))?;
+    let mut arguments = Vec::from(["node", "run", "--stop-with-stdin", "--config"].map(OsString::from));
+    arguments.push(config.into());
+    Ok(Server::new(id, listen.to_string(), log, program.to_owned(), arguments))
+}
+
+/// Starts the standby, and waits until it has the log, the personal records and the readings from before its start.
+async fn catch_up(system: &mut System, client: &Client, link: &Link, within: Duration) -> anyhow::Result<CatchUp> {
+    let (start, before) = (Instant::now(), link.bytes_to_standby());
+    let standby = system.server(STANDBY)?;
+    standby.start()?;
+    link.set_standby_pid(standby.pid());
+    let mut caught_up = false;
+    while !caught_up && start.elapsed() < within {
+        sleep(POLL_INTERVAL).await;
+        system.look_after()?;
+        let elapsed = start.elapsed();
+        let status = client.status().await.map_err(failed)?;
+        let is_current = |lag: Option<u64>| lag.is_some_and(|ms| Duration::from_millis(ms) < elapsed);
+        let lag = status.nodes.iter().find_map(|node| node.standby);
+        caught_up = lag.is_some_and(|lag| {
+            [lag.log_ms, lag.personal_ms, lag.readings_ms]
+                .into_iter()
+                .all(is_current)
+        });
+    }
+    Ok(CatchUp {
+        caught_up,
+        seconds: start.elapsed().as_secs_f64(),
+        bytes_sent: link.bytes_to_standby() - before,
+    })
+}
+
+async fn announce(client: &Client, containers: u64) -> Result<(), Failure> {
+    let series = Series::random();
+    let template = series.announce_with_parties();
+    let calls = stream::iter(0..containers).map(|number| {
+        let mut request = template.clone();
+        request.context.get_or_insert_default().request_id = Series::request_id(number);
+        request.announcement.get_or_insert_default().equipment_id = container(series, number);
+        async move { client.ask(&request).await.map(drop) }
+    });
+    calls.buffer_unordered(CONCURRENT_ANNOUNCEMENTS).try_collect().await
+}
+
+fn container(series: Series, number: u64) -> String {
+    String::from_utf8_lossy(&series.container(number)).into_owned()
+}
+
+/// The files are noise, so that nothing is compressed or stored only once.
+async fn submit_scans(client: &Client, scans: u64) -> Result<(), Failure> {
+    let define = pb::DefineScannerRequest {
+        context: Some(demo_context("scanner")),
+        definition: Some(pb::ScannerDefinition {
+            name: SCANNER.to_owned(),
+            terminal: TERMINAL.to_owned(),
+            ..Default::default()
+        }),
+    };
+    client.ask(&define).await?;
+    let file = |name: &str, kind: pb::scan_file::Kind, header: &str, bytes: usize| {
+        let mut noise = vec![0_u8; bytes];
+        rand::fill(&mut noise[..]);
+        pb::ScanFile {
+            name: name.to_owned(),
+            kind: kind.into(),
+            content: [header.as_bytes(), &noise[..]].concat().into(),
+            ..Default::default()
+        }
+    };
+    let series = Series::random();
+    for number in 0..scans {
+        let request = pb::SubmitScanRequest {
+            context: Some(demo_context(&format!("scan-{number}"))),
+            record: Some(pb::ScanRecord {
+                scanner: SCANNER.to_owned(),
+                record_id: number.to_string(),
+                captured_at_ms: time::now(),
+                containers: vec![container(series, number)],
+                files: vec![
+                    file("side.pgm", pb::scan_file::Kind::Image, "P5 400 200 255\n", 400 * 200),
+                    file("side.raw", pb::scan_file::Kind::Raw, "", RAW_BYTES),
+                ],
+                ..Default::default()
+            }),
+            ..Default::default()
+        };
+        client.ask(&request).await?;
+    }
+    Ok(())
+}
