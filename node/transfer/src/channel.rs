@@ -74,3 +74,81 @@ async fn probe(channel: Channel) -> Option<Duration> {
     channel.oneshot(request).await.ok()?;
     Some(start.elapsed())
 }
+
+#[cfg(test)]
+mod tests {
+    use std::convert::Infallible;
+    use std::future::{poll_fn, ready};
+    use std::io;
+    use std::pin::Pin;
+
+    use futures::{StreamExt as _, stream};
+    use http_body::Body as _;
+    use hyper_util::rt::TokioIo;
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, DuplexStream, ReadHalf, WriteHalf, duplex, split};
+    use tonic::transport::{Endpoint, Server, Uri};
+    use tower::service_fn;
+
+    use super::*;
+
+    const BYTES: usize = 3 << 20;
+    const TIMEOUT: Duration = Duration::from_secs(2);
+
+    /// Forwards 2 Mbit/s.
+    async fn throttle(mut from: ReadHalf<DuplexStream>, mut to: WriteHalf<DuplexStream>) -> io::Result<()> {
+        let mut packet = vec![0; 2500];
+        while let count @ 1.. = from.read(&mut packet).await? {
+            tokio::time::sleep(Duration::from_millis(10)).await;
+            to.write_all(&packet[..count]).await?;
+        }
+        Ok(())
+    }
+
+    async fn length(mut body: Body) -> usize {
+        let mut length = 0;
+        while let Some(frame) = poll_fn(|cx| Pin::new(&mut body).poll_frame(cx)).await {
+            length += frame.unwrap().data_ref().map_or(0, bytes::Bytes::len);
+        }
+        length
+    }
+
+    async fn echo(request: Request<Body>) -> Result<Response<Body>, Infallible> {
+        let length = length(request.into_body()).await;
+        Ok(Response::new(Body::new("x".repeat(length))))
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn one_large_message_outlasts_the_timeout_and_the_keepalives_in_both_directions() {
+        let ((client, near), (far, server)) = (duplex(2 * BYTES), duplex(2 * BYTES));
+        let ((from_client, to_client), (from_server, to_server)) = (split(near), split(far));
+        tokio::spawn(throttle(from_client, to_server));
+        tokio::spawn(throttle(from_server, to_client));
+        let incoming = stream::iter([io::Result::Ok(server)]).chain(stream::pending());
+        // The settings of 0.5.0.
+        let serving = Server::builder()
+            .http2_keepalive_interval(Some(TIMEOUT))
+            .http2_keepalive_timeout(Some(TIMEOUT))
+            .initial_stream_window_size(Some(8 << 20))
+            .initial_connection_window_size(Some(32 << 20))
+            .serve_with_incoming(service_fn(echo), incoming);
+        let mut client = Some(TokioIo::new(client));
+        let connect_once = service_fn(move |_: Uri| ready(client.take().ok_or_else(|| io::Error::other("closed"))));
+        let channel = Endpoint::from_static("http://localhost")
+            .http2_keep_alive_interval(TIMEOUT)
+            .keep_alive_timeout(TIMEOUT)
+            .connect_with_connector_lazy(connect_once);
+
+        let (activity, start) = (Activity::default(), Instant::now());
+        let request = Request::post("/echo").extension(activity.clone());
+        let request = request.body(Body::new("x".repeat(BYTES))).unwrap();
+        let call = activity.timeout(TIMEOUT, async {
+            let response = PacedChannel::new(channel).oneshot(request).await.unwrap();
+            length(response.into_body()).await
+        });
+        tokio::select! {
+            received = call => assert_eq!(received, Ok(BYTES)),
+            result = Box::pin(serving) => panic!("the server has stopped: {result:?}"),
+        }
+        assert!(start.elapsed() > 10 * TIMEOUT);
+    }
+}
