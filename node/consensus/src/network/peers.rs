@@ -247,7 +247,7 @@ pub fn tuned(address: &str) -> Endpoint {
         .keep_alive_timeout(Duration::from_secs(2))
         .keep_alive_while_idle(true)
         .initial_stream_window_size(256 << 10)
-        .initial_connection_window_size(1 << 20)
+        .initial_connection_window_size(32 << 20)
 }
 
 #[cfg(test)]
