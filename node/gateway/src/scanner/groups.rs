@@ -9,7 +9,7 @@ use portcullis_scans::record::{
     LogRecord, RECORD_BYTES_MAX, Record, RecordError, end_of_date_in, kind_of, matches, numbers_in, numbers_in_path,
 };
 
-use super::listing::{Entry, Listing, Stamp};
+use super::listing::{ByName, Entry, Listing, Stamp};
 use super::settings::Scanner;
 
 /// Files that are no scans, unless a record names them.
@@ -54,8 +54,6 @@ pub(super) struct LogPart {
 /// The scans of a listing, while its files are added: first the records, then the others.
 #[derive(Default)]
 struct Sorter<'a> {
-    /// In lower case.
-    by_name: BTreeMap<String, &'a Entry>,
     groups: Vec<Group>,
     claimed: BTreeSet<Stamp>,
     /// Positions in `groups`, by directory and by the id of the record. The name of an unreadable record stands for its id.
@@ -67,7 +65,11 @@ struct Sorter<'a> {
 
 /// Records that were parsed, so that each state of a file is read once.
 #[derive(Debug, Default)]
-pub(super) struct Parsed(BTreeMap<Stamp, ParsedRecord>);
+pub(super) struct Parsed {
+    records: BTreeMap<Stamp, ParsedRecord>,
+    /// The name of the last readable record, while it is in the folder.
+    last_record: Option<String>,
+}
 
 /// With an error, the record has only what could be salvaged.
 type ParsedRecord = (Record, Option<RecordError>);
@@ -93,7 +95,7 @@ impl Group {
 
     /// Sorts the oldest scan first, and a corrected row after its earlier version.
     pub(super) fn sort_key(&self) -> (u64, Option<(u64, u64)>) {
-        let written_ms = self.lead.modified_ms;
+        let written_ms = self.lead.written_ms;
         let in_log = self.part.as_ref().map(|part| (written_ms, part.source.line));
         (self.record.captured_at_ms.unwrap_or(written_ms), in_log)
     }
@@ -155,6 +157,15 @@ fn claiming_id(record: &Record) -> Option<String> {
         .filter(|id| id.len() >= ID_LENGTH_MIN && numbers_in(id).is_empty())
 }
 
+fn is_related(entry: &Entry) -> bool {
+    !UNRELATED.iter().any(|pattern| matches(pattern, entry.split().1))
+}
+
+/// Whether a new file is a reason to look for scans.
+pub(super) fn may_start_scan(entry: &Entry) -> bool {
+    is_related(entry) && !matches("*background*.n42", entry.split().1)
+}
+
 fn is_record(entry: &Entry) -> bool {
     matches("*.xml", &entry.name) || matches("*.json", &entry.name)
 }
@@ -182,7 +193,7 @@ fn word_runs(name: &str) -> impl Iterator<Item = &str> {
 impl Parsed {
     /// None while the file changes.
     fn get(&mut self, entry: &Entry, scanner: &Scanner) -> Option<ParsedRecord> {
-        if let Some(known) = self.0.get(&entry.stamp) {
+        if let Some(known) = self.records.get(&entry.stamp) {
             return Some(known.clone());
         }
         let mapping = scanner.mapping.as_ref();
@@ -196,40 +207,47 @@ impl Parsed {
             Err(RecordError::N42) => (Record::default(), Some(RecordError::N42)),
             Err(error) => salvage(&bytes, error),
         };
-        self.0.insert(entry.stamp, record.clone());
+        self.records.insert(entry.stamp, record.clone());
         Some(record)
     }
 
-    /// The scans that have a file for which `is_new` holds, oldest first. Only directories with such a file, and those above them,
-    /// are read.
+    /// The scans that have a file for which `is_new` holds, oldest first.
     pub(super) fn groups(
         &mut self,
         listing: &Listing,
         scanner: &Scanner,
         is_new: &dyn Fn(&Entry) -> bool,
     ) -> Vec<Group> {
-        let is_related = |entry: &Entry| !UNRELATED.iter().any(|pattern| matches(pattern, entry.split().1));
-        let mut directories = BTreeSet::new();
-        for entry in listing
-            .values()
-            .filter(|entry| is_new(entry) && is_related(entry) && !matches("*background*.n42", entry.split().1))
-        {
-            let name = &entry.name;
-            directories.extend(name.match_indices('/').map(|(at, _)| &name[..=at]).chain([""]));
-        }
-        if directories.is_empty() {
+        self.groups_among(listing, listing, scanner, is_new)
+    }
+
+    /// The same if all new files are among `candidates`. Only they and their neighbours are read.
+    pub(super) fn groups_among(
+        &mut self,
+        candidates: &Listing,
+        listing: &Listing,
+        scanner: &Scanner,
+        is_new: &dyn Fn(&Entry) -> bool,
+    ) -> Vec<Group> {
+        let new = Vec::from_iter(
+            candidates
+                .values()
+                .filter(|entry| is_new(entry) && may_start_scan(entry)),
+        );
+        if new.is_empty() {
             return Vec::new();
         }
-        let by_name = BTreeMap::from_iter(listing.values().map(|entry| (entry.name.to_lowercase(), entry)));
-        let near = Vec::from_iter(listing.values().filter(|entry| directories.contains(entry.split().0)));
-        let mut sorter = Sorter {
-            by_name,
-            ..Sorter::default()
-        };
+        let (near, mut sorter) = (listing.around(&new), Sorter::default());
+        let live = BTreeSet::from_iter(near.iter().map(|entry| entry.stamp));
+        self.records.retain(|stamp, _| live.contains(stamp));
+        self.last_record.take_if(|name| listing.get(name).is_none());
         let (mut unreadable, mut others) = (Vec::new(), Vec::new());
         for entry in near {
             match is_record(entry).then(|| self.get(entry, scanner)) {
-                Some(Some((record, None))) => sorter.add_record(entry, record, listing),
+                Some(Some((record, None))) => {
+                    self.last_record = Some(entry.name.clone());
+                    sorter.add_record(entry, record, listing);
+                }
                 Some(Some((_, Some(RecordError::N42)))) => others.push((entry, FileKind::Portal)),
                 Some(Some((record, Some(why)))) => unreadable.push((entry, record, why)),
                 None if is_related(entry) => others.push((entry, kind_of(&entry.name))),
@@ -244,16 +262,14 @@ impl Parsed {
         let is_low = |entry: &Entry| suffix.is_some_and(|end| stem(&entry.name).to_lowercase().ends_with(end));
         others.sort_by_cached_key(|(entry, _)| is_low(entry));
         for (entry, kind) in others {
-            sorter.add_other(entry, kind, suffix.filter(|_| !is_low(entry)));
+            sorter.add_other(entry, kind, suffix.filter(|_| !is_low(entry)), listing);
         }
-        let live = BTreeSet::from_iter(listing.values().map(|entry| entry.stamp));
-        self.0.retain(|stamp, _| live.contains(stamp));
         sorter.finish(is_new, &scanner.enclosing)
     }
 
     /// Whether the folder has had a record.
     pub(super) fn has_any(&self) -> bool {
-        self.0.values().any(|(_, error)| error.is_none())
+        self.last_record.is_some()
     }
 }
 
@@ -299,7 +315,7 @@ impl<'a> Sorter<'a> {
 
     fn add_record(&mut self, entry: &'a Entry, record: Record, listing: &Listing) {
         let id = claiming_id(&record);
-        self.add(entry, id, with_record(entry, record, listing, &self.by_name));
+        self.add(entry, id, with_record(entry, record, listing));
     }
 
     fn add_unreadable(&mut self, entry: &'a Entry, mut record: Record, why: &RecordError, listing: &Listing) {
@@ -311,7 +327,7 @@ impl<'a> Sorter<'a> {
         let own = entry.split().1;
         record.containers = numbers_in(own);
         let ids = claiming_id(&record).into_iter().chain([stem(own).to_owned()]);
-        let mut group = with_record(entry, record, listing, &self.by_name);
+        let mut group = with_record(entry, record, listing);
         group.has_record = false;
         // The name of a missing file may be garbled.
         group
@@ -320,7 +336,7 @@ impl<'a> Sorter<'a> {
         self.add(entry, ids, group);
     }
 
-    fn add_other(&mut self, entry: &'a Entry, kind: FileKind, low_suffix: Option<&str>) {
+    fn add_other(&mut self, entry: &'a Entry, kind: FileKind, low_suffix: Option<&str>, listing: &Listing) {
         let (directory, own) = entry.split();
         if kind == FileKind::Portal && matches("*background*", own) {
             let known = self.backgrounds.entry((directory, numbers_in(own))).or_default();
@@ -329,7 +345,7 @@ impl<'a> Sorter<'a> {
         }
         self.portals.extend((kind == FileKind::Portal).then_some(entry.stamp));
         if !self.claimed.contains(&entry.stamp) && !self.attach(entry, kind) {
-            self.add(entry, None, alone((entry, kind), low_suffix, &self.by_name));
+            self.add(entry, None, alone((entry, kind), low_suffix, listing.by_lowercase()));
         }
     }
 
@@ -369,7 +385,8 @@ impl<'a> Sorter<'a> {
     }
 }
 
-fn with_record(lead: &Entry, mut record: Record, listing: &Listing, by_name: &BTreeMap<String, &Entry>) -> Group {
+fn with_record(lead: &Entry, mut record: Record, listing: &Listing) -> Group {
+    let by_name = listing.by_lowercase();
     let (directory, own) = lead.split();
     let mut files = vec![(own.to_owned(), FileKind::Record, Some(lead.clone()))];
     let mut taken = BTreeSet::from([lead.stamp]);
@@ -381,7 +398,7 @@ fn with_record(lead: &Entry, mut record: Record, listing: &Listing, by_name: &BT
             let name = format!("{directory}{}", name.trim_start_matches("./"));
             listing
                 .get(&name)
-                .or_else(|| by_name.get(&name.to_lowercase()).copied())
+                .or_else(|| by_name.get(&name.to_lowercase()).map(Arc::as_ref))
         };
         let entry = find(&path).or_else(|| find(last));
         if entry.is_none_or(|entry| taken.insert(entry.stamp)) {
@@ -401,7 +418,7 @@ fn with_record(lead: &Entry, mut record: Record, listing: &Listing, by_name: &BT
             kind => kind,
         };
         if !name[start.len()..].trim_end_matches(".gz").contains('.') && taken.insert(entry.stamp) {
-            files.push((entry.split().1.to_owned(), kind, Some((*entry).clone())));
+            files.push((entry.split().1.to_owned(), kind, Some(Entry::clone(entry))));
         }
     }
     Group {
@@ -416,14 +433,14 @@ fn with_record(lead: &Entry, mut record: Record, listing: &Listing, by_name: &BT
 }
 
 /// A bare image or portal record, or a file that nothing explains.
-fn alone((lead, kind): (&Entry, FileKind), low_suffix: Option<&str>, by_name: &BTreeMap<String, &Entry>) -> Group {
+fn alone((lead, kind): (&Entry, FileKind), low_suffix: Option<&str>, by_name: &ByName) -> Group {
     let own = lead.split().1;
     let mut files = vec![(own.to_owned(), kind, Some(lead.clone()))];
     if let Some(suffix) = low_suffix.filter(|_| kind == FileKind::Image) {
         let (start, extension) = lead.name.split_at(stem(&lead.name).len());
         let low = by_name.get(&format!("{start}{suffix}{extension}").to_lowercase());
         let name = low.map_or("", |low| low.split().1).to_owned();
-        files.push((name, FileKind::LowEnergyImage, low.copied().cloned()));
+        files.push((name, FileKind::LowEnergyImage, low.map(Arc::as_ref).cloned()));
     }
     let unexplained = || "no record names this file, and it is no image or N42 record".to_owned();
     let record = Record {

@@ -23,6 +23,8 @@ pub(super) struct FolderHealth {
     /// The start of the file access that is under way.
     busy_since: Cell<Option<Instant>>,
     listing_failed: Cell<bool>,
+    /// The latest probe of the folder failed, or is overdue.
+    pub(super) probe_failed: Cell<bool>,
     /// The duration of the last successful listing.
     listing_time: Cell<Duration>,
     /// The number of unread data files, until the cluster has been told.
@@ -71,9 +73,11 @@ impl FolderHealth {
         u64::try_from((backlog + (now - noted_at)).as_millis() + 1).ok()
     }
 
-    fn is_unreadable(&self, now: Instant) -> bool {
+    pub(super) fn is_unreadable(&self, now: Instant) -> bool {
         let limit = HUNG_AFTER_MIN.max(self.listing_time.get() * HUNG_AFTER_LISTINGS);
-        self.listing_failed.get() || self.busy_since.get().is_some_and(|since| now - since > limit)
+        self.listing_failed.get()
+            || self.probe_failed.get()
+            || self.busy_since.get().is_some_and(|since| now - since > limit)
     }
 }
 

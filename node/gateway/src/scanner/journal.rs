@@ -10,27 +10,32 @@ use portcullis_command::failure::Failure;
 use portcullis_command::files;
 use portcullis_domain::id::Digest;
 
-use super::listing::{Entry, Listing, Stamp};
+use super::listing::{Entry, Listing, Stamp, stamp_of};
 use super::sender::Registration;
+use super::settings::Scanner;
 use crate::state::{at, replace};
 
 /// It is rewritten without deleted files once it has so many stamps more than twice the folder's files.
 const SLACK: usize = 100_000;
 /// How long before the last recorded scan a file may have been waiting in the folder.
 const RESTORE_MARGIN_MS: u64 = 24 * 3_600_000;
+/// Set in the time of a row that belongs to `aliases`.
+const ALIAS_FLAG: u64 = 1 << 63;
+/// A marker among the aliases: the journal has not seen any file yet.
+const BLANK: Stamp = [0xff; 16];
 
-/// On disk, each row is 16 bytes and a time: first the cluster and `since_ms`, then the entries of `done`.
+/// On disk, each row is 16 bytes and a time: first the cluster and `since_ms`, then the entries of `done` and `aliases`.
 #[derive(Debug)]
 pub(super) struct Journal {
     path: PathBuf,
-    /// Files that have not changed since this time are left out.
+    /// The first listing leaves out files from before this time.
     pub(super) since_ms: u64,
     /// A digest of the cluster's id.
     cluster: Stamp,
     /// With the scanner's [`progress`] just before each was submitted; 0 for one that was left out.
     done: BTreeMap<Stamp, u64>,
-    /// It was created now, and has not seen the folder yet.
-    is_blank: bool,
+    /// The same by keys that survive a move. Also holds [`BLANK`] and the [`listed_marker`].
+    aliases: BTreeMap<Stamp, u64>,
     /// How often a restore has removed entries since it was opened.
     pub(super) rollbacks: u64,
 }
@@ -40,10 +45,22 @@ fn progress(last_scan_at_ms: Option<u64>) -> u64 {
     last_scan_at_ms.unwrap_or(1)
 }
 
-fn encode<'a>(rows: impl IntoIterator<Item = (&'a Stamp, &'a u64)>) -> Vec<u8> {
-    rows.into_iter()
-        .flat_map(|(stamp, at)| stamp.iter().copied().chain(at.to_be_bytes()))
-        .collect()
+/// A marker among the aliases: the folder has been listed in full with these settings. Others may reveal more old files.
+fn listed_marker(scanner: &Scanner) -> Stamp {
+    stamp_of(&format!(
+        "listed\0{}\0{}",
+        scanner.folder.display(),
+        scanner.ignore.join("\0")
+    ))
+}
+
+fn encode<'a>(rows: impl IntoIterator<Item = (&'a Stamp, &'a u64)>, flag: u64) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    for (stamp, at) in rows {
+        bytes.extend_from_slice(stamp);
+        bytes.extend_from_slice(&(at | flag).to_be_bytes());
+    }
+    bytes
 }
 
 fn decode(row: &[u8; 24]) -> (Stamp, u64) {
@@ -55,9 +72,10 @@ impl Journal {
     pub(super) fn open(state_dir: &Path, scanner: &str, since_ms: u64) -> Result<Self, Failure> {
         // A scanner's name may have a slash.
         let path = state_dir.join(format!("{:.16}.journal", Digest::of(scanner.as_bytes()).to_string()));
-        let is_blank = !path.exists();
         let bytes = match fs::read(&path) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => encode([(&Stamp::default(), &since_ms)]),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                encode([(&Stamp::default(), &since_ms), (&BLANK, &ALIAS_FLAG)], 0)
+            }
             read => at(&path, "read the file", read)?,
         };
         // A crash may have torn the last row.
@@ -65,22 +83,31 @@ impl Journal {
         let Some((cluster, since_ms)) = rows.next() else {
             return Err(files::failure(&path, "the journal is damaged").next("delete it; no scan is recorded twice"));
         };
+        let (done, aliases): (Vec<_>, Vec<_>) = rows.partition(|(_, at)| *at < ALIAS_FLAG);
         let journal = Self {
             path,
             since_ms,
             cluster,
-            done: rows.collect(),
-            is_blank,
+            done: done.into_iter().collect(),
+            aliases: aliases.into_iter().map(|(key, at)| (key, at - ALIAS_FLAG)).collect(),
             rollbacks: 0,
         };
         journal.rewrite().map(|()| journal)
     }
 
     fn rewrite(&self) -> Result<(), Failure> {
-        replace(
-            &self.path,
-            &encode([(&self.cluster, &self.since_ms)].into_iter().chain(&self.done)),
-        )
+        let rows = encode([(&self.cluster, &self.since_ms)].into_iter().chain(&self.done), 0);
+        replace(&self.path, &[rows, encode(&self.aliases, ALIAS_FLAG)].concat())
+    }
+
+    /// The file that records where the folder is mounted.
+    pub(super) fn mount_file(&self) -> PathBuf {
+        self.path.with_extension("mount")
+    }
+
+    /// Whether it has files from 0.5.0 or earlier, and none of them has been listed since.
+    pub(super) fn has_only_legacy_rows(&self) -> bool {
+        self.aliases.is_empty() && !self.done.is_empty()
     }
 
     /// After a restore, forgets the files that the cluster may have lost, and returns their number.
@@ -92,6 +119,8 @@ impl Journal {
             }
             self.cluster = from_fn(|at| digest[at]);
             self.done.retain(|_, at| *at < progress(registration.restored_until_ms));
+            self.aliases
+                .retain(|_, at| *at < progress(registration.restored_until_ms));
             self.rollbacks += u64::from(self.done.len() < before);
             self.rewrite()?;
         }
@@ -105,14 +134,16 @@ impl Journal {
         if let Some(since_ms) = since_ms.filter(|at| *at < self.since_ms) {
             self.since_ms = since_ms;
             self.done.clear();
-            self.is_blank = true;
+            self.aliases = BTreeMap::from([(BLANK, 0)]);
+            self.rollbacks += 1;
         }
     }
 
     /// At the first listing, enters the files from before the start, and returns their number. A later change of their owner or
     /// permissions then does not make them new.
     pub(super) fn leave_out_old(&mut self, listing: &Listing) -> Result<usize, Failure> {
-        if !std::mem::take(&mut self.is_blank) {
+        // An empty folder may be a mount point whose archive is still to come.
+        if listing.by_name().is_empty() || self.aliases.remove(&BLANK).is_none() {
             return Ok(0);
         }
         let old = listing.values().filter(|entry| entry.modified_ms < self.since_ms);
@@ -121,8 +152,51 @@ impl Journal {
         Ok(self.done.len())
     }
 
+    pub(super) fn has_listed(&self, scanner: &Scanner) -> bool {
+        self.aliases.contains_key(&listed_marker(scanner))
+    }
+
+    /// Notes that every directory could be read, and that its old files are entered.
+    pub(super) fn note_listed(&mut self, scanner: &Scanner, has_files: bool) -> Result<(), Failure> {
+        let was_blank = has_files && self.aliases.remove(&BLANK).is_some();
+        if self.aliases.insert(listed_marker(scanner), 0).is_none() || was_blank {
+            self.rewrite()?;
+        }
+        Ok(())
+    }
+
     pub(super) fn is_new(&self, entry: &Entry) -> bool {
-        entry.changed_ms >= self.since_ms && !self.contains(&entry.stamp)
+        !self.contains(&entry.stamp)
+    }
+
+    /// The [`progress`] of a file that was entered under another path.
+    pub(super) fn progress_by_alias(&self, entry: &Entry) -> Option<u64> {
+        self.aliases
+            .get(&entry.alias())
+            .or_else(|| self.aliases.get(&entry.archive_alias()))
+            .copied()
+    }
+
+    /// Enters files that need no submission, each with its [`progress`].
+    pub(super) fn add_files(&mut self, files: &[(&Entry, u64)]) -> Result<(), Failure> {
+        self.append(files.iter().map(|(entry, at)| (entry.stamp, *at)).collect())?;
+        self.add_aliases(files.iter().map(|(entry, _)| *entry))
+    }
+
+    /// Makes files that are already entered recognisable after a move.
+    pub(super) fn add_aliases<'a>(&mut self, files: impl IntoIterator<Item = &'a Entry>) -> Result<(), Failure> {
+        let mut bytes = Vec::new();
+        for entry in files {
+            let Some(&at) = self.done.get(&entry.stamp) else {
+                continue;
+            };
+            let alias = if at == 0 { entry.archive_alias() } else { entry.alias() };
+            if self.aliases.get(&alias).is_none_or(|known| *known < at) {
+                self.aliases.insert(alias, at);
+                bytes.extend(encode([(&alias, &at)], ALIAS_FLAG));
+            }
+        }
+        self.append_bytes(&bytes)
     }
 
     pub(super) fn contains(&self, stamp: &Stamp) -> bool {
@@ -149,22 +223,35 @@ impl Journal {
     }
 
     fn append(&mut self, rows: BTreeMap<Stamp, u64>) -> Result<(), Failure> {
-        let file = File::options().append(true).open(&self.path);
-        let appended = file.and_then(|mut file| file.write_all(&encode(&rows)));
+        let appended = self.append_bytes(&encode(&rows, 0));
         self.done.extend(rows);
-        at(&self.path, "write the file", appended)
+        appended
     }
 
-    /// Keeps the listed files and the records of `logs`. An empty listing may be a share that is not mounted.
+    fn append_bytes(&self, bytes: &[u8]) -> Result<(), Failure> {
+        if bytes.is_empty() {
+            return Ok(());
+        }
+        let file = File::options().append(true).open(&self.path);
+        at(
+            &self.path,
+            "write the file",
+            file.and_then(|mut file| file.write_all(bytes)),
+        )
+    }
+
+    /// Keeps the listed files, the records of `logs`, and the aliases of the files that were left out, which may come back.
     pub(super) fn forget_deleted(&mut self, listing: &Listing, logs: &[&[Stamp]]) -> Result<(), Failure> {
-        let live = listing.len() + logs.iter().map(|records| records.len()).sum::<usize>();
-        if listing.is_empty() || self.done.len() < 2 * live + SLACK {
+        let live = listing.by_name().len() + logs.iter().map(|records| records.len()).sum::<usize>();
+        if listing.by_name().is_empty() || self.done.len() < 2 * live + SLACK {
             return Ok(());
         }
         let stamps = listing.values().map(|entry| entry.stamp).chain(logs.concat());
         self.done = stamps
             .filter_map(|stamp| Some((stamp, *self.done.get(&stamp)?)))
             .collect();
-        self.rewrite()
+        self.aliases.retain(|_, at| *at == 0);
+        self.rewrite()?;
+        self.add_aliases(listing.values())
     }
 }

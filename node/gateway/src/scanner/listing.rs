@@ -1,34 +1,21 @@
 //! The files below a scanner's folder. Only files in a listing are ever opened, and it follows no links, so a path in a record
 //! cannot leave the folder.
 
-use std::collections::BTreeMap;
-use std::fs::{self, File, Metadata};
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{File, Metadata};
 use std::io::{self, Read as _};
+use std::ops::Bound::{Excluded, Unbounded};
 use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
+use std::sync::Arc;
 
-use portcullis_command::failure::Failure;
-use portcullis_command::files;
 use portcullis_domain::id::Digest;
-use portcullis_scans::record::matches;
+use portcullis_scans::record::{matches, numbers_in, numbers_in_path};
 use rustix::fs::OFlags;
 
-use crate::state::at;
-
-/// The most entries of a folder: some months of a busy scanner.
-const ENTRIES_MAX: usize = 2_000_000;
-/// Hidden files, a file system's own directories, and the names under which programs write a file before they rename it.
-const SKIPPED: [&str; 9] = [
-    ".*",
-    "lost+found",
-    "system volume information",
-    "$recycle.bin",
-    "*.tmp",
-    "*.temp",
-    "*.part",
-    "*.partial",
-    "*.filepart",
-];
+/// The files of one scan are expected within this many files of each other, in order of time or else of name.
+const NEIGHBOURS_BY_TIME: usize = 128;
+const NEIGHBOURS_BY_NAME: usize = 32;
 
 /// Identifies one state of one file, or of one record in a log.
 pub(super) type Stamp = [u8; 16];
@@ -43,32 +30,100 @@ pub(super) struct Entry {
     pub(super) modified_ms: u64,
     /// When it appeared or changed. Copies often keep the modification time of their source.
     pub(super) changed_ms: u64,
+    /// The modification time, corrected for a wrong clock.
+    pub(super) written_ms: u64,
     pub(super) stamp: Stamp,
+    /// The exact modification time, in seconds and nanoseconds.
+    modified: (i64, i64),
+    /// The modification time before any rewrite that this process has seen.
+    first_modified_ms: u64,
 }
 
-/// By the path from the folder.
-pub(super) type Listing = BTreeMap<String, Entry>;
+pub(super) type ByName = BTreeMap<String, Arc<Entry>>;
+/// A directory and, for the backgrounds of a portal, the container numbers in their names.
+type Series = (String, Option<Vec<String>>);
+
+/// Files by their paths from the folder, with the indexes that find the rest of a scan.
+#[derive(Debug, Default)]
+pub(super) struct Listing {
+    by_name: ByName,
+    by_lowercase: ByName,
+    by_time: BTreeMap<Series, BTreeMap<(u64, Stamp), Arc<Entry>>>,
+}
+
+pub(super) fn stamp_of(text: &str) -> Stamp {
+    Digest::of(text.as_bytes()).0.first_chunk().copied().unwrap_or_default()
+}
+
+fn to_ms(seconds: i64, nanos: i64) -> u64 {
+    u64::try_from(seconds.saturating_mul(1000).saturating_add(nanos / 1_000_000)).unwrap_or(0)
+}
+
+pub(super) fn changed_ms(file: &Metadata) -> u64 {
+    to_ms(file.mtime(), file.mtime_nsec()).max(to_ms(file.ctime(), file.ctime_nsec()))
+}
+
+/// Splits a path after its last slash.
+pub(super) fn split(name: &str) -> (&str, &str) {
+    name.split_at(name.rfind('/').map_or(0, |at| at + 1))
+}
+
+/// The directories on a path, each with a final slash, and the folder itself.
+pub(super) fn ancestors(name: &str) -> impl Iterator<Item = &str> {
+    name.match_indices('/').map(move |(at, _)| &name[..=at]).chain([""])
+}
 
 impl Entry {
-    fn new(path: PathBuf, name: String, file: &Metadata) -> Self {
-        let ms =
-            |seconds: i64, nanos: i64| u64::try_from(seconds.saturating_mul(1000).saturating_add(nanos / 1_000_000));
-        let modified_ms = ms(file.mtime(), file.mtime_nsec()).unwrap_or(0);
-        // Without the inode, which a network share changes when it is mounted again.
-        let facts = Digest::of(format!("{name} {} {} {}", file.len(), file.mtime(), file.mtime_nsec()).as_bytes());
+    pub(super) fn new(path: PathBuf, name: String, file: &Metadata) -> Self {
+        let (seconds, nanos) = (file.mtime(), file.mtime_nsec());
+        let modified_ms = to_ms(seconds, nanos);
         Self {
+            // Without the inode, which a network share changes when it is mounted again.
+            stamp: stamp_of(&format!("{name} {} {seconds} {nanos}", file.len())),
             path,
             name,
             size: file.len(),
             modified_ms,
-            changed_ms: modified_ms.max(ms(file.ctime(), file.ctime_nsec()).unwrap_or(0)),
-            stamp: std::array::from_fn(|at| facts.0[at]),
+            changed_ms: changed_ms(file),
+            written_ms: modified_ms,
+            modified: (seconds, nanos),
+            first_modified_ms: modified_ms,
         }
+    }
+
+    pub(super) fn is_current(&self, file: &Metadata) -> bool {
+        self.size == file.len() && self.modified == (file.mtime(), file.mtime_nsec())
+    }
+
+    /// Identifies it in any directory, except one that assigns it to another container.
+    pub(super) fn alias(&self) -> Stamp {
+        let ((seconds, nanos), numbers) = (self.modified, numbers_in_path(&self.name).join(" "));
+        stamp_of(&format!(
+            "/{numbers}/{} {} {seconds} {nanos}",
+            self.split().1,
+            self.size
+        ))
+    }
+
+    /// Identifies a file that was left out under any name, if its time is precise enough for that.
+    pub(super) fn archive_alias(&self) -> Stamp {
+        match self.modified {
+            (_, 0) => self.alias(),
+            (seconds, nanos) => stamp_of(&format!("/{} {seconds} {nanos}", self.size)),
+        }
+    }
+
+    fn series(&self) -> Series {
+        let (directory, own) = self.split();
+        (
+            directory.to_owned(),
+            matches("*background*", own).then(|| numbers_in(own)),
+        )
     }
 
     /// Its directory with a final slash, and its own name.
     pub(super) fn split(&self) -> (&str, &str) {
-        self.name.split_at(self.name.rfind('/').map_or(0, |at| at + 1))
+        split(&self.name)
     }
 
     /// None if it is gone.
@@ -90,60 +145,131 @@ impl Entry {
         let Some(file) = self.open()? else { return Ok(None) };
         let mut bytes = Vec::new();
         (&file).take(limit).read_to_end(&mut bytes)?;
-        let now = Self::new(PathBuf::new(), self.name.clone(), &file.metadata()?);
-        Ok((now.stamp == self.stamp).then_some(bytes))
+        Ok(self.is_current(&file.metadata()?).then_some(bytes))
     }
 }
 
-/// Lists a folder down to `depth` directories below it. Also returns the first directory that could not be listed.
-pub(super) fn list(folder: &Path, depth: usize, ignore: &[String]) -> Result<(Listing, Option<Failure>), Failure> {
-    let (mut listing, mut failure, mut count) = (Listing::new(), None, 0);
-    let mut waiting = vec![(folder.to_owned(), String::new(), depth)];
-    while let Some((directory, prefix, depth)) = waiting.pop() {
-        let entries = match fs::read_dir(&directory) {
-            Err(error) if !prefix.is_empty() && error.kind() == io::ErrorKind::NotFound => continue,
-            listed => at(&directory, "list the directory", listed),
-        };
-        let entries = match entries {
-            Ok(entries) => entries,
-            Err(unlisted) if prefix.is_empty() => return Err(unlisted),
-            Err(unlisted) => {
-                failure.get_or_insert(unlisted);
-                continue;
-            }
-        };
-        for entry in entries {
-            let entry = at(&directory, "list the directory", entry)?;
-            count += 1;
-            if count > ENTRIES_MAX {
-                let why = format!("the folder has more than {ENTRIES_MAX} files");
-                return Err(
-                    files::failure(folder, why).next("move old scans elsewhere, or add their directories to `ignore`")
-                );
-            }
-            let own = entry.file_name().to_string_lossy().into_owned();
-            let mut patterns = SKIPPED.into_iter().chain(ignore.iter().map(String::as_str));
-            if patterns.any(|pattern| matches(pattern, &own)) {
-                continue;
-            }
-            let name = format!("{prefix}{own}");
-            match entry.metadata() {
-                Ok(file) if file.is_dir() && depth > 0 => waiting.push((entry.path(), name + "/", depth - 1)),
-                Ok(file) if file.is_file() => drop(listing.insert(name.clone(), Entry::new(entry.path(), name, &file))),
-                Ok(file) if file.is_symlink() => {
-                    let link = || {
-                        files::failure(&entry.path(), "links are not followed")
-                            .next("copy the file, or add it to `ignore`")
-                    };
-                    failure.get_or_insert_with(link);
-                }
-                Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                    failure = failure.or(at::<()>(&entry.path(), "read the file", Err(error)).err());
-                }
-                // It may have been renamed meanwhile.
-                _ => {}
+/// Up to `count` files on each side of `key`. A side ends at a file of `new`, whose own neighbours cover the rest.
+fn neighbours<'a, K: Ord>(
+    files: &'a BTreeMap<K, Arc<Entry>>,
+    key: &K,
+    count: usize,
+    new: &BTreeSet<Stamp>,
+) -> Vec<&'a Entry> {
+    let is_old = |entry: &&Entry| !new.contains(&entry.stamp);
+    let before = files
+        .range::<K, _>((Unbounded, Excluded(key)))
+        .rev()
+        .map(|(_, entry)| &**entry);
+    let after = files
+        .range::<K, _>((Excluded(key), Unbounded))
+        .map(|(_, entry)| &**entry);
+    before
+        .take(count)
+        .take_while(is_old)
+        .chain(after.take(count).take_while(is_old))
+        .collect()
+}
+
+impl Listing {
+    pub(super) fn by_name(&self) -> &ByName {
+        &self.by_name
+    }
+
+    pub(super) fn by_lowercase(&self) -> &ByName {
+        &self.by_lowercase
+    }
+
+    pub(super) fn get(&self, name: &str) -> Option<&Entry> {
+        self.by_name.get(name).map(Arc::as_ref)
+    }
+
+    pub(super) fn values(&self) -> impl Iterator<Item = &Entry> {
+        self.by_name.values().map(Arc::as_ref)
+    }
+
+    pub(super) fn insert(&mut self, mut entry: Entry) {
+        if let Some(before) = self.remove(&entry.name) {
+            entry.first_modified_ms = before.first_modified_ms;
+        }
+        let entry = Arc::new(entry);
+        let series = self.by_time.entry(entry.series()).or_default();
+        series.insert((entry.modified_ms, entry.stamp), Arc::clone(&entry));
+        self.by_lowercase.insert(entry.name.to_lowercase(), Arc::clone(&entry));
+        self.by_name.insert(entry.name.clone(), entry);
+    }
+
+    pub(super) fn remove(&mut self, name: &str) -> Option<Arc<Entry>> {
+        let entry = self.by_name.remove(name)?;
+        let (lowercase, series) = (name.to_lowercase(), entry.series());
+        if self.by_lowercase.get(&lowercase).is_some_and(|one| one.name == name) {
+            self.by_lowercase.remove(&lowercase);
+        }
+        if let Some(files) = self.by_time.get_mut(&series) {
+            files.remove(&(entry.modified_ms, entry.stamp));
+            if files.is_empty() {
+                self.by_time.remove(&series);
             }
         }
+        Some(entry)
     }
-    Ok((listing, failure))
+
+    /// Returns `new` and the files that may belong to the same scans, by name: their neighbours in their own directories and in those
+    /// above, and the nearest backgrounds.
+    pub(super) fn around<'a>(&'a self, new: &[&'a Entry]) -> Vec<&'a Entry> {
+        let stamps = BTreeSet::from_iter(new.iter().map(|entry| entry.stamp));
+        let by_time = |series: Series, key: (u64, Stamp), count: usize| {
+            let files = self.by_time.get(&series);
+            files
+                .map(|files| neighbours(files, &key, count, &stamps))
+                .unwrap_or_default()
+        };
+        let named = |entry: &'a Entry| (entry.name.as_str(), entry);
+        let mut near = BTreeMap::from_iter(new.iter().copied().map(named));
+        for entry in new {
+            for directory in ancestors(&entry.name) {
+                let name = format!("{directory}{}", entry.split().1);
+                let mut found = neighbours(&self.by_name, &name, NEIGHBOURS_BY_NAME, &stamps);
+                found.retain(|one| one.split().0 == directory);
+                for at in BTreeSet::from([entry.modified_ms, entry.first_modified_ms]) {
+                    found.extend(by_time(
+                        (directory.to_owned(), None),
+                        (at, entry.stamp),
+                        NEIGHBOURS_BY_TIME,
+                    ));
+                }
+                near.extend(found.into_iter().map(named));
+            }
+        }
+        for entry in Vec::from_iter(near.values().copied()) {
+            let (directory, own) = entry.split();
+            for numbers in [numbers_in(own), Vec::new()] {
+                // More than the nearest, which may be a picture or a report with such a name.
+                let found = by_time(
+                    (directory.to_owned(), Some(numbers)),
+                    (entry.modified_ms, entry.stamp),
+                    4,
+                );
+                near.extend(found.into_iter().map(named));
+            }
+        }
+        near.into_values().collect()
+    }
+}
+
+impl<'a> FromIterator<&'a Entry> for Listing {
+    fn from_iter<I: IntoIterator<Item = &'a Entry>>(entries: I) -> Self {
+        let mut listing = Self::default();
+        entries.into_iter().for_each(|entry| listing.insert(entry.clone()));
+        listing
+    }
+}
+
+#[cfg(test)]
+impl std::ops::Index<&str> for Listing {
+    type Output = Entry;
+
+    fn index(&self, name: &str) -> &Entry {
+        &self.by_name[name]
+    }
 }

@@ -78,7 +78,7 @@ fn edges(file: &File, end: u64) -> io::Result<[Vec<u8>; 2]> {
 fn to_group(log: &Entry, source: LogRecord, is_finished: bool) -> (Stamp, Group) {
     let (digest, mut record) = (source.digest(), source.record.clone());
     let stamp = std::array::from_fn(|at| digest.0[at]);
-    record.captured_at_ms.get_or_insert(log.modified_ms);
+    record.captured_at_ms.get_or_insert(log.written_ms);
     for problem in &mut record.problems {
         *problem = format!("line {}: {problem}", source.line);
     }
@@ -178,7 +178,7 @@ impl Logs {
         let stale = self
             .tails
             .keys()
-            .filter(|name| is_restored || !listing.contains_key(*name));
+            .filter(|name| is_restored || listing.get(name).is_none());
         for name in Vec::from_iter(stale.cloned()) {
             self.forget(&name);
         }
@@ -247,7 +247,7 @@ impl Logs {
             )));
         }
         let latest_ms = records.last().and_then(|last| last.record.captured_at_ms);
-        let is_off = latest_ms.is_some_and(|at| at.abs_diff(entry.modified_ms) > UTC_DIFFERENCE_MAX_MS);
+        let is_off = latest_ms.is_some_and(|at| at.abs_diff(entry.written_ms) > UTC_DIFFERENCE_MAX_MS);
         // An unfinished pass that `forget` kept must not overwrite its longer version.
         let newer = || {
             records
@@ -274,6 +274,11 @@ impl Logs {
 
     pub(super) fn contains(&self, entry: &Entry) -> bool {
         self.tails.contains_key(&entry.name)
+    }
+
+    /// Whether a file is a log, or could not be examined yet.
+    pub(super) fn may_contain(&self, entry: &Entry) -> bool {
+        may_be_log(entry) && !self.rejected.contains_key(&entry.name)
     }
 
     /// Enters the idle logs whose records are all delivered in the journal.

@@ -17,6 +17,7 @@ pub(super) struct Counts {
     pub(super) submitted: Cell<u64>,
     pub(super) errors: Cell<u64>,
     pub(super) pending: Cell<u64>,
+    pub(super) last_listing_s: Cell<u64>,
     pub(super) failing: Cell<u64>,
     pub(super) refused_nodes: Cell<u64>,
     pub(super) last_submitted_s: Cell<u64>,
@@ -52,6 +53,11 @@ fn text(scanners: &[(String, Counts)]) -> String {
         "failing",
         "1 while the folder cannot be read or a scan cannot be submitted.",
         |one| one.failing.get(),
+    );
+    metric(
+        "last_listing_timestamp_seconds",
+        "The last completed poll of the mounted folder, as Unix time; 0 for none.",
+        |one| one.last_listing_s.get(),
     );
     metric(
         "refused_nodes",

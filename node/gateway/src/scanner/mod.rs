@@ -1,15 +1,20 @@
 //! `portcullis scanner run` and `submit`: take the files of installed scanners from their folders to the cluster.
 
 mod catch_up;
+mod arrivals;
+mod clock;
 mod groups;
 mod heartbeat;
+mod index;
 mod journal;
 mod listing;
 mod logs;
 mod metrics;
+mod mount;
 mod request;
 mod sender;
 mod settings;
+mod skipped;
 mod submit;
 #[cfg(test)]
 mod tests;

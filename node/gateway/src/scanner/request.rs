@@ -86,7 +86,7 @@ pub(super) fn captured_at_ms(group: &Group) -> u64 {
         .captured_at_ms
         .or_else(|| portal_start_ms(&portal_record(group)?));
     // Rewriting a record must not make its image newer.
-    let written = group.entries().map(|entry| entry.modified_ms);
+    let written = group.entries().map(|entry| entry.written_ms);
     let at = stated.or_else(|| written.chain(group.path_date_ms).min());
     // The API takes an earlier time for seconds.
     at.unwrap_or(0).max(100_000_000_000)

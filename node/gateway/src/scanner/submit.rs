@@ -18,7 +18,8 @@ use portcullis_wire::scan::decode_record;
 use serde_json::{Value, json};
 
 use super::groups::{Group, Parsed};
-use super::listing::{Entry, list};
+use super::index::list;
+use super::listing::Entry;
 use super::logs::Logs;
 use super::request::{Extent, prepare};
 use super::sender::{Sender, key};

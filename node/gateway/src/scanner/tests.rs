@@ -33,7 +33,7 @@ fn record(files: &[&str]) -> String {
 }
 
 fn groups(scanner: &Scanner) -> Vec<Group> {
-    let (listing, _) = listing::list(&scanner.folder, 9, &scanner.ignore).unwrap();
+    let (listing, _) = index::list(&scanner.folder, 9, &scanner.ignore).unwrap();
     let mut groups = Parsed::default().groups(&listing, scanner, &|_| true);
     groups.sort_by_key(|group| group.lead.name.clone());
     groups
@@ -89,7 +89,7 @@ fn a_data_file_is_unread_unless_a_record_names_it_or_it_is_ignored() {
         ("Thumbs.db", b""),
     ]);
     scanner.ignore.push("index.csv".to_owned());
-    let (listing, _) = listing::list(&scanner.folder, 9, &scanner.ignore).unwrap();
+    let (listing, _) = index::list(&scanner.folder, 9, &scanner.ignore).unwrap();
     let unread = unread::find(&listing, &groups(&scanner), &|_| true);
     assert_eq!(unread, ["portal/2026-03-01.TXT", "weights.csv"]);
 }
@@ -188,7 +188,7 @@ fn registration(cluster: &str, last_scan_at_ms: Option<u64>) -> sender::Registra
 #[test]
 fn after_a_restore_the_scans_since_its_backup_are_new_again() {
     let (root, scanner) = folder(&[("a.jpg", JPEG), ("b.jpg", JPEG), ("c.jpg", JPEG)]);
-    let (listing, _) = listing::list(&scanner.folder, 0, &[]).unwrap();
+    let (listing, _) = index::list(&scanner.folder, 0, &[]).unwrap();
     let open = || Journal::open(root.path(), "north", 0).unwrap();
     // They are recorded at 10, 20 and 30.
     for (entry, last) in listing.values().zip([None, Some(10), Some(20)]) {
@@ -210,7 +210,7 @@ fn a_new_journal_reaches_back_to_the_backup_of_a_restored_cluster() {
     const DAY_MS: u64 = 86_400_000;
     for is_restored in [false, true] {
         let (root, scanner) = folder(&[("a.jpg", JPEG)]);
-        let (listing, _) = listing::list(&scanner.folder, 0, &[]).unwrap();
+        let (listing, _) = index::list(&scanner.folder, 0, &[]).unwrap();
         let file = &listing["a.jpg"];
         let mut journal = Journal::open(root.path(), "north", file.modified_ms + 5 * DAY_MS).unwrap();
         journal.leave_out_old(&listing).unwrap();
@@ -228,7 +228,7 @@ fn a_new_journal_reaches_back_to_the_backup_of_a_restored_cluster() {
 #[test]
 fn the_journal_keeps_its_start_and_survives_a_torn_write() {
     let (root, scanner) = folder(&[("a.jpg", JPEG), ("b.jpg", JPEG)]);
-    let (listing, _) = listing::list(&scanner.folder, 0, &[]).unwrap();
+    let (listing, _) = index::list(&scanner.folder, 0, &[]).unwrap();
     let open = |since_ms| Journal::open(root.path(), "north/1", since_ms).unwrap();
     open(5)
         .add(vec![listing["a.jpg"].stamp], &registration("a", None))
@@ -306,7 +306,7 @@ fn old_files_are_left_out_at_the_first_start_but_not_if_they_are_copied_in_later
     let with_old = |name| {
         let file = fs::File::create(scanner.folder.join(name)).unwrap();
         file.set_modified(std::time::UNIX_EPOCH).unwrap();
-        listing::list(&scanner.folder, 0, &[]).unwrap().0
+        index::list(&scanner.folder, 0, &[]).unwrap().0
     };
     let open = || Journal::open(root.path(), "north", 1000).unwrap();
     assert_eq!(open().leave_out_old(&with_old("b.jpg")).unwrap(), 1);

@@ -10,25 +10,31 @@ use portcullis_command::output::remark;
 use portcullis_command::time;
 use portcullis_domain::backoff::Backoff;
 use portcullis_proto::v1;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
-use super::groups::{Group, Parsed};
+use super::groups::{Group, Parsed, may_start_scan};
 use super::heartbeat::{self, FolderHealth};
+use super::index::Index;
 use super::journal::Journal;
-use super::listing::{Entry, Stamp, list};
+use super::listing::{Entry, Listing, Stamp};
 use super::logs::Logs;
 use super::metrics::Counts;
 use super::request::{Extent, captured_at_ms, prepare};
 use super::sender::{Registration, Sender};
 use super::settings::Scanner;
 use super::unread::{self, UnreadFiles};
+use super::{arrivals, mount};
 use crate::state::repeat;
 
 const POLL: Duration = Duration::from_millis(250);
 /// An idle gateway checks its registration and the cluster id this often.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
-/// Listing a large folder takes at most one part in so many of the time.
+/// A round lasts this many times as long as its listing, but pauses for at most [`PAUSE_MAX`].
 const IDLE_FACTOR: u32 = 4;
+const PAUSE_MAX: Duration = Duration::from_secs(1);
+const PROBE_INTERVAL: Duration = Duration::from_secs(2);
+/// A share counts as hung if a probe takes longer.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(15);
 /// The deepest directory that is read.
 pub(super) const DEPTH_MAX: usize = 16;
 /// After so many failures with a working cluster, less of a scan is sent.
@@ -47,6 +53,10 @@ pub(super) type Report<'a> = &'a dyn Fn(&str, &v1::ScanRecord, &v1::SubmitScanRe
 #[derive(Debug)]
 struct Folder {
     journal: Journal,
+    index: Index,
+    /// The files that every poll examines: those of pending scans, open logs and unread data files.
+    watched: Listing,
+    is_unmounted: bool,
     parsed: Parsed,
     logs: Logs,
     /// The start of the latest listing in which every directory and log could be read.
@@ -60,6 +70,7 @@ struct Folder {
 
 #[derive(Debug)]
 struct Pending {
+    files: Vec<Entry>,
     /// By this process's clock, which a file server's need not match.
     since: Instant,
     captured_at_ms: u64,
@@ -86,10 +97,38 @@ async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) 
     done.map_err(|error| Failure::new(Exit::Error, format!("reading the folder failed: {error}")))
 }
 
+/// Reports a hung share, which the watcher cannot do while it is blocked. At most one probe is under way.
+async fn probe_forever<T>(scanner: &Scanner, health: &FolderHealth, counts: &Counts) -> T {
+    loop {
+        let folder = scanner.folder.clone();
+        let mut probe = tokio::task::spawn_blocking(move || mount::probe(&folder));
+        let result = match timeout(PROBE_TIMEOUT, &mut probe).await {
+            Ok(result) => result,
+            Err(_) => {
+                let (name, folder) = (&scanner.name, scanner.folder.display());
+                remark(format!(
+                    "{name}: {folder} does not respond; check the file server and the mount."
+                ));
+                health.probe_failed.set(true);
+                counts.failing.set(1);
+                probe.await
+            }
+        };
+        health.probe_failed.set(!matches!(result, Ok(Ok(()))));
+        if health.is_unreadable(Instant::now()) {
+            counts.failing.set(1);
+        }
+        sleep(PROBE_INTERVAL).await;
+    }
+}
+
 impl Folder {
     fn new(journal: Journal) -> Self {
         Self {
             journal,
+            index: Index::default(),
+            watched: Listing::default(),
+            is_unmounted: false,
             parsed: Parsed::default(),
             logs: Logs::default(),
             listed_at: None,
@@ -113,35 +152,90 @@ impl Folder {
     }
 
     fn note_delivered(&mut self, stamps: Vec<Stamp>, before: &Registration) -> Result<(), Failure> {
-        self.pending.remove(&stamps);
-        self.journal.add(stamps, before)
+        let files = self.pending.remove(&stamps).map(|pending| pending.files);
+        self.journal.add(stamps, before)?;
+        self.journal.add_aliases(files.iter().flatten())
+    }
+
+    /// Polls the folder, and adds its new files to `watched`. Returns what could not be listed.
+    fn poll(&mut self, scanner: &Scanner) -> Result<Option<Failure>, Failure> {
+        // After a restore any file may be new again, and recovery must not rely on a sweep that is still under way.
+        if self.logs.rollbacks != self.journal.rollbacks {
+            self.index = Index::default();
+        }
+        let (name, folder) = (&scanner.name, &scanner.folder);
+        let changes = self.index.refresh(folder, DEPTH_MAX, &scanner.ignore, &self.watched)?;
+        let listing = &self.index.listing;
+        let (new, old) = match arrivals::classify(&changes, listing, &mut self.journal, scanner) {
+            Ok(classified) => classified,
+            Err(failure) => {
+                // The next poll has to find these changes again.
+                self.index = Index::default();
+                return Err(failure);
+            }
+        };
+        self.watched = self
+            .watched
+            .values()
+            .filter_map(|entry| listing.get(&entry.name))
+            .chain(new)
+            .collect();
+        let has_files = !listing.by_name().is_empty();
+        if old > 0 {
+            let (since, folder) = (time::with_day(self.journal.since_ms), folder.display());
+            remark(format!(
+                "{name}: {old} files in {folder} are from before {since} and are left out; `scanner submit` sends them."
+            ));
+            self.unread_to_report += if changes.is_first { 0 } else { old };
+        }
+        if let Some(failure) = self.index.too_deep.take() {
+            remark(format!("{name}: {failure}"));
+            self.unread_to_report += 1;
+        }
+        if let Some(warning) = self.index.clock.take_warning() {
+            remark(format!("{name}: {warning}"));
+        }
+        let mounted = mount::check(
+            folder,
+            &self.journal.mount_file(),
+            has_files,
+            self.journal.has_only_legacy_rows(),
+        );
+        self.is_unmounted = mounted.is_err();
+        if mounted.is_ok() && !self.index.has_unread_directory() {
+            self.journal.note_listed(scanner, has_files)?;
+        }
+        Ok(mounted.err().or(self.index.failure()))
+    }
+
+    /// Stops watching the files that need nothing more unless they change.
+    fn prune_watched(&mut self, groups: &[Group]) {
+        let open = self.watched.values().filter(|entry| match self.journal.is_new(entry) {
+            true => may_start_scan(entry) || unread::is_data_file(entry) || self.logs.may_contain(entry),
+            false => self.logs.contains(entry) && self.index.is_recent(entry),
+        });
+        let of_scans = groups.iter().flat_map(|group| group.entries().chain(&group.background));
+        self.watched = open.chain(of_scans).collect();
     }
 
     /// The scans that are not in the journal, and what could not be listed.
     fn look(&mut self, scanner: &Scanner) -> Result<(Vec<Group>, Option<Failure>), Failure> {
         let began = Instant::now();
-        let (listing, unlisted) = list(&scanner.folder, DEPTH_MAX, &scanner.ignore)?;
-        let old = self.journal.leave_out_old(&listing)?;
-        if old > 0 {
-            let (name, since, folder) = (
-                &scanner.name,
-                time::with_day(self.journal.since_ms),
-                scanner.folder.display(),
-            );
-            remark(format!(
-                "{name}: {old} files in {folder} are from before {since} and are left out; `scanner submit` sends them."
-            ));
-        }
+        let unlisted = self.poll(scanner)?;
         let is_new = |entry: &Entry| self.journal.is_new(entry);
-        let (mut groups, unreadable) = self.logs.update(&listing, scanner, &is_new, Some(&self.journal));
+        let (mut groups, unreadable) = self.logs.update(&self.watched, scanner, &is_new, Some(&self.journal));
         let unlisted = unlisted.or(unreadable);
         let is_new = |entry: &Entry| is_new(entry) && !self.logs.contains(entry);
-        groups.extend(self.parsed.groups(&listing, scanner, &is_new));
+        groups.extend(
+            self.parsed
+                .groups_among(&self.watched, &self.index.listing, scanner, &is_new),
+        );
         groups.sort_by_key(Group::sort_key);
         let (mut known, now) = (std::mem::take(&mut self.pending), Instant::now());
         for group in &groups {
             let key = group.stamps();
             let pending = known.remove(&key).unwrap_or_else(|| Pending {
+                files: group.entries().cloned().collect(),
                 since: now,
                 captured_at_ms: captured_at_ms(group),
                 // A log never settles, and its records have their own ends.
@@ -155,16 +249,18 @@ impl Folder {
             });
             self.pending.insert(key, pending);
         }
-        let unread = unread::find(&listing, &groups, &is_new);
+        let unread = unread::find(&self.watched, &groups, &is_new);
         let unread = self.unread.due(&unread, scanner.incomplete, now);
         if !unread.is_empty() {
             remark(plain(&format!("{}: {}", scanner.name, unread::message(&unread))));
             self.unread_to_report = unread.len();
         }
+        self.prune_watched(&groups);
         if unlisted.is_none() {
             self.listed_at = Some(began);
             self.logs.retire(&mut self.journal, now)?;
-            self.journal.forget_deleted(&listing, &self.logs.record_stamps())?;
+            self.journal
+                .forget_deleted(&self.index.listing, &self.logs.record_stamps())?;
         }
         Ok((groups, unlisted))
     }
@@ -192,13 +288,17 @@ impl<'a> Watcher<'a> {
     /// Returns only when nobody reads the output any more.
     pub(super) async fn run(mut self) -> Result<(), Failure> {
         let (sender, scanner, health) = (self.sender, Arc::clone(&self.scanner), Rc::clone(&self.health));
+        let probes = Box::pin(probe_forever(&scanner, &health, self.counts));
         let rounds = repeat(POLL, async || {
             let result = self.round().await;
-            self.counts.failing.set(result.is_err().into());
+            self.counts
+                .failing
+                .set((result.is_err() || self.health.probe_failed.get()).into());
             self.counts.refused_nodes.set(self.sender.fence.refused() as u64);
             result
         });
         tokio::select! {
+            never = probes => never,
             result = rounds => result,
             never = Box::pin(heartbeat::send_forever(sender, &scanner.name, &health)) => never,
         }
@@ -209,7 +309,11 @@ impl<'a> Watcher<'a> {
         let mut folder = self.folder.take().ok_or_else(|| Failure::silent(Exit::Error))?;
         let listing = blocking(move || (folder.look(&scanner), folder));
         let (looked, mut folder) = self.health.track(listing).await?;
-        self.health.note_listing(looked.is_ok(), began.elapsed());
+        let is_listed = looked.is_ok() && !folder.is_unmounted;
+        self.health.note_listing(is_listed, began.elapsed());
+        if is_listed {
+            self.counts.last_listing_s.set(time::now() / 1000);
+        }
         self.health
             .note_unread_files(std::mem::take(&mut folder.unread_to_report));
         self.publish_backlog(&folder);
@@ -238,7 +342,7 @@ impl<'a> Watcher<'a> {
         let result = Box::pin(result).await;
         self.publish_backlog(&folder);
         self.folder = Some(folder);
-        sleep(pause.saturating_sub(began.elapsed())).await;
+        sleep(pause.saturating_sub(began.elapsed()).min(PAUSE_MAX)).await;
         result
     }
 

@@ -25,7 +25,7 @@ use portcullis_wire::scan::decode_record;
 
 use super::*;
 use crate::scanner::groups::Parsed;
-use crate::scanner::listing::list;
+use crate::scanner::index::list;
 
 const ID: &str = "2026030100017";
 

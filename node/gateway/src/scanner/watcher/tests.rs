@@ -1,3 +1,5 @@
+mod file_servers;
+
 use std::fs;
 use std::io::Write as _;
 
@@ -7,6 +9,7 @@ use tempfile::TempDir;
 use v1::scan_file::Kind;
 
 use super::*;
+use crate::scanner::index::list;
 
 const TICKETS: &str = include_str!("../../../../../docs/samples/weighbridge.csv");
 const MAPPING: &str = include_str!("../../../../../docs/samples/weighbridge.toml");

@@ -1,0 +1,478 @@
+//! Keeps the listing of a folder up to date, at a mean cost per poll that does not depend on the folder's size.
+//!
+//! Every poll examines the files and directories that changed last. Directory times only speed things up, because shares cache or
+//! round them, or never change them: sweeps read every directory and examine every file in turn, whatever those times are.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
+use std::ffi::OsString;
+use std::fs::{self, Metadata};
+use std::io::ErrorKind;
+use std::ops::Bound::{Excluded, Included, Unbounded};
+use std::os::unix::fs::{DirEntryExt as _, MetadataExt as _};
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use portcullis_command::failure::Failure;
+use portcullis_command::{files, time};
+use portcullis_scans::record::matches;
+
+use super::clock::ServerClock;
+use super::listing::{Entry, Listing, ancestors, changed_ms, split};
+use super::skipped::is_skipped;
+use crate::state::at;
+
+/// The most entries of a folder: some months of a busy scanner.
+const ENTRIES_MAX: usize = 2_000_000;
+const RECENT_FILES: usize = 128;
+const RECENT_DIRECTORIES: usize = 16;
+/// Files that may grow have their own list of recent ones, so that images do not displace them.
+const GROWING_FILES: [&str; 4] = ["*.csv", "*.dat", "*.log", "*.txt"];
+const FILES_PER_POLL: usize = 500;
+const DIRECTORY_TIMES_PER_POLL: usize = 250;
+const RETRIES_PER_POLL: usize = 50;
+/// The mean number of names that a poll reads for the sweep, and for each recent directory whose time has not changed.
+const NAMES_PER_POLL: usize = 2000;
+/// Opening a directory counts as reading this many names.
+const OPEN_COST: usize = 40;
+/// A changed directory is read again after this long, because a second change may have got the same time. FAT rounds to 2 s.
+const TIME_RESOLUTION: Duration = Duration::from_secs(3);
+
+#[derive(Debug, Default)]
+pub(super) struct Index {
+    pub(super) listing: Listing,
+    pub(super) clock: ServerClock,
+    /// A directory that was found below the depth limit. The caller takes it.
+    pub(super) too_deep: Option<Failure>,
+    depth: usize,
+    ignore: Vec<String>,
+    /// The folder's device and inode.
+    root: Option<(u64, u64)>,
+    /// By their paths from the folder, with a final slash. The folder itself has the empty key.
+    directories: BTreeMap<String, Directory>,
+    /// Links, and whatever could not be read. Only the keys of directories end with a slash.
+    failures: BTreeMap<String, (PathBuf, Failure)>,
+    recent_files: [VecDeque<String>; 2],
+    recent_directories: VecDeque<String>,
+    sweeps: Sweeps,
+    poll: usize,
+    changes: Changes,
+}
+
+/// The result of a poll.
+#[derive(Debug, Default)]
+pub(super) struct Changes {
+    /// The folder was listed from scratch: at the start, or after it was mounted or replaced.
+    pub(super) is_first: bool,
+    /// New and changed files. One that came inside a new directory has that directory's change time.
+    pub(super) files: Vec<(String, Option<u64>)>,
+}
+
+#[derive(Debug)]
+struct Directory {
+    path: PathBuf,
+    /// Each with its inode, and the last poll that found it.
+    names: HashMap<OsString, (u64, usize)>,
+    times: [i64; 4],
+    checked_at: Instant,
+    read_in_poll: usize,
+    read_again_at: Option<Instant>,
+}
+
+/// The last key that each sweep has visited.
+#[derive(Debug, Default)]
+struct Sweeps {
+    files: String,
+    times: String,
+    names: String,
+    failures: String,
+    /// Names that were read ahead of the budget, because a directory is read in one piece.
+    names_ahead: usize,
+}
+
+fn times(directory: &Metadata) -> [i64; 4] {
+    [
+        directory.mtime(),
+        directory.mtime_nsec(),
+        directory.ctime(),
+        directory.ctime_nsec(),
+    ]
+}
+
+/// Returns up to `count` keys after `cursor`, wrapping around, and advances it.
+fn next_keys<T>(map: &BTreeMap<String, T>, cursor: &mut String, count: usize) -> Vec<String> {
+    let after = map.range::<str, _>((Excluded(cursor.as_str()), Unbounded));
+    let keys = Vec::from_iter(after.chain(map).take(count.min(map.len())).map(|(key, _)| key.clone()));
+    *cursor = keys.last().cloned().unwrap_or_default();
+    keys
+}
+
+fn keys_below<T>(map: &BTreeMap<String, T>, prefix: &str) -> Vec<String> {
+    let keys = map.range::<str, _>((Included(prefix), Unbounded)).map(|(key, _)| key);
+    keys.take_while(|key| key.starts_with(prefix)).cloned().collect()
+}
+
+/// Puts `newest`, which starts with the latest, at the front of a list of at most `limit` distinct names.
+fn promote<'a>(recent: &mut VecDeque<String>, newest: impl Iterator<Item = &'a str>, limit: usize) {
+    let mut seen = BTreeSet::new();
+    let names = newest.map(str::to_owned).chain(std::mem::take(recent));
+    recent.extend(names.filter(|name| seen.insert(name.clone())).take(limit));
+}
+
+/// Lists a folder once, down to `depth` directories below it. Also returns the first thing that could not be listed.
+pub(super) fn list(folder: &Path, depth: usize, ignore: &[String]) -> Result<(Listing, Option<Failure>), Failure> {
+    let mut index = Index::default();
+    index.refresh(folder, depth, ignore, &Listing::default())?;
+    let failure = index.failure().or(index.too_deep);
+    Ok((index.listing, failure))
+}
+
+impl Directory {
+    fn new(path: PathBuf, metadata: &Metadata) -> Self {
+        Self {
+            path,
+            names: HashMap::new(),
+            times: times(metadata),
+            checked_at: Instant::now(),
+            read_in_poll: 0,
+            read_again_at: Some(Instant::now() + TIME_RESOLUTION),
+        }
+    }
+
+    /// Adds new and replaced names to `added`, also if it then fails, and returns the removed ones.
+    fn read(&mut self, poll: usize, added: &mut Vec<OsString>) -> std::io::Result<Vec<OsString>> {
+        self.read_in_poll = poll;
+        self.read_again_at.take_if(|at| *at <= Instant::now());
+        for entry in fs::read_dir(&self.path)? {
+            let entry = entry?;
+            let before = self.names.insert(entry.file_name(), (entry.ino(), poll));
+            if before.is_none_or(|(inode, _)| inode != entry.ino()) {
+                added.push(entry.file_name());
+            }
+        }
+        let removed = self.names.extract_if(|_, (_, found_in)| *found_in != poll);
+        Ok(removed.map(|(name, _)| name).collect())
+    }
+}
+
+impl Index {
+    /// Polls the folder, and always examines the files of `watched`. The changes of a failed poll are returned by the next one.
+    pub(super) fn refresh(
+        &mut self,
+        folder: &Path,
+        depth: usize,
+        ignore: &[String],
+        watched: &Listing,
+    ) -> Result<Changes, Failure> {
+        let metadata = at(folder, "list the directory", fs::metadata(folder))?;
+        let root = Some((metadata.dev(), metadata.ino()));
+        if self.root != root {
+            *self = Self {
+                root,
+                depth,
+                ignore: ignore.to_vec(),
+                ..Self::default()
+            };
+            self.directories
+                .insert(String::new(), Directory::new(folder.to_owned(), &metadata));
+            self.changes.is_first = true;
+        }
+        self.poll += 1;
+        self.check_directory("", &metadata, true);
+        if let Some((_, failure)) = self.failures.get("") {
+            return Err(failure.clone());
+        }
+        if self.poll > 1 {
+            self.poll_directories();
+            self.poll_files(watched);
+        }
+        if self.is_full() {
+            *self = Self::default();
+            let why = format!("the folder has more than {ENTRIES_MAX} files");
+            return Err(
+                files::failure(folder, why).next("move old scans elsewhere, or add their directories to `ignore`")
+            );
+        }
+        self.note_recent();
+        Ok(std::mem::take(&mut self.changes))
+    }
+
+    pub(super) fn failure(&self) -> Option<Failure> {
+        self.failures.values().next().map(|(_, failure)| failure.clone())
+    }
+
+    pub(super) fn has_unread_directory(&self) -> bool {
+        self.failures.keys().any(|name| name.ends_with('/'))
+    }
+
+    pub(super) fn is_recent(&self, entry: &Entry) -> bool {
+        self.recent_files.iter().any(|names| names.contains(&entry.name))
+    }
+
+    fn is_full(&self) -> bool {
+        self.listing.by_name().len() + self.directories.len() > ENTRIES_MAX
+    }
+
+    fn poll_directories(&mut self) {
+        let recent = self.recent_directories.iter().flat_map(|prefix| ancestors(prefix));
+        let recent = BTreeSet::from_iter(recent.map(str::to_owned));
+        let mut due = recent.clone();
+        due.extend(next_keys(
+            &self.directories,
+            &mut self.sweeps.times,
+            DIRECTORY_TIMES_PER_POLL,
+        ));
+        for prefix in due {
+            if let Some((name, directory)) = prefix.strip_suffix('/').zip(self.directories.get(&prefix)) {
+                let path = directory.path.clone();
+                match fs::symlink_metadata(&path) {
+                    Ok(metadata) if metadata.is_dir() => {
+                        self.check_directory(&prefix, &metadata, recent.contains(&prefix))
+                    }
+                    _ => self.examine(name, path, None),
+                }
+            }
+        }
+        self.sweeps.names_ahead = self.sweeps.names_ahead.saturating_sub(NAMES_PER_POLL);
+        for _ in 0..self.directories.len() {
+            if self.sweeps.names_ahead >= NAMES_PER_POLL {
+                break;
+            }
+            for prefix in next_keys(&self.directories, &mut self.sweeps.names, 1) {
+                let directory = &self.directories[&prefix];
+                self.sweeps.names_ahead += OPEN_COST + directory.names.len();
+                // The folder itself always counts as recent. Any other may have been replaced by a link.
+                if !prefix.is_empty() && !directory.path.is_symlink() {
+                    self.read_directory(&prefix, None);
+                }
+            }
+        }
+    }
+
+    fn poll_files(&mut self, watched: &Listing) {
+        let mut due = BTreeSet::from_iter(next_keys(
+            self.listing.by_name(),
+            &mut self.sweeps.files,
+            FILES_PER_POLL,
+        ));
+        due.extend(next_keys(&self.failures, &mut self.sweeps.failures, RETRIES_PER_POLL));
+        due.extend(
+            self.recent_files
+                .iter()
+                .flatten()
+                .chain(watched.by_name().keys())
+                .cloned(),
+        );
+        for name in due {
+            let listed = self.listing.get(&name).map(|entry| &entry.path);
+            if let Some(path) = listed.or(self.failures.get(&name).map(|(path, _)| path)).cloned() {
+                self.examine(name.trim_end_matches('/'), path, None);
+            }
+        }
+    }
+
+    fn note_recent(&mut self) {
+        let mut changed = Vec::from_iter(self.changes.files.iter().filter_map(|(name, _)| self.listing.get(name)));
+        if changed.is_empty() {
+            return;
+        }
+        changed.sort_unstable_by_key(|entry| std::cmp::Reverse(entry.modified_ms));
+        let names = || changed.iter().map(|entry| entry.name.as_str());
+        for (recent, grows) in self.recent_files.iter_mut().zip([false, true]) {
+            let of_kind = names().filter(|name| GROWING_FILES.iter().any(|pattern| matches(pattern, name)) == grows);
+            promote(recent, of_kind, RECENT_FILES);
+        }
+        promote(
+            &mut self.recent_directories,
+            names().map(|name| split(name).0),
+            RECENT_DIRECTORIES,
+        );
+    }
+
+    /// Reads a known directory if it has changed or is due.
+    fn check_directory(&mut self, prefix: &str, metadata: &Metadata, is_recent: bool) {
+        let Some(directory) = self.directories.get_mut(prefix) else {
+            return;
+        };
+        if directory.read_in_poll == self.poll {
+            return;
+        }
+        let (now, has_changed) = (Instant::now(), directory.times != times(metadata));
+        if has_changed {
+            self.clock
+                .observe(changed_ms(metadata), now - directory.checked_at, time::now());
+            directory.read_again_at = Some(now + TIME_RESOLUTION);
+        }
+        (directory.times, directory.checked_at) = (times(metadata), now);
+        let is_due = directory.read_again_at.is_some_and(|at| at <= now)
+            || (is_recent && self.poll - directory.read_in_poll > directory.names.len() / NAMES_PER_POLL);
+        if has_changed || is_due || self.failures.contains_key(prefix) {
+            self.read_directory(prefix, None);
+        }
+    }
+
+    fn read_directory(&mut self, prefix: &str, arrived_ms: Option<u64>) {
+        let Some(directory) = self.directories.get_mut(prefix) else {
+            return;
+        };
+        if directory.read_in_poll == self.poll {
+            return;
+        }
+        let (path, mut added) = (directory.path.clone(), Vec::new());
+        let removed = match directory.read(self.poll, &mut added) {
+            Err(error) if error.kind() == ErrorKind::NotFound && !prefix.is_empty() => {
+                return self.remove(prefix.trim_end_matches('/'), &path);
+            }
+            result => at(&path, "list the directory", result),
+        };
+        self.failures.remove(prefix);
+        let removed = removed.unwrap_or_else(|failure| {
+            self.failures.insert(prefix.to_owned(), (path.clone(), failure));
+            Vec::new()
+        });
+        for own in removed {
+            self.remove(&format!("{prefix}{}", own.to_string_lossy()), &path.join(&own));
+        }
+        for own in added {
+            let text = own.to_string_lossy();
+            if !self.is_full() && !is_skipped(&text, &self.ignore) {
+                self.examine(&format!("{prefix}{text}"), path.join(&own), arrived_ms);
+            }
+        }
+    }
+
+    /// Updates the index for one name, of any type.
+    fn examine(&mut self, name: &str, path: PathBuf, arrived_ms: Option<u64>) {
+        self.failures.remove(name);
+        let metadata = match fs::symlink_metadata(&path) {
+            Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {
+                return self.remove(name, &path);
+            }
+            result => at(&path, "read the file", result),
+        };
+        match metadata {
+            Ok(file) if file.is_file() => {
+                if self.listing.get(name).is_none_or(|entry| !entry.is_current(&file)) {
+                    self.remove_tree(name);
+                    let mut entry = Entry::new(path, name.to_owned(), &file);
+                    entry.written_ms = self.clock.correct(entry.modified_ms, time::now());
+                    self.listing.insert(entry);
+                    self.changes.files.push((name.to_owned(), arrived_ms));
+                }
+            }
+            Ok(directory) if directory.is_dir() => {
+                self.listing.remove(name);
+                self.enter(&format!("{name}/"), path, &directory, arrived_ms);
+            }
+            Ok(other) => {
+                self.remove(name, &path);
+                if other.is_symlink() {
+                    let link =
+                        files::failure(&path, "links are not followed").next("copy the file, or add it to `ignore`");
+                    self.failures.insert(name.to_owned(), (path, link));
+                }
+            }
+            Err(failure) => drop(self.failures.insert(name.to_owned(), (path, failure))),
+        }
+    }
+
+    fn enter(&mut self, prefix: &str, path: PathBuf, metadata: &Metadata, arrived_ms: Option<u64>) {
+        if self.directories.contains_key(prefix) {
+            self.check_directory(prefix, metadata, true);
+        } else if prefix.matches('/').count() > self.depth {
+            let why = format!("not screened, because it is more than {} directories deep", self.depth);
+            self.too_deep = Some(files::failure(&path, why).next("move its scans up, or add it to `ignore`"));
+        } else {
+            self.directories
+                .insert(prefix.to_owned(), Directory::new(path, metadata));
+            let has_arrived = !self.changes.is_first;
+            if has_arrived {
+                promote(&mut self.recent_directories, [prefix].into_iter(), RECENT_DIRECTORIES);
+            }
+            self.read_directory(prefix, arrived_ms.or(has_arrived.then(|| changed_ms(metadata))));
+        }
+    }
+
+    /// Also removes the name from its directory, so that it is examined again if the directory still lists it.
+    fn remove(&mut self, name: &str, path: &Path) {
+        self.listing.remove(name);
+        self.failures.remove(name);
+        self.remove_tree(name);
+        if let Some((directory, own)) = self.directories.get_mut(split(name).0).zip(path.file_name()) {
+            directory.names.remove(own);
+        }
+    }
+
+    fn remove_tree(&mut self, name: &str) {
+        let prefix = format!("{name}/");
+        if !self.directories.contains_key(&prefix) {
+            return;
+        }
+        for key in keys_below(&self.directories, &prefix) {
+            self.directories.remove(&key);
+        }
+        for key in keys_below(&self.failures, &prefix) {
+            self.failures.remove(&key);
+        }
+        for key in keys_below(self.listing.by_name(), &prefix) {
+            self.listing.remove(&key);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn poll(index: &mut Index, folder: &Path) -> usize {
+        index.refresh(folder, 9, &[], &Listing::default()).unwrap().files.len()
+    }
+
+    #[test]
+    fn bounded_polls_find_every_change_even_if_directory_times_never_change() {
+        for directories in [1, 300] {
+            let (root, mut index) = (tempfile::tempdir().unwrap(), Index::default());
+            let path = |nth: usize| root.path().join(format!("{}/{nth}.png", nth % directories));
+            for nth in 0..2500 {
+                fs::create_dir_all(path(nth).parent().unwrap()).unwrap();
+                fs::write(path(nth), "").unwrap();
+            }
+            assert_eq!([(); 2].map(|()| poll(&mut index, root.path())), [2500, 0]);
+            (0..2600).for_each(|nth| fs::write(path(nth), "rewritten or new").unwrap());
+            (0..100).for_each(|nth| fs::remove_file(path(nth)).unwrap());
+            for directory in index.directories.values_mut() {
+                (directory.times, directory.read_again_at) = (times(&directory.path.metadata().unwrap()), None);
+            }
+            let found = [(); 10].map(|()| poll(&mut index, root.path()));
+            assert!(
+                found.iter().all(|count| *count <= FILES_PER_POLL + RECENT_FILES + 100),
+                "{found:?}"
+            );
+            assert_eq!(
+                (found.iter().sum::<usize>(), index.listing.by_name().len()),
+                (2500, 2500)
+            );
+        }
+    }
+
+    #[test]
+    fn a_name_can_change_from_a_directory_to_a_link_to_a_file() {
+        let (root, mut index) = (tempfile::tempdir().unwrap(), Index::default());
+        let mut state = || {
+            poll(&mut index, root.path());
+            (
+                keys_below(index.listing.by_name(), "").join(" "),
+                index.failure().is_some(),
+            )
+        };
+        let path = root.path().join("a");
+        fs::create_dir(&path).unwrap();
+        fs::write(path.join("b"), "").unwrap();
+        assert_eq!(state(), ("a/b".to_owned(), false));
+        fs::rename(&path, root.path().join(".away")).unwrap();
+        std::os::unix::fs::symlink(".away", &path).unwrap();
+        assert_eq!(state(), (String::new(), true));
+        fs::remove_file(&path).unwrap();
+        fs::write(&path, "").unwrap();
+        assert_eq!(state(), ("a".to_owned(), false));
+    }
+}

@@ -1,0 +1,131 @@
+//! Detects that a folder's share is not mounted. Its mount point then remains as a readable directory.
+
+use std::fs;
+use std::io;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+
+use portcullis_command::failure::Failure;
+use portcullis_command::files;
+use serde::{Deserialize, Serialize};
+
+use crate::state::{at, read_if_present, replace};
+
+/// Where a folder is stored. Device numbers are left out, because they change with each mount.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+struct Location {
+    /// As configured.
+    folder: String,
+    mount_point: String,
+    inode: u64,
+    has_files: bool,
+}
+
+impl Location {
+    fn of(folder: &Path, has_files: bool) -> io::Result<Self> {
+        let (real, metadata) = (folder.canonicalize()?, folder.metadata()?);
+        let on_device = real
+            .ancestors()
+            .take_while(|path| path.metadata().is_ok_and(|above| above.dev() == metadata.dev()));
+        Ok(Self {
+            folder: folder.display().to_string(),
+            mount_point: on_device.last().unwrap_or(&real).display().to_string(),
+            inode: metadata.ino(),
+            has_files,
+        })
+    }
+
+    /// A folder that was only emptied is no fault: it keeps its inode.
+    fn fault_since(&self, before: &Self) -> Option<String> {
+        if self.mount_point != before.mount_point && Path::new(&before.mount_point).starts_with(&self.mount_point) {
+            return Some(format!("{} is no longer mounted", before.mount_point));
+        }
+        (before.has_files && !self.has_files && self.inode != before.inode)
+            .then(|| "all its files have vanished".to_owned())
+    }
+}
+
+/// The mount points at or above `folder`, from a table in the format of fstab(5).
+fn mount_points(table: &str, folder: &Path) -> Vec<PathBuf> {
+    let rows = table.lines().filter(|line| !line.trim_start().starts_with('#'));
+    let points = rows.filter_map(|row| Some(PathBuf::from(row.split_whitespace().nth(1)?.replace("\\040", " "))));
+    points
+        .filter(|point| point.parent().is_some() && folder.starts_with(point))
+        .collect()
+}
+
+fn missing_mount(folder: &Path) -> Option<PathBuf> {
+    let real = folder.canonicalize().ok()?;
+    let read = |table: &str| Some(mount_points(&fs::read_to_string(table).ok()?, &real));
+    let mounted = read("/proc/self/mounts")?;
+    read("/etc/fstab")?.into_iter().find(|point| !mounted.contains(point))
+}
+
+/// Fails if the folder is not the one that `state_file` describes, and otherwise updates that file.
+///
+/// `had_files` stands in for the file in the state directory of a release that did not write it.
+pub(super) fn check(folder: &Path, state_file: &Path, has_files: bool, had_files: bool) -> Result<(), Failure> {
+    let now = at(folder, "examine the directory", Location::of(folder, has_files))?;
+    let stored = read_if_present(state_file)?.and_then(|bytes| serde_json::from_slice::<Location>(&bytes).ok());
+    match stored.filter(|before| before.folder == now.folder) {
+        Some(before) if before == now => return Ok(()),
+        Some(before) => {
+            if let Some(why) = now.fault_since(&before) {
+                let next = format!(
+                    "mount the share; if the folder was replaced on purpose, delete {}",
+                    state_file.display()
+                );
+                return Err(files::failure(folder, why).next(next));
+            }
+        }
+        None if has_files => {}
+        None => {
+            if let Some(point) = missing_mount(folder) {
+                let why = format!("{} is not mounted", point.display());
+                return Err(files::failure(folder, why).next("mount it, or remove it from /etc/fstab"));
+            }
+            if had_files && Path::new(&now.mount_point) != folder {
+                return Err(files::failure(folder, "all its files have vanished")
+                    .next("mount the share; if the folder was emptied on purpose, create a file README.md in it"));
+            }
+        }
+    }
+    let bytes = serde_json::to_vec(&now).map_err(io::Error::other);
+    replace(state_file, &at(state_file, "write the file", bytes)?)
+}
+
+/// A short access to the folder. It includes `statvfs`, which reaches the server even while the directory is cached.
+pub(super) fn probe(folder: &Path) -> io::Result<()> {
+    // Not every file system supports it, so only its duration matters.
+    let _ = rustix::fs::statvfs(folder);
+    fs::read_dir(folder)?.next().transpose().map(drop)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_unmounted_share_is_a_fault_even_if_it_was_empty_or_its_mount_point_has_files() {
+        let on = |mount_point: &str, has_files| Location {
+            folder: "/srv/scans".to_owned(),
+            mount_point: mount_point.to_owned(),
+            inode: 2,
+            has_files,
+        };
+        for has_files in [false, true] {
+            let (local, share) = (on("/", has_files), on("/srv/scans", has_files));
+            assert_eq!(local.fault_since(&share).unwrap(), "/srv/scans is no longer mounted");
+            assert_eq!(share.fault_since(&local), None);
+        }
+    }
+
+    #[test]
+    fn only_the_mounts_above_a_folder_are_required() {
+        let table = "/dev/a / ext4\n#/dev/b /srv ext4\n//nas/x /srv/x\\040ray cifs\n//nas/y /srv/x cifs\n";
+        assert_eq!(
+            mount_points(table, Path::new("/srv/x ray/north")),
+            [PathBuf::from("/srv/x ray")]
+        );
+    }
+}

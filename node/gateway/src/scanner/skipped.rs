@@ -1,0 +1,48 @@
+//! The names in a folder that are never scans.
+
+use portcullis_scans::record::matches;
+
+/// Hidden files, and the names under which programs write or lock a file.
+const TEMPORARY: [&str; 7] = [".*", "~$*", "*.tmp", "*.temp", "*.part", "*.partial", "*.filepart"];
+/// Snapshots, recycle bins, thumbnails and other metadata of file servers and their clients. A wider pattern, such as `#*`, could hide
+/// a lane's directory.
+const SERVER_FILES: [&str; 30] = [
+    "#recycle",
+    "#snapshot",
+    "$recycle.bin",
+    "@eadir",
+    "@gmt-*",
+    "@recently-snapshot",
+    "@recycle",
+    "@sharebin",
+    "@sharesnap",
+    "@snapshots",
+    "@syno*",
+    "@tmp",
+    "@transcode",
+    "@__thumb",
+    "__macosx",
+    "__dfsr_diagnostics_test_folder__",
+    "dfsrprivate",
+    "lost+found",
+    "network recycle bin*",
+    "network trash folder",
+    "recycle bin",
+    "recycled",
+    "recycler",
+    "system volume information",
+    "temporary items",
+    "thevolumesettingsfolder",
+    "trashbox",
+    "~snapshot",
+    "~snapsht",
+    "*:zone.identifier",
+];
+
+/// `name` is that of a file or directory, without its path.
+pub(super) fn is_skipped(name: &str, ignore: &[String]) -> bool {
+    let is_match = |pattern: &&str| matches(pattern, name);
+    TEMPORARY.iter().any(is_match)
+        || SERVER_FILES.iter().any(is_match)
+        || ignore.iter().any(|pattern| matches(pattern, name))
+}
