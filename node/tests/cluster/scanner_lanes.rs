@@ -18,7 +18,7 @@ fn repository_file(path: &str) -> String {
 }
 
 /// A port whose X-ray scanner `north` is on lane 3, and whose policy is the shipped one for a single X-ray.
-async fn port_with_scanner() -> (Port, Site) {
+pub(crate) async fn port_with_scanner() -> (Port, Site) {
     let port = Port::found_with_short_timeouts().await;
     for (name, role) in [
         ("system/tos-1", "system"),
@@ -56,7 +56,7 @@ async fn only_lane(port: &Port) -> Value {
     lanes[0].take()
 }
 
-async fn wait_for_state(port: &Port, state: &str) {
+pub(crate) async fn wait_for_state(port: &Port, state: &str) {
     eventually(&format!("the scanner is {state}"), async || {
         let scanner = by(port, ANA, "scanner ls").await.good()["scanners"][0].take();
         (scanner["state"] == state).then_some(()).ok_or(scanner.to_string())
@@ -65,7 +65,7 @@ async fn wait_for_state(port: &Port, state: &str) {
 }
 
 /// Waits until the cause of an alarm contains `cause`, or until it is not active.
-async fn wait_for_alarm(port: &Port, name: &str, cause: Option<&str>) {
+pub(crate) async fn wait_for_alarm(port: &Port, name: &str, cause: Option<&str>) {
     eventually(&format!("the alarm {name} is {cause:?}"), async || {
         let listed = by(port, ANA, "alarm ls").await.good();
         let mut alarms = listed["alarms"].as_array().into_iter().flatten();
@@ -185,12 +185,8 @@ async fn a_vanished_folder_and_a_dead_gateway_raise_an_alarm_unless_the_lane_is_
     fs::rename(&away, &site.folder).unwrap();
     wait_for_state(&port, "ok").await;
 
-    gateway.kill().await.unwrap();
-    let killed = std::time::Instant::now();
     wait_for_alarm(&port, "scanner:north", None).await;
-    // The heartbeat stays valid for longer than one wait may take.
-    let is_due = async || (killed.elapsed().as_secs() >= 30).then_some(()).ok_or(String::new());
-    eventually("half of the heartbeat's validity has passed", is_due).await;
+    gateway.kill().await.unwrap();
     wait_for_state(&port, "gateway_silent").await;
     wait_for_alarm(&port, "scanner:north", Some("has stopped reporting")).await;
 
