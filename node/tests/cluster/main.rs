@@ -29,6 +29,7 @@ mod edifact;
 mod examinations;
 mod exercises;
 mod external_algorithms;
+mod file_server;
 mod founding;
 mod freeze;
 mod gateway_recovery;

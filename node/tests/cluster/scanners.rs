@@ -167,7 +167,7 @@ impl Site {
     }
 
     /// Waits until the gateway's metrics have these values.
-    async fn reports(&self, values: &[(&str, u64)]) {
+    pub(crate) async fn reports(&self, values: &[(&str, u64)]) {
         eventually(&format!("{} reports {values:?}", self.name), async || {
             let (mut text, mut stream) = (
                 String::new(),
