@@ -362,6 +362,23 @@ pub struct ScanBenchArgs {
     /// Scans in the backlog.
     #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u32).range(2..=100_000))]
     pub(crate) scans: u32,
+    /// Measure a gateway beside an archive instead, on one node: idle polls, a new scan, and the alarms for outages.
+    #[arg(long, value_enum, value_name = "LAYOUT", conflicts_with_all = ["scans", "nodes", "set"])]
+    pub(crate) archive: Option<ArchiveLayout>,
+    /// Files in the archive.
+    #[arg(long, default_value_t = 200_000, requires = "archive", conflicts_with_all = ["scans", "nodes", "set"], value_parser = clap::value_parser!(u32).range(0..=1_000_000))]
+    pub(crate) old_files: u32,
+    /// With --archive, measure another portcullis binary, 0.5.0 or later.
+    #[arg(long, value_name = "FILE", requires = "archive", conflicts_with_all = ["scans", "nodes", "set"])]
+    pub(crate) program: Option<PathBuf>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(crate) enum ArchiveLayout {
+    /// One directory for each day.
+    Daily,
+    /// All files in one directory.
+    Flat,
 }
 
 /// `portcullis bench schedule`.

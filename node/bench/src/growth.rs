@@ -3,7 +3,7 @@
 //! The node runs through all visits without a restart. At each size its data directory is copied, as a crash would leave it.
 //! Recovery is measured on those copies afterwards, so that it does not count towards the cost of a visit.
 
-mod node;
+pub(super) mod node;
 mod recovery;
 mod traffic;
 

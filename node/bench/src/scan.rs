@@ -1,5 +1,7 @@
 //! `bench scan`: the time from a scanner's complete record to its case, and for a backlog of records, through the gateway.
 
+mod archive;
+
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -78,6 +80,9 @@ pub(super) async fn run(global: &GlobalOptions, args: &ScanBenchArgs) -> anyhow:
         "--images: {} has no X-ray image",
         args.images.display()
     );
+    if args.archive.is_some() {
+        return Box::pin(archive::run(global, args, &images)).await;
+    }
     let measured = Harness::run(args.bed.dir.as_deref(), async |harness| {
         Ok((measure(harness, args, &images).await?, harness.machine.clone()))
     });

@@ -21,13 +21,13 @@ pub(super) const TIMEOUT: Duration = Duration::from_secs(1800);
 /// Lets the system calls of a paused process finish.
 const PAUSE_DELAY: Duration = Duration::from_millis(200);
 
-pub(super) struct Node {
-    program: PathBuf,
-    pub(super) address: String,
+pub(crate) struct Node {
+    pub(crate) program: PathBuf,
+    pub(crate) address: String,
 }
 
 impl Node {
-    pub(super) fn new(program: Option<&Path>) -> anyhow::Result<Self> {
+    pub(crate) fn new(program: Option<&Path>) -> anyhow::Result<Self> {
         let program = match program {
             Some(path) => path
                 .canonicalize()
@@ -39,7 +39,7 @@ impl Node {
     }
 
     /// Starts a node in `dir`, waits until it leads, and returns its process id.
-    pub(super) async fn start(&self, harness: &mut Harness, dir: &Path, bootstrap: bool) -> anyhow::Result<u32> {
+    pub(crate) async fn start(&self, harness: &mut Harness, dir: &Path, bootstrap: bool) -> anyhow::Result<u32> {
         // Not a complete configuration, whose newer keys an older binary would refuse.
         let (config, address) = (dir.join("node.toml"), &self.address);
         let data = serde_json::to_string(&dir.join(DATA)).context("--dir: expected a UTF-8 path")?;
@@ -63,9 +63,13 @@ impl Node {
 
     /// Runs a subcommand of `portcullis cluster` in `dir`, and returns its output.
     pub(super) async fn cluster(&self, dir: &Path, arguments: &[&str]) -> anyhow::Result<serde_json::Value> {
+        self.command(dir, &[&["cluster"], arguments].concat()).await
+    }
+
+    /// The same for any command.
+    pub(crate) async fn command(&self, dir: &Path, arguments: &[&str]) -> anyhow::Result<serde_json::Value> {
         let mut command = Command::new(&self.program);
         command
-            .arg("cluster")
             .args(arguments)
             .args(["-o", "json"])
             .current_dir(dir)
@@ -73,7 +77,7 @@ impl Node {
             .env("PORTCULLIS_ENDPOINT", &self.address)
             .env("PORTCULLIS_TIMEOUT", format!("{}s", TIMEOUT.as_secs()))
             .env_remove("PORTCULLIS_IDENTITY");
-        let name = format!("`portcullis cluster {}`", arguments.join(" "));
+        let name = format!("`portcullis {}`", arguments.join(" "));
         let output = timeout(TIMEOUT, command.output())
             .await
             .with_context(|| format!("{name} timed out"))??;

@@ -1,0 +1,230 @@
+//! `bench scan --archive`: a gateway process beside many old files, and the time until its outages raise alarms.
+
+use std::fs::{self, File};
+use std::io::{Read as _, Write as _};
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use std::time::{Duration, SystemTime};
+
+use anyhow::{Context as _, ensure};
+use portcullis_command::failure::Exit;
+use portcullis_command::global::{GlobalOptions, print_document};
+use portcullis_command::time;
+use rustix::fs::inotify;
+use serde::Serialize;
+use serde_json::json;
+use tokio::process::{Child, Command};
+use tokio::time::{Instant, sleep, timeout};
+
+use super::{OWNER_CODE, deliver};
+use crate::args::{ArchiveLayout, ScanBenchArgs};
+use crate::cpu;
+use crate::growth::node::Node;
+use crate::harness::{Harness, Interrupt};
+
+const SCANS_PER_DAY: u32 = 500;
+/// Long enough to include the periodic reading of a directory of 200,000 files.
+const IDLE_WINDOW: Duration = Duration::from_secs(28);
+/// The first polls read the whole archive.
+const WARM_UP: Duration = Duration::from_secs(5);
+const POLL_TIMEOUT: Duration = Duration::from_secs(90);
+/// The longest wait for the case, and for the alarms.
+const RESULT_TIMEOUT: Duration = Duration::from_secs(45);
+/// A directory with the newest file, so that every poll of any release opens it once.
+const MARKER: &str = "latest";
+
+/// A time is missing if it exceeds [`RESULT_TIMEOUT`].
+#[derive(Debug, Serialize)]
+struct Measured {
+    old_files: u32,
+    idle_polls: u32,
+    idle_poll_cpu_ms: f64,
+    idle_core_share: f64,
+    peak_memory_mb: f64,
+    scan_to_case_s: Option<f64>,
+    dead_gateway_s: Option<f64>,
+    vanished_folder_s: Option<f64>,
+}
+
+pub(super) async fn run(global: &GlobalOptions, args: &ScanBenchArgs, images: &[PathBuf]) -> anyhow::Result<ExitCode> {
+    let measured = Harness::run(args.bed.dir.as_deref(), async |harness| {
+        Ok((measure(harness, args, images).await?, harness.machine.clone()))
+    });
+    let Some((row, machine)) = measured.await? else {
+        return Ok(Exit::Interrupted.into());
+    };
+    let seconds =
+        |time: Option<f64>| time.map_or(format!("over {} s", RESULT_TIMEOUT.as_secs()), |s| format!("{s:.1} s"));
+    let mut facts = vec![
+        ("old files", row.old_files.to_string()),
+        (
+            "idle poll",
+            format!("{:.1} ms of CPU, mean of {}", row.idle_poll_cpu_ms, row.idle_polls),
+        ),
+        ("idle load", format!("{:.1}% of a core", row.idle_core_share * 100.0)),
+        ("peak memory", format!("{:.0} MB", row.peak_memory_mb)),
+        ("new scan to case", seconds(row.scan_to_case_s)),
+        ("dead gateway to alarm", seconds(row.dead_gateway_s)),
+        ("vanished folder to alarm", seconds(row.vanished_folder_s)),
+    ];
+    let program = args.program.as_ref().map(|path| path.display().to_string());
+    facts.extend(program.clone().map(|path| ("binary", path)));
+    facts.extend(machine.facts());
+    print_document(
+        global,
+        || json!({ "results": [&row], "program": &program, "machine": &machine }),
+        |layout| layout.facts(&facts),
+    )?;
+    Ok(Exit::Ok.into())
+}
+
+/// Writes records and empty images in turn, from two days ago backwards.
+fn write_archive(folder: &Path, files: u32, is_flat: bool, interrupt: &Interrupt) -> anyhow::Result<()> {
+    for nth in 0..files {
+        interrupt.check()?;
+        let scan = nth / 2;
+        let directory = folder.join(if is_flat {
+            String::new()
+        } else {
+            format!("day-{}", scan / SCANS_PER_DAY)
+        });
+        fs::create_dir_all(&directory)?;
+        let age = Duration::from_secs(86_400) / SCANS_PER_DAY * (scan + 2 * SCANS_PER_DAY);
+        let record = format!(
+            "<manifest><accession>old-{scan}</accession><createdate>{}</createdate><file type='XRAYJPEG'>old-{scan}.jpg</file></manifest>",
+            time::exact(time::now() - age.as_millis() as u64)
+        );
+        let (extension, content) = [("xml", record.as_str()), ("jpg", "")][nth as usize % 2];
+        let mut file = File::create(directory.join(format!("old-{scan}.{extension}")))?;
+        file.write_all(content.as_bytes())?;
+        file.set_modified(SystemTime::now() - age)?;
+    }
+    Ok(())
+}
+
+/// Registers a scanner, and starts a gateway for the folder of its name.
+async fn start_gateway(node: &Node, dir: &Path, name: &str) -> anyhow::Result<Child> {
+    let (marker, config) = (dir.join(name).join(MARKER), format!("{name}.toml"));
+    fs::create_dir_all(&marker)?;
+    fs::write(marker.join("README.md"), "")?;
+    fs::write(
+        dir.join(&config),
+        format!("state_dir = '{name}-state'\n[scanners.{name}]\nfolder = '{name}'\n"),
+    )?;
+    node.command(dir, &["scanner", "add", name, "--terminal", "T1"]).await?;
+    Command::new(std::env::current_exe()?)
+        .args(["bench", "tied", "--to", &std::process::id().to_string()])
+        .arg(&node.program)
+        .args(["scanner", "run", "--config", &config, "--endpoint", &node.address])
+        .env_remove("PORTCULLIS_IDENTITY")
+        .current_dir(dir)
+        .stdout(File::create(dir.join(format!("{name}.out")))?)
+        .stderr(File::create(dir.join(format!("{name}.log")))?)
+        .kill_on_drop(true)
+        .spawn()
+        .context("starting the gateway")
+}
+
+/// Counts the polls until the first one after `window`.
+async fn count_polls(opens: &mut File, window: Duration) -> anyhow::Result<u32> {
+    let (began, mut polls) = (Instant::now(), 0);
+    loop {
+        ensure!(
+            began.elapsed() < window + POLL_TIMEOUT,
+            "the gateway does not poll; keep its log with --dir"
+        );
+        if opens.read(&mut [0; 1024]).is_ok_and(|bytes| bytes > 0) {
+            polls += 1;
+            if began.elapsed() >= window {
+                return Ok(polls);
+            }
+        }
+        sleep(Duration::from_millis(10)).await;
+    }
+}
+
+async fn seconds_until(interval: Duration, holds: impl AsyncFn() -> bool) -> Option<f64> {
+    let began = Instant::now();
+    let wait = async {
+        while !holds().await {
+            sleep(interval).await;
+        }
+        began.elapsed().as_secs_f64()
+    };
+    timeout(RESULT_TIMEOUT, Box::pin(wait)).await.ok()
+}
+
+async fn has_alarm(node: &Node, dir: &Path, name: &str) -> bool {
+    let listed = node.command(dir, &["alarm", "ls"]).await.unwrap_or_default();
+    let mut alarms = listed["alarms"].as_array().into_iter().flatten();
+    alarms.any(|alarm| alarm["name"] == name && alarm["returned_at_ms"].is_null())
+}
+
+async fn measure(harness: &mut Harness, args: &ScanBenchArgs, images: &[PathBuf]) -> anyhow::Result<Measured> {
+    let (node, dir) = (Node::new(args.program.as_deref())?, harness.dir().to_owned());
+    let (folder, old_files, is_flat) = (
+        dir.join("large"),
+        args.old_files,
+        args.archive == Some(ArchiveLayout::Flat),
+    );
+    let target = folder.clone();
+    harness
+        .blocking(move |interrupt| write_archive(&target, old_files, is_flat, interrupt))
+        .await
+        .context("writing the archive")?;
+    Box::pin(node.start(harness, &dir.join("node"), true)).await?;
+    let _small = start_gateway(&node, &dir, "small").await?;
+    let mut gateway = start_gateway(&node, &dir, "large").await?;
+    let pid = gateway.id().context("the gateway has exited")?;
+
+    let mut opens = File::from(inotify::init(
+        inotify::CreateFlags::NONBLOCK | inotify::CreateFlags::CLOEXEC,
+    )?);
+    inotify::add_watch(&opens, folder.join(MARKER), inotify::WatchFlags::OPEN)?;
+    for window in [Duration::ZERO, Duration::ZERO, WARM_UP] {
+        count_polls(&mut opens, window).await?;
+    }
+    let used = || cpu::used(pid).context("reading the gateway's CPU time");
+    let (began, before) = (Instant::now(), used()?);
+    let idle_polls = count_polls(&mut opens, IDLE_WINDOW).await?;
+    let (idle_s, cpu_s) = (
+        began.elapsed().as_secs_f64(),
+        used()?.saturating_sub(before).as_secs_f64(),
+    );
+
+    let today = folder.join(if is_flat { "" } else { "today" });
+    fs::create_dir_all(&today)?;
+    deliver(&today, images, 0)?;
+    let container = format!("{OWNER_CODE}0000000");
+    let has_case = async || {
+        // A command takes CPU from the gateway, so none runs before it has printed the submission.
+        let is_submitted = fs::metadata(dir.join("large.out")).is_ok_and(|file| file.len() > 0);
+        let show = ["inspection", "show", &container];
+        is_submitted
+            && node
+                .command(&dir, &show)
+                .await
+                .is_ok_and(|shown| shown["inspection"]["scans"][0].is_object())
+    };
+    let scan_to_case_s = seconds_until(Duration::from_millis(50), has_case).await;
+    let peak_memory_mb = cpu::peak_resident_mb(pid).context("the gateway has exited")?;
+
+    gateway.kill().await?;
+    fs::rename(dir.join("small"), dir.join("away"))?;
+    fs::create_dir(dir.join("small"))?;
+    let interval = Duration::from_millis(500);
+    let (dead_gateway_s, vanished_folder_s) = tokio::join!(
+        seconds_until(interval, async || has_alarm(&node, &dir, "scanner:large").await),
+        seconds_until(interval, async || has_alarm(&node, &dir, "scanner:small").await),
+    );
+    Ok(Measured {
+        old_files,
+        idle_polls,
+        idle_poll_cpu_ms: cpu_s * 1e3 / f64::from(idle_polls),
+        idle_core_share: cpu_s / idle_s,
+        peak_memory_mb,
+        scan_to_case_s,
+        dead_gateway_s,
+        vanished_folder_s,
+    })
+}
