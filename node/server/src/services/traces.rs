@@ -3,7 +3,6 @@
 use portcullis_domain::id::{EntryNo, InspectionNo};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::outcome::Applied;
-use portcullis_domain::policy::Tier;
 
 use super::Core;
 use crate::telemetry::trace::caller;
@@ -11,13 +10,9 @@ use crate::telemetry::trace::caller;
 impl Core {
     /// The id of the trace that an inspection has at the port's collector; empty without one.
     pub(super) fn trace_of(&self, inspection: &Inspection) -> String {
-        let tier = inspection.conclusion.as_ref().map(|conclusion| conclusion.verdict.tier);
-        let Some(((traces, _), tier)) = self.traced.get().zip(tier) else {
-            return String::new();
-        };
-        match traces.keeps(inspection.no, tier == Tier::Release) {
-            true => traces.id(inspection.no),
-            false => String::new(),
+        match self.traced.get() {
+            Some((traces, _)) if traces.has_trace(inspection) => traces.id(inspection.no),
+            _ => String::new(),
         }
     }
 
@@ -42,7 +37,11 @@ impl Core {
         let Some((traces, collector)) = self.traced.get() else {
             return;
         };
-        if !traces.keeps(no, open) {
+        if !traces.keeps(no, open)
+            && !self
+                .consensus
+                .peek(|ledger| ledger.inspection(no).is_some_and(|case| traces.has_trace(case)))
+        {
             return;
         }
         let mut span = traces.step(no, "order the barrier", entry);

@@ -1,11 +1,17 @@
 //! The trace of an inspection, made from its entries in the decision log. Its id follows from the inspection's number, so every node knows it,
 //! before and after any restart, and nothing has to be carried along on the way of a decision.
 
+mod results;
+mod scans;
+
 use std::collections::BTreeMap;
 
 use portcullis_config::PortClock;
 use portcullis_domain::event::{Actor, Event, Leaf};
 use portcullis_domain::id::{ClusterId, Digest, EntryNo, Epoch, InspectionNo, NodeId, Timestamp};
+
+pub(super) use self::results::{is_stop, result_of};
+pub(super) use self::scans::Origins;
 
 /// 16 bytes that name a trace, and 8 that name a span in it.
 pub type SpanId = ([u8; 16], [u8; 8]);
@@ -90,10 +96,29 @@ impl Traces {
         }
     }
 
-    /// All steps from the announcement to the conclusion, from the entries about the inspection.
+    /// A span that ends at a log entry, on the node of that entry's actor.
+    fn span_until(
+        &self,
+        no: InspectionNo,
+        name: &'static str,
+        from: Timestamp,
+        (entry, leaf): (EntryNo, &Leaf),
+        homes: &Homes,
+    ) -> Span {
+        let mut span = self.step(no, name, entry);
+        (span.begin, span.end) = (self.nanos(from), self.nanos(leaf.at));
+        if let Actor::Placed { key, epoch } = &leaf.actor {
+            span.node = homes.get(epoch).copied();
+            span.about.push(("portcullis.actor", key.to_string()));
+        }
+        span
+    }
+
+    /// The spans of an inspection's documents, live passes and conclusions, then its root span, which ends with `course`.
     pub fn screening(&self, no: InspectionNo, course: &[(EntryNo, Leaf)], homes: &Homes) -> Vec<Span> {
         let mut spans = Vec::new();
-        let (mut announced, mut before) = (None, None);
+        let (mut announced, mut before, mut tier) = (None, None, None);
+        let mut in_pass = false;
         for (entry, leaf) in course {
             let name = match &leaf.event {
                 Event::Announced { announcement, .. } => {
@@ -105,40 +130,48 @@ impl Traces {
                 Event::Assigned { .. } => "wait for a lane",
                 Event::PassStarted { .. } => "call up",
                 Event::EvidenceRecorded { .. } | Event::Aborted { .. } => "scan",
-                Event::Concluded { .. } | Event::Observed { .. } => "conclude",
+                Event::ScanRecorded { result, .. } => {
+                    tier = Some(result.verdict.tier);
+                    // A record that arrives during a live pass does not shorten the span of that pass.
+                    if !in_pass {
+                        before = Some(leaf.at);
+                    }
+                    continue;
+                }
+                Event::Concluded { .. } | Event::Observed { .. } | Event::EvidenceCompleted { .. } => "conclude",
                 _ => continue,
             };
+            in_pass = matches!(leaf.event, Event::PassStarted { .. });
             let Some(from) = before.replace(leaf.at) else { continue };
-            let mut span = self.step(no, name, *entry);
-            (span.begin, span.end) = (self.nanos(from), self.nanos(leaf.at));
-            if let Actor::Placed { key, epoch } = &leaf.actor {
-                span.node = homes.get(epoch).copied();
-                span.about.push(("portcullis.actor", key.to_string()));
-            }
+            let mut span = self.span_until(no, name, from, (*entry, leaf), homes);
             match &leaf.event {
                 Event::Aborted { cause, .. } => span.failed = Some(format!("{cause:?}")),
-                Event::Concluded { equipment, verdict, .. } | Event::Observed { equipment, verdict, .. } => {
-                    let about = [
+                Event::Concluded { equipment, verdict, .. }
+                | Event::Observed { equipment, verdict, .. }
+                | Event::EvidenceCompleted { equipment, verdict, .. } => {
+                    tier = Some(verdict.tier);
+                    span.about.extend([
                         ("portcullis.tier", verdict.tier.as_str().to_owned()),
                         ("portcullis.container", equipment.to_string()),
-                    ];
-                    span.about.extend(about.clone());
-                    if let Some((at, announcement)) = announced {
-                        let mut root = self.step(no, "screen a container", *entry);
-                        (root.id, root.parent, root.node) = (self.root(no), None, span.node);
-                        (root.begin, root.end) = (self.nanos(at), span.end);
-                        root.about.extend(about);
-                        root.about
-                            .push(("portcullis.terminal", announcement.terminal.to_string()));
-                        spans.push(root);
-                    }
-                    spans.push(span);
-                    // What comes after it is for people, and may take days.
-                    return spans;
+                    ]);
                 }
                 _ => {}
             }
             spans.push(span);
+        }
+        if let (Some((at, announcement)), Some((entry, leaf)), Some(tier)) = (announced, course.last(), tier) {
+            let mut root = self.span_until(no, "screen a container", at, (*entry, leaf), homes);
+            (root.id, root.parent) = (self.root(no), None);
+            root.about.extend([
+                ("portcullis.tier", tier.as_str().to_owned()),
+                ("portcullis.terminal", announcement.terminal.to_string()),
+            ]);
+            // A scanner's invalid number could be a plate.
+            if announcement.equipment.findings().is_empty() {
+                root.about
+                    .push(("portcullis.container", announcement.equipment.to_string()));
+            }
+            spans.push(root);
         }
         spans
     }

@@ -1,5 +1,8 @@
-//! Trace export: follows the decision log and exports the trace of each inspection that this node concluded. Every node adds a
-//! span for when it received the conclusion. The leader exports later decisions by people.
+//! Trace export: follows the decision log and exports the spans of each result that an actor of this node recorded. The leader
+//! exports all other results, and decisions by people. Every node adds a span for when it received a conclusion.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
 
 use portcullis_consensus::Consensus;
 use portcullis_domain::codec;
@@ -9,8 +12,8 @@ use portcullis_domain::policy::Tier;
 use tokio_util::sync::CancellationToken;
 
 use super::collector::Collector;
-use super::trace::{Homes, Traces};
-use crate::closed;
+use super::trace::{Homes, Origins, Traces, is_stop, result_of};
+use crate::closed::{self, CourseError};
 use crate::projection::{self, Projection};
 
 /// The number of remembered actor placements at which past ones are dropped.
@@ -67,9 +70,6 @@ impl Projection for TraceExport {
                 inspection, verdict, ..
             } if traces.keeps(*inspection, verdict.tier == Tier::Release) => {
                 collector.send(traces.commit(*inspection, entry, leaf.at, me, collector.now()));
-                if matches!(&leaf.actor, Actor::Placed { epoch, .. } if placements.get(epoch) == Some(&me)) {
-                    send(traces, collector, consensus, *inspection, placements).await;
-                }
             }
             Event::Adjudicated { inspection, .. }
             | Event::Ruled { inspection, .. }
@@ -90,27 +90,90 @@ impl Projection for TraceExport {
             }
             _ => {}
         }
+        let Some(no) = result_of(&leaf.event) else { return };
+        let is_exporter = match &leaf.actor {
+            Actor::Placed { epoch, .. } => placements.get(epoch) == Some(&me),
+            _ => consensus.leads(),
+        };
+        // Spares most routine releases the reading of their entries.
+        let may_have_trace = || {
+            is_stop(&leaf.event)
+                || consensus.peek(|ledger| {
+                    ledger
+                        .inspection(no)
+                        .is_none_or(|case| !case.scans.is_empty() || traces.has_trace(case))
+                })
+        };
+        if is_exporter
+            && may_have_trace()
+            && let Err(error) = Box::pin(self.export(no, entry)).await
+        {
+            tracing::debug!(inspection = %no, %error, "cannot build a trace for the inspection");
+        }
     }
 }
 
-async fn send(traces: &Traces, collector: &Collector, consensus: &Consensus, no: InspectionNo, placements: &Homes) {
-    // The index may briefly lag behind the newest entries, which are the ones needed here.
-    let indexed = async {
-        while consensus.status().indexed < consensus.status().log_size {
-            tokio::time::sleep(std::time::Duration::from_millis(20)).await;
+impl TraceExport {
+    async fn export(&self, no: InspectionNo, result: EntryNo) -> Result<(), CourseError> {
+        // The index may briefly lag behind the newest entries, which are the ones needed here.
+        let indexed = async {
+            while self.consensus.status().indexed <= result.0 {
+                tokio::time::sleep(Duration::from_millis(20)).await;
+            }
+        };
+        let _ = tokio::time::timeout(Duration::from_secs(1), indexed).await;
+        let course = self.course(no, result).await?;
+        let origins = self.origins(no, &course).await?;
+        let view = self.consensus.view();
+        for span in self.traces.new_spans(&course, &origins, &self.placements, &view.ledger) {
+            self.collector.send(span);
         }
-    };
-    let _ = tokio::time::timeout(std::time::Duration::from_secs(1), indexed).await;
-    let course = match closed::course(consensus, no).await {
-        Ok(course) => course,
-        Err(error) => {
-            tracing::debug!(inspection = %no, %error, "cannot build a trace for the inspection");
-            return;
+        Ok(())
+    }
+
+    /// The entries about an inspection, up to and including `last`.
+    async fn course(&self, no: InspectionNo, last: EntryNo) -> Result<Vec<(EntryNo, Leaf)>, CourseError> {
+        let entries = closed::course(&self.consensus, no).await?.into_iter();
+        Ok(entries
+            .filter(|(entry, _)| *entry <= last.0)
+            .filter_map(|(entry, bytes)| Some((EntryNo(entry), codec::from_bytes::<Leaf>(&bytes).ok()?)))
+            .collect())
+    }
+
+    /// Finds the receipt of each record that a lane or an officer has joined to this inspection.
+    async fn origins(&self, no: InspectionNo, course: &[(EntryNo, Leaf)]) -> Result<Origins, CourseError> {
+        let (mut origins, mut known) = (Origins::new(), BTreeSet::new());
+        for (entry, leaf) in course {
+            let (Event::RecordReceived { scan, .. } | Event::ScanRecorded { scan, .. }) = &leaf.event else {
+                continue;
+            };
+            if !known.insert(scan.id) || matches!(leaf.event, Event::RecordReceived { .. }) {
+                continue;
+            }
+            let mut sources = self
+                .consensus
+                .peek(|ledger| BTreeSet::from_iter(ledger.inspections_with_scan(scan.id)));
+            // After an officer's assignment, only the number that the scanner read leads to the first inspection.
+            let named = self
+                .consensus
+                .last_inspection_of_container(&scan.named, u64::MAX)
+                .await?;
+            sources.extend(named.map(InspectionNo));
+            sources.remove(&no);
+            for source in sources {
+                let mut entries = self.course(source, *entry).await?.into_iter();
+                let receipt = entries.find(
+                    |(_, leaf)| matches!(&leaf.event, Event::RecordReceived { scan: other, .. } if other.id == scan.id),
+                );
+                let analysis = entries.find(
+                    |(_, leaf)| matches!(&leaf.event, Event::ScanRecorded { scan: other, .. } if other.id == scan.id),
+                );
+                if receipt.is_some() {
+                    origins.insert(scan.id, receipt.into_iter().chain(analysis).collect());
+                    break;
+                }
+            }
         }
-    };
-    let read = |(entry, bytes): (u64, bytes::Bytes)| Some((EntryNo(entry), codec::from_bytes::<Leaf>(&bytes).ok()?));
-    let course: Vec<_> = course.into_iter().filter_map(read).collect();
-    for span in traces.screening(no, &course, placements) {
-        collector.send(span);
+        Ok(origins)
     }
 }

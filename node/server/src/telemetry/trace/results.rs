@@ -1,0 +1,287 @@
+//! Decides which spans each result of an inspection adds to its trace.
+//!
+//! This depends only on the log, so different nodes can export successive parts of a trace without repeating a span.
+
+use std::collections::BTreeSet;
+
+use portcullis_domain::event::{Event, Leaf};
+use portcullis_domain::id::{EntryNo, InspectionNo};
+use portcullis_domain::inspection::{Inspection, Stage};
+use portcullis_domain::ledger::Ledger;
+use portcullis_domain::policy::Tier;
+use portcullis_domain::rebuilding::{advance, open};
+use portcullis_wire::instruction::{encode_instruction, instruction_text};
+
+use super::{Homes, Origins, Span, Traces};
+
+/// The inspection of an event that gives a verdict on a container, or changes what follows from one.
+pub(in crate::telemetry) fn result_of(event: &Event) -> Option<InspectionNo> {
+    match event {
+        Event::Concluded { inspection, .. }
+        | Event::Observed { inspection, .. }
+        | Event::ScanRecorded { inspection, .. }
+        | Event::ScanDetached { inspection, .. }
+        | Event::EvidenceCompleted { inspection, .. }
+        | Event::EvidenceAfterConclusion { inspection, .. }
+        | Event::SecondLookGranted { inspection, .. }
+        | Event::RescanOrdered { inspection, .. }
+        | Event::ImageReviewOpened {
+            inspection,
+            revokes: true,
+            ..
+        }
+        | Event::ImageReviewSettled { inspection, .. }
+        | Event::Selected { inspection, .. }
+        | Event::Adjudicated { inspection, .. }
+        | Event::Ruled { inspection, .. }
+        | Event::ReleaseResumed { inspection, .. } => Some(*inspection),
+        _ => None,
+    }
+}
+
+/// Whether a result stops its container, which starts a trace whatever the sampling. Selection for a scan is routine.
+pub(in crate::telemetry) fn is_stop(result: &Event) -> bool {
+    result.clearance() == Some(false) && !matches!(result, Event::Selected { .. })
+}
+
+fn is_screened(case: &Inspection) -> bool {
+    case.conclusion.is_some() || !case.scans.is_empty()
+}
+
+impl Traces {
+    /// Whether an inspection in this state has a trace.
+    pub(crate) fn has_trace(&self, case: &Inspection) -> bool {
+        // A portal's quiet record without a number is routine: it only waits for its join.
+        let is_unexpected = case.is_unannounced() && (!case.is_unidentified() || case.stage == Stage::UnderReview);
+        let is_clear = case.suspicion() == Tier::Release
+            && case
+                .conclusion
+                .as_ref()
+                .is_none_or(|conclusion| conclusion.verdict.tier == Tier::Release);
+        is_screened(case) && self.keeps(case.no, is_clear && !is_unexpected)
+    }
+
+    /// The spans that the last entry of `course` adds, ending with the instruction. The first traced result brings all earlier spans.
+    pub(in crate::telemetry) fn new_spans(
+        &self,
+        course: &[(EntryNo, Leaf)],
+        origins: &Origins,
+        homes: &Homes,
+        ledger: &Ledger,
+    ) -> Vec<Span> {
+        let Some(mut case) = course.first().and_then(|(entry, leaf)| open(*entry, leaf.clone())) else {
+            return Vec::new();
+        };
+        // The lengths of the course at the last two traced results.
+        let (mut previous, mut latest) = (0, 0);
+        for (index, (entry, leaf)) in course.iter().enumerate().skip(1) {
+            advance(&mut case, *entry, leaf.clone());
+            let is_traced = latest > 0 || self.has_trace(&case) || (is_screened(&case) && is_stop(&leaf.event));
+            if is_traced && result_of(&leaf.event).is_some() {
+                (previous, latest) = (latest, index + 1);
+            }
+        }
+        let Some((entry, leaf)) = course.last().filter(|_| latest == course.len()) else {
+            return Vec::new();
+        };
+        let all = |course: &[(EntryNo, Leaf)]| {
+            let mut spans = self.screening(case.no, course, homes);
+            spans.extend(self.scan_spans(case.no, course, origins, homes));
+            spans
+        };
+        let exported = BTreeSet::from_iter(all(&course[..previous]).into_iter().map(|span| span.id));
+        let mut spans = all(course);
+        spans.retain(|span| !exported.contains(&span.id));
+        // An unannounced container is scanned before its visit opens.
+        let begin = spans.iter().map(|span| span.begin).min();
+        if let Some((root, begin)) = spans.iter_mut().find(|span| span.parent.is_none()).zip(begin) {
+            root.begin = begin;
+        }
+        let instruction = ledger.instruction(&case, leaf.at).map(encode_instruction);
+        let mut span = self.span_until(case.no, "instruct", leaf.at, (*entry, leaf), homes);
+        span.about.extend([
+            (
+                "portcullis.instruction",
+                instruction.map_or_else(|| "none".to_owned(), instruction_text),
+            ),
+            ("portcullis.cause", leaf.event.kind().to_owned()),
+        ]);
+        spans.push(span);
+        spans
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use portcullis_config::PortClock;
+    use portcullis_domain::event::Actor;
+    use portcullis_domain::finding::{Finding, FindingCode};
+    use portcullis_domain::fusion::Verdict;
+    use portcullis_domain::id::{CommandNo, Digest, LaneId, SampleNo, Timestamp};
+    use portcullis_domain::manifest::Manifest;
+    use portcullis_domain::scan::{Analysis, Origin, Scan, Setup};
+    use portcullis_domain::scans::ScanResult;
+    use portcullis_driver::{LedgerDriver, Version, build};
+
+    use super::*;
+
+    const CONTAINER: &str = "MSKU1234565";
+    const FIRST: [&str; 6] = ["screen a container", "upload", "join", "analyse", "verdict", "instruct"];
+
+    /// An announced container, whose further entries are a second apart.
+    struct Visit {
+        driver: LedgerDriver,
+        no: InspectionNo,
+        course: Vec<(EntryNo, Leaf)>,
+        origins: Origins,
+    }
+
+    fn scan(id: u8) -> Arc<Scan> {
+        Arc::new(Scan {
+            id: Digest::of(&[id]),
+            revision: Digest::of(&[id]),
+            origin: Origin::LaneScanner {
+                id: "north".parse().unwrap(),
+                signed: true,
+                lane: LaneId(3),
+            },
+            limited_to: None,
+            captured_at: Timestamp(u64::MAX / 2),
+            named: CONTAINER.parse().unwrap(),
+            position: 0,
+            containers: 1,
+            setup: Setup::default(),
+            fingerprint: None,
+            files: Vec::new(),
+            record: None,
+            names: Vec::new(),
+            findings: vec![Finding::new(FindingCode::ScanUnreadable, "files", "Brenholm.jpg")],
+        })
+    }
+
+    impl Visit {
+        fn new() -> Self {
+            let mut driver = LedgerDriver::at(Version::V6);
+            let announcement = build::announcement(CONTAINER.parse().unwrap(), "T1", Manifest::default());
+            let no = driver.announce(announcement).unwrap();
+            let announced = driver.leaves.iter().find(|leaf| leaf.event.kind() == "announced");
+            let course = vec![(EntryNo(1), announced.unwrap().clone())];
+            Self {
+                driver,
+                no,
+                course,
+                origins: Origins::new(),
+            }
+        }
+
+        fn push(&mut self, event: Event) {
+            let (entry, last) = self.course.last().unwrap().clone();
+            let leaf = Leaf {
+                number: CommandNo(last.number.0 + 1),
+                at: last.at.plus_millis(1000),
+                actor: Actor::Cluster,
+                event,
+            };
+            self.course.push((EntryNo(entry.0 + 1), leaf));
+        }
+
+        fn receive(&mut self, id: u8) -> &mut Self {
+            self.push(Event::RecordReceived {
+                inspection: self.no,
+                equipment: CONTAINER.parse().unwrap(),
+                scan: scan(id),
+                numbers: Vec::new(),
+                same_plate: Vec::new(),
+            });
+            self
+        }
+
+        fn record(&mut self, id: u8, tier: Tier) -> &mut Self {
+            let revokes = tier > Tier::Release;
+            self.push(Event::ScanRecorded {
+                inspection: self.no,
+                equipment: CONTAINER.parse().unwrap(),
+                scan: scan(id),
+                analysis: Analysis {
+                    evidence: Vec::new(),
+                    manifest: Digest::of(b"manifest"),
+                },
+                result: ScanResult {
+                    policy: Digest::of(b"policy"),
+                    verdict: Verdict {
+                        tier,
+                        scores: build::narcotics(0),
+                        at_sample: SampleNo(0),
+                        stopped: false,
+                        reasons: Vec::new(),
+                    },
+                    with_manifest: false,
+                    copy_of: None,
+                    suspicion: tier,
+                    stage: Some(if revokes { Stage::UnderReview } else { Stage::Announced }),
+                    revokes,
+                },
+            });
+            self
+        }
+
+        fn spans(&self, releases_percent: u8) -> Vec<Span> {
+            let traces = Traces {
+                cluster: build::CLUSTER,
+                clock: PortClock::REAL,
+                releases_percent,
+            };
+            let spans = traces.new_spans(&self.course, &self.origins, &Homes::new(), &self.driver.ledger);
+            assert!(
+                spans
+                    .iter()
+                    .all(|span| span.id.0 == traces.root(self.no).0 && span.begin <= span.end)
+            );
+            assert!(!format!("{spans:?}").contains("Brenholm"));
+            spans
+        }
+
+        fn names(&self, releases_percent: u8) -> Vec<&'static str> {
+            self.spans(releases_percent).iter().map(|span| span.name).collect()
+        }
+    }
+
+    #[test]
+    fn each_scan_adds_its_spans_once() {
+        let mut visit = Visit::new();
+        assert!(visit.receive(1).names(100).is_empty());
+        assert_eq!(visit.record(1, Tier::Release).names(100), FIRST);
+        assert_eq!(visit.receive(2).record(2, Tier::Release).names(100), FIRST[1..]);
+    }
+
+    #[test]
+    fn a_revoking_scan_exports_the_whole_trace_of_an_unsampled_container() {
+        let mut visit = Visit::new();
+        assert!(visit.receive(1).record(1, Tier::Release).names(0).is_empty());
+        assert_eq!(
+            visit.receive(2).record(2, Tier::Review).names(0),
+            [&FIRST[..5], &FIRST[1..]].concat()
+        );
+        let instruction = visit.spans(0).pop().unwrap();
+        assert!(
+            instruction
+                .about
+                .contains(&("portcullis.instruction", "wait".to_owned()))
+        );
+    }
+
+    #[test]
+    fn a_joined_record_brings_its_upload_and_first_analysis() {
+        let mut visit = Visit::new();
+        visit.receive(1).record(1, Tier::Release).record(1, Tier::Release);
+        visit.origins.insert(scan(1).id, visit.course.drain(1..3).collect());
+        assert_eq!(
+            visit.names(100)[1..],
+            ["upload", "analyse", "join", "analyse", "verdict", "instruct"]
+        );
+        let join = visit.spans(100).remove(3);
+        assert_eq!((join.end - join.begin, join.links.len()), (1_000_000_000, 1));
+    }
+}

@@ -1,0 +1,98 @@
+//! The spans of an installed scanner's records, and of the analysts' reading of images.
+//!
+//! Attributes never include file names, plates, people or free text.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use portcullis_domain::event::{Event, Leaf};
+use portcullis_domain::id::{Digest, EntryNo, InspectionNo, Timestamp};
+use portcullis_domain::scan::Scan;
+
+use super::{Homes, Span, Traces};
+
+/// Bounds the upload span of an archived scan, or of one from a scanner with a wrong clock.
+const UPLOAD_MAX_MS: u64 = 24 * 3600 * 1000;
+
+/// For each record that another inspection received first, the entries of its receipt and first analysis there.
+pub(in crate::telemetry) type Origins = BTreeMap<Digest, Vec<(EntryNo, Leaf)>>;
+
+impl Traces {
+    /// The spans of all scans in an inspection's entries.
+    pub(super) fn scan_spans(
+        &self,
+        no: InspectionNo,
+        course: &[(EntryNo, Leaf)],
+        origins: &Origins,
+        homes: &Homes,
+    ) -> Vec<Span> {
+        let mut spans = Vec::new();
+        // When each record or image review began to wait for its next step.
+        let (mut received, mut opened) = (BTreeMap::new(), BTreeMap::new());
+        let mut known = BTreeSet::new();
+        let scan_span = |name: &'static str, from: Timestamp, (entry, leaf): &(EntryNo, Leaf), scan: &Scan| {
+            let mut span = self.span_until(no, name, from, (*entry, leaf), homes);
+            span.about
+                .extend(scan.origin.scanner().map(|id| ("portcullis.scanner", id.to_string())));
+            span.about
+                .extend(scan.origin.lane().map(|lane| ("portcullis.lane", lane.0.to_string())));
+            span
+        };
+        let upload = |logged: &(EntryNo, Leaf), scan: &Scan| {
+            let earliest = Timestamp(logged.1.at.0.saturating_sub(UPLOAD_MAX_MS));
+            scan_span("upload", scan.captured_at.clamp(earliest, logged.1.at), logged, scan)
+        };
+        for logged in course {
+            let (entry, leaf) = logged;
+            match &leaf.event {
+                Event::RecordReceived { scan, equipment, .. } => {
+                    spans.push(upload(logged, scan));
+                    if known.insert(scan.id) && equipment.findings().is_empty() {
+                        spans.push(scan_span("join", leaf.at, logged, scan));
+                    }
+                    received.insert((scan.id, scan.revision), leaf.at);
+                }
+                Event::ScanRecorded { scan, result, .. } => {
+                    if known.insert(scan.id) && scan.origin.scanner().is_some() {
+                        let (mut since, mut links) = (None, Vec::new());
+                        for earlier in origins.get(&scan.id).into_iter().flatten() {
+                            spans.push(match since.replace(earlier.1.at) {
+                                None => upload(earlier, scan),
+                                Some(from) => scan_span("analyse", from, earlier, scan),
+                            });
+                            links = earlier.1.event.subjects().inspections;
+                        }
+                        // Before cluster version 6, one entry covers receipt and analysis.
+                        spans.extend(since.is_none().then(|| upload(logged, scan)));
+                        let mut join = scan_span("join", since.unwrap_or(leaf.at), logged, scan);
+                        join.links.extend(links.into_iter().map(|source| self.root(source)));
+                        spans.push(join);
+                    }
+                    let from = received.remove(&(scan.id, scan.revision)).unwrap_or(leaf.at);
+                    let mut analysis = scan_span("analyse", from, logged, scan);
+                    analysis.failed = scan
+                        .unreadable()
+                        .map(|_| "the record cannot be read in full".to_owned());
+                    let mut verdict = scan_span("verdict", leaf.at, logged, scan);
+                    verdict.about.extend([
+                        ("portcullis.tier", result.verdict.tier.as_str().to_owned()),
+                        ("portcullis.revokes", result.revokes.to_string()),
+                    ]);
+                    spans.extend([analysis, verdict]);
+                }
+                Event::ScanDetached { .. } => spans.push(self.span_until(no, "detach", leaf.at, (*entry, leaf), homes)),
+                Event::ImageReviewOpened { .. } => {
+                    opened.insert(*entry, leaf.at);
+                }
+                Event::ImageReviewSettled { review, outcome, .. } => {
+                    let from = opened.remove(review).unwrap_or(leaf.at);
+                    let mut span = self.span_until(no, "read the image", from, (*entry, leaf), homes);
+                    span.about
+                        .extend(outcome.map(|verdict| ("portcullis.image_verdict", verdict.as_str().to_owned())));
+                    spans.push(span);
+                }
+                _ => {}
+            }
+        }
+        spans
+    }
+}
