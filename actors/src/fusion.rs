@@ -378,7 +378,7 @@ impl FusionActor {
         tracked.prune_checked_steps();
         let Some(sample) = stop else { return };
         tracked.stop_sent = true;
-        info!(inspection = %case.no, sample = sample.0, "evidence is sufficient");
+        debug!(inspection = %case.no, sample = sample.0, "evidence is sufficient");
         let steer = Steer {
             inspection: case.no,
             pass: feature.pass,
@@ -504,14 +504,14 @@ fn conclusion_command(ledger: &Ledger, case: &Inspection) -> Option<ActorBody> {
         verdict,
     );
     if let Some(rescan) = ledger.second_look_due(case, policy, &verdict) {
-        info!(inspection = %case.no, with = %rescan.with, "rescan required");
+        debug!(inspection = %case.no, with = %rescan.with, "rescan required");
         return Some(ActorBody::LookAgain {
             inspection: case.no,
             policy: digest,
             verdict,
         });
     }
-    info!(
+    debug!(
         inspection = %case.no,
         tier = %verdict.tier,
         sample = verdict.at_sample.0,

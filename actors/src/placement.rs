@@ -13,7 +13,7 @@ use portcullis_domain::ledger::Ledger;
 use portcullis_domain::outcome::{Outcome, Refusal};
 use portcullis_domain::placement::{ActorKey, FUSION_SHARDS, Home, Tenant, solve};
 use tokio::time::Instant;
-use tracing::{debug, info, warn};
+use tracing::{debug, warn};
 
 use crate::liveness::Liveness;
 use crate::ports::ProposeError;
@@ -187,7 +187,7 @@ impl PlacementActor {
             if !self.may_propose(&subject) {
                 continue;
             }
-            info!(
+            debug!(
                 key = %step.key,
                 node = %step.node,
                 expect = step.expect.0,

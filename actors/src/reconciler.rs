@@ -237,7 +237,7 @@ impl ReconcilerState {
         self.fenced.retain(|key, epoch| desired.get(key) == Some(epoch));
         for (key, entry) in self.args.directory.all() {
             if key != ActorKey::Placement && desired.get(&key) != Some(&entry.epoch) {
-                info!(%key, epoch = entry.epoch.0, "the placement has moved, stopping the actor");
+                debug!(%key, epoch = entry.epoch.0, "the placement has moved, stopping the actor");
                 self.args.directory.remove(&key);
                 entry.cell.stop(Some("moved".to_owned()));
             }
@@ -392,7 +392,7 @@ impl ReconcilerState {
         }
         self.placement_term = desired;
         if let Some(term) = desired {
-            info!(term, "this node is the leader, starting the placement actor");
+            debug!(term, "this node is the leader, starting the placement actor");
             self.start(&ActorKey::Placement, Epoch::NONE, supervisor).await;
         }
     }

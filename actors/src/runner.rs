@@ -169,7 +169,7 @@ pub(crate) struct RunnerState<B: ActorBehaviour> {
 impl<B: ActorBehaviour> RunnerState<B> {
     fn handle(&mut self, signal: Signal<B::Message>, traceparent: String) -> Result<(), ExitReason> {
         if let Some((context, behaviour_args)) = self.deferred_start.take() {
-            info!("actor started");
+            debug!("actor started");
             // Starting may scan all open inspections.
             self.behaviour = Some(block_in_place(|| B::start(context, behaviour_args)));
         }
@@ -290,7 +290,7 @@ impl<B: ActorBehaviour> Actor for ActorRunner<B> {
         if let Some(behaviour) = &mut state.behaviour {
             behaviour.on_stop();
         }
-        info!(key = %state.key, epoch = state.epoch.0, "actor stopped");
+        debug!(key = %state.key, epoch = state.epoch.0, "actor stopped");
         Ok(())
     }
 }

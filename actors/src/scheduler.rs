@@ -13,7 +13,7 @@ use portcullis_domain::outcome::Refusal;
 use portcullis_domain::placement::ActorKey;
 use portcullis_domain::schedule::Candidate;
 use tokio::time::Instant;
-use tracing::info;
+use tracing::debug;
 
 use crate::block_in_place::block_in_place_if;
 use crate::runner::{ActorBehaviour, ActorContext, ExitReason};
@@ -243,7 +243,7 @@ impl SchedulerActor {
         for command in commands {
             let tag = match command {
                 ActorBody::Assign { inspection, lane, .. } => {
-                    info!(%inspection, %lane, "assigning");
+                    debug!(%inspection, %lane, "assigning");
                     SchedulerCommandTag::Assign(inspection, lane)
                 }
                 _ => SchedulerCommandTag::Advise,

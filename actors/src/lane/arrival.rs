@@ -13,7 +13,7 @@ use portcullis_domain::ledger::Ledger;
 use portcullis_domain::message::DeviceReason;
 use portcullis_domain::version::Rule;
 use tokio::time::Instant;
-use tracing::info;
+use tracing::debug;
 
 use super::barrier::BarrierOrder;
 use super::{LaneActor, LaneCommandTag};
@@ -38,7 +38,7 @@ pub(super) struct Arrival {
 
 impl LaneActor {
     pub(super) fn handle_arrival(&mut self, reported_by: &DeviceId, equipment: EquipmentId) {
-        info!(%equipment, "container arrived at the lane");
+        debug!(%equipment, "container arrived at the lane");
         let now = Instant::now();
         let ledger = self.context.ledger();
         let is_superseded = |order: &BarrierOrder| {
@@ -174,7 +174,7 @@ impl LaneActor {
             // This includes a container called up by another lane, since it is physically here.
             Stage::Profiled | Stage::Queued | Stage::Assigned { .. } => {
                 if self.has_quorum() {
-                    info!(inspection = %case.no, equipment = %case.equipment, "claiming the container");
+                    debug!(inspection = %case.no, equipment = %case.equipment, "claiming the container");
                     self.context
                         .submit(ActorBody::Claim { inspection: case.no }, LaneCommandTag::Claim);
                 }

@@ -12,7 +12,7 @@ use portcullis_domain::message::ToDevice;
 use portcullis_domain::policy::Tier;
 use portcullis_domain::version::Rule;
 use tokio::time::Instant;
-use tracing::info;
+use tracing::debug;
 
 use super::LaneActor;
 
@@ -143,7 +143,7 @@ impl LaneActor {
             lane_epoch: self.context.epoch,
             entry,
         };
-        info!(inspection = %case.no, ?tier, entry = entry.0, "sending the barrier order");
+        debug!(inspection = %case.no, ?tier, entry = entry.0, "sending the barrier order");
         if let Some(order) = &mut self.barrier_order {
             (order.sent, order.frozen) = (true, ledger.freezes(case.stage));
             order.sent_change = change;

@@ -7,7 +7,7 @@ use portcullis_domain::lane::Lane;
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::message::ToDevice;
 use tokio::time::Instant;
-use tracing::info;
+use tracing::{debug, info};
 
 use super::{LaneActor, LaneCommandTag};
 
@@ -72,7 +72,7 @@ impl LaneActor {
                 );
             }
         } else if !call_up.sent && !has_arrived && self.has_quorum() {
-            info!(inspection = %case.no, equipment = %case.equipment, "calling up");
+            debug!(inspection = %case.no, equipment = %case.equipment, "calling up");
             let message = self.call_up_message(call_up, &case.equipment);
             if let Some(call_up) = &mut self.call_up {
                 call_up.sent = true;

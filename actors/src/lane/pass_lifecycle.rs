@@ -89,7 +89,7 @@ impl LaneActor {
                 Finding::new(FindingCode::DeviceLost, device.id.as_str(), detail)
             })
             .collect();
-        info!(inspection = %case.no, pass = pass_no.0, sensors = sessions.len(), "pass started");
+        debug!(inspection = %case.no, pass = pass_no.0, sensors = sessions.len(), "pass started");
         let start = ToDevice::Start {
             inspection: case.no,
             equipment: case.equipment.clone(),
@@ -330,7 +330,7 @@ impl LaneActor {
             // nothing to record.
             return self.abort_pass(AbortCause::DeviceLost);
         }
-        info!(%inspection, pass = pass_no.0, sources = evidence.len(), "pass complete");
+        debug!(%inspection, pass = pass_no.0, sources = evidence.len(), "pass complete");
         let body = ActorBody::RecordEvidence {
             inspection,
             pass: pass_no,

@@ -177,7 +177,9 @@ async fn a_node_exports_over_http_and_only_warns_of_unsupported_variables_as_doc
         .unwrap();
     eventually("the collector has the node's log", async || {
         let told = std::fs::read_to_string(&told).unwrap();
-        told.contains("Body: Str(actor started)").then_some(()).ok_or(told)
+        told.contains("Body: Str(the cluster has a leader)")
+            .then_some(())
+            .ok_or(told)
     })
     .await;
     assert!(

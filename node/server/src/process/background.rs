@@ -9,6 +9,7 @@ use super::certificate::{report_lists, reread};
 use super::identity::places;
 use super::serving::report_health;
 use super::startup::{Peers, Startup};
+use super::state_log;
 use crate::access::grant_first_administrator;
 use crate::personal::PersonalData;
 use crate::tasks::{Tasks, supervise};
@@ -34,6 +35,14 @@ pub(super) fn start(
         stop,
         [heartbeats, ready, health],
         report_health(heartbeats, ready, health, stop)
+    );
+    let (consensus, platform, data_dir) = (&startup.consensus, &startup.platform, &startup.config.node.data_dir);
+    supervise!(
+        tasks,
+        "state-log",
+        stop,
+        [consensus, platform, data_dir],
+        state_log::run(consensus, platform, data_dir, stop)
     );
     readiness
 }

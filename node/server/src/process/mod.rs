@@ -8,6 +8,7 @@ mod request_timeout;
 mod serving;
 mod space;
 mod startup;
+mod state_log;
 
 use std::time::Duration;
 
