@@ -149,14 +149,27 @@ struct Probed {
     lineage: Option<Lineage>,
     /// Of the last probe.
     failure: Option<Failure>,
+    /// Whether the last probe succeeded, and did so after the last change of cluster.
+    responded: bool,
+    /// The start of the probe that is under way.
+    probing_since: Option<Instant>,
     warned_at: Option<Instant>,
+}
+
+impl Probed {
+    /// The probe of a dead node fails only after the whole timeout, so an overdue one counts as a failure.
+    fn is_alive(&self, now: Instant) -> bool {
+        self.responded && self.probing_since.is_none_or(|since| now - since < GRACE)
+    }
 }
 
 impl Endpoint {
     /// Returns whether the node responded.
     async fn probe(&self) -> bool {
+        self.last.borrow_mut().probing_since = Some(Instant::now());
         let response = recovery(&self.node, v1::Consistency::Local).await;
         let mut last = self.last.borrow_mut();
+        (last.responded, last.probing_since) = (response.is_ok(), None);
         last.failure = response.as_ref().err().cloned();
         if let Ok(response) = response {
             last.lineage = Some(Lineage {
@@ -272,6 +285,10 @@ impl Fence {
         let now = choice.current.id.clone();
         let before = self.choice.replace(choice).current.id;
         if !before.is_empty() && before != now {
+            // The former cluster's nodes are usually dead. Only a new response shows that one has to be stopped.
+            for endpoint in &self.endpoints {
+                endpoint.last.borrow_mut().responded = false;
+            }
             remark(format!(
                 "Switched to cluster {now}. Cluster {before} is refused from now on."
             ));
@@ -281,7 +298,7 @@ impl Fence {
 
     fn refusal(&self, endpoint: &Endpoint) -> Option<Failure> {
         let choice = self.choice.borrow();
-        let (current, responds) = (&choice.current.id, endpoint.last.borrow().failure.is_none());
+        let (current, responds) = (&choice.current.id, endpoint.last.borrow().is_alive(Instant::now()));
         let id = endpoint.lineage().filter(|seen| responds && seen.id != *current)?.id;
         let relation = match choice.is_former(&id) {
             true => format!("the former cluster {id}, which {current} has replaced"),
@@ -422,6 +439,37 @@ mod tests {
             choice.advance(&[lineage("AC", 2)]);
             assert_eq!(choice.current, confirmed);
         }
+    }
+
+    #[tokio::test]
+    async fn a_former_node_is_reported_only_while_it_responds_after_the_switch() {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let endpoint = Endpoint {
+            node: Cluster::new(&[listener.local_addr().unwrap().to_string()], GRACE).unwrap(),
+            last: RefCell::new(Probed {
+                lineage: Some(lineage("A", 0)),
+                responded: true,
+                ..Probed::default()
+            }),
+        };
+        let mut choice = Choice::default();
+        choice.advance(&[lineage("A", 0)]);
+        let fence = Fence {
+            follow_command: "follow",
+            endpoints: vec![endpoint],
+            timeout: GRACE,
+            path: None,
+            choice: RefCell::new(choice.clone()),
+            site: RefCell::default(),
+        };
+        choice.advance(&[lineage("AB", 1)]);
+        fence.save(choice).unwrap();
+        assert_eq!(fence.refused(), 0);
+        let last = &fence.endpoints[0].last;
+        last.borrow_mut().responded = true;
+        assert_eq!(fence.refused(), 1);
+        last.borrow_mut().probing_since = Some(Instant::now() - GRACE);
+        assert_eq!(fence.refused(), 0);
     }
 
     #[test]
