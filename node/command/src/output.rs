@@ -1,6 +1,7 @@
 //! Where data goes: stdout, as text for people or JSON for programs. Everything else goes to stderr.
 
 use std::io::{self, IsTerminal, Write};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use clap::ValueEnum;
 use serde_json::Value;
@@ -9,6 +10,9 @@ use terminal_size::{Width, terminal_size_of};
 use crate::csv::{self, Escape};
 use crate::failure::{Exit, Failure};
 use crate::layout::Layout;
+use crate::time;
+
+static REMARKS_HAVE_TIMESTAMPS: AtomicBool = AtomicBool::new(false);
 
 /// Output format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -161,10 +165,19 @@ pub fn usual(terminal: bool) -> Format {
     if terminal { Format::Table } else { Format::Json }
 }
 
+/// Starts every further remark and error of this process with the time. For services, whose standard error is a log.
+pub fn timestamp_remarks() {
+    REMARKS_HAVE_TIMESTAMPS.store(true, Ordering::Relaxed);
+}
+
 /// A remark for people, beside the data.
 pub fn remark(text: impl AsRef<str>) {
+    let prefix = match REMARKS_HAVE_TIMESTAMPS.load(Ordering::Relaxed) {
+        true => time::with_day(time::now()) + "  ",
+        false => String::new(),
+    };
     // Nobody to tell is no reason to stop.
-    let _ = writeln!(io::stderr(), "{}", text.as_ref());
+    let _ = writeln!(io::stderr(), "{prefix}{}", text.as_ref());
 }
 
 #[cfg(test)]

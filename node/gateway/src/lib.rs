@@ -3,5 +3,6 @@
 
 pub mod edi;
 mod fence;
+mod metrics;
 pub mod scanner;
 mod state;

@@ -3,6 +3,7 @@
 mod answer;
 mod inbox;
 mod journal;
+mod metrics;
 mod outbox;
 mod partners;
 mod recovery;
@@ -20,13 +21,14 @@ use futures::future::try_join_all;
 use portcullis_client::signal::asked_to_stop;
 use portcullis_command::failure::{Exit, Failure, plain};
 use portcullis_command::global::GlobalOptions;
-use portcullis_command::output::{Output, remark};
+use portcullis_command::output::{Output, remark, timestamp_remarks};
 use portcullis_command::time;
 use portcullis_domain::id::ClusterId;
 use portcullis_proto::v1;
 use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
 
+use self::metrics::Metrics;
 use self::outbox::Outbox;
 use self::partners::{Scope, Settings};
 use self::statuses::Follower;
@@ -61,6 +63,7 @@ pub enum EdiCommand {
 /// What the loops share. They run on one thread, and none holds a borrow while it waits.
 struct Gateway<'a> {
     fence: Fence,
+    metrics: Metrics,
     /// The cluster that has the stops of its predecessor. No file is submitted to another.
     reported_to: RefCell<String>,
     settings: Settings,
@@ -73,6 +76,7 @@ struct Gateway<'a> {
 /// Runs `portcullis edi`.
 pub async fn run(global: &GlobalOptions, output: &mut Output, command: &EdiCommand) -> Result<Exit, Failure> {
     let EdiCommand::Run { partners, once } = command;
+    timestamp_remarks();
     let stop = asked_to_stop();
     let settings = Settings::load(partners)?;
     for partner in settings.partners.iter().filter(|partner| partner.test) {
@@ -82,12 +86,14 @@ pub async fn run(global: &GlobalOptions, output: &mut Output, command: &EdiComma
         ));
     }
     let _lock = lock(&settings.state_dir)?;
+    let listener = crate::metrics::listen(settings.metrics).await?;
     let outboxes = settings
         .partners
         .iter()
         .map(|partner| RefCell::new(Outbox::new(partner.clone(), &settings.state_dir)));
     let gateway = Gateway {
         fence: Fence::open(&global.cluster()?, Some(&settings.state_dir), FOLLOW).await?,
+        metrics: Metrics::new(settings.partners.iter().map(|partner| partner.name.clone())),
         reported_to: RefCell::default(),
         outboxes: outboxes.collect(),
         settings,
@@ -110,8 +116,10 @@ pub async fn run(global: &GlobalOptions, output: &mut Output, command: &EdiComma
             gateway.serve().await
         }
     };
+    let scrapes = crate::metrics::serve(listener, || gateway.metrics.text(gateway.fence.refused()));
     tokio::select! {
         result = gateway.fence.probing(Box::pin(work)) => result.map(|()| Exit::Ok),
+        () = Box::pin(scrapes) => Ok(Exit::Ok),
         () = stop => Ok(if *once { Exit::Interrupted } else { Exit::Ok }),
     }
 }
@@ -154,12 +162,14 @@ impl Gateway<'_> {
             .map(|partner| partner.name.as_str())
             .collect();
         remark(format!("Exchanging files with {}. Ctrl-C stops.", names.join(", ")));
-        let inboxes = self
-            .outboxes
-            .iter()
-            .map(|outbox| repeat(POLL, async move || Box::pin(inbox::round(self, outbox)).await.map(drop)));
+        let inboxes = self.outboxes.iter().map(|outbox| {
+            repeat(POLL, async move || {
+                let result = Box::pin(inbox::round(self, outbox)).await.map(drop);
+                self.metrics.track_inbox(&outbox.borrow().partner.name, result)
+            })
+        });
         let mut follower = Follower::default();
-        let statuses = repeat(POLL, async || follower.round(self).await);
+        let statuses = repeat(POLL, async || self.metrics.track_statuses(follower.round(self).await));
         let pruning = repeat(PRUNE, async || self.prune());
         tokio::try_join!(try_join_all(inboxes), Box::pin(statuses), pruning).map(drop)
     }
@@ -191,6 +201,7 @@ impl Gateway<'_> {
 
     /// One line about one file. `more` has further fields for programs.
     fn report(&self, partner: &str, file: &str, result: &str, detail: &str, more: Value) -> Result<(), Failure> {
+        self.metrics.count_file(partner, result);
         let at_ms = time::now();
         self.output.borrow_mut().element(
             || {

@@ -1,6 +1,7 @@
 //! The partner file: who exchanges files with this port, through which directories, and in which dialect.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -16,6 +17,7 @@ const DAY: Duration = Duration::from_secs(86_400);
 #[derive(Debug)]
 pub(super) struct Settings {
     pub(super) state_dir: PathBuf,
+    pub(super) metrics: Option<SocketAddr>,
     /// A file is read once it has not changed for this long.
     pub(super) settle: Duration,
     /// A file without its end is rejected once it has not changed for this long.
@@ -71,6 +73,7 @@ struct WrittenFile {
     #[serde(default)]
     other_ids: Vec<String>,
     state_dir: PathBuf,
+    metrics: Option<SocketAddr>,
     settle_ms: Option<u32>,
     incomplete_timeout_s: Option<u32>,
     keep_processed_days: Option<u16>,
@@ -157,6 +160,7 @@ impl Settings {
                 days => DAY * u32::from(days),
             },
             state_dir,
+            metrics: file.metrics,
             partners,
         })
     }

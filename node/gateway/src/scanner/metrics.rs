@@ -1,15 +1,8 @@
 //! The gateway's metrics, for Prometheus.
 
 use std::cell::Cell;
-use std::fmt::Write as _;
-use std::time::Duration;
 
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::net::TcpListener;
-use tokio::time::{sleep, timeout};
-
-/// Scrapes are answered one after the other, so one that stalls is cut off.
-const SCRAPE_TIMEOUT: Duration = Duration::from_secs(2);
+use crate::metrics::{label, write_metric};
 
 /// Of one scanner.
 #[derive(Debug, Default)]
@@ -23,16 +16,13 @@ pub(super) struct Counts {
     pub(super) last_submitted_s: Cell<u64>,
 }
 
-fn text(scanners: &[(String, Counts)]) -> String {
+pub(super) fn text(scanners: &[(String, Counts)]) -> String {
     let mut text = String::new();
     let mut metric = |name: &str, help: &str, value: fn(&Counts) -> u64| {
-        let kind = if name.ends_with("_total") { "counter" } else { "gauge" };
-        let name = format!("portcullis_gateway_{name}");
-        let _ = writeln!(text, "# HELP {name} {help}\n# TYPE {name} {kind}");
-        for (scanner, counts) in scanners {
-            let label = scanner.replace('\\', "\\\\").replace('"', "\\\"");
-            let _ = writeln!(text, "{name}{{scanner=\"{label}\"}} {}", value(counts));
-        }
+        let series = scanners
+            .iter()
+            .map(|(scanner, counts)| (label("scanner", scanner), value(counts)));
+        write_metric(&mut text, &format!("portcullis_gateway_{name}"), help, series);
     };
     metric(
         "submissions_total",
@@ -70,26 +60,4 @@ fn text(scanners: &[(String, Counts)]) -> String {
         |one| one.last_submitted_s.get(),
     );
     text
-}
-
-/// Responds to every request with the metrics.
-pub(super) async fn serve(listener: TcpListener, scanners: &[(String, Counts)]) {
-    loop {
-        let Ok((mut stream, _)) = listener.accept().await else {
-            sleep(SCRAPE_TIMEOUT).await;
-            continue;
-        };
-        let respond = async {
-            let (mut head, mut request) = (Vec::new(), (&mut stream).take(16 << 10));
-            while !head.ends_with(b"\r\n\r\n") && request.read_buf(&mut head).await? > 0 {}
-            let body = text(scanners);
-            let headers = "Content-Type: text/plain; version=0.0.4\r\nConnection: close";
-            let response = format!(
-                "HTTP/1.1 200 OK\r\n{headers}\r\nContent-Length: {}\r\n\r\n{body}",
-                body.len()
-            );
-            stream.write_all(response.as_bytes()).await
-        };
-        let _ = timeout(SCRAPE_TIMEOUT, respond).await;
-    }
 }

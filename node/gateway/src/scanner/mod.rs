@@ -26,18 +26,17 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Subcommand;
-use futures::future::{pending, try_join_all};
+use futures::future::try_join_all;
 use portcullis_client::signal::asked_to_stop;
 use portcullis_command::client::Cluster;
 use portcullis_command::failure::{Exit, Failure, plain};
 use portcullis_command::global::GlobalOptions;
 use portcullis_command::json::to_json;
-use portcullis_command::output::{Output, remark};
+use portcullis_command::output::{Output, remark, timestamp_remarks};
 use portcullis_command::time;
 use portcullis_domain::id::ClusterId;
 use portcullis_proto::v1;
 use serde_json::json;
-use tokio::net::TcpListener;
 
 use self::journal::Journal;
 use self::metrics::Counts;
@@ -95,6 +94,7 @@ pub async fn run(global: &GlobalOptions, output: &mut Output, command: &GatewayC
             output.file(|| json!({ "public_key": key }), &key).map(|()| Exit::Ok)
         }
         GatewayCommand::Run { config } => {
+            timestamp_remarks();
             let stop = asked_to_stop();
             tokio::select! {
                 result = Box::pin(serve(global.cluster()?, output, Settings::load(config)?)) => result.map(|()| Exit::Ok),
@@ -114,12 +114,7 @@ async fn serve(cluster: Cluster, output: &mut Output, settings: Settings) -> Res
             .iter()
             .map(|one| (one.name.clone(), Counts::default())),
     );
-    let listener = match settings.metrics {
-        Some(address) => Some(TcpListener::bind(address).await.map_err(|error| {
-            Failure::new(Exit::Error, format!("cannot listen on {address}: {error}")).field("metrics")
-        })?),
-        None => None,
-    };
+    let listener = crate::metrics::listen(settings.metrics).await?;
     let output = RefCell::new(output);
     let print = |name: &str, record: &_, response: &_| report(&mut output.borrow_mut(), name, record, response);
     let since_ms = time::now().saturating_sub(settings.backfill.as_millis() as u64);
@@ -129,12 +124,7 @@ async fn serve(cluster: Cluster, output: &mut Output, settings: Settings) -> Res
         let journal = Journal::open(&settings.state_dir, name, since_ms)?;
         watchers.push(Watcher::new(scanner, journal, &sender, counts, &print).run());
     }
-    let scrapes = async {
-        match listener {
-            Some(listener) => metrics::serve(listener, &counts).await,
-            None => pending().await,
-        }
-    };
+    let scrapes = crate::metrics::serve(listener, || metrics::text(&counts));
     tokio::select! {
         result = sender.fence.probing(try_join_all(watchers)) => result.map(drop),
         () = scrapes => Ok(()),

@@ -1,0 +1,63 @@
+//! The Prometheus endpoint of both gateways.
+
+use std::fmt::Write as _;
+use std::future::pending;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use portcullis_command::failure::{Exit, Failure};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::TcpListener;
+use tokio::time::{sleep, timeout};
+
+/// Scrapes are answered one after the other, so one that stalls is cut off.
+const SCRAPE_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Formats the labels of a series that has only one.
+pub(crate) fn label(name: &str, value: &str) -> String {
+    format!("{{{name}=\"{}\"}}", value.replace('\\', "\\\\").replace('"', "\\\""))
+}
+
+/// Appends a metric with the labels and value of each series. It is a counter if its name ends in `_total`.
+pub(crate) fn write_metric(text: &mut String, name: &str, help: &str, series: impl IntoIterator<Item = (String, u64)>) {
+    let kind = if name.ends_with("_total") { "counter" } else { "gauge" };
+    let _ = writeln!(text, "# HELP {name} {help}\n# TYPE {name} {kind}");
+    for (labels, value) in series {
+        let _ = writeln!(text, "{name}{labels} {value}");
+    }
+}
+
+/// Listens on the address of the setting `metrics`, if it is set.
+pub(crate) async fn listen(address: Option<SocketAddr>) -> Result<Option<TcpListener>, Failure> {
+    let Some(address) = address else { return Ok(None) };
+    TcpListener::bind(address).await.map(Some).map_err(|error| {
+        Failure::new(Exit::Error, format!("cannot listen on {address}: {error}"))
+            .field("metrics")
+            .next("choose a free port on an address of this machine")
+    })
+}
+
+/// Responds to every request with the metrics. Never returns.
+pub(crate) async fn serve(listener: Option<TcpListener>, text: impl Fn() -> String) {
+    let Some(listener) = listener else {
+        return pending().await;
+    };
+    loop {
+        let Ok((mut stream, _)) = listener.accept().await else {
+            sleep(SCRAPE_TIMEOUT).await;
+            continue;
+        };
+        let respond = async {
+            let (mut head, mut request) = (Vec::new(), (&mut stream).take(16 << 10));
+            while !head.ends_with(b"\r\n\r\n") && request.read_buf(&mut head).await? > 0 {}
+            let body = text();
+            let headers = "Content-Type: text/plain; version=0.0.4\r\nConnection: close";
+            let response = format!(
+                "HTTP/1.1 200 OK\r\n{headers}\r\nContent-Length: {}\r\n\r\n{body}",
+                body.len()
+            );
+            stream.write_all(response.as_bytes()).await
+        };
+        let _ = timeout(SCRAPE_TIMEOUT, respond).await;
+    }
+}
