@@ -654,3 +654,62 @@ tests:
               summary: "No copy of the data is off site"
               description: "There is no standby in a zone of its own, and no off-site backup from the last 26 hours."
               runbook_url: docs/runbook.md#portcullisnooffsitecopy
+  - interval: 1m
+    input_series:
+      - { series: 'up{job="portcullis-scanner"}', values: '1x20 0x40' }
+      - { series: 'up{job="portcullis-edi"}', values: '1x20 0x40' }
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="PortcullisGatewayDown",alertstate="firing"})
+        eval_time: 20m
+      - expr: count(ALERTS{alertname="PortcullisGatewayDown",alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{}', value: 2 }]
+  - interval: 1m
+    input_series:
+      - { series: 'portcullis_gateway_failing{scanner="north"}', values: '0x20 1x40' }
+      - { series: 'portcullis_edi_inbox_failing{partner="quay"}', values: '0x20 1x40' }
+      - { series: 'portcullis_edi_statuses_failing{job="portcullis-edi"}', values: '0x20 1x40' }
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="PortcullisGatewayFailing",alertstate="firing"})
+        eval_time: 20m
+      - expr: count(ALERTS{alertname="PortcullisGatewayFailing",alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{}', value: 3 }]
+  - interval: 1m
+    input_series:
+      - { series: 'portcullis_gateway_last_listing_timestamp_seconds{scanner="north"}', values: '0+60x20 1200x40' }
+      - { series: 'portcullis_edi_last_sync_timestamp_seconds{job="portcullis-edi"}', values: '0+60x20 1200x40' }
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="PortcullisGatewayStalled",alertstate="firing"})
+        eval_time: 20m
+      - expr: count(ALERTS{alertname="PortcullisGatewayStalled",alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{}', value: 2 }]
+  - interval: 1m
+    input_series:
+      - { series: 'portcullis_gateway_refused_nodes{scanner="north"}', values: '0x20 1x40' }
+      - { series: 'portcullis_edi_refused_nodes{job="portcullis-edi"}', values: '0x20 1x40' }
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="PortcullisGatewayRefusesNodes",alertstate="firing"})
+        eval_time: 20m
+      - expr: count(ALERTS{alertname="PortcullisGatewayRefusesNodes",alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{}', value: 2 }]
+  - interval: 1m
+    input_series:
+      - { series: 'portcullis_image_review_oldest_seconds{}', values: '0+60x60' }
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="PortcullisReadingBacklog",alertstate="firing"})
+        eval_time: 20m
+      - expr: count(ALERTS{alertname="PortcullisReadingBacklog",alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{}', value: 1 }]
+  - interval: 1m
+    input_series:
+      - { series: 'portcullis_alarms{about="backup"}', values: '0x20 1x40' }
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="PortcullisBackupFailed",alertstate="firing"})
+        eval_time: 20m
+      - expr: count(ALERTS{alertname="PortcullisBackupFailed",alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{}', value: 1 }]

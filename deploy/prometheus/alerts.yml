@@ -155,6 +155,62 @@ groups:
           summary: "A scanner's record cannot be read in full"
           description: "Scanners with such records: {{ $value }}."
           runbook_url: docs/runbook.md#portcullisscanunreadable
+      - alert: PortcullisGatewayDown
+        expr: up{job=~"portcullis-(scanner|edi)"} == 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A gateway is down: {{ $labels.instance }}"
+          description: "Its scans, documents or holds are not being delivered."
+          runbook_url: docs/runbook.md#portcullisgatewaydown
+      - alert: PortcullisGatewayFailing
+        expr: portcullis_gateway_failing > 0 or portcullis_edi_inbox_failing > 0 or portcullis_edi_statuses_failing > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A gateway is failing: {{ $labels.instance }}"
+          description: "It cannot use a folder or reach the cluster."
+          runbook_url: docs/runbook.md#portcullisgatewayfailing
+      - alert: PortcullisGatewayStalled
+        expr: >-
+          time() - portcullis_gateway_last_listing_timestamp_seconds > 600 unless increase(portcullis_gateway_submissions_total[10m]) > 0
+          or time() - portcullis_edi_last_sync_timestamp_seconds > 600
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A gateway makes no progress: {{ $labels.instance }}"
+          description: "For ten minutes it has not listed its folder or updated its outboxes. A mount may be hung."
+          runbook_url: docs/runbook.md#portcullisgatewaystalled
+      - alert: PortcullisGatewayRefusesNodes
+        expr: portcullis_gateway_refused_nodes > 0 or portcullis_edi_refused_nodes > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A gateway reaches another cluster: {{ $labels.instance }}"
+          description: "A node of a former or unrelated cluster responds at one of its endpoints."
+          runbook_url: docs/runbook.md#portcullisgatewayrefusesnodes
+      - alert: PortcullisReadingBacklog
+        expr: max(portcullis_image_review_oldest_seconds) > 1800
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "An image has waited over 30 minutes for an analyst"
+          description: "Containers wait until their images are read."
+          runbook_url: docs/runbook.md#portcullisreadingbacklog
+      - alert: PortcullisBackupFailed
+        expr: max(portcullis_alarms{about="backup"}) > 0
+        for: 0m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A backup or test restore has failed or is overdue"
+          description: "`portcullis alarm ls` gives the cause."
+          runbook_url: docs/runbook.md#portcullisbackupfailed
       - alert: PortcullisReleasesFrozen
         expr: max(portcullis_releases_frozen) > 0
         for: 0m

@@ -16,3 +16,11 @@ scrape_configs:
     #   cert_file: system-prometheus.pem
     #   key_file: system-prometheus.pem
     #   ca_file: system-prometheus.pem
+
+  # A gateway serves metrics, without TLS, at the address that `metrics` has in its file. Remove the job of one that you do not run.
+  - job_name: portcullis-scanner
+    static_configs:
+      - targets: ["127.0.0.1:7411"]
+  - job_name: portcullis-edi
+    static_configs:
+      - targets: ["127.0.0.1:7412"]

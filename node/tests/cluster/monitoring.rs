@@ -1,6 +1,8 @@
 //! A real Prometheus watches a cluster with the rules and dashboards of `deploy`: every panel has data, and alerts fire and resolve by real
 //! faults.
 
+mod gateways;
+
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -62,7 +64,7 @@ struct Prometheus {
 
 impl Prometheus {
     /// `None`, with a message, where it is not installed.
-    async fn watch(nodes: &[String]) -> Option<Self> {
+    async fn watch(nodes: &[String], scanner_gateways: &[String], edi_gateways: &[String]) -> Option<Self> {
         if Command::new("prometheus").arg("--version").output().await.is_err() {
             Missing::Program("prometheus").skip("not installed");
             return None;
@@ -72,9 +74,11 @@ impl Prometheus {
         let config = config
             .replace("scrape_interval: 15s", "scrape_interval: 1s\n  evaluation_interval: 1s")
             .replace(
-                "\"127.0.0.1:7401\", \"127.0.0.1:7402\", \"127.0.0.1:7403\"",
-                &format!("{:?}, {:?}, {:?}", nodes[0], nodes[1], nodes[2]),
-            );
+                r#"["127.0.0.1:7401", "127.0.0.1:7402", "127.0.0.1:7403"]"#,
+                &format!("{nodes:?}"),
+            )
+            .replace(r#"["127.0.0.1:7411"]"#, &format!("{scanner_gateways:?}"))
+            .replace(r#"["127.0.0.1:7412"]"#, &format!("{edi_gateways:?}"));
         let rules = std::fs::read_to_string(deploy("prometheus/alerts.yml")).unwrap();
         let at_once = rules.lines().map(|line| match line.trim_start().starts_with("for:") {
             true => "        for: 0s",
@@ -109,6 +113,25 @@ impl Prometheus {
         match answer["status"] == "success" {
             true => Ok(answer["data"]["result"].as_array().cloned().unwrap_or_default()),
             false => Err(format!("{expression}: {answer}")),
+        }
+    }
+
+    /// Waits until a query returns data, and prints it.
+    async fn print(&self, expression: &str) {
+        let all = eventually(expression, async || match self.query(expression).await? {
+            all if all.is_empty() => Err("no data".to_owned()),
+            all => Ok(all),
+        })
+        .await;
+        eprintln!("{expression}");
+        for series in all {
+            eprintln!("    {} {}", series["value"][1], series["metric"]);
+        }
+    }
+
+    async fn print_panels(&self, dashboard: &str) {
+        for expression in panels(dashboard) {
+            self.print(&expression).await;
         }
     }
 
@@ -157,21 +180,13 @@ async fn every_panel_has_data_and_alerts_fire_and_resolve_by_real_faults() {
     let demo =
         Demo::start_with_short_timeouts(dir.path(), &["--lanes", "3", "--speed", "60", "--sensors", "basic"]).await;
     let nodes: Vec<String> = demo.endpoints.iter().map(|url| url.replace("http://", "")).collect();
-    let Some(prometheus) = Prometheus::watch(&nodes).await else {
+    let Some(prometheus) = Prometheus::watch(&nodes, &[], &[]).await else {
         return;
     };
     assert_eq!(get(&nodes[0], "/healthz").await.unwrap().0, 200);
     assert_eq!(get(&nodes[0], "/readyz").await.unwrap().0, 200);
     for file in ["grafana/port.json", "grafana/cluster.json"] {
-        for expression in panels(file) {
-            eventually(&expression, async || {
-                match prometheus.query(&expression).await?.is_empty() {
-                    true => Err("no data".to_owned()),
-                    false => Ok(()),
-                }
-            })
-            .await;
-        }
+        prometheus.print_panels(file).await;
     }
 
     // A container that is not free to leave goes through a gate; somebody sees to it.

@@ -1,0 +1,221 @@
+//! Metrics, traces and logs of a port whose scans and documents come through the gateways.
+
+use std::fs::{self, File};
+use std::path::PathBuf;
+
+use portcullis_config::policy_to_toml;
+use portcullis_domain::policy::{Policy, SelectionPolicy};
+use serde_json::Value;
+use tokio::process::Child;
+
+use super::{Prometheus, collector, deploy, steps};
+use crate::certified::run;
+use crate::support::{Cluster, Finished, Node, eventually, free_port, program};
+
+const ANNOUNCED: &str = "MSKU1234565";
+const UNANNOUNCED: &str = "CBHU6192031";
+
+/// One node with the scanner `north` on lane 3.
+struct Site {
+    cluster: Cluster,
+    dir: tempfile::TempDir,
+}
+
+impl Site {
+    async fn start() -> Self {
+        let site = Self {
+            cluster: Cluster::start(1, Vec::new()).await,
+            dir: tempfile::tempdir().unwrap(),
+        };
+        for directory in ["backups", "scans", "north-quay/inbox", "north-quay/outbox"] {
+            fs::create_dir_all(site.path(directory)).unwrap();
+        }
+        site.run("scanner add north --terminal T1 --lane 3").await.good();
+        site
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.dir.path().join(name)
+    }
+
+    fn deliver(&self, name: &str, to: &str) {
+        fs::copy(sample(name), self.path("upload")).unwrap();
+        fs::rename(self.path("upload"), self.path(to)).unwrap();
+    }
+
+    async fn run(&self, line: &str) -> Finished {
+        let line = format!("{line} --endpoint {} --timeout 35s", self.cluster.endpoint(1));
+        run(&Vec::from_iter(line.split(' '))).await
+    }
+
+    /// Starts a gateway, and returns the address of its metrics.
+    fn gateway(&self, kind: &str, option: &str, settings: &str) -> (Child, String) {
+        let (address, file) = (free_port().unwrap().to_string(), self.path(&format!("{kind}.toml")));
+        fs::write(&file, format!("metrics = {address:?}\nsettle_ms = 0\n{settings}")).unwrap();
+        let child = program()
+            .args([kind, "run", "--endpoint", &self.cluster.endpoint(1), option])
+            .arg(file)
+            .stdout(std::process::Stdio::null())
+            .stderr(File::create(self.path(&format!("{kind}.log"))).unwrap())
+            .spawn();
+        (child.unwrap(), address)
+    }
+
+    fn scanner_gateway(&self) -> (Child, String) {
+        let settings = "state_dir = 'journal'\nincomplete_timeout_s = 1\n[scanners.north]\nfolder = 'scans'";
+        self.gateway("scanner", "--config", settings)
+    }
+
+    /// Waits until the node's log contains `text` after its first `from` bytes, and returns that part.
+    async fn logs(&self, from: usize, text: &str) -> String {
+        eventually(text, async || {
+            let log = self.cluster.nodes[&1].said().split_off(from);
+            log.contains(text).then(|| log.clone()).ok_or(log)
+        })
+        .await
+    }
+
+    async fn case(&self, container: &str) -> Result<Value, String> {
+        let shown = self.run(&format!("inspection show {container}")).await;
+        serde_json::from_str(&shown.stdout).map_err(|_| shown.stderr.clone())
+    }
+}
+
+fn sample(name: &str) -> PathBuf {
+    deploy("../docs/samples").join(name)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: telemetry"]
+async fn the_panels_of_gateways_standby_and_backups_have_data() {
+    let site = Site::start().await;
+    let policy = deploy("../cluster-config/policies/x-ray-only.toml");
+    site.run(&format!("policy activate {} --reason test", policy.display()))
+        .await
+        .good();
+    let mut config = site.cluster.joining("standby", 1);
+    (config.cluster.standby, config.node.zone) = (true, Some("inland".to_owned()));
+    let (node, standby) = (&site.cluster.nodes[&1], Node::started(&config));
+    site.run("cluster wait --node 2").await.good();
+    let (mut scanner, scanner_metrics) = site.scanner_gateway();
+    let (_edi, edi_metrics) = site.gateway(
+        "edi",
+        "--partners",
+        &fs::read_to_string(sample("partners.toml")).unwrap(),
+    );
+    let nodes = [node.address.to_string(), standby.address.to_string()];
+    let Some(prometheus) = Prometheus::watch(&nodes, &[scanner_metrics], &[edi_metrics]).await else {
+        return;
+    };
+    prometheus.print("sum(up) == 4").await;
+
+    site.deliver("manifest.edi", "north-quay/inbox/manifest.edi");
+    site.deliver("hidden.png", &format!("scans/{ANNOUNCED}.png"));
+    for metric in [
+        "edi_accepted_files_total",
+        "edi_status_files_total",
+        "gateway_submissions_total",
+        "image_reviews_open",
+    ] {
+        prometheus.print(&format!("portcullis_{metric} > 0")).await;
+    }
+    let (config, store) = (node.config.display(), site.path("backups"));
+    site.run(&format!(
+        "cluster backup --config {config} --to file://{}",
+        store.display()
+    ))
+    .await
+    .good();
+    prometheus.print("portcullis_backup_timestamp_seconds > 0").await;
+    prometheus.print_panels("grafana/operations.json").await;
+    for alert in ["GatewayDown", "GatewayFailing", "GatewayStalled"] {
+        prometheus.until(alert, false).await;
+    }
+
+    fs::rename(site.path("scans"), site.path("unmounted")).unwrap();
+    prometheus.until("GatewayFailing", true).await;
+    let log = fs::read_to_string(site.path("scanner.log")).unwrap();
+    assert!(log.contains("Z  error: "), "no error with a timestamp: {log}");
+    scanner.kill().await.unwrap();
+    prometheus.until("GatewayDown", true).await;
+    site.logs(0, "backup completed").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: telemetry"]
+async fn unannounced_and_revoking_scans_are_traced_and_the_log_has_only_new_changes() {
+    let Some((_running, [address, _], exported, _folder)) = collector().await else {
+        return;
+    };
+    let mut site = Site::start().await;
+    let policy = Policy {
+        selection: Some(SelectionPolicy::with_budget(0)),
+        ..Policy::first()
+    };
+    fs::write(site.path("policy.toml"), policy_to_toml(&policy).unwrap()).unwrap();
+    site.logs(0, "caught up with the cluster").await;
+    site.run(&format!("policy activate {}", site.path("policy.toml").display()))
+        .await
+        .good();
+    site.logs(0, "subject=policy").await;
+
+    let node = site.cluster.node(1);
+    node.stop().await;
+    let restart = node.said().len();
+    node.configure(&format!("[telemetry]\ncollector = {address:?}\nreleases_percent = 0"));
+    node.start();
+    site.cluster.ready().await;
+    site.logs(restart, "caught up with the cluster").await;
+    let declaration = sample("declaration.xml");
+    site.run(&format!(
+        "announce --declaration {} --terminal T1",
+        declaration.display()
+    ))
+    .await
+    .good();
+    eventually("the container is released on its documents", async || {
+        let case = site.case(ANNOUNCED).await?;
+        (case["inspection"]["stage"] == "released")
+            .then_some(())
+            .ok_or(case.to_string())
+    })
+    .await;
+
+    let _gateway = site.scanner_gateway();
+    for (container, record) in [(ANNOUNCED, "caesium.n42"), (UNANNOUNCED, "quiet.n42")] {
+        // Without its start times, a record is dated by its file.
+        let record = fs::read_to_string(sample(record)).unwrap();
+        let lines = Vec::from_iter(record.lines().filter(|line| !line.contains("StartDateTime")));
+        fs::write(site.path(&format!("scans/{container}_Brenholm.n42")), lines.join("\n")).unwrap();
+        eventually(&format!("{container} has a complete trace"), async || {
+            let case = site.case(container).await?;
+            let spans = steps(
+                &fs::read_to_string(&exported).unwrap(),
+                case["trace_id"].as_str().ok_or("no trace")?,
+            );
+            let count = |name: &str| spans.iter().filter(|(span, _)| span.contains(name)).count();
+            let is_complete = ["upload", "join", "analyse", "verdict", "instruct"]
+                .into_iter()
+                .all(|name| count(name) > 0);
+            (is_complete && count("screen a container") == 1)
+                .then_some(())
+                .ok_or(format!("{spans:?}"))
+        })
+        .await;
+    }
+    let exported = fs::read_to_string(&exported).unwrap();
+    assert!(
+        exported
+            .lines()
+            .any(|line| line.contains("portcullis.revokes") && line.contains("true"))
+    );
+    assert!(!exported.contains("Brenholm"));
+
+    let log = site
+        .logs(restart, &format!("alarm raised alarm=radiation:{ANNOUNCED}"))
+        .await;
+    assert!(log.contains("the cluster has a leader"), "{log}");
+    for noise in ["subject=policy", "subject=lane-3", "placing actor", "actor started"] {
+        assert!(!log.contains(noise), "{noise}: {log}");
+    }
+}
