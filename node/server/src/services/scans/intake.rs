@@ -195,19 +195,16 @@ impl Scans {
             personal.push(Arc::new(record));
             id
         };
-        let digests = submission.files.iter().filter_map(|file| file.content.as_ref());
-        let all_files = Digest::of(&Vec::from_iter(digests.flat_map(|(_, digest)| digest.0)));
         let files = Vec::from_iter(submission.files.iter().map(|file| {
             let content = file.content.as_ref().filter(|_| file.kind.is_personal());
             let stored = content.map(|(content, digest)| {
-                // A salt that follows from the files lets a resubmission restore a lost one.
-                let derived = match file.kind {
-                    // Nobody can guess a photo. Updates of a record then store it only once.
-                    FileKind::Photo => Digest::of(&[submission.id.0, digest.0].concat()),
-                    // Confirming a guess takes every file of the record, as it does with the revision in the log.
-                    _ => Digest::of(&[submission.id.0, digest.0, all_files.0].concat()),
+                // Nobody can guess a photo, so its salt may follow from it. Updates of a record then store it only once.
+                let derived = Digest::of(&[submission.id.0, digest.0].concat()).0;
+                let salt = match file.kind {
+                    FileKind::Photo => std::array::from_fn(|at| derived[at]),
+                    _ => rand::random(),
                 };
-                commit(Kind::Photo, std::array::from_fn(|at| derived.0[at]), content)
+                commit(Kind::Photo, salt, content)
             });
             let (kind, size) = (file.kind, file.size);
             ScanFile { kind, size, stored }

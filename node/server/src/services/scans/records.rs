@@ -106,6 +106,9 @@ impl Scans {
                 .map_err(|error| unreadable(&error))?;
             return Err(missing(match deletion(&events).filter(|_| !file.kind.is_personal()) {
                 Some(_) => "the file was deleted by the retention rules",
+                None if file.kind == portcullis_domain::scan::FileKind::Record => {
+                    "the file is lost; run `cluster import`"
+                }
                 None => "the file is lost; submit its record again with `scanner submit`, or run `cluster import`",
             }));
         };
