@@ -3,11 +3,16 @@
 use std::fs;
 use std::path::Path;
 
+use portcullis_proto::v1 as pb;
+use portcullis_proto::v1::scan_service_client::ScanServiceClient;
+use portcullis_proto::v1::upload_service_client::UploadServiceClient;
 use serde_json::Value;
 
-use crate::support::{Cluster, DEADLINE, Finished, eventually, portcullis};
+use super::verified::files;
+use crate::support::{Cluster, DEADLINE, Finished, context, eventually, portcullis};
 
 const CONTAINER: &str = "MSKU1234565";
+const CAPTURED_AT_MS: u64 = 1_700_000_000_000;
 const IMAGE: &[u8] = include_bytes!("../../../../docs/samples/honest.png");
 const POLICY: &str = concat!(
     env!("CARGO_MANIFEST_DIR"),
@@ -70,8 +75,8 @@ async fn clear(cluster: &Cluster) -> Finished {
 #[ignore = "slow: backup"]
 async fn a_lost_image_cannot_be_cleared_until_its_folder_or_an_old_disk_restores_it() {
     let mut cluster = Cluster::start_with_short_timeouts(1, Vec::new()).await;
-    let [folder, saved, first, second] =
-        ["scans", "saved", "first", "second"].map(|name| cluster.nodes[&1].data().with_file_name(name));
+    let [folder, saved, first, second, third] =
+        ["scans", "saved", "first", "second", "third"].map(|name| cluster.nodes[&1].data().with_file_name(name));
     fs::create_dir(&folder).unwrap();
     fs::write(folder.join(format!("{CONTAINER}.png")), IMAGE).unwrap();
     let submit = format!("scanner submit {}", folder.display());
@@ -102,11 +107,94 @@ async fn a_lost_image_cannot_be_cleared_until_its_folder_or_an_old_disk_restores
     when(&cluster, "scanner lost", |shown| shown["lost"][0].is_null()).await;
 
     Box::pin(lose_readings(&mut cluster, &second)).await;
-    let imported = run(&cluster, &format!("cluster import --from {}", second.display()))
+    let upload = pb::UploadScanRequest {
+        context: context("upload"),
+        scanner: "north".to_owned(),
+        files: vec![pb::UploadedFile {
+            name: format!("{CONTAINER}.png"),
+            content: IMAGE.into(),
+        }],
+        captured_at_ms: Some(CAPTURED_AT_MS),
+        ..Default::default()
+    };
+    let uploaded = eventually("the channel has reconnected", async || {
+        let mut client = UploadServiceClient::new(cluster.nodes[&1].channel.clone());
+        client
+            .upload_scan(upload.clone())
+            .await
+            .map_err(|status| status.to_string())
+    })
+    .await
+    .into_inner();
+    assert!(uploaded.restored > 0 && uploaded.parts[0].known, "{uploaded:?}");
+
+    Box::pin(lose_readings(&mut cluster, &third)).await;
+    // Without the original, the node refuses the readings that are derived from it.
+    let store = third.with_file_name("store");
+    fs::create_dir(&store).unwrap();
+    let url = format!("file://{}", store.display());
+    run(
+        &cluster,
+        &format!("cluster backup --data-dir {} --to {url}", third.display()),
+    )
+    .await
+    .good();
+    for file in files(&store) {
+        if file.iter().any(|part| part == "readings") && file.metadata().unwrap().len() >= IMAGE.len() as u64 {
+            fs::remove_file(file).unwrap();
+        }
+    }
+    let skipped = run(&cluster, &format!("cluster import --from {url}")).await;
+    assert!(skipped.stderr.contains("Skipping a reading"), "{skipped:?}");
+    assert_eq!(skipped.json()["still_lost"], 2);
+    let imported = run(&cluster, &format!("cluster import --from {}", third.display()))
         .await
         .good();
     assert_eq!(imported["still_lost"], 0);
     run(&cluster, &save).await.good();
     assert!(fs::read(saved.join(format!("1-1-{CONTAINER}.png"))).unwrap() == IMAGE);
     clear(&cluster).await.good();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: backup"]
+async fn a_resubmitted_record_does_not_undo_an_erasure() {
+    use pb::scan_file::Kind;
+    const PLATE: &str = "ZZZ0Z06";
+    let cluster = Cluster::start_with_short_timeouts(1, Vec::new()).await;
+    run(&cluster, "scanner add north --terminal T1").await.good();
+    let file = |name: &str, kind: Kind, content: &'static [u8]| pb::ScanFile {
+        name: name.to_owned(),
+        kind: kind.into(),
+        content: content.into(),
+        ..Default::default()
+    };
+    let request = pb::SubmitScanRequest {
+        context: context("scan"),
+        record: Some(pb::ScanRecord {
+            scanner: "north".to_owned(),
+            record_id: "7".to_owned(),
+            captured_at_ms: CAPTURED_AT_MS,
+            containers: vec![CONTAINER.to_owned()],
+            plates: vec![PLATE.to_owned()],
+            files: vec![
+                file("scan.png", Kind::Image, IMAGE),
+                file("truck.png", Kind::Photo, IMAGE),
+                file("record.txt", Kind::Record, PLATE.as_bytes()),
+            ],
+            ..Default::default()
+        }),
+        ..Default::default()
+    };
+    let mut client = ScanServiceClient::new(cluster.nodes[&1].channel.clone());
+    client.submit_scan(request.clone()).await.unwrap();
+    let show = format!("scanner show {CONTAINER}");
+    when(&cluster, &show, |shown| shown["records"][0]["plates"][0] == PLATE).await;
+    run(&cluster, &format!("privacy erase {PLATE} --force --reason request"))
+        .await
+        .good();
+
+    let again = client.submit_scan(request).await.unwrap().into_inner();
+    assert!(again.parts[0].known && again.restored == 0, "{again:?}");
+    assert!(!run(&cluster, &show).await.good().to_string().contains(PLATE));
 }

@@ -49,7 +49,7 @@ fn position_of_name(content: &[u8]) -> Option<usize> {
         .rposition(|window| window == NAME.as_bytes())
 }
 
-fn files(path: &Path) -> Vec<PathBuf> {
+pub(super) fn files(path: &Path) -> Vec<PathBuf> {
     match path.read_dir() {
         Ok(entries) => entries.flat_map(|entry| files(&entry.unwrap().path())).collect(),
         Err(_) => vec![path.to_owned()],

@@ -275,6 +275,11 @@ impl Registry {
 }
 
 impl Ledger {
+    /// Whether a scan with this capture time may have been evicted from the index, so that only the log knows it.
+    pub fn may_have_evicted_scan(&self, captured_at: Timestamp) -> bool {
+        self.scans.oldest_first.len() >= SLOTS_MAX && captured_at.plus_millis(HOUR_MS) < self.now()
+    }
+
     /// The registered scanners, by name.
     pub fn scanners(&self) -> impl Iterator<Item = &Scanner> {
         self.scans.scanners.values()

@@ -113,17 +113,23 @@ impl Scans {
             .then(|| spec.terminal.clone());
         let is_known = ledger.is_in_inbox(scan.id) || ledger.inspections_with_scan(scan.id).next().is_some();
         let mut restored = 0;
-        if is_known || sender == Sender::Clerk {
-            let readings = Box::pin(self.repair(&ledger, &scan, &named, &files)).await;
+        if is_known || sender == Sender::Clerk || ledger.may_have_evicted_scan(scan.captured_at) {
+            let repair = Box::pin(self.repair(&ledger, &scan, &named, &files)).await;
             let records = Box::pin(self.core.personal.restore(personal.clone())).await;
             let is_repeat = matches!(
                 ledger.scan_target((scan.id, scan.revision), 0, &named[0], scan.captured_at),
                 ScanTarget::Recorded(..)
             );
             // A failed repair must not delay a new revision, which may stop a container.
-            let readings = if is_repeat { readings? } else { readings.unwrap_or(0) };
+            let repair = if is_repeat { repair? } else { repair.unwrap_or_default() };
             // A faulty personal data store has an alarm of its own.
-            restored = readings + records.unwrap_or(0);
+            restored = repair.restored + records.unwrap_or(0);
+            let parts = named
+                .iter()
+                .map(|number| Some(encode_part(*repair.recorded.get(number)?, number, true)));
+            if !is_known && let Some(parts) = parts.collect::<Option<Vec<_>>>() {
+                return Ok(response(&ledger, &scan, parts, restored));
+            }
         }
         let (route, _slot) = if ledger.holds(Rule::LanesInterpretRecords) {
             let same_plate = self.records_with_same_plate(&ledger, &submission, &scan).await;
@@ -171,19 +177,7 @@ impl Scans {
         {
             parts.push(encode_part(no, equipment, known));
         }
-        for part in parts.iter_mut().filter(|_| scan.limited_to.is_some()) {
-            if ledger
-                .inspection(InspectionNo(part.inspection))
-                .is_none_or(|case| case.terminal != spec.terminal)
-            {
-                part.inspection = 0;
-            }
-        }
-        Ok(pb::SubmitScanResponse {
-            scan: scan.id.0.to_vec().into(),
-            parts,
-            restored: restored as u32,
-        })
+        Ok(response(&ledger, &scan, parts, restored))
     }
 
     /// The scan of its first container, without its raw readings, and its records for the personal data store.
@@ -238,6 +232,29 @@ impl Scans {
             findings: submission.all_findings(&[]),
         };
         (scan, personal)
+    }
+}
+
+/// Hides the inspections of terminals that the sender does not serve.
+fn response(
+    ledger: &Ledger,
+    scan: &Scan,
+    mut parts: Vec<pb::submit_scan_response::Part>,
+    restored: usize,
+) -> pb::SubmitScanResponse {
+    for part in &mut parts {
+        if let Some(terminal) = &scan.limited_to
+            && ledger
+                .inspection(InspectionNo(part.inspection))
+                .is_none_or(|case| case.terminal != *terminal)
+        {
+            part.inspection = 0;
+        }
+    }
+    pb::SubmitScanResponse {
+        scan: scan.id.0.to_vec().into(),
+        parts,
+        restored: restored as u32,
     }
 }
 

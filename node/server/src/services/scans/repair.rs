@@ -2,11 +2,12 @@
 //!
 //! Only bytes with a digest that the log names are stored, so a repair cannot change what a decision rested on.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use portcullis_actors::block_in_place;
 use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::{Digest, InspectionNo, Timestamp};
 use portcullis_domain::inspection::Inspection;
 use portcullis_domain::ledger::Ledger;
@@ -18,22 +19,30 @@ use tonic::Status;
 use super::Scans;
 use super::analysis::{declared, read_originals};
 use super::stored::{Original, Owner};
-use crate::closed::{course, deletion, logged_scans, replay};
+use crate::closed::{Course, course, deletion, logged_scans, replay};
 use crate::services::closed::unreadable;
 use crate::services::failed_read;
 
 /// The most visits of one container that are searched.
 const VISITS_MAX: usize = 1_000;
 
+#[derive(Default)]
+pub(super) struct Repair {
+    /// The number of restored blobs.
+    pub(super) restored: usize,
+    /// For each number in the record, a visit to which the submission adds nothing.
+    pub(super) recorded: BTreeMap<EquipmentId, InspectionNo>,
+}
+
 impl Scans {
-    /// Repairs every visit that has or had these files. Returns the number of restored blobs.
+    /// Repairs every visit that has or had these files.
     pub(super) async fn repair(
         &self,
         ledger: &Ledger,
         submitted: &Scan,
         named: &[EquipmentId],
         files: &[Original],
-    ) -> Result<usize, Status> {
+    ) -> Result<Repair, Status> {
         let mut visits = BTreeSet::from_iter(ledger.inspections_with_scan(submitted.id));
         // A visit keeps its copies after a scan has moved to another container.
         let unnamed = [placeholder(submitted.id, 0), placeholder(submitted.id, 1)];
@@ -50,27 +59,39 @@ impl Scans {
                     .map(InspectionNo),
             );
         }
-        let mut restored = 0;
+        let mut repair = Repair::default();
         for no in visits {
-            restored += Box::pin(self.repair_visit(ledger, no, submitted.captured_at, files)).await?;
+            let events = course(&self.core.consensus, no)
+                .await
+                .map_err(|error| unreadable(&error))?;
+            let restored = Box::pin(self.repair_visit(ledger, no, &events, submitted.captured_at, files)).await?;
+            repair.restored += restored;
+            let latest = BTreeMap::from_iter(logged_scans(&events).into_iter().map(|(_, scan, _)| (scan.id, scan)));
+            for scan in latest.values() {
+                // An upload that restores nothing is a new scan, which the ledger checks for a reused image.
+                let is_copy = restored > 0 && submitted.uploader().is_some() && has_files(scan, no, files);
+                if (is_copy || scan.revision == submitted.revision) && covers(scan, submitted) {
+                    repair.recorded.insert(scan.named.clone(), no);
+                }
+            }
         }
-        Ok(restored)
+        Ok(repair)
     }
 
     async fn repair_visit(
         &self,
         ledger: &Ledger,
         no: InspectionNo,
+        events: &Course,
         captured_at: Timestamp,
         files: &[Original],
     ) -> Result<usize, Status> {
         let consensus = &self.core.consensus;
-        let events = course(consensus, no).await.map_err(|error| unreadable(&error))?;
-        if deletion(&events).is_some() {
+        if deletion(events).is_some() {
             return Ok(0);
         }
         let (mut checked, mut missing, mut restored) = (BTreeSet::new(), BTreeSet::new(), 0);
-        for (at, scan, named) in logged_scans(&events) {
+        for (at, scan, named) in logged_scans(events) {
             if !files.iter().any(|file| may_have(&scan, file)) {
                 continue;
             }
@@ -149,6 +170,27 @@ impl Scans {
         });
         Ok(blobs)
     }
+}
+
+/// Whether a logged scan has every finding and file of a submission, and its lane could read those files.
+fn covers(logged: &Scan, submitted: &Scan) -> bool {
+    let is_loss = |one: &Finding| {
+        one.code == FindingCode::ScanUnreadable && one.field == "files" && !submitted.findings.contains(one)
+    };
+    let is_logged = |one: &Finding| one.code == FindingCode::ScanUploaded || logged.findings.contains(one);
+    let sizes = |scan: &Scan| BTreeSet::from_iter(scan.files.iter().map(|file| file.size));
+    !logged.findings.iter().any(is_loss)
+        && submitted.findings.iter().all(is_logged)
+        && sizes(submitted).is_subset(&sizes(logged))
+}
+
+/// Whether each of these files is an original of the scan, byte for byte.
+fn has_files(scan: &Scan, no: InspectionNo, files: &[Original]) -> bool {
+    let packed = block_in_place(|| pack_originals(scan, no, scan.captured_at, files));
+    !packed.is_empty()
+        && packed
+            .iter()
+            .all(|(digest, _)| scan.readings().any(|stored| stored == *digest))
 }
 
 /// Compares sizes and not record ids, because an upload of a gateway's files has an id of its own.
