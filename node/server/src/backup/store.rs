@@ -155,6 +155,16 @@ impl Store {
     async fn put(&self, key: &str, content: Bytes) -> anyhow::Result<Option<String>> {
         let path = Key::from(key);
         let put = retried(|| transfer::upload(&*self.objects, &path, content.clone())).await;
+        if let Err(error) = &put
+            && !matches!(error, object_store::Error::Generic { .. })
+            && self.is_cold(key).await
+        {
+            bail!(
+                "{key} in {} is in an archive tier and may not be overwritten; move it back with the store's tools, or back up to a \
+                 new path in the bucket: {error}",
+                self.url
+            );
+        }
         let Some(put) = put.with_context(|| format!("writing {key} to {}", self.url))? else {
             return Ok(None);
         };

@@ -147,3 +147,12 @@ async fn a_verified_object_that_moves_to_an_archive_tier_is_uploaded_again() {
         assert_eq!(store.require(key).await.unwrap(), "one");
     }
 }
+
+#[tokio::test]
+async fn a_locked_object_in_an_archive_tier_fails_with_the_remedy() {
+    let (bucket, store) = open(false);
+    store.put("c/tlog/0", "one".into()).await.unwrap();
+    bucket.cold.lock().unwrap().insert("c/tlog/0".into());
+    let error = store.put("c/tlog/0", "one".into()).await.unwrap_err();
+    assert!(error.to_string().contains("new path"), "{error}");
+}
