@@ -1,5 +1,7 @@
 //! A backup that reports success can be restored, whatever is damaged in the node or in the store.
 
+mod destinations;
+
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -489,34 +491,4 @@ async fn a_store_of_an_earlier_release_is_shared_with_it_until_the_upgrade_and_c
         }
         assert_eq!(site.restore("$WORK/full").await["log_root"], full["log_root"]);
     }
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow: backup"]
-async fn an_empty_mount_point_fails_the_backup_with_an_alarm_until_it_is_marked_as_new() {
-    let site = Site::start(1).await;
-    let wait_for_alarm = async |wanted: bool| {
-        eventually("the alarm follows the backup", async || {
-            let listed = site.run("alarm ls").await.json();
-            let mut alarms = listed["alarms"].as_array().into_iter().flatten();
-            let is_active = alarms.any(|one| one["name"] == "backup:node:1" && one["returned_at_ms"].is_null());
-            (is_active == wanted).then_some(()).ok_or(listed.to_string())
-        })
-        .await;
-    };
-    let packaged = "cluster backup --data-dir $DATA --to $STORE --without-replicated-readings";
-    assert_eq!(site.run(packaged).await.good()["with_readings"], true);
-    std::fs::remove_dir_all(site.objects()).unwrap();
-    let refused = site.back_up().await;
-    assert!(
-        refused.code == Some(1) && refused.stderr.contains("mount its disk"),
-        "{refused:?}"
-    );
-    assert!(files(&site.path("store")).is_empty());
-    wait_for_alarm(true).await;
-
-    std::fs::write(site.path("store/portcullis-new-store"), "").unwrap();
-    site.back_up().await.good();
-    wait_for_alarm(false).await;
-    site.assert_restores_whole("$STORE").await;
 }
