@@ -3,7 +3,7 @@
 use portcullis_consensus::View;
 use portcullis_domain::manifest::PartyRole;
 use portcullis_domain::outcome::RefusalReason;
-use portcullis_domain::scan::Scan;
+use portcullis_domain::scan::{FileKind, Scan};
 use portcullis_proto::v1 as pb;
 use portcullis_wire::photo::photo_format;
 use portcullis_wire::reading::encode_strip;
@@ -106,9 +106,7 @@ impl Scans {
                 .map_err(|error| unreadable(&error))?;
             return Err(missing(match deletion(&events).filter(|_| !file.kind.is_personal()) {
                 Some(_) => "the file was deleted by the retention rules",
-                None if file.kind == portcullis_domain::scan::FileKind::Record => {
-                    "the file is lost; run `cluster import`"
-                }
+                None if file.kind == FileKind::Record => "the file is lost; run `cluster import`",
                 None => "the file is lost; submit its record again with `scanner submit`, or run `cluster import`",
             }));
         };
