@@ -13,12 +13,14 @@ use portcullis_proto::internal::v1 as pb;
 use portcullis_proto::internal::v1::link_service_server::LinkService;
 use portcullis_wire::link::{Class, DeviceOpen, Frame, Nack, NackReason, Tell, decode_frame, encode_frame};
 use tokio::sync::mpsc;
+use tokio::time::Interval;
+use tokio::time::error::Elapsed;
 use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::CancellationToken;
 use tonic::{Request, Response, Status, Streaming};
 
 use super::{
-    ACTOR_WINDOW, DEVICE_WINDOW, GREET_EVERY, HELLO_WITHIN, HostSlot, IDLE, Speaker, check_hello, close, credit, hello,
+    ACTOR_WINDOW, DEVICE_WINDOW, GREET_EVERY, HELLO_WITHIN, HostSlot, Speaker, check_hello, close, credit, hello,
 };
 use crate::access::Caller;
 
@@ -26,6 +28,8 @@ use crate::access::Caller;
 const OUTBOX: usize = 1024;
 /// Messages of a lane to one of its devices that may wait here.
 const TO_DEVICE: usize = 64;
+/// A peer whose greeting is two seconds late is gone, and the devices that it relays are detached.
+const IDLE_TIMEOUT: Duration = GREET_EVERY.saturating_add(Duration::from_secs(2));
 
 /// Answers the links that other nodes dial.
 #[derive(Clone)]
@@ -103,14 +107,9 @@ impl Serving {
         let mut greetings = tokio::time::interval(GREET_EVERY);
         greetings.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
-            let next = tokio::select! {
-                next = tokio::time::timeout(IDLE, incoming.message()) => next,
-                _ = greetings.tick() => {
-                    // A full outbox is no silence.
-                    let _ = self.outbox.try_send(Ok(hello(self.me, self.peer)));
-                    continue;
-                }
-            };
+            // A full outbox is no silence.
+            let greet = || drop(self.outbox.try_send(Ok(hello(self.me, self.peer))));
+            let next = receive(incoming.message(), &mut greetings, greet).await;
             let next = match next {
                 Ok(Ok(Some(next))) => next,
                 Ok(Ok(None)) => return,
@@ -249,5 +248,32 @@ impl Serving {
         // Nobody will handle it: its credit goes back at once.
         self.devices.remove(&attachment);
         self.send(credit(Class::Device, 1)).await && self.send(close(attachment, DeviceReason::LaneGaveUp)).await
+    }
+}
+
+/// Waits for the next frame and greets meanwhile.
+async fn receive<F: Future>(frame: F, greetings: &mut Interval, mut greet: impl FnMut()) -> Result<F::Output, Elapsed> {
+    let mut frame = std::pin::pin!(tokio::time::timeout(IDLE_TIMEOUT, frame));
+    loop {
+        tokio::select! {
+            frame = &mut frame => return frame,
+            _ = greetings.tick() => greet(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::{interval, sleep};
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn sending_greetings_does_not_extend_the_idle_timeout() {
+        let (mut greetings, mut sent) = (interval(GREET_EVERY), 0);
+        let late = receive(sleep(2 * GREET_EVERY), &mut greetings, || sent += 1).await;
+        assert!(late.is_err());
+        assert_eq!(sent, 2);
+        receive(sleep(GREET_EVERY), &mut greetings, || ()).await.unwrap();
     }
 }

@@ -172,7 +172,7 @@ pub(super) fn serve(
         .max_concurrent_streams(Some(1024))
         .http2_max_pending_accept_reset_streams(Some(64))
         .http2_keepalive_interval(Some(Duration::from_secs(2)))
-        // A ping waits behind a download. Failover relies on heartbeats and on the pings of clients, not on this.
+        // A ping waits behind a download. Failover, devices and links between nodes have shorter timeouts of their own.
         .http2_keepalive_timeout(Some(Duration::from_secs(30)))
         .initial_stream_window_size(Some(8 << 20))
         .initial_connection_window_size(Some(32 << 20))
