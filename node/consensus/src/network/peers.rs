@@ -246,7 +246,8 @@ pub fn tuned(address: &str) -> Endpoint {
         .http2_keep_alive_interval(Duration::from_secs(2))
         .keep_alive_timeout(Duration::from_secs(2))
         .keep_alive_while_idle(true)
-        .initial_stream_window_size(256 << 10)
+        // Drains in 4 s at 2 Mbit/s, well within the timeout of a call that waits behind it.
+        .initial_stream_window_size(1 << 20)
         .initial_connection_window_size(32 << 20)
 }
 
