@@ -1,10 +1,14 @@
 //! Reading any part of the decision log: what this replica lacks is fetched first.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::catch_up::fetch::Fetcher;
 use crate::decision_log::{FoundLeaves, Leaves};
 use crate::errors::ReadError;
+
+/// How long a read waits for a bundle while no data arrives.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Up to `max` entries from number `from` on: see [`Consensus::entries`](crate::Consensus::entries).
 pub(crate) async fn read_entries(fetcher: &Fetcher, from: u64, max: usize) -> Result<Leaves, ReadError> {
@@ -26,7 +30,9 @@ pub(crate) async fn read_entries(fetcher: &Fetcher, from: u64, max: usize) -> Re
             FoundLeaves::Here(leaves) => return Ok(leaves),
             FoundLeaves::InMissingBundle(bundle) => bundle,
         };
-        let fetched = fetcher.bundles(bundle..bundle + 1).await;
+        let fetch = fetcher.bundles(bundle..bundle + 1);
+        let fetched = fetcher.bundle_activity.timeout(IDLE_TIMEOUT, fetch).await;
+        let fetched = fetched.unwrap_or_else(|_| Err("the request timed out".to_owned()));
         fetched.map_err(|detail| ReadError::NotHere { entry: from, detail })?;
     }
 }

@@ -49,6 +49,7 @@ pub(crate) struct Fetcher {
     pub(crate) replica: Arc<Replica>,
     /// Held during a download of bundles, so that several readers do not fetch the same one.
     pub(crate) bundle_download: Arc<Mutex<()>>,
+    pub(crate) bundle_activity: Activity,
 }
 
 impl Fetcher {
@@ -100,7 +101,11 @@ impl Fetcher {
     /// Gets bundles in a row from the first node that has any of them, checks them and keeps them. Ok when at least one was
     /// kept, or the first has arrived meanwhile.
     pub(crate) async fn bundles(&self, wanted: Range<u64>) -> Result<Kept, String> {
-        let _download = self.bundle_download.lock().await;
+        // Goes on without the lock if its holder has stalled, such as a stream that its client does not read.
+        let _download = self
+            .bundle_activity
+            .timeout(PATIENCE, self.bundle_download.lock())
+            .await;
         let present = wanted
             .clone()
             .find(|number| self.replica.decision_log.bundles.holds(*number));
@@ -130,7 +135,7 @@ impl Fetcher {
             first: wanted.start,
             count: u32::try_from(wanted.end - wanted.start).unwrap_or(u32::MAX),
         };
-        let (activity, start) = (Activity::default(), Instant::now());
+        let (activity, start) = (&self.bundle_activity, Instant::now());
         let request = activity.track(self.peers.request(node, request));
         let pieces = match activity.timeout(PATIENCE, client.get_bundles(request)).await {
             Ok(Ok(response)) => response.into_inner(),
@@ -140,7 +145,7 @@ impl Fetcher {
         let (batches, arrived) = mpsc::channel(1);
         let mut kept = Kept::default();
         // Receiving ends when keeping fails, because nobody takes the batches any more.
-        let receiving = receive(pieces, &activity, wanted, batches);
+        let receiving = receive(pieces, activity, wanted, batches);
         let (received, stored) = tokio::join!(receiving, self.keep(arrived, &mut kept));
         kept.elapsed = start.elapsed();
         (kept, stored.and(received))
@@ -329,7 +334,37 @@ fn refusals(said: Vec<String>) -> String {
 
 #[cfg(test)]
 mod tests {
+    use futures::FutureExt as _;
+    use portcullis_domain::id::ClusterId;
+
     use super::*;
+    use crate::decision_log::bundle::LEAVES;
+    use crate::{Consensus, Settings, tcp_connector};
+
+    #[tokio::test]
+    async fn a_fetch_shares_the_result_of_another_unless_that_stalls() {
+        let folder = tempfile::tempdir().unwrap();
+        let settings = Settings::new(folder.path(), ClusterId([9; 16]), 1, Arc::new(|| None));
+        let node = Consensus::open(settings, tcp_connector()).await.unwrap();
+        let fetcher = node.fetcher();
+        let other = fetcher.bundle_download.lock().await;
+        let mut waiting = Box::pin(fetcher.bundles(0..1));
+        assert!(waiting.as_mut().now_or_never().is_none());
+        let bundle = Bundle::of(0, &vec![Bytes::from_static(b"leaf"); LEAVES as usize]);
+        fetcher.replica.decision_log.bundles.write(&[bundle]).unwrap();
+        drop(other);
+        // There is no other node, so a request would fail.
+        assert_eq!(waiting.await.unwrap().bundles, 0);
+
+        let _stalled = fetcher.bundle_download.lock().await;
+        let mut waiting = Box::pin(fetcher.bundles(1..2));
+        assert!(waiting.as_mut().now_or_never().is_none());
+        tokio::time::pause();
+        tokio::time::advance(2 * PATIENCE).await;
+        tokio::time::resume();
+        assert!(tokio::time::timeout(PATIENCE, waiting).await.unwrap().is_err());
+        node.shutdown().await;
+    }
 
     #[test]
     fn the_range_of_a_call_follows_the_speed_of_the_last() {

@@ -290,7 +290,7 @@ impl Consensus {
         &self.inner.peers
     }
 
-    fn fetcher(&self) -> &Fetcher {
+    pub(crate) fn fetcher(&self) -> &Fetcher {
         &self.inner.fetcher
     }
 
@@ -298,7 +298,7 @@ impl Consensus {
         &self.inner.index
     }
 
-    fn readings(&self) -> &Readings {
+    pub(crate) fn readings(&self) -> &Readings {
         &self.inner.readings
     }
 

@@ -105,6 +105,7 @@ pub(super) async fn open(settings: Settings, connector: Connector) -> Result<Con
     );
     let fetcher = Fetcher {
         bundle_download: Arc::default(),
+        bundle_activity: portcullis_transfer::Activity::default(),
         peers: peers.clone(),
         raft: raft.clone(),
         replica: Arc::clone(&replica),

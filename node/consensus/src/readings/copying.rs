@@ -260,7 +260,7 @@ impl Readings {
     }
 
     /// Copies some of what is missing. False if nothing came of it.
-    async fn copy_some(&self, progress: &mut Progress, standby: bool) -> bool {
+    pub(super) async fn copy_some(&self, progress: &mut Progress, standby: bool) -> bool {
         if progress.missing.is_empty() || !self.has_room().await {
             return false;
         }

@@ -108,7 +108,36 @@ impl Repairs {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
+    use bytes::Bytes;
+    use portcullis_domain::id::{ClusterId, NodeId};
+    use portcullis_domain::replica_placement::Layout;
+
     use super::*;
+    use crate::{Consensus, Settings, blob_key, tcp_connector};
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_reading_that_has_arrived_meanwhile_is_neither_repaired_nor_fetched() {
+        let folder = tempfile::tempdir().unwrap();
+        let settings = Settings::new(folder.path(), ClusterId([9; 16]), 1, Arc::new(|| None));
+        let node = Consensus::open(settings, tcp_connector()).await.unwrap();
+        let (readings, content) = (node.readings(), Bytes::from_static(b"scan"));
+        let (case, arrived, absent) = (InspectionNo(1), blob_key(&content), Digest([2; 32]));
+        readings.repairs().found = [(arrived, case), (absent, case)].into();
+        readings.keep_here(vec![(arrived, content)]).await.unwrap();
+
+        let mut progress = Progress::default().with(Layout::without_zones(vec![NodeId(1)]));
+        readings.queue_repairs(&mut progress).await;
+        assert_eq!(progress.missing, [(case, absent)]);
+
+        // Without other nodes, every reading that is requested counts as lost.
+        progress.missing.push_back((case, arrived));
+        Box::pin(readings.copy_some(&mut progress, false)).await;
+        assert!(progress.missing.is_empty());
+        assert_eq!(Vec::from_iter(readings.lost().keys().copied()), [absent]);
+        node.shutdown().await;
+    }
 
     #[test]
     fn a_reading_that_copying_has_yet_to_reach_or_fetch_is_not_damage() {
