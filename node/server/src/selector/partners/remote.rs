@@ -8,16 +8,17 @@ use portcullis_config::PartnerSection;
 use portcullis_identity::{Files, NameRule, Visitor};
 use portcullis_proto::v1::sharing_service_client::SharingServiceClient;
 use portcullis_sharing::{IDENTIFIERS_MAX, TAG_BYTES};
+use portcullis_transfer::{Activity, PacedChannel};
 use tokio::time::timeout;
-use tonic::transport::{Channel, Endpoint, Uri};
+use tonic::transport::{Endpoint, Uri};
 use tonic::{Response, Status};
 
 const CONNECT: Duration = Duration::from_secs(3);
-/// Long enough for the largest edition at 5 Mbit/s. Keep-alive pings notice a dead connection sooner.
+/// How long a call may make no progress. Keep-alive pings notice a dead connection sooner.
 const CALL: Duration = Duration::from_secs(30);
 const PING: Duration = Duration::from_secs(5);
 
-pub(super) type Client = SharingServiceClient<Channel>;
+pub(super) type Client = SharingServiceClient<PacedChannel>;
 
 /// Reads the certificate files and connects.
 pub(super) async fn connect(section: &PartnerSection, address: &str, data_dir: &Path) -> Result<Client, String> {
@@ -39,12 +40,15 @@ pub(super) async fn connect(section: &PartnerSection, address: &str, data_dir: &
     };
     let channel = timeout(CONNECT, Box::pin(connecting)).await;
     let channel = channel.map_err(|_| "the connection timed out")?.map_err(chain)?;
-    Ok(Client::new(channel).max_decoding_message_size(IDENTIFIERS_MAX * TAG_BYTES + 1024))
+    Ok(Client::new(PacedChannel::new(channel)).max_decoding_message_size(IDENTIFIERS_MAX * TAG_BYTES + 1024))
 }
 
-/// One call, with a timeout.
-pub(super) async fn call<T>(call: impl Future<Output = Result<Response<T>, Status>>) -> Result<T, Status> {
-    let response = timeout(CALL, Box::pin(call)).await;
+/// One call, which times out on silence.
+pub(super) async fn call<T>(
+    activity: &Activity,
+    call: impl Future<Output = Result<Response<T>, Status>>,
+) -> Result<T, Status> {
+    let response = activity.timeout(CALL, call).await;
     let response = response.map_err(|_| Status::deadline_exceeded("the call timed out"))?;
     response.map(Response::into_inner)
 }

@@ -12,6 +12,7 @@ use portcullis_domain::id::Digest;
 use portcullis_domain::outcome::RefusalReason;
 use portcullis_proto::v1 as pb;
 use portcullis_sharing::{BATCH_MAX, Error, Query, VerifiedEdition};
+use portcullis_transfer::Activity;
 use portcullis_wire::status::WriteAnswer;
 use tokio::time::{Instant, sleep, timeout_at};
 use tonic::{Code, Status};
@@ -110,7 +111,11 @@ impl Session {
             share: self.link.partner.share.to_string(),
             known_edition: known.clone().unwrap_or_default().into(),
         };
-        let response = remote::call(client.get_edition(request)).await.map_err(refused)?;
+        let activity = Activity::default();
+        let request = activity.track(tonic::Request::new(request));
+        let response = remote::call(&activity, client.get_edition(request))
+            .await
+            .map_err(refused)?;
         if known.as_deref() != Some(&response.edition[..]) {
             let pinned = &self.link.partner.key;
             let verify = || VerifiedEdition::new(pinned, &response.edition, &response.tags, &response.signature);
@@ -136,7 +141,9 @@ impl Session {
             edition: public.to_vec().into(),
             blinded: query.blinded().to_vec().into(),
         };
-        match remote::call(client.evaluate_blinded(request)).await {
+        let activity = Activity::default();
+        let request = activity.track(tonic::Request::new(request));
+        match remote::call(&activity, client.evaluate_blinded(request)).await {
             Ok(response) => block_in_place(|| query.finish(edition, &response.evaluated, &response.proof))
                 .map(Some)
                 .map_err(unverified),
