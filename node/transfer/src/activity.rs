@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
+use tokio::task::coop::unconstrained;
 use tokio::time::{Instant, Sleep, sleep};
 use tonic::{Request, Status};
 
@@ -75,7 +76,8 @@ impl<F: Future> Future for IdleTimeout<F> {
             return Poll::Ready(Ok(output));
         }
         loop {
-            ready!(this.timer.as_mut().poll(cx));
+            // The future may have used up the task's budget, which must not disable the timer.
+            ready!(Pin::new(&mut unconstrained(this.timer.as_mut())).poll(cx));
             match this.activity.latest().map(|latest| latest + this.limit) {
                 Some(deadline) if deadline > this.timer.deadline() => this.timer.as_mut().reset(deadline),
                 _ => return Poll::Ready(Err(Stalled)),
@@ -87,6 +89,20 @@ impl<F: Future> Future for IdleTimeout<F> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn a_future_that_is_always_busy_times_out() {
+        let busy = async {
+            let start = Instant::now();
+            while start.elapsed() < Duration::from_secs(20) {
+                tokio::task::coop::consume_budget().await;
+            }
+        };
+        assert_eq!(
+            Activity::default().timeout(Duration::from_millis(1), busy).await,
+            Err(Stalled)
+        );
+    }
 
     #[tokio::test(start_paused = true)]
     async fn the_timeout_counts_from_the_latest_progress() {
