@@ -185,8 +185,12 @@ async fn a_vanished_folder_and_a_dead_gateway_raise_an_alarm_unless_the_lane_is_
     fs::rename(&away, &site.folder).unwrap();
     wait_for_state(&port, "ok").await;
 
-    wait_for_alarm(&port, "scanner:north", None).await;
     gateway.kill().await.unwrap();
+    let killed = std::time::Instant::now();
+    wait_for_alarm(&port, "scanner:north", None).await;
+    // The heartbeat stays valid for longer than one wait may take.
+    let is_due = async || (killed.elapsed().as_secs() >= 30).then_some(()).ok_or(String::new());
+    eventually("half of the heartbeat's validity has passed", is_due).await;
     wait_for_state(&port, "gateway_silent").await;
     wait_for_alarm(&port, "scanner:north", Some("has stopped reporting")).await;
 

@@ -29,7 +29,7 @@ const IDLE_WINDOW: Duration = Duration::from_secs(28);
 const WARM_UP: Duration = Duration::from_secs(5);
 const POLL_TIMEOUT: Duration = Duration::from_secs(90);
 /// The longest wait for the case, and for the alarms.
-const RESULT_TIMEOUT: Duration = Duration::from_secs(45);
+const RESULT_TIMEOUT: Duration = Duration::from_secs(75);
 /// A directory with the newest file, so that every poll of any release opens it once.
 const MARKER: &str = "latest";
 

@@ -19,7 +19,7 @@ use crate::sensing::scan::PassTiming;
 const DEADLINE_MS: u64 = 5 * 60 * 1000;
 /// A gateway that is catching up extends the deadline to at most this.
 const EXTENDED_DEADLINE_MS: u64 = 30 * 60 * 1000;
-/// The least time that a gateway gets to deliver a record, beyond its scanner's offset and window.
+/// The time that a gateway without heartbeats gets to deliver a record, beyond its scanner's offset and window.
 const DELIVERY_MS: u64 = 60_000;
 
 /// A container's latest drive-through.
@@ -185,7 +185,7 @@ impl Ledger {
     fn wait_ms(&self, scanner: &Scanner, pass: LatestPass, until_deadline: bool, now: Timestamp) -> u64 {
         let PassTiming { offset_ms, window_ms } = scanner.timing();
         let usual_ms =
-            offset_ms.max(0).unsigned_abs() + window_ms + scanner.heartbeat_validity_ms().unwrap_or(0).max(DELIVERY_MS);
+            offset_ms.max(0).unsigned_abs() + window_ms + scanner.heartbeat_validity_ms().unwrap_or(DELIVERY_MS);
         let is_working = self.scanner_state(scanner, now) == ScannerState::Ok;
         let is_behind = scanner
             .delivered_until()

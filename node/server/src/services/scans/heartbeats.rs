@@ -16,7 +16,7 @@ use crate::access::methods::SUBMITTERS;
 use crate::services::{Asked, Gateway, Viewed};
 
 /// A gateway counts as silent after this long without a replicated heartbeat. Long enough for a failover or a restart of the gateway.
-const HEARTBEAT_VALIDITY: Duration = Duration::from_secs(25);
+const HEARTBEAT_VALIDITY: Duration = Duration::from_secs(60);
 
 #[tonic::async_trait]
 impl ScannerGatewayService for Gateway {
