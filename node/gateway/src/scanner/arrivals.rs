@@ -1,6 +1,7 @@
 //! Decides which of the files that a poll found are new, rather than known, moved, or older than the gateway's first start.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, UNIX_EPOCH};
 
 use portcullis_command::failure::Failure;
 use portcullis_wire::scan::FILE_BYTES_MAX;
@@ -32,10 +33,13 @@ pub(super) fn classify<'a>(
     let (since_ms, is_complete) = (journal.since_ms, journal.has_listed(scanner));
     let (mut new, mut old, mut moved) = (Vec::new(), Vec::new(), Vec::new());
     for (entry, arrived_ms) in unknown {
-        // Once the journal has the whole archive, an early time may just be a slow clock, unless the directory that brought the file
-        // shows that the clock is right.
-        let trusts_time = !is_complete || arrived_ms.is_some_and(|at| at >= since_ms);
+        // Once the journal has the whole archive, an early time may just be a slow clock, unless the file came inside an old
+        // directory whose move shows that the clock is right.
+        let trusts_time =
+            !is_complete || (arrived_ms.is_some_and(|at| at >= since_ms) && is_in_old_directory(entry, since_ms));
         match journal.progress_by_alias(entry) {
+            // A device without a clock gives every file the same early time.
+            Some(1..) if entry.has_coarse_time() && entry.modified_ms < since_ms => new.push(entry),
             Some(progress) => moved.push((entry, progress)),
             None if trusts_time && entry.changed_ms.max(entry.written_ms) < since_ms => old.push((entry, 0)),
             None => new.push(entry),
@@ -47,10 +51,20 @@ pub(super) fn classify<'a>(
     Ok((new, at_start + old.len()))
 }
 
-/// Removes the files that only share their name, size and time with a delivered one, as uncompressed images can.
+/// Moving a directory keeps its modification time, but writing a file into it does not.
+fn is_in_old_directory(entry: &Entry, since_ms: u64) -> bool {
+    let modified = entry
+        .path
+        .parent()
+        .and_then(|path| path.metadata().ok()?.modified().ok());
+    modified.is_some_and(|at| at < UNIX_EPOCH + Duration::from_millis(since_ms))
+}
+
+/// Removes the files that only share their name, size and time with a known one, as uncompressed images can.
 fn take_lookalikes<'a>(moved: &mut Vec<(&'a Entry, u64)>, listing: &Listing, journal: &Journal) -> Vec<&'a Entry> {
-    let delivered = moved.iter().filter(|(_, progress)| *progress > 0);
-    let times = BTreeSet::from_iter(delivered.map(|(entry, _)| entry.modified_ms));
+    let is_doubtful = |entry: &Entry, progress: u64| progress > 0 || entry.has_coarse_time();
+    let doubtful = moved.iter().filter(|(entry, progress)| is_doubtful(entry, *progress));
+    let times = BTreeSet::from_iter(doubtful.map(|(entry, _)| entry.modified_ms));
     if times.is_empty() {
         return Vec::new();
     }
@@ -64,7 +78,7 @@ fn take_lookalikes<'a>(moved: &mut Vec<(&'a Entry, u64)>, listing: &Listing, jou
         original.is_some_and(|original| content(original).is_none_or(|bytes| Some(bytes) != content(entry)))
     };
     moved
-        .extract_if(.., |(entry, progress)| *progress > 0 && differs(entry))
+        .extract_if(.., |(entry, progress)| is_doubtful(entry, *progress) && differs(entry))
         .map(|(entry, _)| entry)
         .collect()
 }

@@ -7,6 +7,14 @@ const DELAY_MAX_MS: u64 = 60_000;
 /// A smaller lag may come from a client's cache.
 const LAG_MIN_MS: u64 = 10 * 60_000;
 
+/// The largest difference between two time zones.
+const ZONES_APART_MS: u64 = 26 * 3_600_000;
+
+/// Whether a file of the first listing may be dated by its arrival. An archive with times in the future must not pass for today's scans.
+pub(super) fn may_be_fresh(ctime_s: i64, now_ms: u64) -> bool {
+    ctime_s.saturating_mul(1000).abs_diff(now_ms.cast_signed()) <= ZONES_APART_MS
+}
+
 #[derive(Debug, Default)]
 pub(super) struct ServerClock {
     lag_ms: u64,
@@ -50,6 +58,12 @@ impl ServerClock {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_file_that_changed_days_from_now_is_not_fresh() {
+        let fresh = [0, 99, 101, 200].map(|hours| may_be_fresh(hours * 3600, 100 * 3_600_000));
+        assert_eq!(fresh, [false, true, true, false]);
+    }
 
     #[test]
     fn a_slow_clock_is_corrected_but_an_old_copy_or_an_outage_is_not() {

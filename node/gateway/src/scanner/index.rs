@@ -16,7 +16,8 @@ use portcullis_command::failure::Failure;
 use portcullis_command::{files, time};
 use portcullis_scans::record::matches;
 
-use super::clock::ServerClock;
+use super::clock::{ServerClock, may_be_fresh};
+use super::groups::may_start_scan;
 use super::listing::{Entry, Listing, ancestors, changed_ms, split};
 use super::skipped::is_skipped;
 use crate::state::at;
@@ -36,6 +37,8 @@ const NAMES_PER_POLL: usize = 2000;
 const OPEN_COST: usize = 40;
 /// A changed directory is read again after this long, because a second change may have got the same time. FAT rounds to 2 s.
 const TIME_RESOLUTION: Duration = Duration::from_secs(3);
+/// After an old file was overwritten, the scanner is assumed to reuse names for this long.
+const REUSE_PERIOD: Duration = Duration::from_secs(3600);
 
 #[derive(Debug, Default)]
 pub(super) struct Index {
@@ -54,6 +57,7 @@ pub(super) struct Index {
     recent_files: [VecDeque<String>; 2],
     recent_directories: VecDeque<String>,
     sweeps: Sweeps,
+    coverage: Coverage,
     poll: usize,
     changes: Changes,
 }
@@ -73,7 +77,9 @@ struct Directory {
     /// Each with its inode, and the last poll that found it.
     names: HashMap<OsString, (u64, usize)>,
     times: [i64; 4],
+    device: u64,
     checked_at: Instant,
+    read_at: Instant,
     read_in_poll: usize,
     read_again_at: Option<Instant>,
 }
@@ -87,6 +93,18 @@ struct Sweeps {
     failures: String,
     /// Names that were read ahead of the budget, because a directory is read in one piece.
     names_ahead: usize,
+}
+
+/// How far the sweeps are behind.
+#[derive(Debug, Default)]
+struct Coverage {
+    /// The devices on which a directory's time was seen to change.
+    timed_devices: BTreeSet<u64>,
+    /// Every name that existed at this time has been found.
+    names_at: Option<Instant>,
+    /// The starts of the latest polls that together examined every file.
+    file_sweep: VecDeque<Instant>,
+    overwritten_at: Option<Instant>,
 }
 
 fn times(directory: &Metadata) -> [i64; 4] {
@@ -132,7 +150,9 @@ impl Directory {
             path,
             names: HashMap::new(),
             times: times(metadata),
+            device: metadata.dev(),
             checked_at: Instant::now(),
+            read_at: Instant::now(),
             read_in_poll: 0,
             read_again_at: Some(Instant::now() + TIME_RESOLUTION),
         }
@@ -140,7 +160,7 @@ impl Directory {
 
     /// Adds new and replaced names to `added`, also if it then fails, and returns the removed ones.
     fn read(&mut self, poll: usize, added: &mut Vec<OsString>) -> std::io::Result<Vec<OsString>> {
-        self.read_in_poll = poll;
+        (self.read_in_poll, self.read_at) = (poll, Instant::now());
         self.read_again_at.take_if(|at| *at <= Instant::now());
         for entry in fs::read_dir(&self.path)? {
             let entry = entry?;
@@ -177,6 +197,7 @@ impl Index {
             self.changes.is_first = true;
         }
         self.poll += 1;
+        let began = Instant::now();
         self.check_directory("", &metadata, true);
         if let Some((_, failure)) = self.failures.get("") {
             return Err(failure.clone());
@@ -193,7 +214,36 @@ impl Index {
             );
         }
         self.note_recent();
+        self.note_coverage(began);
         Ok(std::mem::take(&mut self.changes))
+    }
+
+    /// Every new file from before this time has been found. So has every overwritten one, if the scanner is known to reuse names.
+    pub(super) fn complete_at(&self) -> Option<Instant> {
+        let coverage = &self.coverage;
+        if coverage.overwritten_at.is_some_and(|at| at.elapsed() < REUSE_PERIOD) {
+            return coverage.names_at.min(coverage.file_sweep.front().copied());
+        }
+        coverage.names_at
+    }
+
+    fn note_coverage(&mut self, began: Instant) {
+        let coverage = &mut self.coverage;
+        coverage.file_sweep.push_back(began);
+        while coverage.file_sweep.len() > 1 + self.listing.by_name().len() / FILES_PER_POLL {
+            coverage.file_sweep.pop_front();
+        }
+        if (self.poll - 1).is_multiple_of(1 + self.directories.len() / NAMES_PER_POLL) {
+            let known_at = self.directories.values().map(|directory| {
+                let may_be_rounded = directory.read_again_at.is_some() && directory.times[1] == 0;
+                if coverage.timed_devices.contains(&directory.device) && !may_be_rounded {
+                    directory.read_at.max(directory.checked_at)
+                } else {
+                    directory.read_at
+                }
+            });
+            coverage.names_at = known_at.min();
+        }
     }
 
     pub(super) fn failure(&self) -> Option<Failure> {
@@ -249,12 +299,7 @@ impl Index {
     }
 
     fn poll_files(&mut self, watched: &Listing) {
-        let mut due = BTreeSet::from_iter(next_keys(
-            self.listing.by_name(),
-            &mut self.sweeps.files,
-            FILES_PER_POLL,
-        ));
-        due.extend(next_keys(&self.failures, &mut self.sweeps.failures, RETRIES_PER_POLL));
+        let mut due = BTreeSet::from_iter(next_keys(&self.failures, &mut self.sweeps.failures, RETRIES_PER_POLL));
         due.extend(
             self.recent_files
                 .iter()
@@ -262,7 +307,19 @@ impl Index {
                 .chain(watched.by_name().keys())
                 .cloned(),
         );
-        for name in due {
+        let mut swept = next_keys(self.listing.by_name(), &mut self.sweeps.files, FILES_PER_POLL);
+        swept.retain(|name| !due.contains(name));
+        self.examine_known(due);
+        let found = self.changes.files.len();
+        self.examine_known(swept);
+        let mut overwritten = self.changes.files[found..].iter();
+        if overwritten.any(|(name, _)| self.listing.get(name).is_some_and(may_start_scan)) {
+            self.coverage.overwritten_at = Some(Instant::now());
+        }
+    }
+
+    fn examine_known(&mut self, names: impl IntoIterator<Item = String>) {
+        for name in names {
             let listed = self.listing.get(&name).map(|entry| &entry.path);
             if let Some(path) = listed.or(self.failures.get(&name).map(|(path, _)| path)).cloned() {
                 self.examine(name.trim_end_matches('/'), path, None);
@@ -297,7 +354,9 @@ impl Index {
             return;
         }
         let (now, has_changed) = (Instant::now(), directory.times != times(metadata));
-        if has_changed {
+        let is_same_device = std::mem::replace(&mut directory.device, metadata.dev()) == metadata.dev();
+        if has_changed && is_same_device {
+            self.coverage.timed_devices.insert(directory.device);
             self.clock
                 .observe(changed_ms(metadata), now - directory.checked_at, time::now());
             directory.read_again_at = Some(now + TIME_RESOLUTION);
@@ -354,7 +413,9 @@ impl Index {
                 if self.listing.get(name).is_none_or(|entry| !entry.is_current(&file)) {
                     self.remove_tree(name);
                     let mut entry = Entry::new(path, name.to_owned(), &file);
-                    entry.written_ms = self.clock.correct(entry.modified_ms, time::now());
+                    if !self.changes.is_first || may_be_fresh(file.ctime(), time::now()) {
+                        entry.written_ms = self.clock.correct(entry.modified_ms, time::now());
+                    }
                     self.listing.insert(entry);
                     self.changes.files.push((name.to_owned(), arrived_ms));
                 }
@@ -420,59 +481,4 @@ impl Index {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn poll(index: &mut Index, folder: &Path) -> usize {
-        index.refresh(folder, 9, &[], &Listing::default()).unwrap().files.len()
-    }
-
-    #[test]
-    fn bounded_polls_find_every_change_even_if_directory_times_never_change() {
-        for directories in [1, 300] {
-            let (root, mut index) = (tempfile::tempdir().unwrap(), Index::default());
-            let path = |nth: usize| root.path().join(format!("{}/{nth}.png", nth % directories));
-            for nth in 0..2500 {
-                fs::create_dir_all(path(nth).parent().unwrap()).unwrap();
-                fs::write(path(nth), "").unwrap();
-            }
-            assert_eq!([(); 2].map(|()| poll(&mut index, root.path())), [2500, 0]);
-            (0..2600).for_each(|nth| fs::write(path(nth), "rewritten or new").unwrap());
-            (0..100).for_each(|nth| fs::remove_file(path(nth)).unwrap());
-            for directory in index.directories.values_mut() {
-                (directory.times, directory.read_again_at) = (times(&directory.path.metadata().unwrap()), None);
-            }
-            let found = [(); 10].map(|()| poll(&mut index, root.path()));
-            assert!(
-                found.iter().all(|count| *count <= FILES_PER_POLL + RECENT_FILES + 100),
-                "{found:?}"
-            );
-            assert_eq!(
-                (found.iter().sum::<usize>(), index.listing.by_name().len()),
-                (2500, 2500)
-            );
-        }
-    }
-
-    #[test]
-    fn a_name_can_change_from_a_directory_to_a_link_to_a_file() {
-        let (root, mut index) = (tempfile::tempdir().unwrap(), Index::default());
-        let mut state = || {
-            poll(&mut index, root.path());
-            (
-                keys_below(index.listing.by_name(), "").join(" "),
-                index.failure().is_some(),
-            )
-        };
-        let path = root.path().join("a");
-        fs::create_dir(&path).unwrap();
-        fs::write(path.join("b"), "").unwrap();
-        assert_eq!(state(), ("a/b".to_owned(), false));
-        fs::rename(&path, root.path().join(".away")).unwrap();
-        std::os::unix::fs::symlink(".away", &path).unwrap();
-        assert_eq!(state(), (String::new(), true));
-        fs::remove_file(&path).unwrap();
-        fs::write(&path, "").unwrap();
-        assert_eq!(state(), ("a".to_owned(), false));
-    }
-}
+mod tests;

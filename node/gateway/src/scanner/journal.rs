@@ -36,7 +36,7 @@ pub(super) struct Journal {
     done: BTreeMap<Stamp, u64>,
     /// The same by keys that survive a move. Also holds [`BLANK`] and the [`listed_marker`].
     aliases: BTreeMap<Stamp, u64>,
-    /// How often a restore has removed entries since it was opened.
+    /// Grows whenever the cluster is restored or replaced, even if that removes no entry.
     pub(super) rollbacks: u64,
 }
 
@@ -117,11 +117,12 @@ impl Journal {
             if self.cluster == Stamp::default() {
                 self.reach_back_to_restore(registration);
             }
+            let has_changed = self.cluster != Stamp::default() || registration.restored_until_ms.is_some();
             self.cluster = from_fn(|at| digest[at]);
             self.done.retain(|_, at| *at < progress(registration.restored_until_ms));
             self.aliases
                 .retain(|_, at| *at < progress(registration.restored_until_ms));
-            self.rollbacks += u64::from(self.done.len() < before);
+            self.rollbacks += u64::from(has_changed || self.done.len() < before);
             self.rewrite()?;
         }
         Ok(before - self.done.len())
@@ -150,6 +151,11 @@ impl Journal {
         self.done.extend(old.map(|entry| (entry.stamp, 0)));
         self.rewrite()?;
         Ok(self.done.len())
+    }
+
+    /// Whether it has never seen the folder, not even empty.
+    pub(super) fn is_unused(&self) -> bool {
+        self.aliases.len() == 1 && self.aliases.contains_key(&BLANK)
     }
 
     pub(super) fn has_listed(&self, scanner: &Scanner) -> bool {

@@ -95,6 +95,11 @@ impl Entry {
         self.size == file.len() && self.modified == (file.mtime(), file.mtime_nsec())
     }
 
+    /// Whether its time has no fraction of a second, so that another file may well share it.
+    pub(super) fn has_coarse_time(&self) -> bool {
+        self.modified.1 == 0
+    }
+
     /// Identifies it in any directory, except one that assigns it to another container.
     pub(super) fn alias(&self) -> Stamp {
         let ((seconds, nanos), numbers) = (self.modified, numbers_in_path(&self.name).join(" "));

@@ -9,6 +9,7 @@ use portcullis_command::failure::Failure;
 use portcullis_command::files;
 use serde::{Deserialize, Serialize};
 
+use super::skipped::is_skipped;
 use crate::state::{at, read_if_present, replace};
 
 /// Where a folder is stored. Device numbers are left out, because they change with each mount.
@@ -17,17 +18,23 @@ struct Location {
     /// As configured.
     folder: String,
     mount_point: String,
+    /// The readable shares that are mounted inside the folder.
+    inner_mounts: Vec<PathBuf>,
     inode: u64,
     has_files: bool,
 }
 
 impl Location {
-    fn of(folder: &Path, has_files: bool) -> io::Result<Self> {
+    fn of(folder: &Path, ignore: &[String], has_files: bool) -> io::Result<Self> {
         let (real, metadata) = (folder.canonicalize()?, folder.metadata()?);
         let on_device = real
             .ancestors()
             .take_while(|path| path.metadata().is_ok_and(|above| above.dev() == metadata.dev()));
+        let table = fs::read("/proc/self/mounts").unwrap_or_default();
+        let mut inner_mounts = mounts_inside(&String::from_utf8_lossy(&table), &real, ignore);
+        inner_mounts.retain(|point| fs::read_dir(point).is_ok());
         Ok(Self {
+            inner_mounts,
             folder: folder.display().to_string(),
             mount_point: on_device.last().unwrap_or(&real).display().to_string(),
             inode: metadata.ino(),
@@ -40,16 +47,35 @@ impl Location {
         if self.mount_point != before.mount_point && Path::new(&before.mount_point).starts_with(&self.mount_point) {
             return Some(format!("{} is no longer mounted", before.mount_point));
         }
+        if let Some(point) = before
+            .inner_mounts
+            .iter()
+            .find(|point| !self.inner_mounts.contains(point))
+        {
+            return Some(format!("{} is no longer mounted", point.display()));
+        }
         (before.has_files && !self.has_files && self.inode != before.inode)
             .then(|| "all its files have vanished".to_owned())
     }
 }
 
-/// The mount points at or above `folder`, from a table in the format of fstab(5).
-fn mount_points(table: &str, folder: &Path) -> Vec<PathBuf> {
+/// The mount points of a table in the format of fstab(5).
+fn parse_table(table: &str) -> impl Iterator<Item = PathBuf> {
     let rows = table.lines().filter(|line| !line.trim_start().starts_with('#'));
-    let points = rows.filter_map(|row| Some(PathBuf::from(row.split_whitespace().nth(1)?.replace("\\040", " "))));
-    points
+    rows.filter_map(|row| Some(PathBuf::from(row.split_whitespace().nth(1)?.replace("\\040", " "))))
+}
+
+/// The mount points below `folder`, except skipped ones, such as snapshots that are mounted on demand.
+fn mounts_inside(table: &str, folder: &Path, ignore: &[String]) -> Vec<PathBuf> {
+    let is_listed = |path: &Path| path.iter().all(|name| !is_skipped(&name.to_string_lossy(), ignore));
+    parse_table(table)
+        .filter(|point| point.as_path() != folder && point.strip_prefix(folder).is_ok_and(is_listed))
+        .collect()
+}
+
+/// The mount points at or above `folder`.
+fn mount_points(table: &str, folder: &Path) -> Vec<PathBuf> {
+    parse_table(table)
         .filter(|point| point.parent().is_some() && folder.starts_with(point))
         .collect()
 }
@@ -64,8 +90,14 @@ fn missing_mount(folder: &Path) -> Option<PathBuf> {
 /// Fails if the folder is not the one that `state_file` describes, and otherwise updates that file.
 ///
 /// `had_files` stands in for the file in the state directory of a release that did not write it.
-pub(super) fn check(folder: &Path, state_file: &Path, has_files: bool, had_files: bool) -> Result<(), Failure> {
-    let now = at(folder, "examine the directory", Location::of(folder, has_files))?;
+pub(super) fn check(
+    folder: &Path,
+    ignore: &[String],
+    state_file: &Path,
+    has_files: bool,
+    had_files: bool,
+) -> Result<(), Failure> {
+    let now = at(folder, "examine the directory", Location::of(folder, ignore, has_files))?;
     let stored = read_if_present(state_file)?.and_then(|bytes| serde_json::from_slice::<Location>(&bytes).ok());
     match stored.filter(|before| before.folder == now.folder) {
         Some(before) if before == now => return Ok(()),
@@ -110,6 +142,7 @@ mod tests {
         let on = |mount_point: &str, has_files| Location {
             folder: "/srv/scans".to_owned(),
             mount_point: mount_point.to_owned(),
+            inner_mounts: Vec::new(),
             inode: 2,
             has_files,
         };
@@ -118,6 +151,23 @@ mod tests {
             assert_eq!(local.fault_since(&share).unwrap(), "/srv/scans is no longer mounted");
             assert_eq!(share.fault_since(&local), None);
         }
+    }
+
+    #[test]
+    fn a_share_inside_the_folder_must_stay_mounted_but_a_snapshot_need_not() {
+        let with = |table: &str| Location {
+            folder: "/scans".to_owned(),
+            mount_point: "/".to_owned(),
+            inner_mounts: mounts_inside(table, Path::new("/scans"), &[]),
+            inode: 2,
+            has_files: true,
+        };
+        let before = with("a /scans/north nfs\nb /scans/north/.zfs/1 nfs\nc /other nfs");
+        assert_eq!(with("a /scans/north nfs").fault_since(&before), None);
+        assert_eq!(
+            with("").fault_since(&before).unwrap(),
+            "/scans/north is no longer mounted"
+        );
     }
 
     #[test]

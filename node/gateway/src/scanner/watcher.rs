@@ -59,7 +59,7 @@ struct Folder {
     is_unmounted: bool,
     parsed: Parsed,
     logs: Logs,
-    /// The start of the latest listing in which every directory and log could be read.
+    /// Everything that the folder had at this time has been found, and every log could be read.
     listed_at: Option<Instant>,
     /// The scans that are not in the journal, by the stamps of their files.
     pending: BTreeMap<Vec<Stamp>, Pending>,
@@ -165,7 +165,7 @@ impl Folder {
         }
         let (name, folder) = (&scanner.name, &scanner.folder);
         let changes = self.index.refresh(folder, DEPTH_MAX, &scanner.ignore, &self.watched)?;
-        let listing = &self.index.listing;
+        let (listing, is_first_start) = (&self.index.listing, self.journal.is_unused());
         let (new, old) = match arrivals::classify(&changes, listing, &mut self.journal, scanner) {
             Ok(classified) => classified,
             Err(failure) => {
@@ -186,7 +186,8 @@ impl Folder {
             remark(format!(
                 "{name}: {old} files in {folder} are from before {since} and are left out; `scanner submit` sends them."
             ));
-            self.unread_to_report += if changes.is_first { 0 } else { old };
+            // Later, they may be new scans from a slow clock.
+            self.unread_to_report += if is_first_start { 0 } else { old };
         }
         if let Some(failure) = self.index.too_deep.take() {
             remark(format!("{name}: {failure}"));
@@ -197,6 +198,7 @@ impl Folder {
         }
         let mounted = mount::check(
             folder,
+            &scanner.ignore,
             &self.journal.mount_file(),
             has_files,
             self.journal.has_only_legacy_rows(),
@@ -257,7 +259,7 @@ impl Folder {
         }
         self.prune_watched(&groups);
         if unlisted.is_none() {
-            self.listed_at = Some(began);
+            self.listed_at = self.index.complete_at().map(|at| at.min(began));
             self.logs.retire(&mut self.journal, now)?;
             self.journal
                 .forget_deleted(&self.index.listing, &self.logs.record_stamps())?;

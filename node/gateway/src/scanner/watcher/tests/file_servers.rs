@@ -118,6 +118,50 @@ fn an_archive_that_is_mounted_after_the_first_start_is_left_out() {
     site.look();
     site.mount();
     assert_eq!(site.take(), NOTHING);
+    assert_eq!(site.folder.unread_to_report, 1);
+}
+
+#[test]
+fn scans_that_all_have_one_name_size_and_time_are_new_even_if_the_earlier_ones_are_deleted() {
+    let mut site = Site::new("", time::now() - DAY_MS);
+    let scan = |site: &mut Site, directory: &str| {
+        let name = format!("{directory}/image.tif");
+        site.write(&name, directory, 0);
+        fs::File::open(site.scanner.folder.join(name))
+            .unwrap()
+            .set_modified(UNIX_EPOCH)
+            .unwrap();
+        site.take()
+    };
+    assert_eq!(scan(&mut site, "1"), NOTHING);
+    assert_eq!(scan(&mut site, "2"), ["2/image.tif"]);
+    site.rename("1", ".1");
+    site.rename("2", ".2");
+    assert_eq!(scan(&mut site, "3"), ["3/image.tif"]);
+}
+
+#[test]
+fn a_scan_with_early_times_in_a_newly_written_directory_is_new() {
+    let since_ms = time::now() + DAY_MS;
+    let mut site = Site::new("", since_ms);
+    site.look();
+    site.write("today/a.png", "a", DAY_MS);
+    let directory = fs::File::open(site.scanner.folder.join("today")).unwrap();
+    directory
+        .set_modified(UNIX_EPOCH + Duration::from_millis(since_ms + DAY_MS))
+        .unwrap();
+    assert_eq!(site.take(), ["today/a.png"]);
+}
+
+#[test]
+fn a_restore_that_loses_no_file_still_needs_a_new_listing() {
+    let mut site = Site::new("", 0);
+    site.look();
+    site.cluster.cluster_id = "restored".to_owned();
+    assert_eq!(site.folder.journal.follow(&site.cluster).unwrap(), 0);
+    assert_eq!(site.folder.backlog(Instant::now(), 0), None);
+    site.look();
+    assert!(site.folder.backlog(Instant::now(), 0).is_some());
 }
 
 #[test]

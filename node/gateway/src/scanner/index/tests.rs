@@ -1,0 +1,62 @@
+
+use super::*;
+
+fn poll(index: &mut Index, folder: &Path) -> usize {
+    index.refresh(folder, 9, &[], &Listing::default()).unwrap().files.len()
+}
+
+#[test]
+fn bounded_polls_find_every_change_even_if_directory_times_never_change() {
+    for directories in [1, 300] {
+        let (root, mut index) = (tempfile::tempdir().unwrap(), Index::default());
+        let path = |nth: usize| root.path().join(format!("{}/{nth}.png", nth % directories));
+        for nth in 0..2500 {
+            fs::create_dir_all(path(nth).parent().unwrap()).unwrap();
+            fs::write(path(nth), "").unwrap();
+        }
+        assert_eq!([(); 2].map(|()| poll(&mut index, root.path())), [2500, 0]);
+        (0..2600).for_each(|nth| fs::write(path(nth), "rewritten or new").unwrap());
+        (0..100).for_each(|nth| fs::remove_file(path(nth)).unwrap());
+        for directory in index.directories.values_mut() {
+            (directory.times, directory.read_again_at) = (times(&directory.path.metadata().unwrap()), None);
+        }
+        let (written_at, mut total) = (Instant::now(), 0);
+        let found = [(); 10].map(|()| {
+            let count = poll(&mut index, root.path());
+            total += count;
+            assert!(total == 2500 || index.complete_at().unwrap() < written_at, "{total}");
+            count
+        });
+        assert!(index.complete_at().unwrap() > written_at);
+        assert!(
+            found.iter().all(|count| *count <= FILES_PER_POLL + RECENT_FILES + 100),
+            "{found:?}"
+        );
+        assert_eq!(
+            (found.iter().sum::<usize>(), index.listing.by_name().len()),
+            (2500, 2500)
+        );
+    }
+}
+
+#[test]
+fn a_name_can_change_from_a_directory_to_a_link_to_a_file() {
+    let (root, mut index) = (tempfile::tempdir().unwrap(), Index::default());
+    let mut state = || {
+        poll(&mut index, root.path());
+        (
+            keys_below(index.listing.by_name(), "").join(" "),
+            index.failure().is_some(),
+        )
+    };
+    let path = root.path().join("a");
+    fs::create_dir(&path).unwrap();
+    fs::write(path.join("b"), "").unwrap();
+    assert_eq!(state(), ("a/b".to_owned(), false));
+    fs::rename(&path, root.path().join(".away")).unwrap();
+    std::os::unix::fs::symlink(".away", &path).unwrap();
+    assert_eq!(state(), (String::new(), true));
+    fs::remove_file(&path).unwrap();
+    fs::write(&path, "").unwrap();
+    assert_eq!(state(), ("a".to_owned(), false));
+}
