@@ -16,7 +16,7 @@ use portcullis_domain::outcome::{Outcome, Refusal, RefusalReason};
 use portcullis_domain::placement::ActorKey;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::task::JoinSet;
-use tracing::{debug, error, info, info_span, trace};
+use tracing::{debug, error, info_span, trace};
 
 use crate::block_in_place::block_in_place;
 use crate::command_stream::{CommandStream, PermanentFailure, Resolution};
@@ -278,7 +278,7 @@ impl<B: ActorBehaviour> Actor for ActorRunner<B> {
         match result {
             Ok(()) => Ok(()),
             Err(ExitReason::Fenced) => {
-                span.in_scope(|| info!("fenced: the placement has ended"));
+                span.in_scope(|| debug!("fenced: the placement has ended"));
                 myself.stop(Some("fenced".to_owned()));
                 Ok(())
             }

@@ -15,7 +15,7 @@ use portcullis_domain::ledger::Ledger;
 use portcullis_domain::message::{Steer, ToDevice};
 use portcullis_domain::version::Version;
 use tokio::time::Instant;
-use tracing::{debug, info, warn};
+use tracing::{debug, warn};
 
 use super::{LaneActor, LaneCommandTag, LaneMessage};
 use crate::algorithms::evaluate;
@@ -196,7 +196,7 @@ impl LaneActor {
             );
             return;
         };
-        info!(inspection = %steer.inspection, sample = sample.0, "evidence is sufficient, stopping");
+        debug!(inspection = %steer.inspection, sample = sample.0, "evidence is sufficient, stopping");
         let running: Vec<DeviceId> = pass
             .sessions
             .iter()

@@ -113,7 +113,7 @@ fn simulate(cli: &Cli) -> anyhow::Result<bool> {
     let places = Places::default();
     let layer = places
         .clone()
-        .with_filter(filter_fn(Places::counts).with_max_level_hint(Level::INFO));
+        .with_filter(filter_fn(Places::counts).with_max_level_hint(Level::DEBUG));
     let trace = cli.trace.as_ref().map(|path| {
         let file = std::fs::File::create(path).with_context(|| format!("--trace: writing {}", path.display()))?;
         let layer = tracing_subscriber::fmt::layer()

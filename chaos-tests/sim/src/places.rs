@@ -46,7 +46,13 @@ impl Places {
     pub(crate) fn counts(line: &Metadata<'_>) -> bool {
         let target = line.target();
         let of_a_node = target.starts_with("portcullis") && !target.starts_with("portcullis_sim");
-        line.is_event() && *line.level() <= Level::INFO && of_a_node
+        // Actors log their placement and each container's steps at debug level.
+        let level = if target.starts_with("portcullis_actors") {
+            Level::DEBUG
+        } else {
+            Level::INFO
+        };
+        line.is_event() && *line.level() <= level && of_a_node
     }
 
     /// How often each place was reached so far.
