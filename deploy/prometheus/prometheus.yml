@@ -17,10 +17,12 @@ scrape_configs:
     #   key_file: system-prometheus.pem
     #   ca_file: system-prometheus.pem
 
-  # A gateway serves metrics, without TLS, at the address that `metrics` has in its file. Remove the job of one that you do not run.
+  # Under systemd, the gateways serve metrics on loopback, without TLS. For another address, set `metrics` in their files.
+  # List exactly the gateways that you run: each listed one that does not respond raises an alert.
   - job_name: portcullis-scanner
     static_configs:
-      - targets: ["127.0.0.1:7411"]
+      - targets: ["127.0.0.1:7491"]
   - job_name: portcullis-edi
     static_configs:
-      - targets: ["127.0.0.1:7412"]
+      # With a document folder or EDI partners, enter "127.0.0.1:7492".
+      - targets: []

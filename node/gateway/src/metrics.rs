@@ -6,10 +6,13 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use portcullis_command::failure::{Exit, Failure};
+use portcullis_command::output::remark;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpListener;
 use tokio::time::{sleep, timeout};
 
+/// Set by the systemd units, which run only one gateway of each kind on a machine.
+const DEFAULT_VARIABLE: &str = "DEFAULT_METRICS_ADDRESS";
 /// Scrapes are answered one after the other, so one that stalls is cut off.
 const SCRAPE_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -27,14 +30,30 @@ pub(crate) fn write_metric(text: &mut String, name: &str, help: &str, series: im
     }
 }
 
-/// Listens on the address of the setting `metrics`, if it is set.
+/// Listens on the address of the setting `metrics`, or else on the service's default address, if any.
 pub(crate) async fn listen(address: Option<SocketAddr>) -> Result<Option<TcpListener>, Failure> {
-    let Some(address) = address else { return Ok(None) };
+    let Some(address) = address else {
+        return Ok(match std::env::var(DEFAULT_VARIABLE).unwrap_or_default().as_str() {
+            "" => None,
+            default => listen_or_warn(default).await,
+        });
+    };
     TcpListener::bind(address).await.map(Some).map_err(|error| {
         Failure::new(Exit::Error, format!("cannot listen on {address}: {error}"))
             .field("metrics")
             .next("choose a free port on an address of this machine")
     })
+}
+
+/// A port that the operator never chose must not keep scans and holds from being delivered.
+async fn listen_or_warn(address: &str) -> Option<TcpListener> {
+    let listener = TcpListener::bind(address).await;
+    if let Err(error) = &listener {
+        remark(format!(
+            "warning: cannot serve metrics on {address} ({DEFAULT_VARIABLE}): {error}; set `metrics` to a free address"
+        ));
+    }
+    listener.ok()
 }
 
 /// Responds to every request with the metrics. Never returns.
@@ -59,5 +78,18 @@ pub(crate) async fn serve(listener: Option<TcpListener>, text: impl Fn() -> Stri
             stream.write_all(response.as_bytes()).await
         };
         let _ = timeout(SCRAPE_TIMEOUT, respond).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_port_in_use_is_an_error_only_if_it_was_configured() {
+        let listener = listen_or_warn("127.0.0.1:0").await.unwrap();
+        let taken = listener.local_addr().unwrap();
+        assert!(listen_or_warn(&taken.to_string()).await.is_none());
+        assert!(listen(Some(taken)).await.is_err());
     }
 }

@@ -77,8 +77,8 @@ impl Prometheus {
                 r#"["127.0.0.1:7401", "127.0.0.1:7402", "127.0.0.1:7403"]"#,
                 &format!("{nodes:?}"),
             )
-            .replace(r#"["127.0.0.1:7411"]"#, &format!("{scanner_gateways:?}"))
-            .replace(r#"["127.0.0.1:7412"]"#, &format!("{edi_gateways:?}"));
+            .replace("targets: []", &format!("targets: {edi_gateways:?}"))
+            .replace(r#"["127.0.0.1:7491"]"#, &format!("{scanner_gateways:?}"));
         let rules = std::fs::read_to_string(deploy("prometheus/alerts.yml")).unwrap();
         let at_once = rules.lines().map(|line| match line.trim_start().starts_with("for:") {
             true => "        for: 0s",

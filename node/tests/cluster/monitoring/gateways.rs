@@ -51,8 +51,14 @@ impl Site {
     /// Starts a gateway, and returns the address of its metrics.
     fn gateway(&self, kind: &str, option: &str, settings: &str) -> (Child, String) {
         let (address, file) = (free_port().unwrap().to_string(), self.path(&format!("{kind}.toml")));
-        fs::write(&file, format!("metrics = {address:?}\nsettle_ms = 0\n{settings}")).unwrap();
+        // One gateway gets the address from its file, and the other as from its systemd unit.
+        let (setting, default) = match kind {
+            "edi" => (format!("metrics = {address:?}"), "127.0.0.1:0"),
+            _ => (String::new(), address.as_str()),
+        };
+        fs::write(&file, format!("{setting}\nsettle_ms = 0\n{settings}")).unwrap();
         let child = program()
+            .env("DEFAULT_METRICS_ADDRESS", default)
             .args([kind, "run", "--endpoint", &self.cluster.endpoint(1), option])
             .arg(file)
             .stdout(std::process::Stdio::null())
