@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 
 use portcullis_domain::event::{Event, Leaf};
 use portcullis_domain::id::{EntryNo, InspectionNo};
+use portcullis_domain::image_review::ImageVerdict;
 use portcullis_domain::inspection::{Inspection, Stage};
 use portcullis_domain::ledger::Ledger;
 use portcullis_domain::policy::Tier;
@@ -53,7 +54,11 @@ impl Traces {
     pub(crate) fn has_trace(&self, case: &Inspection) -> bool {
         // A portal's quiet record without a number is routine: it only waits for its join.
         let is_unexpected = case.is_unannounced() && (!case.is_unidentified() || case.stage == Stage::UnderReview);
+        // A trace outlives the suspicion that started it, which an officer or a rescan may have cleared.
+        let mut verdicts = case.image_reviews.iter().filter_map(|review| review.outcome);
         let is_clear = case.suspicion() == Tier::Release
+            && case.adjudications.is_empty()
+            && verdicts.all(|verdict| verdict == ImageVerdict::Clear)
             && case
                 .conclusion
                 .as_ref()
@@ -116,10 +121,12 @@ mod tests {
     use std::sync::Arc;
 
     use portcullis_config::PortClock;
+    use portcullis_domain::adjudication::Ruling;
     use portcullis_domain::event::Actor;
     use portcullis_domain::finding::{Finding, FindingCode};
     use portcullis_domain::fusion::Verdict;
     use portcullis_domain::id::{CommandNo, Digest, LaneId, SampleNo, Timestamp};
+    use portcullis_domain::image_review::{ImageSource, ReviewGround, ReviewTask};
     use portcullis_domain::manifest::Manifest;
     use portcullis_domain::scan::{Analysis, Origin, Scan, Setup};
     use portcullis_domain::scans::ScanResult;
@@ -136,6 +143,14 @@ mod tests {
         no: InspectionNo,
         course: Vec<(EntryNo, Leaf)>,
         origins: Origins,
+    }
+
+    fn sampling(releases_percent: u8) -> Traces {
+        Traces {
+            cluster: build::CLUSTER,
+            clock: PortClock::REAL,
+            releases_percent,
+        }
     }
 
     fn scan(id: u8) -> Arc<Scan> {
@@ -228,11 +243,7 @@ mod tests {
         }
 
         fn spans(&self, releases_percent: u8) -> Vec<Span> {
-            let traces = Traces {
-                cluster: build::CLUSTER,
-                clock: PortClock::REAL,
-                releases_percent,
-            };
+            let traces = sampling(releases_percent);
             let spans = traces.new_spans(&self.course, &self.origins, &Homes::new(), &self.driver.ledger);
             assert!(
                 spans
@@ -283,5 +294,63 @@ mod tests {
         );
         let join = visit.spans(100).remove(3);
         assert_eq!((join.end - join.begin, join.links.len()), (1_000_000_000, 1));
+    }
+
+    #[test]
+    fn an_analysts_suspicion_starts_a_trace_with_the_wait_for_the_verdict() {
+        let mut visit = Visit::new();
+        visit.receive(1).record(1, Tier::Release);
+        visit.push(Event::ImageReviewOpened {
+            inspection: visit.no,
+            equipment: CONTAINER.parse().unwrap(),
+            task: Arc::new(ReviewTask {
+                terminal: None,
+                source: ImageSource::Scan(scan(1).id),
+                image: Digest::of(b"image"),
+                views: Vec::new(),
+                ground: ReviewGround::All,
+                inherited: Vec::new(),
+            }),
+            revokes: false,
+        });
+        let review = visit.course.last().unwrap().0;
+        visit.push(Event::ImageReviewSettled {
+            inspection: visit.no,
+            equipment: CONTAINER.parse().unwrap(),
+            review,
+            outcome: Some(ImageVerdict::Suspicious),
+            stage: Some(Stage::UnderReview),
+        });
+        assert_eq!(visit.names(0)[4..], ["verdict", "read the image", "instruct"]);
+        let reading = visit.spans(0).remove(5);
+        assert_eq!(reading.end - reading.begin, 1_000_000_000);
+        assert!(
+            reading
+                .about
+                .contains(&("portcullis.image_verdict", "suspicious".to_owned()))
+        );
+    }
+
+    #[test]
+    fn a_case_keeps_its_trace_after_an_officer_clears_the_suspicion() {
+        let mut visit = Visit::new();
+        visit.receive(1).record(1, Tier::Review);
+        visit.push(Event::Adjudicated {
+            inspection: visit.no,
+            equipment: CONTAINER.parse().unwrap(),
+            ruling: Ruling::Release,
+            reason: "asked Brenholm".to_owned(),
+        });
+        // A ruling needs a principal, which the announcement has.
+        let officer = visit.course[0].1.actor.clone();
+        visit.course[3].1.actor = officer;
+        assert_eq!(visit.names(0), ["instruct"]);
+        let (entry, leaf) = visit.course.remove(0);
+        let mut case = open(entry, leaf).unwrap();
+        for (entry, leaf) in visit.course {
+            advance(&mut case, entry, leaf);
+        }
+        assert_eq!(case.suspicion(), Tier::Release);
+        assert!(sampling(0).has_trace(&case));
     }
 }
