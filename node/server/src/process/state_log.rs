@@ -234,4 +234,22 @@ mod tests {
         assert_eq!(alarm_changes(Some(&cleared), None), ["closed"]);
         assert_eq!(alarm_name(&AlarmKey::Account("ana".parse().unwrap())), "account");
     }
+
+    #[test]
+    fn a_freeze_is_logged_when_it_begins_after_a_restart_and_when_it_ends() {
+        let running = LedgerDriver::at(Version::V6).ledger.clone();
+        let frozen = running.detached();
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let subscriber = tracing_subscriber::fmt().with_writer(file.reopen().unwrap()).finish();
+        tracing::subscriber::with_default(subscriber, || {
+            log_summary(&running);
+            log_changes(&running, &frozen);
+            log_changes(&frozen, &frozen);
+            log_summary(&frozen);
+            log_changes(&frozen, &running);
+        });
+        let log = std::fs::read_to_string(file.path()).unwrap();
+        let counts = ["are frozen", "no longer frozen"].map(|text| log.matches(text).count());
+        assert_eq!(counts, [2, 1], "{log}");
+    }
 }

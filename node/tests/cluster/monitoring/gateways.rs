@@ -14,6 +14,7 @@ use crate::support::{Cluster, Finished, Node, eventually, free_port, program};
 
 const ANNOUNCED: &str = "MSKU1234565";
 const UNANNOUNCED: &str = "CBHU6192031";
+const CORRECTED: &str = "CSQU3054383";
 
 /// One node with the scanner `north` on lane 3.
 struct Site {
@@ -209,6 +210,21 @@ async fn unannounced_and_revoking_scans_are_traced_and_the_log_has_only_new_chan
         })
         .await;
     }
+    site.run(&format!("scanner identify {UNANNOUNCED} {CORRECTED}"))
+        .await
+        .good();
+    eventually("the assigned record brings its first analysis", async || {
+        let case = site.case(CORRECTED).await?;
+        let spans = steps(
+            &fs::read_to_string(&exported).unwrap(),
+            case["trace_id"].as_str().ok_or("no trace")?,
+        );
+        let count = |name: &str| spans.iter().filter(|(span, _)| span.contains(name)).count();
+        (count("upload") == 1 && count("analyse") > count("verdict") && count("instruct") > 0)
+            .then_some(())
+            .ok_or(format!("{spans:?}"))
+    })
+    .await;
     let exported = fs::read_to_string(&exported).unwrap();
     assert!(
         exported
