@@ -121,12 +121,12 @@ mod tests {
     use std::sync::Arc;
 
     use portcullis_config::PortClock;
-    use portcullis_domain::adjudication::Ruling;
     use portcullis_domain::event::Actor;
     use portcullis_domain::finding::{Finding, FindingCode};
     use portcullis_domain::fusion::Verdict;
     use portcullis_domain::id::{CommandNo, Digest, LaneId, SampleNo, Timestamp};
     use portcullis_domain::image_review::{ImageSource, ReviewGround, ReviewTask};
+    use portcullis_domain::inspection::Ruling;
     use portcullis_domain::manifest::Manifest;
     use portcullis_domain::scan::{Analysis, Origin, Scan, Setup};
     use portcullis_domain::scans::ScanResult;
