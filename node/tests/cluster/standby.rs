@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use crate::certified::run;
 use crate::monitoring::get;
-use crate::support::{Cluster, Finished, Node, announce, concluded, eventually, full_lane, portcullis};
+use crate::support::{Cluster, Finished, Node, announce, concluded, eventually, full_lane, portcullis, test_data};
 
 const KEPT: &str = "Yarrowden";
 const ERASED: &str = "Brenholm";
@@ -211,5 +211,45 @@ async fn the_site_loss_drill_releases_no_stopped_container_and_meets_its_objecti
     assert!(
         count("containers_stopped") >= 10 && count("containers_released") >= 40,
         "{report}"
+    );
+}
+
+/// Runs the drill on real scans. It fails at the first step that has the wrong outcome.
+async fn drill_with_scans(flag: &str) -> Option<Value> {
+    let scans = format!("--scans={}", test_data("site loss")?.join("scans/images").display());
+    portcullis_test_support::take_all_cluster_slots();
+    let command = ["drill", "site-loss", "--containers=30", &scans, flag];
+    let report = portcullis(&command, Duration::from_secs(300)).await.good();
+    assert_eq!(report["released_wrongly"], json!([]), "{report}");
+    let counts = ["stopped", "released", "images_identical", "images_listed_as_lost"]
+        .map(|name| report["scans"][name].as_array().unwrap().len());
+    assert_eq!(counts, [3, 4, 7, 1], "{report}");
+    Some(report)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: site-loss"]
+async fn stops_and_real_scans_survive_a_site_loss_over_a_slow_link() {
+    if let Some(report) = drill_with_scans("--bandwidth=2").await {
+        assert_eq!(report["link_bandwidth_mbit"], 2.0);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: site-loss"]
+async fn stops_and_real_scans_survive_the_restore_of_a_single_machine() {
+    if let Some(report) = drill_with_scans("--single-machine").await {
+        assert_eq!(report["link_bytes_to_standby"], 0);
+    }
+}
+
+#[tokio::test]
+#[ignore = "slow: site-loss"]
+async fn the_site_loss_drill_refuses_a_directory_without_scans() {
+    let dir = tempfile::tempdir().unwrap();
+    let refused = run(&["drill", "site-loss", "--scans", dir.path().to_str().unwrap()]).await;
+    assert!(
+        refused.code == Some(2) && refused.stderr.contains("at least 8"),
+        "{refused:?}"
     );
 }

@@ -1,12 +1,13 @@
 //! `portcullis drill site-loss`.
 
+use std::path::PathBuf;
 use std::time::Duration;
 
 use portcullis_client::signal::asked_to_stop;
 use portcullis_local::link::parse_bandwidth;
 use serde_json::json;
 
-use crate::drill::site_loss::{self, RECOVERY_POINT_MAX_MS, RECOVERY_TIME_MAX_MS, Report};
+use crate::drill::site_loss::{self, Images, Options, RECOVERY_POINT_MAX_MS, RECOVERY_TIME_MAX_MS, Report};
 use crate::duration::format_duration;
 use crate::failure::{Exit, Failure};
 use crate::layout::Layout;
@@ -24,14 +25,27 @@ pub struct SiteLossArgs {
     /// Containers to announce before the site is lost, 20 to 10000, at up to 50 a second.
     #[arg(long, value_name = "N", default_value_t = 200, value_parser = clap::value_parser!(u32).range(20..=10_000))]
     containers: u32,
+    /// Add a scanner gateway and two analysts, with eight of this directory's X-ray images (JPEG, PNG or TIFF).
+    #[arg(long, value_name = "DIR")]
+    scans: Option<PathBuf>,
+    /// Lose a single machine and restore its backup, instead of promoting a standby.
+    #[arg(long, conflicts_with_all = ["delay_ms", "bandwidth"])]
+    single_machine: bool,
 }
 
 pub(super) async fn run(output: &mut Output, args: &SiteLossArgs) -> Result<Exit, Failure> {
+    let images = args.scans.as_deref().map(Images::read).transpose();
+    let images = images.map_err(|error| Failure::usage("--scans", format!("{error:#}")))?;
     let dir = tempfile::Builder::new().prefix("portcullis-site-loss-").tempdir();
     let dir = dir.map_err(|error| Failure::new(Exit::Error, error.to_string()).field("TMPDIR"))?;
-    let delay = Duration::from_millis(args.delay_ms);
+    let options = Options {
+        delay: Duration::from_millis(if args.single_machine { 0 } else { args.delay_ms }),
+        bandwidth: args.bandwidth,
+        containers: args.containers as usize,
+        single_machine: args.single_machine,
+    };
     let result = tokio::select! {
-        result = site_loss::run(dir.path(), delay, args.bandwidth, args.containers as usize) => result,
+        result = Box::pin(site_loss::run(dir.path(), options, images)) => result,
         () = asked_to_stop() => return Err(Failure::new(Exit::DrillAborted, "The drill was interrupted")),
     };
     let passed = result.as_ref().is_ok_and(Report::passed);
@@ -52,7 +66,7 @@ fn text(report: &Report, verdict: &str, layout: Layout) -> String {
         true => "none".to_owned(),
         false => report.released_wrongly.join(", "),
     };
-    layout.facts(&[
+    let mut facts = vec![
         ("verdict", verdict.to_owned()),
         (
             "recovery point",
@@ -62,7 +76,7 @@ fn text(report: &Report, verdict: &str, layout: Layout) -> String {
         (
             "writes lost",
             format!(
-                "{} of {} before the link failed, and {} after",
+                "{} of {} before the cut-off, and {} after",
                 report.writes_lost, report.writes, report.writes_after_link_failure
             ),
         ),
@@ -81,5 +95,15 @@ fn text(report: &Report, verdict: &str, layout: Layout) -> String {
             ),
         ),
         ("wrong releases", wrong),
-    ])
+    ];
+    if let Some(scans) = &report.scans {
+        let (stopped, released) = (scans.stopped.len(), scans.released.len());
+        let (identical, lost) = (scans.images_identical.len(), scans.images_listed_as_lost.len());
+        facts.push(("scanned", format!("{stopped} stopped, {released} released")));
+        facts.push((
+            "images",
+            format!("{identical} identical, {lost} destroyed and listed as lost"),
+        ));
+    }
+    layout.facts(&facts)
 }

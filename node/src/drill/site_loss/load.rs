@@ -9,6 +9,9 @@ use anyhow::Context as _;
 use futures::future::select_all;
 use portcullis_client::nodes::Nodes;
 use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::evidence::Modality;
+use portcullis_domain::finding::FindingCode;
+use portcullis_domain::image_review::ImageReviewPolicy;
 use portcullis_domain::policy::{Policy, SelectionPolicy};
 use portcullis_local::simulated_port::TERMINAL;
 use portcullis_proto::{Call, v1};
@@ -72,12 +75,23 @@ impl Client {
             .map_err(|unanswered| anyhow::anyhow!("{}", unanswered.status.message()))
     }
 
-    /// Activates a policy that releases on documents, so that only holds and the freeze stop a container.
-    pub(super) async fn activate_policy(&self) -> anyhow::Result<()> {
-        let policy = Policy {
+    /// Activates a policy that releases on documents, so that only holds, analysts and the freeze stop a container.
+    pub(super) async fn activate_policy(&self, with_scans: bool) -> anyhow::Result<()> {
+        let mut policy = Policy {
             selection: Some(SelectionPolicy::with_budget(0)),
             ..Policy::first()
         };
+        if with_scans {
+            policy.image_review = Some(ImageReviewPolicy {
+                share_ppm: 1_000_000,
+                ..ImageReviewPolicy::default()
+            });
+            // The outcome must not depend on what the images show.
+            policy.coefficients.retain(|one| one.modality != Modality::Radiography);
+            policy.findings.retain(|rule| rule.code == FindingCode::NeutronAlarm);
+            policy.required.truncate(1);
+            policy.required[0].modality = Modality::Radiography;
+        }
         let request = v1::ActivatePolicyRequest {
             context: Some(context("policy".to_owned())),
             policy: Some(portcullis_wire::policy::encode_policy(&policy)),

@@ -1,6 +1,7 @@
 //! The site-loss drill: loses the main site under load, promotes the standby, and lets the old site return.
 
 mod load;
+mod scans;
 mod sites;
 mod terminal;
 
@@ -11,10 +12,13 @@ use std::time::Duration;
 use anyhow::{Context as _, ensure};
 use portcullis_local::process::Server;
 use portcullis_proto::v1;
+use portcullis_proto::v1::recovery_entry::{Check, State};
 use serde::Serialize;
 use tokio::time::{Instant, sleep};
 
 use self::load::{Client, Numbers, Write};
+pub(crate) use self::scans::Images;
+use self::scans::{ScanReport, Scans};
 use self::sites::Sites;
 use self::terminal::{DETAINED, RELEASED, Terminal};
 use super::ms;
@@ -26,6 +30,15 @@ pub(crate) const RECOVERY_TIME_MAX_MS: u64 = 60_000;
 const STEP_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const OFFICERS: [&str; 2] = ["person-officer-1", "person-officer-2"];
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Options {
+    pub(crate) delay: Duration,
+    pub(crate) bandwidth: Option<f64>,
+    pub(crate) containers: usize,
+    /// One node and its backup take the place of three nodes and a standby.
+    pub(crate) single_machine: bool,
+}
 
 #[derive(Debug, Default, Serialize)]
 pub(crate) struct Report {
@@ -50,6 +63,7 @@ pub(crate) struct Report {
     pub(crate) containers_released: usize,
     /// Released to the terminal despite a hold or the freeze.
     pub(crate) released_wrongly: Vec<String>,
+    pub(crate) scans: Option<ScanReport>,
 }
 
 impl Report {
@@ -67,43 +81,58 @@ struct Drill {
     old: Client,
     new: Client,
     numbers: Numbers,
+    scans: Option<Scans>,
     /// Containers whose announcement reached the standby without its personal record. They may need a review.
     nameless: BTreeSet<String>,
     report: Report,
 }
 
 /// Runs the drill in an empty directory. Fails if a step cannot be completed.
-pub(crate) async fn run(
-    dir: &Path,
-    delay: Duration,
-    bandwidth: Option<f64>,
-    containers: usize,
-) -> anyhow::Result<Report> {
-    remark("Starting three nodes, a standby and an EDI gateway");
-    let sites = Sites::start(dir, delay, bandwidth).await?;
+pub(crate) async fn run(dir: &Path, options: Options, images: Option<Images>) -> anyhow::Result<Report> {
+    remark("Starting the nodes and an EDI gateway");
+    let (sites, numbers) = (Sites::start(dir, options).await?, Numbers::default());
     let mut drill = Drill {
+        scans: images
+            .map(|images| Scans::new(dir, images, &sites, &numbers))
+            .transpose()?,
         old: Client::new(&sites.main_addresses())?,
         new: Client::new(std::slice::from_ref(&sites.standby.address))?,
         sites,
         terminal: Terminal::new(dir),
-        numbers: Numbers::default(),
+        numbers,
         nameless: BTreeSet::new(),
         report: Report {
-            link_delay_ms: ms(delay),
-            link_bandwidth_mbit: bandwidth,
+            link_delay_ms: ms(options.delay),
+            link_bandwidth_mbit: options.bandwidth,
             ..Report::default()
         },
     };
+    drill.old.activate_policy(drill.scans.is_some()).await?;
+    if let Some(scans) = &mut drill.scans {
+        remark("Submitting scans through a scanner gateway");
+        Box::pin(scans.record(&drill.sites, &mut drill.terminal)).await?;
+    }
     remark(format!(
-        "Announcing {containers} containers, then losing the link and the main site"
+        "Announcing {} containers, then losing the main site",
+        options.containers
     ));
-    let link_failed = drill.lose_main_site(containers).await?;
-    remark("Promoting the standby");
+    let link_failed = Box::pin(drill.lose_main_site(options.containers)).await?;
+    remark(if options.single_machine {
+        "Restoring the backup"
+    } else {
+        "Promoting the standby"
+    });
     let log_size = drill.promote(link_failed).await?;
     remark("Placing the lost holds again, and confirming with two officers");
-    drill.reconcile(log_size).await?;
-    remark("Restarting the old site, first without the link");
-    drill.bring_back_old_site().await?;
+    Box::pin(drill.reconcile(log_size)).await?;
+    if let Some(scans) = &drill.scans {
+        remark("Restoring the images, and reading them with two analysts");
+        drill.report.scans = Some(Box::pin(scans.finish(&drill.sites, &drill.new, &mut drill.terminal)).await?);
+    }
+    if !options.single_machine {
+        remark("Restarting the old site, first without the link");
+        drill.bring_back_old_site().await?;
+    }
     drill.finish().await
 }
 
@@ -117,7 +146,6 @@ impl Drill {
             numbers,
             ..
         } = self;
-        old.activate_policy().await?;
         let (released, unknown) = (numbers.next(), numbers.next());
         old.announce(&released).await?;
         terminal.expect(&[&released], RELEASED).await?;
@@ -126,9 +154,7 @@ impl Drill {
                 sleep(POLL_INTERVAL).await;
             }
             let link_failed = Instant::now();
-            sites.link.set_up(false);
-            // On one machine, the nodes would find a way around the link.
-            sites.standby.pause();
+            sites.cut_off().await?;
             old.announce(&unknown).await?;
             old.hold(&released).await?;
             old.hold(&unknown).await?;
@@ -139,6 +165,9 @@ impl Drill {
             result = disaster => result?,
             failed = old.load(numbers) => match failed? {},
         };
+        if let Some(scans) = &mut self.scans {
+            Box::pin(scans.do_lost_work(sites, terminal)).await?;
+        }
         // The load has to end first, or a write that the crash interrupts would fail the drill.
         futures::future::try_join_all(sites.main.iter_mut().map(Server::kill)).await?;
         self.report.link_bytes_to_standby = sites.link.bytes_to_standby();
@@ -151,7 +180,7 @@ impl Drill {
     /// Measures recovery point and time, and returns the size of the log that survived.
     async fn promote(&mut self, link_failed: Instant) -> anyhow::Result<u64> {
         let began = Instant::now();
-        let log_size = self.sites.promote().await?;
+        let log_size = self.sites.take_over().await?;
         self.new.announce(&self.numbers.next()).await?;
         self.report.recovery_time_ms = ms(began.elapsed());
         for container in containers(&self.old, |write| !write.is_hold && !is_lost(write, log_size)) {
@@ -209,12 +238,14 @@ impl Drill {
             let command = format!("recovery report {}", Vec::from_iter(unreported).join(" "));
             sites.command(&sites.standby, OFFICERS[0], &command).await?;
         }
+        if let Some(scans) = &mut self.scans {
+            Box::pin(scans.reconcile(sites, new)).await?;
+        }
         sites.command(&sites.standby, OFFICERS[0], "recovery hold").await?;
+        let confirm = confirm_command(&open_entries(new, |check| matches!(check, Check::Verdict | Check::Exit)).await?);
         for officer in OFFICERS {
             terminal.receive()?;
-            sites
-                .command(&sites.standby, officer, "recovery confirm --reason drill")
-                .await?;
+            sites.command(&sites.standby, officer, &confirm).await?;
         }
         terminal.stopped.remove(&ordinary);
         terminal.expect(&[&ordinary], RELEASED).await
@@ -289,6 +320,18 @@ impl Drill {
             ..self.report
         })
     }
+}
+
+/// The numbers of the recovery's open entries with such a check.
+async fn open_entries(client: &Client, wanted: impl Fn(Check) -> bool) -> anyhow::Result<Vec<String>> {
+    let mut entries = client.ask(&v1::GetRecoveryRequest::default()).await?.entries;
+    entries.retain(|entry| entry.state() == State::Open && wanted(entry.check()));
+    Ok(entries.iter().map(|entry| entry.number.to_string()).collect())
+}
+
+fn confirm_command(accepted: &[String]) -> String {
+    let flag = if accepted.is_empty() { "" } else { " --accept " };
+    format!("recovery confirm --reason drill{flag}{}", accepted.join(","))
 }
 
 fn is_lost(write: &Write, log_size: u64) -> bool {

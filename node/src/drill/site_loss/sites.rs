@@ -1,7 +1,7 @@
-//! The drill's processes: three voters, a standby and an EDI gateway, all with TLS.
+//! The drill's processes: three voters and a standby, or one machine and its replacement, and gateways, all with TLS.
 
 use std::collections::BTreeMap;
-use std::ffi::OsStr;
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -15,23 +15,39 @@ use portcullis_local::process::Server;
 use serde_json::Value;
 use tokio::process::Command;
 
-use super::{STEP_TIMEOUT, terminal};
+use super::{Options, STEP_TIMEOUT, terminal, until};
+use crate::failure::Exit;
 
 const STANDBY: u64 = 4;
+pub(super) const OPERATOR: &str = "person-operator";
+pub(super) const SYSTEM: &str = "system-demo";
+const BACKUP: &str = "cluster backup --data-dir node-1/data --to";
 
 pub(super) struct Sites {
     pub(super) main: Vec<Server>,
+    /// Or the machine that the backup is restored on.
     pub(super) standby: Server,
     /// It lists the main site first, then the standby.
     pub(super) gateway: Server,
     pub(super) link: Link,
     dir: PathBuf,
+    endpoints: String,
+    /// The cluster that the backup becomes, if there is no standby.
+    restored: Option<ClusterId>,
 }
 
 impl Sites {
     /// Starts everything, and waits until the standby has caught up.
-    pub(super) async fn start(dir: &Path, delay: Duration, bandwidth: Option<f64>) -> anyhow::Result<Self> {
-        let addresses = addresses(STANDBY as u32, 0)?;
+    pub(super) async fn start(dir: &Path, options: Options) -> anyhow::Result<Self> {
+        let Options {
+            delay,
+            bandwidth,
+            single_machine,
+            ..
+        } = options;
+        let restored = single_machine.then(|| ClusterId(rand::random()));
+        let mut addresses = addresses(STANDBY as u32, 0)?;
+        addresses.retain(|id, _| !single_machine || [1, STANDBY].contains(id));
         let certificates = Certificates::make(&dir.join("certificates"), addresses.keys().copied())?;
         let mut link = Link::to(addresses[&STANDBY], delay)
             .await
@@ -49,6 +65,11 @@ impl Sites {
             config.raft.heartbeat = Duration::from_millis(100);
             config.raft.election_min = Duration::from_millis(400);
             config.raft.election_max = Duration::from_millis(600);
+            if restored.is_some() && config.node.id.0 == STANDBY {
+                config.cluster.id = restored;
+                config.cluster.peers.retain(|peer| peer.id.0 == STANDBY);
+                return;
+            }
             config.cluster.peers.retain(|peer| peer.id.0 != STANDBY);
             config.node.advertise = proxies.get(&config.node.id.0).copied().map(PeerAddress::from);
             for peer in &mut config.cluster.peers {
@@ -64,31 +85,21 @@ impl Sites {
             }
         })?;
         let endpoints = Vec::from_iter(addresses.values().map(ToString::to_string)).join(",");
-        let mut arguments = Vec::from(["edi", "run", "--endpoint", &endpoints, "--partners"].map(Into::into));
-        arguments.extend([
-            terminal::write_partners(dir)?.into_os_string(),
-            "--identity".into(),
-            identity(dir, "system-demo").into(),
-        ]);
         let mut sites = Self {
             standby: nodes.remove(&STANDBY).context("the standby is not configured")?,
             main: nodes.into_values().collect(),
-            gateway: Server::new(
-                0,
-                String::new(),
-                dir.join("gateway.txt"),
-                std::env::current_exe()?,
-                arguments,
-            ),
+            gateway: gateway(dir, &endpoints, "edi", "--partners", terminal::write_partners(dir)?)?,
             link,
             dir: dir.to_owned(),
+            endpoints,
+            restored,
         };
         sites.main.iter_mut().rev().try_for_each(Server::start)?;
         certificates.grant(&sites.main_addresses()).await?;
-        sites.standby.start()?;
-        sites.link.set_standby_pid(sites.standby.pid());
-        let wait = format!("cluster wait --node {STANDBY}");
-        sites.command(&sites.main[0], "person-operator", &wait).await?;
+        if !single_machine {
+            sites.start_standby()?;
+        }
+        sites.wait_for_standby().await?;
         sites.gateway.start()?;
         Ok(sites)
     }
@@ -97,39 +108,161 @@ impl Sites {
         self.main.iter().map(|node| node.address.clone()).collect()
     }
 
-    /// Runs `cluster promote`, and returns the size of the log that the standby had.
-    pub(super) async fn promote(&self) -> anyhow::Result<u64> {
-        let config = self.dir.join(format!("node-{STANDBY}/node.toml"));
-        let promoted = portcullis("cluster promote --config", config.as_os_str()).await?;
-        promoted["log_size"]
-            .as_u64()
-            .context("`cluster promote` printed no log_size")
+    pub(super) fn scanner_gateway(&self, config: PathBuf) -> anyhow::Result<Server> {
+        gateway(&self.dir, &self.endpoints, "scanner", "--config", config)
     }
 
-    /// Runs a command against a node with somebody's certificate.
+    fn start_standby(&mut self) -> anyhow::Result<()> {
+        self.standby.start()?;
+        self.link.set_standby_pid(self.standby.pid());
+        Ok(())
+    }
+
+    /// Waits until the standby, if there is one, has the log and all readings.
+    pub(super) async fn wait_for_standby(&self) -> anyhow::Result<()> {
+        if self.restored.is_none() {
+            let wait = format!("cluster wait --node {STANDBY}");
+            self.command(&self.main[0], OPERATOR, &wait).await?;
+        }
+        Ok(())
+    }
+
+    /// The standby or full backup will have the readings so far, and no later ones.
+    pub(super) async fn save_off_site_readings(&self) -> anyhow::Result<()> {
+        if self.restored.is_some() {
+            return self.back_up("full-backup").await;
+        }
+        self.wait_for_standby().await?;
+        self.save_readings(STANDBY).await
+    }
+
+    /// The main site's disks will have the readings so far, and no later ones.
+    pub(super) async fn save_old_disks(&self) -> anyhow::Result<()> {
+        for node in &self.main {
+            self.save_readings(node.id).await?;
+        }
+        Ok(())
+    }
+
+    async fn save_readings(&self, node: u64) -> anyhow::Result<()> {
+        let (live, saved) = self.reading_directories(node);
+        // The node may replace a file meanwhile.
+        until(&format!("the readings of node-{node} are copied"), async || {
+            fs::create_dir_all(&saved)?;
+            for entry in fs::read_dir(&live)? {
+                let entry = entry?;
+                fs::copy(entry.path(), saved.join(entry.file_name()))?;
+            }
+            Ok(())
+        })
+        .await
+    }
+
+    /// Where a node has its readings, and where the drill saves them.
+    fn reading_directories(&self, node: u64) -> (PathBuf, PathBuf) {
+        (
+            self.dir.join(format!("node-{node}/data/blobs")),
+            self.dir.join(format!("disk-{node}/blobs")),
+        )
+    }
+
+    async fn back_up(&self, target: &str) -> anyhow::Result<()> {
+        self.command(&self.main[0], SYSTEM, &format!("{BACKUP} {target}"))
+            .await
+            .map(drop)
+    }
+
+    pub(super) async fn import_full_backup(&self) -> anyhow::Result<()> {
+        if self.restored.is_some() {
+            self.command(&self.standby, OPERATOR, "cluster import --from full-backup")
+                .await?;
+        }
+        Ok(())
+    }
+
+    pub(super) async fn import_old_disks(&self) -> anyhow::Result<()> {
+        for node in &self.main {
+            let import = format!("cluster import --from disk-{}", node.id);
+            self.command(&self.standby, OPERATOR, &import).await?;
+        }
+        Ok(())
+    }
+
+    /// Cuts the link, or takes the last backup. Later writes will be lost.
+    pub(super) async fn cut_off(&self) -> anyhow::Result<()> {
+        if self.restored.is_some() {
+            return self.back_up("last-backup --without-readings").await;
+        }
+        self.link.set_up(false);
+        // On one machine, the nodes would find a way around the link.
+        self.standby.pause();
+        Ok(())
+    }
+
+    /// Promotes the standby or restores the last backup, and returns the size of the log that survived.
+    pub(super) async fn take_over(&mut self) -> anyhow::Result<u64> {
+        let (live, saved) = self.reading_directories(STANDBY);
+        if saved.exists() {
+            // Cutting the link between a log entry and its image would be a race, so the later images are removed instead.
+            self.standby.kill().await?;
+            fs::remove_dir_all(&live)?;
+            fs::rename(saved, live)?;
+        }
+        let command = match self.restored {
+            Some(id) => format!("cluster restore --from last-backup --cluster-id {id}"),
+            None => "cluster promote".to_owned(),
+        };
+        let config = self.dir.join(format!("node-{STANDBY}/node.toml"));
+        let printed = portcullis(&self.dir, &format!("{command} --config"), &config).await?;
+        if self.standby.pid().is_none() {
+            self.start_standby()?;
+            until("the new cluster serves", async || {
+                self.command(&self.standby, OPERATOR, "scanner ls").await
+            })
+            .await?;
+        }
+        printed["log_size"]
+            .as_u64()
+            .with_context(|| format!("`{command}` printed no log_size"))
+    }
+
+    /// Runs a command against a node with somebody's certificate. Paths are relative to the drill's directory.
     pub(super) async fn command(&self, node: &Server, who: &str, words: &str) -> anyhow::Result<Value> {
         let words = format!("{words} --endpoint {} --identity", node.address);
-        portcullis(&words, identity(&self.dir, who).as_os_str()).await
+        Box::pin(portcullis(&self.dir, &words, &identity(&self.dir, who))).await
     }
+}
+
+fn gateway(dir: &Path, endpoints: &str, kind: &str, flag: &str, config: PathBuf) -> anyhow::Result<Server> {
+    let mut arguments = Vec::from([kind, "run", "--endpoint", endpoints, flag].map(Into::into));
+    arguments.extend([
+        config.into_os_string(),
+        "--identity".into(),
+        identity(dir, SYSTEM).into(),
+    ]);
+    let log = dir.join(format!("{kind}-gateway.txt"));
+    Ok(Server::new(0, String::new(), log, std::env::current_exe()?, arguments))
 }
 
 fn identity(dir: &Path, who: &str) -> PathBuf {
     dir.join(format!("certificates/{who}.pem"))
 }
 
-/// Runs this binary with `words`, the last of which takes `file`.
-async fn portcullis(words: &str, file: &OsStr) -> anyhow::Result<Value> {
+/// Runs this binary with `words`, the last of which takes `file`. Lost images degrade the cluster, so that is no failure.
+async fn portcullis(dir: &Path, words: &str, file: &Path) -> anyhow::Result<Value> {
     let mut command = Command::new(std::env::current_exe()?);
-    command
-        .args(words.split(' '))
-        .arg(file)
-        .args(["-o", "json", "--timeout", &format!("{}s", STEP_TIMEOUT.as_secs())]);
+    command.current_dir(dir).args(words.split(' ')).arg(file).args([
+        "-o",
+        "json",
+        "--timeout",
+        &format!("{}s", STEP_TIMEOUT.as_secs()),
+    ]);
     let output = command.env_remove("PORTCULLIS_IDENTITY").kill_on_drop(true).output();
     let output = tokio::time::timeout(2 * STEP_TIMEOUT, output)
         .await
         .with_context(|| format!("`{words}` timed out"))??;
     ensure!(
-        output.status.success(),
+        output.status.success() || (output.status.code() == Some(Exit::Degraded as i32) && !output.stdout.is_empty()),
         "`{words}` failed: {}",
         String::from_utf8_lossy(&output.stderr)
     );

@@ -32,6 +32,8 @@ pub(super) struct Terminal {
     codes: BTreeMap<String, String>,
     /// Containers that must not be released from now on. The drill lifts no hold.
     pub(super) stopped: BTreeSet<String>,
+    /// Containers that may be detained for an analyst and then released, unless they are in `stopped`.
+    pub(super) scanned: BTreeSet<String>,
     pub(super) released_wrongly: BTreeSet<String>,
 }
 
@@ -65,7 +67,7 @@ impl Terminal {
             let Some((container, code)) = value("EQD+CN+").zip(value("GIS+")) else {
                 continue;
             };
-            if code == DETAINED {
+            if code == DETAINED && !self.scanned.contains(container) {
                 self.stopped.insert(container.to_owned());
             } else if code == RELEASED && self.stopped.contains(container) {
                 self.released_wrongly.insert(container.to_owned());

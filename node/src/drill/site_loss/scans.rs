@@ -1,0 +1,354 @@
+//! The drill's scanned containers: each loses something else, and has to end with the right decision and its image.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, bail, ensure};
+use portcullis_local::process::Server;
+use portcullis_local::simulated_port::TERMINAL;
+use portcullis_proto::v1::{self, recovery_entry};
+use serde::Serialize;
+
+use super::load::{Client, Numbers};
+use super::sites::{OPERATOR, SYSTEM, Sites};
+use super::terminal::{RELEASED, Terminal};
+use super::{OFFICERS, confirm_command, open_entries, until};
+
+const ANALYSTS: [&str; 2] = ["person-image-analyst-1", "person-image-analyst-2"];
+const GATEWAY_CONFIG: &str = "state_dir = 'scanner-state'\nsettle_ms = 100\n[scanners.north]\nfolder = 'scans'\n";
+const EXTENSIONS: [&str; 5] = ["jpg", "jpeg", "png", "tif", "tiff"];
+
+/// What happens to a container. Every verdict of the main site is lost.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Case {
+    /// Its image reaches the standby or backup, and is cleared.
+    Ordinary,
+    /// Likewise, but the verdict is `suspicious`.
+    Suspicious,
+    /// It is cleared and leaves, and its exit is lost.
+    Departed,
+    OnlyOnOldDisk,
+    OnlyInFolder,
+    /// No copy of its image survives.
+    Lost,
+    /// It is released on its documents, and its suspicious scan waits in the folder.
+    Waiting,
+    /// Its scan is recorded too late for the standby or backup.
+    Resubmitted,
+}
+
+use Case::{Departed, Lost, OnlyInFolder, OnlyOnOldDisk, Ordinary, Resubmitted, Suspicious, Waiting};
+
+const CASES: [Case; 8] = [
+    Ordinary,
+    Suspicious,
+    Departed,
+    OnlyOnOldDisk,
+    OnlyInFolder,
+    Lost,
+    Waiting,
+    Resubmitted,
+];
+const STOPPED: [Case; 3] = [Suspicious, Waiting, Lost];
+const CLEARED: [Case; 4] = [Ordinary, OnlyOnOldDisk, OnlyInFolder, Resubmitted];
+
+/// The scanned containers, by outcome.
+#[derive(Debug, Default, Serialize)]
+pub(crate) struct ScanReport {
+    pub(crate) stopped: Vec<String>,
+    pub(crate) released: Vec<String>,
+    pub(crate) images_identical: Vec<String>,
+    pub(crate) images_listed_as_lost: Vec<String>,
+}
+
+/// One image for each case: its file extension and content.
+pub(crate) struct Images(Vec<(String, Vec<u8>)>);
+
+impl Images {
+    /// Picks images that are far apart by name, because neighbours may look like copies of each other.
+    pub(crate) fn read(dir: &Path) -> anyhow::Result<Self> {
+        let mut files = Vec::new();
+        for entry in fs::read_dir(dir).with_context(|| format!("cannot read {}", dir.display()))? {
+            let path = entry?.path();
+            let extension = path.extension().unwrap_or_default().to_string_lossy().to_lowercase();
+            if EXTENSIONS.contains(&extension.as_str()) && path.is_file() {
+                files.push((path, extension));
+            }
+        }
+        files.sort();
+        let (found, needed) = (files.len(), CASES.len());
+        ensure!(
+            found >= needed,
+            "{} has {found} JPEG, PNG or TIFF files; specify a directory with at least {needed}",
+            dir.display()
+        );
+        let mut images = Vec::new();
+        for (path, extension) in files.into_iter().step_by(found / needed).take(needed) {
+            let content = fs::read(&path).with_context(|| format!("cannot read {}", path.display()))?;
+            images.push((extension, content));
+        }
+        Ok(Self(images))
+    }
+}
+
+pub(super) struct Scans {
+    images: Images,
+    containers: [String; CASES.len()],
+    gateway: Server,
+    dir: PathBuf,
+    /// A client of the main site, whose writes do not count as load.
+    old: Client,
+}
+
+impl Scans {
+    pub(super) fn new(dir: &Path, images: Images, sites: &Sites, numbers: &Numbers) -> anyhow::Result<Self> {
+        let config = dir.join("scanner.toml");
+        fs::write(&config, GATEWAY_CONFIG)?;
+        fs::create_dir(dir.join("scans"))?;
+        Ok(Self {
+            images,
+            containers: CASES.map(|_| numbers.next()),
+            gateway: sites.scanner_gateway(config)?,
+            dir: dir.to_owned(),
+            old: Client::new(&sites.main_addresses())?,
+        })
+    }
+
+    /// Records the scans whose log entries survive.
+    pub(super) async fn record(&mut self, sites: &Sites, terminal: &mut Terminal) -> anyhow::Result<()> {
+        let add = format!("scanner add north --terminal {TERMINAL} --kind radiography");
+        sites.command(&sites.main[0], OPERATOR, &add).await?;
+        self.gateway.start()?;
+        for container in &self.containers {
+            terminal.scanned.insert(container.clone());
+            self.old.announce(container).await?;
+        }
+        terminal.expect(&self.containers(&CASES), RELEASED).await?;
+        self.scan(&[Ordinary, Suspicious, Departed]).await?;
+        sites.save_off_site_readings().await?;
+        self.scan(&[OnlyOnOldDisk]).await?;
+        sites.save_old_disks().await?;
+        self.scan(&[OnlyInFolder, Lost]).await?;
+        sites.wait_for_standby().await
+    }
+
+    /// The work that is lost with the main site: a scan, all verdicts and an exit.
+    pub(super) async fn do_lost_work(&mut self, sites: &Sites, terminal: &mut Terminal) -> anyhow::Result<()> {
+        let node = &sites.main[0];
+        self.scan(&[Resubmitted]).await?;
+        let cleared = [&CLEARED[..], &[Departed, Lost]].concat();
+        self.read(sites, node, ANALYSTS[0], &cleared, &[Suspicious]).await?;
+        self.expect_released(&self.old, terminal, &cleared).await?;
+        self.record_exit(sites, node).await?;
+        self.gateway.kill().await?;
+        self.write(Waiting)?;
+        for case in [OnlyOnOldDisk, Lost] {
+            fs::remove_file(self.dir.join(self.file(case)))?;
+        }
+        terminal.stopped.extend(self.containers(&STOPPED).into_iter().cloned());
+        Ok(())
+    }
+
+    /// Checks that the freeze waits for the gateway, and that it lists the lost verdicts and the exit.
+    pub(super) async fn reconcile(&mut self, sites: &Sites, new: &Client) -> anyhow::Result<()> {
+        use recovery_entry::Check;
+        let is_scanner = |check: Check| check == Check::Scanner;
+        let premature = confirm_command(&open_entries(new, |check| !is_scanner(check)).await?);
+        ensure!(
+            !open_entries(new, is_scanner).await?.is_empty()
+                && sites.command(&sites.standby, OFFICERS[0], &premature).await.is_err(),
+            "the freeze does not wait for the scanner's gateway"
+        );
+        self.gateway.start()?;
+        until("the scanner's gateway catches up", async || {
+            ensure!(open_entries(new, is_scanner).await?.is_empty(), "its entry is open");
+            Ok(())
+        })
+        .await?;
+        self.record_exit(sites, &sites.standby).await?;
+        let entries = new.ask(&v1::GetRecoveryRequest::default()).await?.entries;
+        for (case, check) in [
+            (Suspicious, Check::Verdict),
+            (Waiting, Check::Verdict),
+            (Departed, Check::Exit),
+        ] {
+            let container = self.container(case);
+            ensure!(
+                entries
+                    .iter()
+                    .any(|one| one.subject == *container && one.check() == check),
+                "the recovery has no {check:?} entry for {container}"
+            );
+        }
+        self.gateway.kill().await
+    }
+
+    /// After the freeze: restores the images and has them read again. The first analyst overlooks everything.
+    pub(super) async fn finish(
+        &self,
+        sites: &Sites,
+        new: &Client,
+        terminal: &mut Terminal,
+    ) -> anyhow::Result<ScanReport> {
+        let node = &sites.standby;
+        let mut report = Box::pin(self.restore_images(sites)).await?;
+        let all = [&CLEARED[..], &STOPPED[..]].concat();
+        let refused = self.read(sites, node, ANALYSTS[0], &all, &[]).await?;
+        let lost = self.container(Lost);
+        ensure!(refused.contains(lost), "{lost} was cleared without its image");
+        self.expect_stopped(new).await?;
+        self.read(sites, node, ANALYSTS[1], &CLEARED, &[Suspicious, Waiting])
+            .await?;
+        self.expect_released(new, terminal, &CLEARED).await?;
+        self.expect_stopped(new).await?;
+        report.stopped.extend(self.containers(&STOPPED).into_iter().cloned());
+        report.released.extend(self.containers(&CLEARED).into_iter().cloned());
+
+        let departed = self.container(Departed);
+        let alarms = sites.command(node, OFFICERS[0], "alarm ls").await?.to_string();
+        ensure!(!alarms.contains("\"exit:"), "the exit of {departed} raised an alarm");
+        Ok(report)
+    }
+
+    /// Uses one source after the other, and compares every image with the scanner's file.
+    async fn restore_images(&self, sites: &Sites) -> anyhow::Result<ScanReport> {
+        let node = &sites.standby;
+        sites.import_full_backup().await?;
+        self.expect_lost(sites, &[OnlyOnOldDisk, OnlyInFolder, Lost]).await?;
+        sites.import_old_disks().await?;
+        self.expect_lost(sites, &[OnlyInFolder, Lost]).await?;
+        let submit = format!("scanner submit {} --config scanner.toml", self.file(OnlyInFolder));
+        let submitted = sites.command(node, SYSTEM, &submit).await?;
+        ensure!(submitted["result"] == "restored", "`{submit}` printed {submitted}");
+        let mut report = ScanReport {
+            images_listed_as_lost: self.expect_lost(sites, &[Lost]).await?,
+            ..ScanReport::default()
+        };
+        for case in CASES.into_iter().filter(|case| *case != Lost) {
+            let container = self.container(case);
+            let show = format!("scanner show {container} --to {container}");
+            sites.command(node, OFFICERS[0], &show).await?;
+            let files = fs::read_dir(self.dir.join(container))?.map(|entry| fs::read(entry?.path()));
+            let files = files.collect::<std::io::Result<Vec<_>>>()?;
+            ensure!(
+                files.len() == 1 && files[0] == self.images.0[case as usize].1,
+                "the image of {container} is not the scanner's file"
+            );
+            report.images_identical.push(container.clone());
+        }
+        Ok(report)
+    }
+
+    /// Gives verdicts until these cases are read. Returns the containers for which `clear` was refused for lack of an image.
+    async fn read(
+        &self,
+        sites: &Sites,
+        node: &Server,
+        analyst: &str,
+        clear: &[Case],
+        suspicious: &[Case],
+    ) -> anyhow::Result<BTreeSet<String>> {
+        let mut unread = self.containers(&[clear, suspicious].concat());
+        let mut refused = BTreeSet::new();
+        while !unread.is_empty() {
+            let (review, container) = until(&format!("{analyst} gets one of {unread:?}"), async || {
+                let started = sites.command(node, analyst, "images start").await?;
+                let task = &started["work"]["tasks"][0];
+                let container = task["inspection"]["equipment_id"].as_str().map(str::to_owned);
+                task["review"].as_u64().zip(container).context("no image is allocated")
+            })
+            .await?;
+            unread.retain(|other| **other != container);
+            let verdict = match self.containers(suspicious).contains(&&container) {
+                true => "suspicious --mark 40,40,60,60",
+                false => "clear",
+            };
+            let command = format!("images verdict {review}");
+            match sites.command(node, analyst, &format!("{command} {verdict}")).await {
+                Ok(_) => {}
+                Err(error) if error.to_string().contains("is lost") => {
+                    sites.command(node, analyst, &format!("{command} unreadable")).await?;
+                    refused.insert(container);
+                }
+                Err(error) => return Err(error),
+            }
+        }
+        sites.command(node, analyst, "images stop").await?;
+        Ok(refused)
+    }
+
+    /// Waits until `scanner lost` lists exactly these cases. An image may also show a second, unknown container.
+    async fn expect_lost(&self, sites: &Sites, cases: &[Case]) -> anyhow::Result<Vec<String>> {
+        let expected = self.containers(cases);
+        until(&format!("only {expected:?} lack images"), async || {
+            let shown = sites.command(&sites.standby, OPERATOR, "scanner lost").await?;
+            let lost = shown["lost"].as_array().context("`scanner lost` printed no list")?;
+            let mut listed = self.containers(&CASES);
+            listed.retain(|container| lost.iter().any(|one| one["equipment_id"] == container.as_str()));
+            ensure!(
+                shown["complete"] == true && listed == expected,
+                "`scanner lost` printed {shown}"
+            );
+            Ok(Vec::from_iter(listed.into_iter().cloned()))
+        })
+        .await
+    }
+
+    async fn expect_stopped(&self, client: &Client) -> anyhow::Result<()> {
+        for container in self.containers(&STOPPED) {
+            if client.inspection(container).await?.stage() == v1::Stage::Released {
+                bail!("{container} was released, although its image is suspicious or lost");
+            }
+        }
+        Ok(())
+    }
+
+    async fn expect_released(&self, client: &Client, terminal: &mut Terminal, cases: &[Case]) -> anyhow::Result<()> {
+        let containers = self.containers(cases);
+        for container in &containers {
+            until(&format!("{container} is released"), async || {
+                let stage = client.inspection(container).await?.stage();
+                ensure!(stage == v1::Stage::Released, "its stage is {stage:?}");
+                Ok(())
+            })
+            .await?;
+        }
+        terminal.expect(&containers, RELEASED).await
+    }
+
+    /// Puts images into the folder, and waits until they are in the main site's reading room.
+    async fn scan(&self, cases: &[Case]) -> anyhow::Result<()> {
+        cases.iter().try_for_each(|case| self.write(*case))?;
+        for container in self.containers(cases) {
+            until(&format!("the scan of {container} is recorded"), async || {
+                let inspection = self.old.inspection(container).await?;
+                ensure!(!inspection.image_reviews.is_empty(), "it has no image to read");
+                Ok(())
+            })
+            .await?;
+        }
+        Ok(())
+    }
+
+    async fn record_exit(&self, sites: &Sites, node: &Server) -> anyhow::Result<()> {
+        let command = format!("inspection exit {}", self.container(Departed));
+        sites.command(node, OPERATOR, &command).await.map(drop)
+    }
+
+    fn write(&self, case: Case) -> std::io::Result<()> {
+        fs::write(self.dir.join(self.file(case)), &self.images.0[case as usize].1)
+    }
+
+    fn file(&self, case: Case) -> String {
+        format!("scans/{}.{}", self.container(case), self.images.0[case as usize].0)
+    }
+
+    fn container(&self, case: Case) -> &String {
+        &self.containers[case as usize]
+    }
+
+    fn containers(&self, cases: &[Case]) -> Vec<&String> {
+        cases.iter().map(|case| self.container(*case)).collect()
+    }
+}
