@@ -156,8 +156,13 @@ impl LaneActor {
         let Some(arrival) = &self.arrival else { return };
         if ledger.awaits_manifest(case) {
             let detail = format!(
-                "{} has no manifest; bring it once its goods are declared",
-                case.equipment
+                "{} {}; bring it once its goods are declared",
+                case.equipment,
+                if case.lacks_goods() {
+                    "has no manifest"
+                } else {
+                    "awaits its house bills"
+                }
             );
             return self.reject_arrival(DeviceReason::NotProfiled, detail);
         }

@@ -16,7 +16,8 @@ table! {
         /// Hours from a container's ready time until its manifest is overdue.
         pub manifest_hours: u32 {
             Integer(0, 2_160), Value("24"),
-            "A container that still waits for its manifest this many hours after its ready time raises the alarm `manifest:CONTAINER`.",
+            "A container that still waits for its manifest this many hours after its ready time raises the alarm `manifest:CONTAINER`. \
+             One that waits for house bills goes to an officer.",
         }
         /// Days from a container's announcement until it is overdue.
         pub storage_days: u32 {

@@ -91,6 +91,7 @@ pub(crate) async fn panel(
     };
     let stands = match verdict::awaits_manifest(case) {
         true => say!("stage-awaiting-manifest"),
+        false if verdict::awaits_house_bills(case) => say!("stage-awaiting-house-bills"),
         false if is_only_frozen(case) => say!("stage-frozen"),
         false if actions::is_seized(case) => stage(pb::Stage::Seized),
         false => stage(case.stage()),

@@ -169,7 +169,7 @@ fn link(frame: &Frame, case: &pb::Inspection, kind: &str) -> Option<(String, Str
         }
         "seizure" if decides => ("#decide".to_owned(), say!("action-reverse")),
         "find" | "radiation" | "nqr_alarm" | "unreleased_exit" | "contradiction" | "unread_text" | "document_check"
-        | "unscreened" | "suspicious_image" | "unreadable_image" | "missing_evidence" | "decision"
+        | "unscreened" | "suspicious_image" | "unreadable_image" | "missing_evidence" | "house_bills" | "decision"
             if decides && matches!(case.stage(), pb::Stage::UnderReview | pb::Stage::Held) =>
         {
             ("#decide".to_owned(), say!("decide"))

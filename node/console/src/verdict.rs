@@ -24,6 +24,7 @@ pub(crate) fn sentence(case: &pb::Inspection) -> Markup {
 pub(crate) fn status(case: &pb::Inspection) -> String {
     match case.headline.as_ref().map(pb::Headline::status).unwrap_or_default() {
         Status::Announced | Status::AwaitingScan if awaits_manifest(case) => say!("status-awaiting-manifest"),
+        Status::Announced | Status::AwaitingScan if awaits_house_bills(case) => say!("status-awaiting-house-bills"),
         Status::Announced => say!("status-announced"),
         Status::AwaitingScan => say!("status-awaiting-scan"),
         Status::Scanning => say!("status-scanning"),
@@ -48,6 +49,12 @@ pub(crate) fn status(case: &pb::Inspection) -> String {
 pub(crate) fn awaits_manifest(case: &pb::Inspection) -> bool {
     let mut entries = case.release_gate.iter();
     matches!(case.stage(), pb::Stage::Announced | pb::Stage::Profiled) && entries.any(|one| one.kind == "manifest")
+}
+
+/// Whether nothing happens to a container until its house bills have come, or are overdue.
+pub(crate) fn awaits_house_bills(case: &pb::Inspection) -> bool {
+    let is_open = |kind: &str| case.release_gate.iter().any(|one| one.kind == kind);
+    case.stage() == pb::Stage::Profiled && is_open("house_bills") && !is_open("scan")
 }
 
 /// The reason of a case in the queue.

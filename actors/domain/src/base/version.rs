@@ -125,6 +125,7 @@ rules! {
     V6 CandidatesAreStopped "A suspicious scan or damaged record without a valid number stops its likely containers until it is assigned.",
     V6 EvidenceIsAwaited "Missing evidence has a deadline, a late record can supply it, and an officer can order a rescan.",
     V6 ExportsAwaitDeclaration "An export that was scanned before its goods were declared is not concluded until they are.",
+    V6 HouseBillsAreAwaited "Further formats count as cargo manifests, and a consolidated master bill waits for its house bills.",
     V6 ReleasesCoverOneLoad "Documents are compared with the load that was released, and a new seal with another mass is a difference of its own.",
     V6 ExitsSpendReleases "The release of a container that has left ends its visit.",
     V6 EnforcementEndsObservation "When a lane starts to enforce or is removed, its observed containers that are still in the port come under review.",

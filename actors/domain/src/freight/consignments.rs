@@ -20,12 +20,12 @@ pub(crate) fn own_bills(document: &Manifest) -> BTreeSet<&BillNo> {
     own.map(|bill| &bill.number).collect()
 }
 
-fn has_house_bill(document: &Manifest) -> bool {
+pub(crate) fn has_house_bill(document: &Manifest) -> bool {
     document.routing.bills.iter().any(|bill| bill.house)
 }
 
 /// The bill of each goods item, where that is known.
-fn goods_bills(document: &Manifest) -> Vec<Option<BillNo>> {
+pub(super) fn goods_bills(document: &Manifest) -> Vec<Option<BillNo>> {
     let (stated, own) = (&document.routing.details.goods_bills, own_bills(document));
     match stated.len() == document.goods.len() {
         true => stated.clone(),

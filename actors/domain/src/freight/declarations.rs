@@ -195,7 +195,8 @@ pub(crate) fn is_relabelled(known: &[PackedManifest], new: Option<&PackedManifes
     known.zip(new).is_some_and(|(known, new)| {
         let kind = DocumentKind::of(new);
         let same = kind == DocumentKind::of(known) && known.same_cargo(new) && known.parties == new.parties;
-        kind != DocumentKind::Declaration && same && known.routing.same_route(&new.routing)
+        let same_marks = known.routing.consolidated_bills().eq(new.routing.consolidated_bills());
+        kind != DocumentKind::Declaration && same && same_marks && known.routing.same_route(&new.routing)
     })
 }
 

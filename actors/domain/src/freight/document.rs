@@ -1,10 +1,14 @@
 //! The kinds of documents that describe a container, and the references by which later messages find earlier ones.
 
 use crate::base::id::Digest;
+use crate::base::refusal::{Refusal, RefusalReason};
+use crate::base::version::Rule;
 use crate::freight::manifest::Manifest;
 
 /// The `format` of a container list begins with this.
 pub const LIST_FORMAT: &str = "container-list/";
+/// The `format` of every cargo manifest other than CUSCAR begins with this. It needs cluster version 6.
+pub const MANIFEST_FORMAT: &str = "cargo-manifest/";
 /// Hexadecimal digits of the tags for a message's sender and voyage.
 const TAG_DIGITS: usize = 6;
 
@@ -43,7 +47,7 @@ impl DocumentKind {
         ];
         if plans.iter().any(|plan| format.starts_with(plan)) {
             Self::Plan
-        } else if format.starts_with("edifact/cuscar/") {
+        } else if format.starts_with("edifact/cuscar/") || format.starts_with(MANIFEST_FORMAT) {
             Self::CargoManifest
         } else if format.starts_with(LIST_FORMAT) {
             Self::List
@@ -51,6 +55,25 @@ impl DocumentKind {
             Self::Declaration
         }
     }
+}
+
+/// Refuses a format that older nodes would take for a declaration.
+///
+/// # Errors
+/// Names the cluster version that the format needs.
+pub fn check_format(format: &str, cluster_version: u32) -> Result<(), Refusal> {
+    let needed = Rule::HouseBillsAreAwaited.since().number();
+    let Some(name) = format
+        .strip_prefix(MANIFEST_FORMAT)
+        .filter(|_| cluster_version < needed)
+    else {
+        return Ok(());
+    };
+    let detail = format!(
+        "a manifest in the format {name} needs cluster version {needed}, and {cluster_version} is active; finish the \
+         upgrade (`cluster upgrade status`), or send a CUSCAR or a list"
+    );
+    Err(Refusal::new(RefusalReason::VersionNotActive, "content", detail))
 }
 
 /// The reference of an EDIFACT message: `NUMBER@SENDER.VOYAGE`, where sender and voyage are short hashes.

@@ -6,6 +6,7 @@ pub(crate) mod declarations;
 pub mod document;
 pub mod equipment;
 pub mod exchange;
+pub(crate) mod house_bills;
 pub mod manifest;
 pub(crate) mod references;
 pub mod routing;

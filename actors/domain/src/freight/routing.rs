@@ -12,6 +12,8 @@ pub use crate::freight::references::{REFERENCES_MAX, references_in};
 pub const BILLS_MAX: usize = 1000;
 /// The longest bill number, vessel name, voyage number or port code, in bytes.
 pub const NAME_MAX: usize = 128;
+/// Precedes a consolidated bill among the references. No [`search_key`] has it, so no sender or earlier release can have written it.
+const CONSOLIDATED: char = '*';
 /// Calls without a voyage number are different ones if their arrivals are further apart than this: 14 days.
 const CALLS_APART_MS: u64 = 14 * 24 * 3600 * 1000;
 
@@ -270,6 +272,7 @@ pub struct Routing {
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Details {
     /// The [references](references_in) among its values, sorted and distinct. They enter the log, so none is from a personal field.
+    /// They include the marks of [`Routing::await_house_bills`].
     pub references: Vec<Text>,
     /// Every IMO number, call sign and name of a vessel in it, as written.
     pub vessels: Vec<Text>,
@@ -326,6 +329,20 @@ impl Routing {
     /// Whether it names this bill.
     pub fn has_bill(&self, number: &BillNo) -> bool {
         self.bills.iter().any(|bill| bill.number == *number)
+    }
+
+    /// Marks a bill as consolidated, so that its container waits for the house bills. It needs cluster version 6.
+    pub fn await_house_bills(&mut self, master: &BillNo) {
+        let mark = Text::from(format!("{CONSOLIDATED}{master}"));
+        if let Err(at) = self.details.references.binary_search(&mark) {
+            self.details.references.insert(at, mark);
+        }
+    }
+
+    /// The bills that [`Self::await_house_bills`] has marked.
+    pub fn consolidated_bills(&self) -> impl Iterator<Item = BillNo> {
+        let references = self.details.references.iter();
+        references.filter_map(|key| BillNo::new(key.strip_prefix(CONSOLIDATED)?).ok())
     }
 
     pub(crate) fn shares_bill(&self, other: &Self) -> bool {

@@ -9,13 +9,14 @@ use super::{Decision, Ledger};
 use crate::base::finding::{Finding, FindingCode, is_exercise};
 use crate::base::id::{InspectionNo, PassNo, SourceId, TerminalId};
 use crate::base::version::Rule;
-use crate::freight::consignments::as_one_load;
+use crate::freight::consignments::{as_one_load, has_house_bill};
 use crate::freight::declarations::{
     are_other_consignments, change_of_goods, change_of_load, contradiction, declarant_differences, declares_goods,
     is_relabelled, mass_difference, plan_differences, revised, says_nothing, together, undeclared_dangerous_goods,
 };
 use crate::freight::document::DocumentKind;
 use crate::freight::equipment::EquipmentId;
+use crate::freight::house_bills;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{Announcement, FINDINGS_MAX, Party};
 use crate::freight::routing::Direction;
@@ -227,7 +228,10 @@ impl Ledger {
             one.routing.inbound.is_some() != other.routing.inbound.is_some()
                 && one.routing.is_outbound() != other.routing.is_outbound()
         };
+        let is_master_and_house =
+            || (one.is_consolidated() || other.is_consolidated()) && has_house_bill(one) != has_house_bill(other);
         one.same_cargo(other)
+            && !is_master_and_house()
             && !(self.reconciles() && is_other_leg())
             && !(self.holds(Rule::VisitsAreTracked) && are_other_consignments(one, other))
     }
@@ -370,6 +374,14 @@ impl Ledger {
                         "manifest",
                         "no goods are declared for this port any more",
                     ));
+                }
+                if known.judged
+                    && house_bills::are_missing(&declarations)
+                    && !case.lacks_house_bills()
+                    && !case.is_simulated()
+                {
+                    let detail = "a later document leaves a master bill without all its house bills";
+                    findings.push(Finding::new(FindingCode::GoodsLate, "manifest", detail));
                 }
                 if as_one_load(&declarations) != all {
                     let detail = "house bills and their master bill, or the legs of a transhipment";

@@ -111,6 +111,7 @@ impl Ledger {
                 analysis,
             } => self.reanalyse_scan(*inspection, *scan, analysis.clone()),
             ClusterCommand::Allocation(command) => self.decide_allocation(command.clone()),
+            ClusterCommand::ExpireHouseBills { inspection } => self.expire_house_bills(*inspection),
             ClusterCommand::LapseVisit { inspection } => self.lapse(*inspection),
             ClusterCommand::ScannerHeartbeat {
                 scanner,

@@ -98,6 +98,7 @@ impl Ledger {
         (self.may_defer(case) && case.lacks_goods())
             || (self.awaits_selection(case) && self.awaits_announcement(case))
             || self.is_undeclared_export(case)
+            || self.awaits_house_bills(case)
     }
 
     /// Whether an export's scans wait for its declaration. Concluding on them would make that declaration a late change of goods.

@@ -27,6 +27,7 @@ mod external;
 mod four_eyes;
 mod freeze;
 mod gate;
+mod house_bills;
 mod idempotency;
 mod image_review;
 mod instructions;

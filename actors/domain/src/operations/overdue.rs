@@ -1,5 +1,5 @@
-//! Whatever has lasted too long: a missing manifest, a storage deadline, a move, a suspicious scan without an officer, a silent scanner,
-//! an undelivered hold, an unread image.
+//! Whatever has lasted too long: a missing manifest or house bill, a storage deadline, a move, a suspicious scan without an officer,
+//! a silent scanner, an undelivered hold, an unread image.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ const UNACKNOWLEDGED_MAX: usize = 20;
 /// The most alarms of one kind, which leaves room for those about exits.
 const STANDING_MAX: usize = ALARMS_MAX / 4;
 
-/// The most unannounced visits that one check ends.
+/// The most unannounced visits, and the most waits for house bills, that one check ends.
 const LAPSES_MAX: usize = 256;
 
 /// A record that has waited this long for its lane raises an alarm, in milliseconds.
@@ -61,7 +61,19 @@ pub fn alarm_changes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> V
             .map(|case| ClusterCommand::LapseVisit { inspection: case.no })
             .take(LAPSES_MAX),
     );
+    let incomplete = ledger
+        .inspections_from(InspectionNo(0))
+        .filter(|case| is_manifest_due(case, deadlines, now) && ledger.awaits_house_bills(case));
+    commands.extend(
+        incomplete
+            .map(|case| ClusterCommand::ExpireHouseBills { inspection: case.no })
+            .take(LAPSES_MAX),
+    );
     commands
+}
+
+fn is_manifest_due(case: &Inspection, deadlines: Deadlines, now: Timestamp) -> bool {
+    now.millis_since(case.ready_at.max(case.announced_at)) > deadlines.manifest_ms
 }
 
 fn causes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> BTreeMap<AlarmKey, String> {
@@ -72,8 +84,10 @@ fn causes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> BTreeMap<Ala
     causes.extend(ledger.jobs().alarm_causes(now));
     let (mut undeclared, mut stored) = (Vec::new(), Vec::new());
     for case in ledger.inspections_from(InspectionNo(0)) {
-        let ready_at = case.ready_at.max(case.announced_at);
-        if now.millis_since(ready_at) > deadlines.manifest_ms && ledger.awaits_manifest(case) && !case.is_unannounced()
+        if is_manifest_due(case, deadlines, now)
+            && ledger.awaits_manifest(case)
+            && !ledger.awaits_house_bills(case)
+            && !case.is_unannounced()
         {
             undeclared.push(&**case);
         }

@@ -12,7 +12,8 @@ pub(crate) use self::baseline::Baseline;
 use self::goods::Wording;
 use crate::freight::consignments::as_one_load;
 use crate::freight::declarations::{TARE_G, declares_goods, revised, says_nothing};
-use crate::freight::document::DocumentKind;
+use crate::freight::document::{DocumentKind, MANIFEST_FORMAT};
+use crate::freight::house_bills::split_added;
 use crate::freight::manifest::Manifest;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::routing::{Direction, search_key};
@@ -137,7 +138,7 @@ impl Known<'_> {
                     ));
                 }
                 Some(new) => found.extend(changes_since(
-                    new,
+                    split_added(new, old).as_ref().map_or(&**new, |(kept, _)| kept),
                     self.first_version(old),
                     old,
                     Wording::Same,
@@ -407,7 +408,10 @@ fn is_laden(document: &Manifest) -> bool {
 
 /// Whether its mass is more than any tare. The EDIFACT reader has subtracted that.
 fn is_heavy(document: &Manifest) -> bool {
-    let is_net = document.document.iter().any(|one| one.format.starts_with("edifact/"));
+    let is_net = document
+        .document
+        .iter()
+        .any(|one| one.format.starts_with("edifact/") || one.format.starts_with(MANIFEST_FORMAT));
     document.declared_mass_g() > Some(if is_net && document.empty { SCALES_G } else { TARE_G })
 }
 

@@ -4,6 +4,7 @@
 
 use crate::base::finding::{Finding, FindingCode};
 use crate::freight::declarations::declares_goods;
+use crate::freight::house_bills;
 use crate::freight::routing::Direction;
 use crate::screening::fusion::{FusionRule, Reason, Verdict};
 use crate::screening::image_review::ImageVerdict;
@@ -186,6 +187,9 @@ blockers! {
     Rescan "rescan" Lane TakesTwo
         "An officer has ordered another scan."
         "The terminal has to bring it to a lane again; otherwise have two officers release it.";
+    HouseBills "house_bills" Officer Closes
+        "The house bills of its consolidated master bill are missing or incomplete."
+        "The forwarder has to send them; once they are overdue, decide without them.";
     MissingEvidence "missing_evidence" Officer Closes
         "A required sensor has delivered no usable record."
         "Wait for its record, order a rescan (`inspection refer --scan`), or decide without it.";
@@ -384,6 +388,7 @@ impl Inspection {
             Blocker::UnreleasedExit => self.left_unreleased(),
             Blocker::Contradiction => self.findings.iter().any(is_contradiction),
             Blocker::Manifest => (drawn || pending == Pending::Manifest || self.is_unannounced()) && self.lacks_goods(),
+            Blocker::HouseBills => self.lacks_house_bills(),
             Blocker::Arrival => pending == Pending::Arrival,
             Blocker::Screening => unscreened && !matches!(pending, Pending::Manifest | Pending::Arrival),
             Blocker::Scan => !unscreened && (self.is_waiting() || self.stage.lane().is_some()),
@@ -442,6 +447,10 @@ impl Inspection {
     pub fn lacks_goods(&self) -> bool {
         mutant!(GateOverlooksManifest, return false);
         !self.manifest.empty && !self.is_simulated() && !self.each_declaration().iter().any(|one| declares_goods(one))
+    }
+
+    pub(crate) fn lacks_house_bills(&self) -> bool {
+        house_bills::are_missing(self.each_declaration()) && !self.is_simulated()
     }
 
     pub(crate) fn has_related_find(&self) -> bool {

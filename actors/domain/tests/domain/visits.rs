@@ -1,5 +1,6 @@
 //! Visits: where one ends and the next begins, arrivals, permits, agencies' holds, bills, collectors and closures.
 
+mod house_bills;
 mod late;
 mod month;
 mod ordinary_work;

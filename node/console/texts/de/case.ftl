@@ -34,6 +34,7 @@ family-undeclared = Falschanmeldung
 # Sie folgen auf „Dieser Container“.
 stage-announced = ist vorgemeldet
 stage-profiled = ist noch nicht an der Reihe
+stage-awaiting-house-bills = wartet auf seine Hauskonnossemente
 stage-awaiting-manifest = wartet auf sein Manifest
 stage-queued = wartet auf die Durchleuchtung
 stage-assigned = ist aufgerufen
@@ -188,6 +189,7 @@ chart-examined = Container in der Beschau
 ## Kopfzeile des Falls
 
 status-announced = Vorgemeldet
+status-awaiting-house-bills = Wartet auf Hauskonnossemente
 status-awaiting-manifest = Wartet auf das Manifest
 status-awaiting-scan = Wartet auf Durchleuchtung
 status-scanning = Wird durchleuchtet
@@ -372,6 +374,8 @@ gate-unread_text = Ungeprüfter Text
 gate-step-unread_text = Ein Dokument enthält Text, der Beteiligte oder Waren nennen kann. Das Original lesen, dann entscheiden.
 gate-unscreened = Ungeprüfter Name
 gate-step-unscreened = Ein Name war gelöscht oder unlesbar. Die Beteiligten im Original mit den Listen abgleichen, dann zu zweit freigeben.
+gate-house_bills = Hauskonnossemente fehlen
+gate-step-house_bills = Der Spediteur reicht sie nach. Nach Ablauf der Frist ohne sie entscheiden.
 gate-other_port = Ladung für einen anderen Hafen
 gate-step-other_port = Entscheiden, falls er doch hier gelöscht wird; sonst den Aufenthalt abschließen.
 gate-watchlist_hit = Listentreffer

@@ -34,6 +34,7 @@ family-undeclared = Undeclared goods
 # They follow "This container".
 stage-announced = has a pre-arrival notice
 stage-profiled = is not due yet
+stage-awaiting-house-bills = is awaiting its house bills
 stage-awaiting-manifest = is awaiting its manifest
 stage-queued = is awaiting a scan
 stage-assigned = is called to a lane
@@ -188,6 +189,7 @@ chart-examined = Containers examined
 ## Headline
 
 status-announced = Notified
+status-awaiting-house-bills = Awaiting house bills
 status-awaiting-manifest = Awaiting manifest
 status-awaiting-scan = Awaiting scan
 status-scanning = Being scanned
@@ -364,6 +366,8 @@ gate-unread_text = Unscreened text
 gate-step-unread_text = A document has text that may name a party or goods. Read the original, then decide.
 gate-unscreened = Unscreened name
 gate-step-unscreened = A name was erased or unreadable. Check the parties in the original against the watch lists; two officers then release it.
+gate-house_bills = House bills missing
+gate-step-house_bills = The forwarder sends them. Once they are overdue, decide without them.
 gate-other_port = Cargo for another port
 gate-step-other_port = Decide if it is discharged here after all; otherwise close the visit.
 gate-watchlist_hit = Watch-list hit

@@ -9,8 +9,9 @@ use std::sync::{Arc, OnceLock};
 
 use super::{Document, GOODS_ITEMS_MAX, GoodsItem, Manifest, PARTIES_MAX, Party, SEALS_MAX, TEXT_MAX, take_routing};
 use crate::base::codec::{Canonical, CodecError, Reader, from_bytes, skip_list, to_bytes};
-use crate::base::id::InvalidId;
+use crate::base::id::{Digest, InvalidId};
 use crate::base::text::Text;
+use crate::freight::document::MANIFEST_FORMAT;
 use crate::freight::routing::{Details, Routing};
 
 /// A [`Manifest`] together with its canonical bytes, each made from the other when it is first needed. Clones are cheap and share
@@ -36,6 +37,8 @@ struct Outline {
     /// Within every limit for sure; if not, only a closer look can tell.
     small: bool,
     documented: bool,
+    has_manifest_format: bool,
+    consolidated: bool,
     empty: bool,
 }
 
@@ -47,6 +50,12 @@ impl Outline {
         let at = |here: &Reader<'_>| u32::try_from(all - here.remaining()).unwrap_or(u32::MAX);
         let routing = take_routing(&mut here)?;
         let documented = here.rest().first() == Some(&1);
+        let has_manifest_format = documented && {
+            let mut document = Reader::new(&here.rest()[1..]);
+            Digest::skip(&mut document)?;
+            document.text()?.starts_with(MANIFEST_FORMAT)
+        };
+        let consolidated = routing.consolidated_bills().next().is_some();
         Option::<Document>::skip(&mut here)?;
         let start = at(&here);
         let goods = skip_list::<GoodsItem>(&mut here)?;
@@ -62,6 +71,8 @@ impl Outline {
         Ok(Self {
             cargo: (start, end),
             documented,
+            has_manifest_format,
+            consolidated,
             empty,
             small: routing.check().is_ok()
                 && goods <= GOODS_ITEMS_MAX
@@ -111,6 +122,16 @@ impl PackedManifest {
     /// Was it read from a document?
     pub(crate) fn is_documented(&self) -> bool {
         self.packed().outline.documented
+    }
+
+    /// Whether its format begins with [`MANIFEST_FORMAT`], without decoding the rest.
+    pub(crate) fn has_manifest_format(&self) -> bool {
+        self.packed().outline.has_manifest_format
+    }
+
+    /// Whether it marks a bill as consolidated, without decoding the rest.
+    pub(crate) fn is_consolidated(&self) -> bool {
+        self.packed().outline.consolidated
     }
 
     /// How the container comes and goes, without its details, and without decoding the rest.
@@ -250,7 +271,6 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::base::id::Digest;
     use crate::freight::manifest::{Amount, PartyRole, Personal};
 
     fn goods() -> impl Strategy<Value = GoodsItem> {

@@ -194,7 +194,9 @@ impl Ledger {
         controls.add(&case.targeting.suspended);
         controls.review |= match self.reconciles() {
             // The next announcement has to bring a manifest anyway.
-            true => case.lasting_blockers().any(|one| one != Blocker::Manifest),
+            true => case
+                .lasting_blockers()
+                .any(|one| !matches!(one, Blocker::Manifest | Blocker::HouseBills)),
             false => self.needs_review(case),
         };
         controls.examine |= case.suspicion() == Tier::Exam && case.targeting.found().is_none();

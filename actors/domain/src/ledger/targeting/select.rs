@@ -72,6 +72,7 @@ impl Ledger {
         case.targeting.selection.is_some()
             || (case.passes.0 == 0 && (self.is_selective() || unattached_hold() || self.carried(case).is_some()))
             || case.is_unannounced()
+            || (case.passes.0 == 0 && case.lacks_house_bills())
     }
 
     /// Whether a container cannot go on until it is selected. This can be so without [`Self::is_selective`].

@@ -225,6 +225,11 @@ pub enum ClusterCommand {
         /// The inspection.
         inspection: InspectionNo,
     },
+    /// Ends a container's wait for its house bills, which are overdue.
+    ExpireHouseBills {
+        /// The inspection.
+        inspection: InspectionNo,
+    },
     /// A party or remark of an inspection has the number of a held bill.
     NoteBill {
         /// The inspection.
@@ -264,6 +269,7 @@ canonical!(enum ClusterCommand {
     14 => SetDrawKey { public, secret, replaces },
     24 => SetLogKey { public, secret, endorsement, replaces },
     15 => ExpirePersonalData { records },
+    48 => ExpireHouseBills { inspection },
     26 => RecordFairness { policy, check },
     20 => AdvanceWebhooks { progress }, 21 => SuspendWebhook { name, run },
     22 => ChargeShare { share, secret, rotations, identifiers },

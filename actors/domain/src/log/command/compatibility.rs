@@ -45,6 +45,8 @@ impl CommandBody {
         let newest = by_findings.max(by_policy).max(by_lane).max(by_text);
         let newest = newest.max(declaration.filter(|one| is_of_version_4(one)).map(|_| Version::V4));
         let newest = newest.max(declaration.filter(|one| one.has_details()).map(|_| Version::V5));
+        let of_version_6 = declaration.filter(|one| one.has_manifest_format() || one.is_consolidated());
+        let newest = newest.max(of_version_6.map(|_| Version::V6));
         let newest = newest.max(self.has_custom_names().then_some(Version::V3));
         let newest = newest.max(self.has_gases().then_some(Version::V5));
         by_kind.max(newest.unwrap_or(Version::V1))
@@ -117,6 +119,7 @@ impl CommandBody {
                 | C::Restore { .. },
             ) => Version::V1,
             Self::External(ExternalCommand { body: E::User(_), .. }) => Version::V6,
+            Self::Cluster(C::ExpireHouseBills { .. }) => Version::V6,
             // Its proposer is the only member.
             Self::Cluster(C::RestoreFrozen { .. }) => Version::V1,
             Self::External(ExternalCommand { body: E::Job(_), .. }) => Version::V6,

@@ -6,6 +6,7 @@ use super::{Found, Known, SCALES_G, is_plan, mass_difference};
 use crate::base::codec::canonical;
 use crate::freight::consignments::as_one_load;
 use crate::freight::declarations::{declares_goods, revised};
+use crate::freight::house_bills::split_added;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::routing::search_key;
 use crate::screening::policy::Difference;
@@ -90,6 +91,13 @@ impl Known<'_> {
                 Some(_) => first.gross_mass_g,
                 None => new.declared_mass_g(),
             };
+            let current = at.and_then(|at| self.declarations.get(at as usize));
+            if let Some((_, added)) = current.and_then(|current| split_added(new, current)) {
+                let masses = first.declared_mass_g().zip(added.declared_mass_g());
+                let sum = masses.map(|(first, added)| first.saturating_add(added));
+                original.gross_mass_g = sum.or_else(|| new.declared_mass_g());
+                original.goods.extend(added.goods);
+            }
         }
         let declared = self.declared_seals();
         if let Some(first) = first.filter(|first| !is_plan(first) && !first.seals.is_empty()) {

@@ -1,0 +1,142 @@
+//! Whether the house bills in a container account for its consolidated master bills.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::freight::consignments::{goods_bills, own_bills, without};
+use crate::freight::declarations::declares_goods;
+use crate::freight::manifest::Manifest;
+use crate::freight::manifest::packed::PackedManifest;
+use crate::freight::routing::{BillNo, Direction};
+
+/// An amount of goods. Zero is unknown.
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Quantity {
+    mass_g: u64,
+    packages: u64,
+}
+
+impl Quantity {
+    fn plus(self, other: &Self) -> Self {
+        Self {
+            mass_g: self.mass_g.saturating_add(other.mass_g),
+            packages: self.packages.saturating_add(other.packages),
+        }
+    }
+
+    /// A master bill may count pallets where house bills count cartons, so packages alone decide only if a mass is unknown.
+    fn covers(self, master: Self) -> bool {
+        let has_all_packages = self.packages >= master.packages;
+        if self.mass_g == 0 || master.mass_g == 0 {
+            return has_all_packages && (master.packages > 0 || master.mass_g == 0);
+        }
+        let tolerance_g = match self.packages {
+            1.. if self.packages == master.packages => master.mass_g / 10,
+            1.. if !has_all_packages => 0,
+            _ => master.mass_g / 100,
+        };
+        self.mass_g >= master.mass_g - tolerance_g
+    }
+}
+
+type ByBill = BTreeMap<BillNo, Quantity>;
+
+fn quantities(document: &Manifest) -> ByBill {
+    let mut all = ByBill::new();
+    for (item, bill) in document.goods.iter().zip(goods_bills(document)) {
+        let Some(bill) = bill else { continue };
+        let sum = all.entry(bill).or_default();
+        *sum = sum.plus(&Quantity {
+            mass_g: item.gross_mass_g.unwrap_or(0),
+            packages: item.packages.map_or(0, u64::from),
+        });
+    }
+    if all.len() == 1 {
+        for only in all.values_mut().filter(|only| only.mass_g == 0) {
+            only.mass_g = document.gross_mass_g.unwrap_or(0);
+        }
+    }
+    all
+}
+
+fn house_bills(document: &Manifest) -> BTreeSet<&BillNo> {
+    let houses = document.routing.bills.iter().filter(|bill| bill.house);
+    houses.map(|bill| &bill.number).collect()
+}
+
+/// A bill that several documents describe counts once.
+fn record(all: &mut ByBill, bill: &BillNo, quantity: Quantity) {
+    let known = all.entry(bill.clone()).or_default();
+    *known = quantity.max(*known);
+}
+
+/// Whether a container has a consolidated bill whose house bills are missing or do not add up to it.
+///
+/// A document does not record which house bill is under which master. So each master has to be named beside house bills, and the
+/// totals are compared.
+pub(crate) fn are_missing(declarations: &[PackedManifest]) -> bool {
+    let mut masters = ByBill::new();
+    for document in declarations.iter().filter(|one| one.is_consolidated()) {
+        if !document.empty && document.routing.direction != Some(Direction::RemainingOnBoard) {
+            let stated = quantities(document);
+            for bill in document.routing.consolidated_bills() {
+                record(&mut masters, &bill, stated.get(&bill).copied().unwrap_or_default());
+            }
+        }
+    }
+    if masters.is_empty() {
+        return false;
+    }
+    let (mut houses, mut named) = (ByBill::new(), BTreeSet::new());
+    for document in declarations.iter().filter(|one| declares_goods(one)) {
+        let (mut stated, own) = (quantities(document), house_bills(document));
+        stated.retain(|bill, _| own.contains(bill));
+        let bills = BTreeSet::from_iter(document.routing.bills.iter().flat_map(|bill| bill.number.spellings()));
+        let above = Vec::from_iter(masters.keys().filter(|master| {
+            master.spellings().any(|one| bills.contains(&one)) && stated.keys().any(|house| house != *master)
+        }));
+        for (bill, quantity) in stated.iter().filter(|_| !above.is_empty()) {
+            record(&mut houses, bill, *quantity);
+        }
+        named.extend(above);
+    }
+    let total = |all: &ByBill| all.values().fold(Quantity::default(), Quantity::plus);
+    named.len() < masters.len() || !total(&houses).covers(total(&masters))
+}
+
+/// Splits a new version of a manifest into the consignments that it had, and the house bills that it adds; none if it adds none.
+///
+/// House bills come in several files under one reference. A further one is a new declaration, and no amendment of the others.
+pub(crate) fn split_added(new: &PackedManifest, old: &Manifest) -> Option<(Manifest, Manifest)> {
+    if !new.has_manifest_format() {
+        return None;
+    }
+    let (before, now) = (own_bills(old), own_bills(new));
+    let added = &(&now - &before) & &house_bills(new);
+    if added.is_empty() || !before.is_subset(&now) {
+        return None;
+    }
+    without(new, &added).zip(without(new, &(&now - &added)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn house_bills_cover_a_master_by_mass_and_packages() {
+        for (houses, master, expected) in [
+            ((9000, 10), (9000, 130), true),
+            ((8500, 130), (9000, 130), true),
+            ((8990, 129), (9000, 130), false),
+            ((8990, 0), (9000, 0), true),
+            ((5200, 80), (9000, 1), false),
+            ((0, 130), (9000, 130), true),
+            ((5200, 80), (0, 130), false),
+            ((0, 80), (9000, 0), false),
+            ((0, 0), (0, 0), true),
+        ] {
+            let [houses, master] = [houses, master].map(|(mass_g, packages)| Quantity { mass_g, packages });
+            assert_eq!(houses.covers(master), expected, "{houses:?} {master:?}");
+        }
+    }
+}
