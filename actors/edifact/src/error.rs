@@ -33,7 +33,7 @@ pub enum ReadError {
     /// A message of another type.
     #[error(
         "segment {segment} begins a message of type {message_type}, which is not supported; send CUSCAR, COPRAR, BAPLIE, \
-         CODECO or COARRI"
+         CODECO, COARRI, IFCSUM or IFTMCS"
     )]
     Unsupported {
         /// The position of its UNH.

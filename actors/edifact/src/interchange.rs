@@ -298,7 +298,19 @@ impl Action {
     }
 }
 
+/// Further types that have the groups of CUSCAR, and are read as [`MessageType::Cuscar`].
+pub(crate) const FORWARDING_TYPES: [&str; 2] = ["IFCSUM", "IFTMCS"];
+
 impl Message {
+    /// Its type as in UNH, which tells IFCSUM and IFTMCS from CUSCAR.
+    pub fn type_name(&self) -> &'static str {
+        let written = self.format.split('/').nth(1).unwrap_or_default();
+        let forwarding = FORWARDING_TYPES
+            .into_iter()
+            .find(|name| name.eq_ignore_ascii_case(written));
+        forwarding.unwrap_or(self.message_type.as_str())
+    }
+
     /// The number of the document that this message creates or acts on; the `reference` in the `document` of its manifests.
     pub fn subject(&self) -> &str {
         self.previous_number.as_deref().unwrap_or(&self.document_number)

@@ -47,6 +47,8 @@ struct Consignment {
     /// The equipment that it names for all its goods.
     equipment: BTreeSet<usize>,
     goods: Vec<Goods>,
+    /// The number of them that name a container.
+    placed_items: usize,
     /// The masses that it states for all its goods.
     total: Goods,
     /// Further bills follow under its CNI, and its total may include them.
@@ -97,6 +99,10 @@ impl Consignment {
         self.continues && self.goods.is_empty() && !self.is_placed()
     }
 
+    fn places_all_goods(&self) -> bool {
+        !self.goods.is_empty() && self.placed_items == self.goods.len()
+    }
+
     fn is_placed(&self) -> bool {
         !self.equipment.is_empty() || self.goods.iter().any(|goods| !goods.placements.is_empty())
     }
@@ -118,6 +124,8 @@ pub(super) struct Cuscar {
     group: Group,
     equipment: Vec<Equipment>,
     by_number: HashMap<String, usize>,
+    /// The equipment whose EQD has not come, each with the number of consignments when it was first named.
+    undescribed: BTreeMap<usize, usize>,
     /// Parties of the whole message, such as the carrier.
     parties: Vec<Party>,
     consignments: Vec<Consignment>,
@@ -141,6 +149,10 @@ impl Cuscar {
     ) -> Result<(), ReadError> {
         self.take_values(segment, header, budget)?;
         let (group, is_nad) = (self.group, segment.tag() == "NAD");
+        if let (true, Group::Equipment(index), Some(consignment)) = (is_nad, group, self.consignments.last_mut()) {
+            // The party has to be screened with the container that it follows.
+            consignment.equipment.insert(index);
+        }
         let (list, notes) = match (group, self.consignments.last_mut()) {
             // A party after the last EQD may be meant for all of them.
             (_, None) if is_nad => (&mut self.parties, &mut header.notes),
@@ -187,7 +199,14 @@ impl Cuscar {
             ("EQD", _) => {
                 let index = self.named(segment.get(1, 0), segment, budget)?;
                 self.equipment[index].take(segment, MessageType::Cuscar, header.ports);
-                if in_consignment {
+                let named_in = self.undescribed.remove(&index);
+                if named_in.is_some() {
+                    self.mark_laden(index);
+                }
+                // An EQD at the end of the message may describe the container of an earlier consignment.
+                let is_of_earlier = named_in.is_some_and(|count| count < self.consignments.len())
+                    && self.consignment().places_all_goods();
+                if in_consignment && !is_of_earlier {
                     self.consignment().equipment.insert(index);
                 }
                 self.group = Group::Equipment(index);
@@ -275,6 +294,9 @@ impl Cuscar {
                 self.place(segment.text(3, 0, 35), None, segment, budget)?;
             }
             ("SGP", _) => segment.leave_unused(),
+            ("TDT", "20") if header.message.type_name() == "IFCSUM" && header.call(false).is_none() => {
+                header.take(segment)
+            }
             ("TDT", "20") if self.group != Group::Header => segment.leave_unused(),
             (tag, qualifier) => match self.group {
                 Group::Header => header.take(segment),
@@ -330,6 +352,14 @@ impl Cuscar {
         Ok(self.equipment.len() - 1)
     }
 
+    /// Equipment with goods in it counts as a container, unless it is break bulk or a chassis.
+    fn mark_laden(&mut self, index: usize) {
+        let qualifier = &mut self.equipment[index].qualifier;
+        if !matches!(qualifier.as_str(), "BB" | "CH") {
+            qualifier.clear();
+        }
+    }
+
     /// Puts the current goods item, or else the whole consignment, into a container.
     fn place(
         &mut self,
@@ -339,27 +369,23 @@ impl Cuscar {
         budget: &mut Budget,
     ) -> Result<(), ReadError> {
         let index = self.named(written, segment, budget)?;
-        let equipment = &mut self.equipment[index];
-        if equipment.segment == segment.position {
-            equipment.notes.add(
-                FindingCode::ElementMissing,
-                "EQD",
-                "goods name the container, but no EQD describes it",
-            );
+        if self.equipment[index].segment == segment.position {
+            self.undescribed.insert(index, self.consignments.len());
         }
-        if !matches!(equipment.qualifier.as_str(), "BB" | "CH") {
-            equipment.qualifier.clear();
-        }
+        self.mark_laden(index);
         let in_goods = self.group == Group::Goods;
         let consignment = self.consignment();
         match consignment.goods.last_mut().filter(|_| in_goods) {
             Some(goods)
                 if goods.placements.last().is_some_and(|last| last.equipment == index) && packages.is_none() => {}
-            Some(goods) => goods.place(Placement {
-                equipment: index,
-                packages,
-                ..Placement::default()
-            }),
+            Some(goods) => {
+                consignment.placed_items += usize::from(goods.placements.is_empty());
+                goods.place(Placement {
+                    equipment: index,
+                    packages,
+                    ..Placement::default()
+                });
+            }
             None => {
                 consignment.equipment.insert(index);
             }
@@ -459,6 +485,7 @@ impl Cuscar {
                 });
             }
             for (position, goods) in consignment.goods.iter_mut().enumerate() {
+                goods.check_placements();
                 let shared = goods.notes.take_shared();
                 let placements = if goods.placements.is_empty() {
                     &default
@@ -568,6 +595,20 @@ impl Cuscar {
     ) -> Result<(), ReadError> {
         header.check_count("containers", self.stated[0], self.equipment.len());
         header.check_count("consignments", self.stated[1], self.cni_count);
+        for index in self.undescribed.keys() {
+            let detail = "goods name the container, but no EQD describes it";
+            self.equipment[*index]
+                .notes
+                .add(FindingCode::ElementMissing, "EQD", detail);
+        }
+        // An IFTMCS is the bill itself, and need not repeat its number in RFF.
+        if header.message.type_name() == "IFTMCS"
+            && header.bills.own().next().is_none()
+            && let Some(bill) = unread::bill(header.message.subject(), false)
+            && bill.number.as_str().len() >= BILL_MIN
+        {
+            header.bills.add_document(bill);
+        }
         self.join_trailing_bills(budget)?;
         let loads = self.loads(&mut header.notes, budget)?;
         self.check_amendment(&loads, header);

@@ -1,6 +1,6 @@
 //! A goods item of a manifest: GID and the segments that belong to it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use portcullis_documents::unread;
 use portcullis_domain::finding::FindingCode;
@@ -36,6 +36,9 @@ pub(super) struct Goods {
     more_origins: BTreeSet<Text>,
     pub(super) placements: Vec<Placement>,
     in_dangerous: bool,
+    dgs_count: usize,
+    /// For each of its containers, the number of DGS before its first SGP.
+    placed_after: BTreeMap<usize, usize>,
     /// The origin is its own, not that of the consignment.
     own_origin: Option<Text>,
     /// Marks, remarks and contacts.
@@ -65,9 +68,26 @@ impl Goods {
         }
     }
 
+    /// DGS has an SGP and MEA group of its own. Where that repeats a container, it adds no goods.
     pub(super) fn place(&mut self, placement: Placement) {
+        if *self.placed_after.entry(placement.equipment).or_insert(self.dgs_count) < self.dgs_count {
+            self.in_dangerous = true;
+            return;
+        }
         self.in_dangerous = false;
         self.placements.push(placement);
+    }
+
+    /// Reports a container that is named twice with more than the item's mass.
+    pub(super) fn check_placements(&mut self) {
+        let masses = self.placements.iter().filter_map(|one| one.gross_mass_g);
+        let placed = masses.fold(0, u64::saturating_add);
+        let exceeds = |total: u64| placed.saturating_sub(total) > total / 100;
+        if (1..self.placements.len()).contains(&self.placed_after.len()) && self.item.gross_mass_g.is_some_and(exceeds)
+        {
+            let detail = "a goods item names a container twice, and these masses add up to more than its own";
+            self.notes.add(FindingCode::CountDiffers, "SGP", detail);
+        }
     }
 
     pub(super) fn take(&mut self, segment: &Segment<'_>) {
@@ -95,6 +115,7 @@ impl Goods {
                 }
             }
             ("DGS", _) => {
+                self.dgs_count += 1;
                 self.in_dangerous = true;
                 for number in segment.un_numbers(&mut self.notes) {
                     if *self.item.dangerous_goods.get_or_insert(number) != number {
@@ -193,8 +214,14 @@ impl Goods {
     }
 
     /// The item as it is in one of `among` containers. What several share belongs to none, and no weighing is compared with it.
-    pub(super) fn share(&self, placement: Placement, among: usize) -> GoodsItem {
+    pub(super) fn share(&self, mut placement: Placement, among: usize) -> GoodsItem {
         let whole = (among == 1).then_some(&self.item);
+        // After DGS, the quantities may be those of the dangerous part only.
+        if let Some(item) = whole.filter(|_| self.placed_after.get(&placement.equipment) > Some(&0)) {
+            placement.gross_mass_g = placement.gross_mass_g.max(item.gross_mass_g);
+            placement.net_mass_g = placement.net_mass_g.max(item.net_mass_g);
+            placement.packages = placement.packages.max(item.packages);
+        }
         GoodsItem {
             gross_mass_g: placement.gross_mass_g.or(whole.and_then(|item| item.gross_mass_g)),
             net_mass_g: placement.net_mass_g.or(whole.and_then(|item| item.net_mass_g)),

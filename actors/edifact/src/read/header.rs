@@ -1,5 +1,6 @@
 //! The head of a message: what it is, and which document it acts on.
 
+use portcullis_domain::document::MANIFEST_FORMAT;
 use portcullis_domain::finding::FindingCode;
 use portcullis_domain::id::{Digest, Timestamp};
 use portcullis_domain::manifest::Document;
@@ -11,7 +12,7 @@ use super::reports::Sites;
 use super::routing::{Bills, Route, take_bill};
 use super::segment::{Segment, cut};
 use crate::error::ReadError;
-use crate::interchange::{DateTime, Envelope, Function, Message, MessageType, SkipReason, Skipped};
+use crate::interchange::{DateTime, Envelope, FORWARDING_TYPES, Function, Message, MessageType, SkipReason, Skipped};
 
 /// A message that is being read.
 pub(super) struct Header<'a> {
@@ -49,7 +50,10 @@ impl<'a> Header<'a> {
             MessageType::Codeco,
             MessageType::Coarri,
         ];
-        let known = types.into_iter().find(|known| known.as_str() == name);
+        let (family, known) = match FORWARDING_TYPES.contains(&name.as_str()) {
+            true => (MANIFEST_FORMAT, Some(MessageType::Cuscar)),
+            false => ("edifact/", types.into_iter().find(|known| known.as_str() == name)),
+        };
         let message_type = known.unwrap_or(MessageType::Other);
         let refusal = known.is_none().then(|| ReadError::Unsupported {
             segment: unh.position,
@@ -65,7 +69,7 @@ impl<'a> Header<'a> {
             segment: unh.position,
             reference: unh.code(0, 0).to_owned(),
             message_type,
-            format: format!("edifact/{name}/{directory}").to_ascii_lowercase(),
+            format: format!("{family}{name}/{directory}").to_ascii_lowercase(),
             sender: envelope.map(|one| one.sender.id.clone()).unwrap_or_default(),
             recipient: envelope.map(|one| one.recipient.id.clone()).unwrap_or_default(),
             document_number: unh.code(0, 0).to_owned(),

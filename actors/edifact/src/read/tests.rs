@@ -1,4 +1,5 @@
 mod accounting;
+mod forwarding;
 mod fuzz;
 mod messages;
 mod outcomes;

@@ -47,7 +47,8 @@ proptest! {
 
     #[test]
     fn a_corrupted_file_is_refused_or_yields_valid_manifests(
-        (message_type, name) in select(vec![("CUSCAR", 85), ("COPRAR", 43), ("BAPLIE", 36), ("CODECO", 36), ("COARRI", 98)]),
+        (message_type, name) in select(vec![("CUSCAR", 85), ("IFCSUM", 785), ("IFTMCS", 705),
+            ("COPRAR", 43), ("BAPLIE", 36), ("CODECO", 36), ("COARRI", 98)]),
         edits in proptest::collection::vec(edit(), 1..8),
     ) {
         let mut bytes = SAMPLE.replace("CUSCAR", message_type).replace("BGM+85", &format!("BGM+{name}")).into_bytes();

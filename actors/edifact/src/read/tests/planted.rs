@@ -153,6 +153,58 @@ fn an_identifier_planted_anywhere_in_a_published_file_is_screened_or_refused() {
 }
 
 #[test]
+fn an_identifier_planted_in_an_ifcsum_or_iftmcs_is_screened_with_the_containers_of_its_group() {
+    let (mut checked, mut missed) = (0, Vec::new());
+    // The containers of each CNI, after those of the whole message.
+    let files: [(&str, &[&[&str]]); 2] = [
+        ("ifcsum", &[&["019", "024", "030"], &["019", "024"], &["030"]]),
+        ("iftmcs", &[&["045"]]),
+    ];
+    for (name, groups) in files {
+        let Some(bytes) = load(&format!("edifact-ifcsum/{name}.edi")) else {
+            return;
+        };
+        let segments = Vec::from_iter(
+            std::str::from_utf8(&bytes)
+                .unwrap()
+                .lines()
+                .map(|line| line.trim_end_matches('\'')),
+        );
+        let mut concerned = groups[0].to_vec();
+        for (at, segment) in segments.iter().copied().enumerate() {
+            match Vec::from_iter(segment.split('+'))[..] {
+                ["CNI", number, ..] => concerned = groups[number.parse::<usize>().unwrap()].to_vec(),
+                ["EQD", _, number, ..] | ["SGP", number, ..] => concerned = vec![number],
+                ["UNT", ..] => concerned = groups[0].to_vec(),
+                _ => {}
+            }
+            for value in [BILL, IMO] {
+                for planted in plantings(segment, value) {
+                    let mut texts = segments.clone();
+                    texts[at] = &planted;
+                    let Ok(read) = try_read(texts.join("'") + "'") else {
+                        continue;
+                    };
+                    let message = &read.messages[0];
+                    // It has become the number of other equipment.
+                    if message.items.len() + message.skipped.len() > groups[0].len() {
+                        continue;
+                    }
+                    let is_concerned =
+                        |item: &&Item| concerned.iter().any(|end| item.equipment.as_str().ends_with(*end));
+                    for item in message.items.iter().filter(is_concerned) {
+                        checked += 1;
+                        missed.extend((!is_screened(value, message, item)).then(|| format!("{name}: {planted}")));
+                    }
+                }
+            }
+        }
+    }
+    assert_eq!(missed, [""; 0]);
+    assert!(checked > 1_000, "{checked}");
+}
+
+#[test]
 fn published_files_give_few_references_and_nothing_that_stops_a_container() {
     for path in FILES {
         let Some(bytes) = load(path) else { return };
