@@ -16,7 +16,7 @@ use crate::output::Output;
 /// `portcullis edi`.
 #[derive(Debug, Clone, Subcommand)]
 pub enum EdiCommand {
-    /// Submit the EDIFACT files in each partner's inbox, and write acknowledgements, holds and releases to its outbox.
+    /// Submit the documents in each partner's inbox, and write acknowledgements, holds and releases to its outbox.
     Run {
         /// Partner file (TOML): directories, addresses and code tables.
         #[arg(long, value_name = "FILE")]

@@ -1,5 +1,6 @@
 //! What became of an inbox file, as acknowledgements for the partner and as text for the operator.
 
+use portcullis_command::failure::plain;
 use portcullis_edifact::{Acknowledgement, ContainerError, SyntaxFault, Verdict};
 use portcullis_proto::v1;
 
@@ -91,6 +92,22 @@ impl Answer {
             .flat_map(|message| &message.errors)
             .map(line)
             .collect()
+    }
+
+    /// For the person who has put a file into a folder.
+    pub(super) fn text(&self, file: &str) -> String {
+        let mut lines = vec![match self.verdict() {
+            Verdict::Accepted => format!("{file} was accepted: {}.", self.summary()),
+            Verdict::Rejected => format!("{file} was rejected."),
+            _ => format!("{file} was accepted only in part: {}.", self.summary()),
+        }];
+        lines.extend(self.reasons());
+        if lines.len() > 1 {
+            lines.push("Correct the file, and put it into the folder again. A copy is beside this answer.".to_owned());
+        }
+        let remarks = self.messages.iter().flat_map(|message| &message.remarks);
+        lines.extend(remarks.map(|remark| format!("Note: {remark}")));
+        lines.iter().map(|line| plain(line) + "\r\n").collect()
     }
 
     /// The counts that are not zero, in words.

@@ -12,23 +12,24 @@ use portcullis_command::json::to_json;
 use portcullis_command::time;
 use portcullis_domain::id::Digest;
 use portcullis_edifact::{
-    self as edifact, BYTES_MAX, Envelope, GatewayFault, Outgoing, ReadError, ReadOptions, SyntaxFault, Verdict,
+    self as edifact, BYTES_MAX, Envelope, Format, GatewayFault, Outgoing, ReadError, ReadOptions, SyntaxFault, Verdict,
 };
 use portcullis_proto::v1;
 use rustix::fs::OFlags;
 use serde_json::json;
 
 use super::answer::Answer;
+use super::completeness::{Ending, ending};
 use super::journal::{self, Submission};
 use super::outbox::Outbox;
 use super::partners::Partner;
 use super::submit::{Submitted, resubmit_lost, submit};
-use super::{Gateway, PROCESSED, REJECTED};
+use super::{Gateway, PROCESSED, REJECTED, folder};
 use crate::fence::Site;
 use crate::state::{at, create_private, sync, write_durably};
 
-/// Endings under which gateways and SFTP clients upload a file before they rename it.
-const UPLOADING: [&str; 5] = [".tmp", ".temp", ".part", ".partial", ".filepart"];
+/// A table without a final line break has to be unchanged this many times as long as other files.
+pub(super) const DOUBTFUL_SETTLE_FACTOR: u32 = 5;
 
 /// A blocked inbox raises its alarm again this often.
 const BLOCKED_ALARM_INTERVAL_MS: u64 = 3_600_000;
@@ -43,7 +44,7 @@ struct Arrival {
 enum Check {
     Submit,
     /// Its end is missing and may still come.
-    Wait(ReadError),
+    Wait(String),
     Reject(SyntaxFault, String),
 }
 
@@ -77,6 +78,13 @@ impl Arrival {
     fn copy_name(&self) -> String {
         let file = &self.metadata;
         format!("{}.{:09}-{:.50}", file.ctime(), file.ctime_nsec(), self.name())
+    }
+
+    /// Keeps the end of a long name, so that the copy of a rejected file still opens.
+    fn answer_name(&self, result: &str) -> String {
+        let name = self.name();
+        let start = name.char_indices().nth_back(49).map_or(0, |(at, _)| at);
+        format!("{}-{}-{}", self.metadata.ctime(), result.to_uppercase(), &name[start..])
     }
 
     fn is_unchanged(&self) -> bool {
@@ -122,7 +130,8 @@ fn list(directory: &Path) -> Result<Vec<Arrival>, Failure> {
 }
 
 /// Deletes the copies whose time is up, since they hold names.
-pub(super) fn prune(gateway: &Gateway<'_>, home: &Path) -> Result<(), Failure> {
+pub(super) fn prune(gateway: &Gateway<'_>, outbox: &Outbox) -> Result<(), Failure> {
+    let home = &outbox.home;
     for (name, keep) in [
         (PROCESSED, gateway.settings.keep_processed),
         (REJECTED, gateway.settings.keep_rejected),
@@ -133,17 +142,27 @@ pub(super) fn prune(gateway: &Gateway<'_>, home: &Path) -> Result<(), Failure> {
             at(&file.path, "remove the file", fs::remove_file(&file.path))?;
         }
     }
-    journal::prune(home, time::now())
+    journal::prune(home, time::now())?;
+    let answers = folder::answers_directory(&outbox.partner).map(|directory| list(&directory));
+    for file in answers.transpose()?.unwrap_or_default() {
+        let is_answer = ["ACCEPTED-", "REJECTED-"]
+            .iter()
+            .any(|result| file.name().contains(result));
+        if is_answer && age(&file.metadata) >= gateway.settings.keep_rejected {
+            at(&file.path, "remove the file", fs::remove_file(&file.path))?;
+        }
+    }
+    Ok(())
 }
 
 /// Takes the files in order. It stops at one that cannot be taken now, so that no cancellation overtakes its original; only a
-/// file without its end is passed over.
+/// file that is locked or lacks its end is passed over.
 pub(super) async fn round(gateway: &Gateway<'_>, outbox: &RefCell<Outbox>) -> Result<Left, Failure> {
     let partner = outbox.borrow().partner.clone();
     let Some(inbox) = &partner.inbox else {
         return Ok(Left::default());
     };
-    let created = at(inbox, "create the directory", fs::create_dir_all(inbox));
+    let created = folder::prepare(&partner, inbox, &outbox.borrow().home);
     // The loop of the statuses reports why there is no cluster.
     let current = || {
         gateway
@@ -168,14 +187,17 @@ pub(super) async fn round(gateway: &Gateway<'_>, outbox: &RefCell<Outbox>) -> Re
         if current().is_none_or(|now| now.id != site.id) {
             break;
         }
-        let name = file.name().to_ascii_lowercase();
-        if UPLOADING.iter().any(|ending| name.ends_with(ending)) {
+        if folder::is_ignored(&file.name()) {
             continue;
         }
         if age(&file.metadata) < gateway.settings.settle {
             return Ok(Left { unsettled: true });
         }
         let may_grow = age(&file.metadata) < gateway.settings.incomplete;
+        // A lock that a crash has left behind must not hide a document for ever.
+        if may_grow && folder::is_locked(inbox, &file.name()) {
+            continue;
+        }
         if may_grow && gateway.incomplete.borrow().contains(&file.identity()) {
             continue;
         }
@@ -187,6 +209,10 @@ pub(super) async fn round(gateway: &Gateway<'_>, outbox: &RefCell<Outbox>) -> Re
             Ok(bytes) => bytes,
             Err(failure) => return Err(Box::pin(report_blocked(&site, &partner, failure)).await),
         };
+        let is_recent = age(&file.metadata) < gateway.settings.settle * DOUBTFUL_SETTLE_FACTOR;
+        if is_recent && Format::of(&bytes, &[]) == Format::List && ending(&bytes) == Ending::Doubtful {
+            return Ok(Left { unsettled: true });
+        }
         outbox.borrow_mut().recover()?;
         let answered = outbox.borrow().has_answered(&file.identity());
         if !answered && !take(gateway, &site, outbox, &partner, &file, &bytes, may_grow).await? {
@@ -215,15 +241,35 @@ async fn report_blocked(site: &Site, partner: &Partner, mut failure: Failure) ->
 }
 
 fn check(partner: &Partner, bytes: &[u8], may_grow: bool) -> Check {
+    if Format::of(bytes, &[]) == Format::Edifact {
+        return check_interchange(partner, bytes, may_grow);
+    }
+    let reason = match ending(bytes) {
+        _ if bytes.len() > BYTES_MAX => format!("the file has more than {} MiB; split it", BYTES_MAX >> 20),
+        Ending::Missing(fault) if may_grow => return Check::Wait(fault.to_owned()),
+        Ending::Missing(fault) => format!("{fault}; save or copy the whole file again"),
+        _ if partner.test => {
+            "a test partner's files must be EDIFACT, since other formats cannot be marked as tests".to_owned()
+        }
+        Ending::Present | Ending::Doubtful => return Check::Submit,
+    };
+    Check::Reject(SyntaxFault::Unspecified, reason)
+}
+
+fn check_interchange(partner: &Partner, bytes: &[u8], may_grow: bool) -> Check {
     let interchange = match edifact::read(bytes, &ReadOptions::default(), || [0; 16]) {
         Ok(interchange) => interchange,
-        // An upload can stop before the first tag, or inside a character.
-        Err(error @ (ReadError::Truncated { .. } | ReadError::Encoding(_))) if may_grow => return Check::Wait(error),
-        Err(error @ ReadError::NotEdifact { .. }) if may_grow && bytes.len() < 20 => return Check::Wait(error),
+        // An upload can stop inside a character.
+        Err(error @ (ReadError::Truncated { .. } | ReadError::Encoding(_))) if may_grow => {
+            return Check::Wait(error.to_string());
+        }
         Err(error) => return Check::Reject((&error).into(), error.to_string()),
     };
-    let is_known =
-        |sender: &String| sender.is_empty() || *sender == partner.address.id || partner.other_senders.contains(sender);
+    let any_sender = partner.address.id.is_empty() && partner.other_senders.is_empty();
+    let any_recipient = partner.ours.id.is_empty() && partner.other_ids.is_empty();
+    let is_known = |sender: &String| {
+        any_sender || sender.is_empty() || *sender == partner.address.id || partner.other_senders.contains(sender)
+    };
     if let Some(sender) = interchange
         .messages
         .iter()
@@ -237,7 +283,8 @@ fn check(partner: &Partner, bytes: &[u8], may_grow: bool) -> Check {
         return Check::Reject(SyntaxFault::UnknownSender, reason);
     }
     let is_ours = |id: &&String| {
-        id.is_empty()
+        any_recipient
+            || id.is_empty()
             || [&partner.ours.id]
                 .into_iter()
                 .chain(&partner.other_ids)
@@ -297,7 +344,17 @@ async fn take(
     }
     let envelope = edifact::envelope(bytes);
     let reference = envelope.as_ref().map_or("", |envelope| envelope.reference.as_str());
-    let answer = match check(partner, bytes, may_grow) {
+    let reject = async |fault: SyntaxFault, reason: String| {
+        // The cluster refuses it too, and so customs learns of it.
+        if !edifact::is_test(bytes) {
+            let marked = edifact::mark_rejected(bytes, &reason);
+            Box::pin(submit(site, partner, file.identity(), &marked))
+                .await
+                .map_err(stays)?;
+        }
+        Ok::<Answer, Failure>(Answer::rejection(reference, fault, reason))
+    };
+    let mut answer = match check(partner, bytes, may_grow) {
         Check::Wait(error) => {
             gateway.incomplete.borrow_mut().insert(file.identity());
             let detail = format!(
@@ -307,14 +364,7 @@ async fn take(
             gateway.report(&partner.name, &name, "incomplete", &detail, json!({}))?;
             return Ok(false);
         }
-        Check::Reject(fault, reason) => {
-            // The cluster refuses it too, and so customs learns of it.
-            if !edifact::is_test(bytes) {
-                let marked = edifact::mark_rejected(bytes, &reason);
-                submit(site, partner, file.identity(), &marked).await.map_err(stays)?;
-            }
-            Answer::rejection(reference, fault, reason)
-        }
+        Check::Reject(fault, reason) => reject(fault, reason).await?,
         Check::Submit => match submit(site, partner, file.identity(), bytes).await.map_err(stays)? {
             Submitted::Read(response) => {
                 let answer = Answer::of(&response);
@@ -332,17 +382,33 @@ async fn take(
                 journal::append(&home, &submission)?;
                 answer
             }
+            Submitted::Unsuitable(reason) => reject(SyntaxFault::Unspecified, reason).await?,
             Submitted::Refused(reason) => Answer::rejection(reference, SyntaxFault::Unspecified, reason),
         },
     };
+    if Format::of(bytes, &[]) != Format::Edifact {
+        for message in answer.messages.iter_mut().filter(|one| one.reference.is_empty()) {
+            message.reference = format!("{name:.35}");
+        }
+    }
     let reasons = answer.reasons();
     keep(gateway, &home, file, bytes, &reasons)?;
-    acknowledge(&mut outbox.borrow_mut(), file, envelope.as_ref(), &answer)?;
     let (result, detail) = match (answer.verdict(), reasons.first()) {
         (Verdict::Rejected, Some(reason)) => ("rejected", reason.clone()),
         (Verdict::Accepted, _) => ("accepted", answer.summary()),
         _ => ("partly_accepted", answer.summary()),
     };
+    let answer_name = file.answer_name(result);
+    let copied = if reasons.is_empty() {
+        Ok(())
+    } else {
+        folder::answer(partner, &answer_name, bytes)
+    };
+    let write_text = |()| folder::answer(partner, &format!("{answer_name}.txt"), answer.text(&name).as_bytes());
+    if let Err(failure) = copied.and_then(write_text) {
+        return Err(Box::pin(report_blocked(site, partner, stays(failure))).await);
+    }
+    acknowledge(&mut outbox.borrow_mut(), file, envelope.as_ref(), &answer)?;
     let more = json!({ "counts": to_json("DocumentCounts", &answer.counts) });
     gateway.report(&partner.name, &name, result, &detail, more)?;
     Ok(true)
@@ -388,6 +454,7 @@ fn acknowledge(
 ) -> Result<(), Failure> {
     outbox.recover()?;
     let mut letters = Vec::new();
+    let received = received.filter(|_| !outbox.partner.text_answers);
     let always = outbox.partner.contrl;
     if let Some(received) =
         received.filter(|one| (always || one.acknowledgement_requested) && !one.reference.is_empty())

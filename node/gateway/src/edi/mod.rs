@@ -1,6 +1,8 @@
-//! `portcullis edi run`: exchanges EDIFACT files with partners through directories, as a client of the API.
+//! `portcullis edi run`: exchanges documents and statuses with partners through directories, as a client of the API.
 
 mod answer;
+mod completeness;
+mod folder;
 mod inbox;
 mod journal;
 mod metrics;
@@ -49,7 +51,7 @@ const FOLLOW: &str = "portcullis edi follow --partners FILE";
 /// `portcullis edi`.
 #[derive(Debug, Clone, Subcommand)]
 pub enum EdiCommand {
-    /// Submit the EDIFACT files in each partner's inbox, and write acknowledgements, holds and releases to its outbox.
+    /// Submit the documents in each partner's inbox, and write acknowledgements, holds and releases to its outbox.
     Run {
         /// Partner file (TOML): directories, addresses and code tables.
         #[arg(long, value_name = "FILE")]
@@ -182,9 +184,9 @@ impl Gateway<'_> {
             let recovered = outbox.borrow_mut().recover();
             let pass = async {
                 recovered?;
-                if inbox::round(self, outbox).await?.unsettled {
+                let mut waits = 0..inbox::DOUBTFUL_SETTLE_FACTOR;
+                while inbox::round(self, outbox).await?.unsettled && waits.next().is_some() {
                     sleep(self.settings.settle + Duration::from_millis(10)).await;
-                    inbox::round(self, outbox).await?;
                 }
                 Ok::<(), Failure>(())
             };
@@ -196,7 +198,7 @@ impl Gateway<'_> {
     fn prune(&self) -> Result<(), Failure> {
         self.outboxes
             .iter()
-            .try_for_each(|outbox| inbox::prune(self, &outbox.borrow().home))
+            .try_for_each(|outbox| inbox::prune(self, &outbox.borrow()))
     }
 
     /// One line about one file. `more` has further fields for programs.

@@ -3,14 +3,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use portcullis_command::failure::Failure;
 use portcullis_command::files;
 use portcullis_domain::id::{SourceId, TerminalId};
-use portcullis_edifact::{Address, CodeTable, CusresProfile, Status, Syntax};
+use portcullis_edifact::{Address, CodeTable, CusresProfile, Format, Layout, Status, Syntax};
 use serde::Deserialize;
 
+use crate::state::at;
+
+/// The API's limit for a column mapping or a layout.
+const MAPPING_BYTES_MAX: usize = 64 << 10;
 const DAY: Duration = Duration::from_secs(86_400);
 
 /// A partner file, checked.
@@ -41,6 +46,11 @@ pub(super) struct Partner {
     pub(super) terminal: String,
     pub(super) inbox: Option<PathBuf>,
     pub(super) outbox: PathBuf,
+    /// It has no outbox of its own, gets no EDIFACT, and finds answers as text in its inbox.
+    pub(super) text_answers: bool,
+    column_mapping: Arc<[u8]>,
+    /// Each with the content of its file.
+    layouts: Arc<[(Layout, Vec<u8>)]>,
     pub(super) statuses: Scope,
     /// Its statuses also say where each container has to go.
     pub(super) instructions: bool,
@@ -51,6 +61,20 @@ pub(super) struct Partner {
     pub(super) messages_per_file: usize,
     pub(super) profile: CusresProfile,
     pub(super) codes: CodeTable,
+}
+
+impl Partner {
+    /// The column mapping or layout to submit with a file; empty if none applies.
+    pub(super) fn mapping_for(&self, content: &[u8]) -> &[u8] {
+        match Format::of(content, &[]) {
+            Format::Edifact => &[],
+            Format::List => &self.column_mapping[..],
+            _ => {
+                let found = self.layouts.iter().find(|(layout, _)| layout.applies_to(content));
+                found.map(|(_, bytes)| bytes.as_slice()).unwrap_or_default()
+            }
+        }
+    }
 }
 
 /// The containers whose holds and releases a partner gets.
@@ -67,6 +91,7 @@ pub(super) enum Scope {
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct WrittenFile {
+    #[serde(default)]
     id: String,
     #[serde(default)]
     qualifier: String,
@@ -84,6 +109,7 @@ struct WrittenFile {
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct WrittenPartner {
+    #[serde(default)]
     id: String,
     #[serde(default)]
     qualifier: String,
@@ -91,8 +117,11 @@ struct WrittenPartner {
     other_senders: Vec<String>,
     terminal: String,
     inbox: Option<PathBuf>,
-    outbox: PathBuf,
-    statuses: Scope,
+    outbox: Option<PathBuf>,
+    statuses: Option<Scope>,
+    column_mapping: Option<PathBuf>,
+    #[serde(default)]
+    layouts: Vec<PathBuf>,
     #[serde(default)]
     instructions: bool,
     contrl: Option<bool>,
@@ -127,18 +156,18 @@ impl Settings {
             qualifier: file.qualifier,
             routing: String::new(),
         };
+        let state_dir = base.join(file.state_dir);
         let mut partners = Vec::new();
         for (name, written) in file.partners {
             partners.push(
                 written
-                    .check(&name, &ours, &file.other_ids, base)
+                    .check(&name, &ours, &file.other_ids, base, &state_dir)
                     .map_err(|why| format!("partners.{name}: {why}"))?,
             );
         }
         if partners.is_empty() {
             return Err("partners: there is none".to_owned());
         }
-        let state_dir = base.join(file.state_dir);
         let mut directories = BTreeSet::from([&state_dir]);
         for directory in partners
             .iter()
@@ -166,8 +195,48 @@ impl Settings {
     }
 }
 
+fn read_mapping(key: &str, path: &Path) -> Result<Vec<u8>, String> {
+    let bytes = at(path, "read the file", std::fs::read(path)).map_err(|failure| format!("{key}: {}", failure.what))?;
+    match (1..=MAPPING_BYTES_MAX).contains(&bytes.len()) {
+        true => Ok(bytes),
+        false => Err(format!("{key}: {} is empty or larger than 64 KiB", path.display())),
+    }
+}
+
 impl WrittenPartner {
-    fn check(self, name: &str, ours: &Address, other_ids: &[String], base: &Path) -> Result<Partner, String> {
+    /// Refuses keys that would have no effect without an outbox.
+    fn check_outbound(&self) -> Result<Scope, String> {
+        if self.outbox.is_some() {
+            return self
+                .statuses
+                .ok_or_else(|| "statuses is required with an outbox".to_owned());
+        }
+        let outbound = [
+            ("statuses", self.statuses.is_some_and(|scope| scope != Scope::None)),
+            ("qualifier", !self.qualifier.is_empty()),
+            ("contrl", self.contrl == Some(true)),
+            ("aperak", self.aperak == Some(true)),
+            ("syntax", self.syntax.is_some()),
+            ("messages_per_file", self.messages_per_file.is_some()),
+            ("document_code", self.document_code.is_some()),
+            ("association_code", self.association_code.is_some()),
+            ("container_qualifier", self.container_qualifier.is_some()),
+            ("codes", !self.codes.is_empty()),
+        ];
+        match outbound.into_iter().find(|(_, is_set)| *is_set) {
+            Some((key, _)) => Err(format!("{key} needs an outbox; add one, or remove this key")),
+            None => Ok(Scope::None),
+        }
+    }
+
+    fn check(
+        self,
+        name: &str,
+        ours: &Address,
+        other_ids: &[String],
+        base: &Path,
+        state_dir: &Path,
+    ) -> Result<Partner, String> {
         let source = format!("edi-{name}");
         let is_plain = name
             .bytes()
@@ -176,6 +245,19 @@ impl WrittenPartner {
             return Err("a name has 1 to 60 letters, digits, dashes and underscores".to_owned());
         }
         TerminalId::new(&self.terminal).map_err(|error| format!("terminal: {error}"))?;
+        let (statuses, has_outbox) = (self.check_outbound()?, self.outbox.is_some());
+        if self.inbox.is_none() && (self.column_mapping.is_some() || !self.layouts.is_empty()) {
+            return Err("column_mapping and layouts need an inbox".to_owned());
+        }
+        let column_mapping = self
+            .column_mapping
+            .map(|path| read_mapping("column_mapping", &base.join(path)));
+        let mut layouts = Vec::new();
+        for path in &self.layouts {
+            let bytes = read_mapping("layouts", &base.join(path))?;
+            let layout = Layout::parse(&bytes).map_err(|error| format!("layouts: {}: {error}", path.display()))?;
+            layouts.push((layout, bytes));
+        }
         let syntax = self
             .syntax
             .as_deref()
@@ -188,9 +270,9 @@ impl WrittenPartner {
             container_qualifier: self.container_qualifier.unwrap_or(usual.container_qualifier),
         };
         for (key, value, lengths) in [
-            ("this port's id", &ours.id, 1..=35),
+            ("this port's id", &ours.id, usize::from(has_outbox)..=35),
             ("this port's qualifier", &ours.qualifier, 0..=4),
-            ("id", &self.id, 1..=35),
+            ("id", &self.id, usize::from(has_outbox)..=35),
             ("qualifier", &self.qualifier, 0..=4),
             ("document_code", &profile.document_code, 1..=3),
             ("association_code", &profile.association_code, 0..=6),
@@ -220,10 +302,10 @@ impl WrittenPartner {
         if !(1..=9_999).contains(&messages_per_file) {
             return Err("messages_per_file must be from 1 to 9999".to_owned());
         }
-        if self.inbox.is_none() && self.statuses != Scope::Terminal {
+        if self.inbox.is_none() && statuses != Scope::Terminal {
             return Err("without an inbox, statuses must be \"terminal\"; otherwise nothing is exchanged".to_owned());
         }
-        if self.instructions && self.statuses == Scope::None {
+        if self.instructions && statuses == Scope::None {
             return Err("instructions: they are part of the statuses; set statuses, or remove this key".to_owned());
         }
         Ok(Partner {
@@ -239,11 +321,17 @@ impl WrittenPartner {
             other_senders: self.other_senders,
             terminal: self.terminal,
             inbox: self.inbox.map(|inbox| base.join(inbox)),
-            outbox: base.join(self.outbox),
-            statuses: self.statuses,
+            // The record of answered files needs a staging directory, even if nothing is ever sent.
+            outbox: self
+                .outbox
+                .map_or_else(|| state_dir.join(name).join("outbox"), |outbox| base.join(outbox)),
+            text_answers: !has_outbox,
+            column_mapping: column_mapping.transpose()?.unwrap_or_default().into(),
+            layouts: layouts.into(),
+            statuses,
             instructions: self.instructions,
             contrl: self.contrl.unwrap_or(false),
-            aperak: self.aperak.unwrap_or(true),
+            aperak: self.aperak.unwrap_or(has_outbox),
             syntax,
             test: self.test,
             messages_per_file,
@@ -280,6 +368,7 @@ statuses = "terminal"
         for (more, expected) in [
             ("outbocks = \"x\"", "line 10: unknown field `outbocks`"),
             ("syntax = \"UNOY\"", "partners.north: syntax:"),
+            ("layouts = ['absent.toml']", "partners.north: layouts:"),
             ("messages_per_file = 0", "messages_per_file must be"),
             ("codes.freed = \"4\"", "codes.freed is none of pending, scan"),
             ("codes.scan = \"5'\"", "codes.scan: \"5'\" is not a code"),
@@ -292,6 +381,8 @@ statuses = "terminal"
             let why = Settings::parse(&format!("{FILE}{more}"), Path::new("")).unwrap_err();
             assert!(why.contains(expected), "{more}: {why}");
         }
+        let unsent = Settings::parse(&FILE.replace("outbox = \"out\"", ""), Path::new("")).unwrap_err();
+        assert!(unsent.contains("statuses needs an outbox"), "{unsent}");
         let shared = Settings::parse(&FILE.replace("\"out\"", "\"in\""), Path::new("")).unwrap_err();
         assert!(shared.contains("in is used twice"), "{shared}");
     }

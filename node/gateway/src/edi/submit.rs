@@ -16,7 +16,7 @@ use super::answer::Answer;
 use super::journal::{self, Submission};
 use super::partners::Partner;
 use super::statuses::inspection;
-use super::{Gateway, POLL, PROCESSED, REJECTED, recovery};
+use super::{Gateway, POLL, PROCESSED, REJECTED, folder, recovery};
 use crate::fence::Site;
 use crate::state::{read_if_present, replace};
 
@@ -29,6 +29,8 @@ const SELECTION_WAIT: Duration = Duration::from_secs(30);
 pub(super) enum Submitted {
     Read(Box<v1::SubmitDocumentResponse>),
     Refused(String),
+    /// The file does not fit its mapping. The cluster may have raised no alarm.
+    Unsuitable(String),
 }
 
 pub(super) async fn submit(
@@ -44,6 +46,7 @@ pub(super) async fn submit(
             principal: partner.source.clone(),
         }),
         content: bytes.to_vec().into(),
+        column_mapping: partner.mapping_for(bytes).to_vec().into(),
         terminal: partner.terminal.clone(),
         ..Default::default()
     };
@@ -55,6 +58,7 @@ pub(super) async fn submit(
         Err(failure) if failure.exit == Exit::Error && failure.field.as_deref() == Some("content") => {
             Ok(Submitted::Refused(failure.what))
         }
+        Err(failure) if failure.field.as_deref() == Some("column_mapping") => Ok(Submitted::Unsuitable(failure.what)),
         Err(mut failure) => {
             failure.next.retain(|next| !next.contains("--request-id"));
             Err(failure)
@@ -114,7 +118,7 @@ async fn resubmit(
     let id = Digest::of(format!("{} {}", site.id, lost.copy).as_bytes()).to_string();
     Ok(match submit(site, partner, format!("edi-{id:.40}"), &bytes).await? {
         Submitted::Read(response) => Some(Answer::of(&response).summary()),
-        Submitted::Refused(_) => None,
+        Submitted::Refused(_) | Submitted::Unsuitable(_) => None,
     })
 }
 
@@ -137,14 +141,21 @@ async fn name_lost(
     let (name, mut text) = (format!("lost-{}.txt", site.id), String::new());
     for one in missing {
         let at = time::with_day(one.at_ms);
-        let detail = format!("interchange {}, submitted {at}: {}", one.reference, one.summary);
+        let detail = match one.reference.as_str() {
+            "" => format!("submitted {at}: {}", one.summary),
+            reference => format!("interchange {reference}, submitted {at}: {}", one.summary),
+        };
         text += &(plain(&format!("{}: {detail}", one.file)) + "\n");
         let more = json!({ "reference": one.reference, "submitted_at_ms": one.at_ms });
         gateway.report(&partner.name, &one.file, "lost", &detail, more)?;
     }
     replace(&home.join(&name), text.as_bytes())?;
+    let notice = format!("A restore has lost these files. Put them into the folder again, in this order.\n{text}");
+    if let Err(failure) = folder::answer(partner, &name, notice.as_bytes()) {
+        remark(failure.what);
+    }
     let lost = format!(
-        "Ask {} to resend its EDIFACT files since {} ({} lost). The gateway lists them in {0}/{name}.",
+        "Ask {} to resend its files since {} ({} lost). The gateway lists them in {0}/{name}.",
         partner.name,
         time::with_day(first.at_ms),
         missing.len(),

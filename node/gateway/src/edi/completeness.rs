@@ -1,0 +1,122 @@
+//! Tells whether a document other than EDIFACT has been written to its end. Whether it is valid is for the cluster to say.
+
+use portcullis_edifact::Format;
+use serde::de::IgnoredAny;
+
+/// No document is shorter, and fewer bytes do not tell the format.
+const BYTES_MIN: usize = 12;
+/// A zip archive ends with a record of this length, and a comment of up to 64 KiB.
+const ZIP_END_BYTES: usize = 22;
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Ending {
+    Present,
+    /// A table's last row has all columns but no line break, which some programs omit.
+    Doubtful,
+    /// With what is wrong.
+    Missing(&'static str),
+}
+
+pub(super) fn ending(bytes: &[u8]) -> Ending {
+    let require = |is_whole: bool, fault| {
+        if is_whole {
+            Ending::Present
+        } else {
+            Ending::Missing(fault)
+        }
+    };
+    if bytes.len() < BYTES_MIN {
+        return Ending::Missing("the file is empty or too short for a document");
+    } else if bytes.starts_with(b"PK\x03\x04") {
+        let mut tail = bytes.windows(ZIP_END_BYTES).rev().take(1 << 16);
+        return require(
+            tail.any(|record| record.starts_with(b"PK\x05\x06")),
+            "the workbook is cut off",
+        );
+    }
+    // The structure is in ASCII whatever the encoding. This drops byte-order marks and the zeros of UTF-16.
+    let ascii = bytes
+        .iter()
+        .filter(|byte| byte.is_ascii_graphic() || byte.is_ascii_whitespace());
+    let text = String::from_iter(ascii.map(|byte| char::from(byte.to_ascii_lowercase())));
+    match text.trim_start().chars().next() {
+        None => Ending::Missing("the file has no text"),
+        Some('<') => require(
+            closes_root(&text) == Some(true),
+            "the XML lacks the end tag of its root element",
+        ),
+        Some('{' | '[') => {
+            let is_cut = serde_json::from_str::<IgnoredAny>(&text).is_err_and(|error| error.is_eof());
+            require(!is_cut, "the JSON is cut off")
+        }
+        // Windows gives a copy its full size first.
+        _ if bytes.ends_with(&[0; 4]) && Format::of(text.as_bytes(), &[]) == Format::List && bytes[0].is_ascii() => {
+            Ending::Missing("the file ends in zero bytes")
+        }
+        _ if Format::of(bytes, &[]) == Format::List => table_ending(&text),
+        _ => Ending::Present,
+    }
+}
+
+fn closes_root(mut text: &str) -> Option<bool> {
+    loop {
+        text = text.split_once('<')?.1;
+        if text.starts_with("!--") {
+            text = text.split_once("-->")?.1;
+        } else if !text.starts_with(['?', '!']) {
+            break;
+        }
+    }
+    let (tag, rest) = text.split_once('>')?;
+    let end_tag = format!("</{}", tag.split_whitespace().next().unwrap_or_default());
+    let mut after_name = rest.split(end_tag.as_str()).skip(1);
+    Some(tag.ends_with('/') || after_name.any(|after| after.trim_start().starts_with('>')))
+}
+
+fn table_ending(text: &str) -> Ending {
+    if text.ends_with(['\n', '\r']) {
+        return Ending::Present;
+    }
+    let unquoted = String::from_iter(text.split('"').step_by(2));
+    let mut rows = unquoted.rsplit(['\n', '\r']).filter(|row| !row.is_empty());
+    let is_full = rows.next().zip(rows.next()).is_some_and(|(last, previous)| {
+        let counts = [',', '|', ';', '\t'].map(|delimiter| [previous, last].map(|row| row.matches(delimiter).count()));
+        counts
+            .into_iter()
+            .max()
+            .is_some_and(|[expected, found]| found >= expected)
+    });
+    match is_full {
+        true => Ending::Doubtful,
+        false => Ending::Missing("the last row lacks columns and a line break"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_beginning_of_a_structured_file_passes_for_the_whole() {
+        let xml = "<?xml version='1.0'?><!-- <b></b> --><Awmds a='1'><Awmds_id>é</Awmds_id></Awmds >";
+        let wide = Vec::from_iter(format!("\u{feff}{xml}").encode_utf16().flat_map(u16::to_be_bytes));
+        let zip = [&b"PK\x03\x04 sheets PK\x05\x06"[..], &[0; 18][..]].concat();
+        let json = r#"{"bills": [{"goods": "a}"}, {"empty": true}]}"#;
+        for file in [xml.as_bytes(), &wide[..], &zip[..], json.as_bytes()] {
+            assert_eq!(ending(file), Ending::Present);
+            for length in 0..file.len() {
+                assert!(matches!(ending(&file[..length]), Ending::Missing(_)), "{length}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_table_ends_with_a_line_break_or_at_least_a_full_row() {
+        let of = |last: &str| ending(format!("Container,Goods\r\nMSKU1234565,\"Tea, green\"\r\n{last}").as_bytes());
+        assert_eq!((of(""), of("CSQU3054383,Tiles")), (Ending::Present, Ending::Doubtful));
+        assert!(matches!(
+            (of("CSQU30"), of("\0\0\0\0")),
+            (Ending::Missing(_), Ending::Missing(_))
+        ));
+    }
+}
