@@ -18,6 +18,7 @@ pub(crate) const INSTALLED_PROGRAM: &str = "/usr/bin/portcullis";
 /// Files in the configuration directory.
 pub(crate) const NODE_CONFIG: &str = "node.toml";
 pub(crate) const GATEWAY_CONFIG: &str = "gateway.toml";
+pub(crate) const PARTNERS_CONFIG: &str = "partners.toml";
 pub(crate) const WEB_CERTIFICATE: &str = "web.pem";
 const SETTINGS: &str = "setup.toml";
 /// Sections that all nodes must share, and that need no files or credentials.
@@ -38,6 +39,10 @@ pub(crate) const GATEWAY: Holder = Holder {
     name: "system/gateway",
     file: "gateway.pem",
 };
+pub(crate) const DOCUMENTS: Holder = Holder {
+    name: "system/documents",
+    file: "documents.pem",
+};
 pub(crate) const WORKER: Holder = Holder {
     name: "system/worker",
     file: "worker.pem",
@@ -54,6 +59,7 @@ pub(crate) struct Installation {
     pub(crate) config: PathBuf,
     pub(crate) data: PathBuf,
     pub(crate) gateway_state: PathBuf,
+    pub(crate) edi_state: PathBuf,
     pub(crate) worker_state: PathBuf,
     pub(crate) default_backups: PathBuf,
     pub(crate) default_scans: PathBuf,
@@ -68,6 +74,7 @@ pub(crate) struct Settings {
     pub(crate) time_zone: String,
     pub(crate) terminal: String,
     pub(crate) scanner_folder: PathBuf,
+    pub(crate) document_folder: Option<PathBuf>,
     /// The URL of a store.
     pub(crate) backup_to: String,
     /// The first administrator, such as `person/ana`.
@@ -90,6 +97,7 @@ impl Installation {
             config: CONFIG_DIR.into(),
             data: "/var/lib/portcullis/data".into(),
             gateway_state: "/var/lib/portcullis-scanner".into(),
+            edi_state: "/var/lib/portcullis-edi".into(),
             worker_state: "/var/lib/portcullis-worker".into(),
             default_backups: "/var/lib/portcullis-backup".into(),
             default_scans: "/srv/scans".into(),
@@ -101,6 +109,7 @@ impl Installation {
             config: dir.join("config"),
             data: dir.join("data"),
             gateway_state: dir.join("gateway"),
+            edi_state: dir.join("edi"),
             worker_state: dir.join("worker"),
             default_backups: dir.join("backups"),
             default_scans: dir.join("scans"),

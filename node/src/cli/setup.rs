@@ -21,6 +21,9 @@ pub struct SetupArgs {
     /// Folder in which the scanner saves its scans; by default /srv/scans.
     #[arg(long, value_name = "DIR")]
     pub(crate) scanner_folder: Option<String>,
+    /// Folder from which manifests, declarations and lists are read; by default none.
+    #[arg(long, value_name = "DIR|none")]
+    pub(crate) document_folder: Option<String>,
     /// Terminal or site where the scanner stands; by default T1.
     #[arg(long)]
     pub(crate) terminal: Option<TerminalId>,
@@ -57,7 +60,7 @@ pub struct SetupArgs {
     /// Only renew the certificates that are due. This also happens automatically.
     #[arg(long, conflicts_with_all = [
         "address", "port", "listen", "scanner_folder", "terminal", "time_zone", "admin", "roles", "backup_to",
-        "certificate", "key", "no_certificate", "allow", "foreground",
+        "certificate", "key", "no_certificate", "allow", "foreground", "document_folder",
     ])]
     pub(crate) renew: bool,
 }

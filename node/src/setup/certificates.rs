@@ -12,11 +12,11 @@ use portcullis_identity::{Files, Identity};
 
 use super::{commands, network};
 use crate::cli::SetupArgs;
-use crate::installation::{GATEWAY, Holder, Installation, NODE, ROOT, Settings, WEB_CERTIFICATE, WORKER};
+use crate::installation::{DOCUMENTS, GATEWAY, Holder, Installation, NODE, ROOT, Settings, WEB_CERTIFICATE, WORKER};
 use crate::output::remark;
 
 const CA_DIRECTORY: &str = "pki";
-const HOLDERS: [Holder; 4] = [NODE, GATEWAY, WORKER, ROOT];
+const HOLDERS: [Holder; 5] = [NODE, GATEWAY, DOCUMENTS, WORKER, ROOT];
 const LIFETIME: Duration = Duration::from_secs(90 * 24 * 3600);
 /// Well before the warnings, which start 14 days before the expiry.
 const RENEW_BEFORE: Duration = Duration::from_secs(30 * 24 * 3600);
@@ -127,6 +127,9 @@ fn issue_due(installation: &Installation, settings: &Settings, now: SystemTime) 
     lock.lock()?;
     let mut renewed = Vec::new();
     for holder in HOLDERS {
+        if holder == DOCUMENTS && settings.document_folder.is_none() {
+            continue;
+        }
         let mut hosts = vec![settings.address.clone(), settings.listen.ip().to_string()];
         hosts.dedup();
         hosts.retain(|host| holder == NODE && authority.permits(host));
@@ -181,6 +184,7 @@ mod tests {
         let installation = &Installation::under(dir.path());
         std::fs::create_dir(&installation.config).unwrap();
         let settings = "address = '10.0.0.1'\nlisten = '10.0.0.1:7401'\ntime_zone = ''\nterminal = ''\nscanner_folder = ''\n\
+                        document_folder = ''\n\
                         backup_to = ''\nadmin = ''\npending_roles = []\npeers = []\nprogram = ''\nprovisioned = false";
         let mut settings: Settings = toml::from_str(settings).unwrap();
         install(installation, &settings, &[]).unwrap();

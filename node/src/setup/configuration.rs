@@ -14,7 +14,9 @@ use toml::{Table, Value};
 
 use super::questions::backup_directory;
 use super::token::PACKAGED;
-use crate::installation::{GATEWAY, GATEWAY_CONFIG, Installation, NODE, NODE_CONFIG, ROOT, Settings, WEB_CERTIFICATE};
+use crate::installation::{
+    DOCUMENTS, GATEWAY, GATEWAY_CONFIG, Installation, NODE, NODE_CONFIG, ROOT, Settings, WEB_CERTIFICATE,
+};
 use crate::output::remark;
 use crate::ownership::SERVICE_USER;
 
@@ -47,7 +49,7 @@ fn is_empty(directory: &Path) -> bool {
     !std::fs::read_dir(directory).is_ok_and(|entries| entries.flatten().any(|entry| entry.file_name() != "lost+found"))
 }
 
-fn read(installation: &Installation, name: &str) -> anyhow::Result<Table> {
+pub(super) fn read(installation: &Installation, name: &str) -> anyhow::Result<Table> {
     match is_packaged(&installation.file(name)) {
         true => Ok(Table::new()),
         false => Ok(installation.read_toml::<Table>(name)?.unwrap_or_default()),
@@ -113,7 +115,12 @@ pub(super) fn create_directories(
 }
 
 /// Checks a permission, given as an option of test(1), as the user who runs the services.
-fn check_access(installation: &Installation, directory: &Path, option: &str, verb: &str) -> anyhow::Result<()> {
+pub(super) fn check_access(
+    installation: &Installation,
+    directory: &Path,
+    option: &str,
+    verb: &str,
+) -> anyhow::Result<()> {
     ensure!(
         directory.exists(),
         "{} does not exist; mount or create it",
@@ -190,16 +197,24 @@ pub(super) fn write(installation: &Installation, settings: &Settings, use_system
 }
 
 pub(super) fn write_gateway_environment(installation: &Installation, settings: &Settings) -> anyhow::Result<()> {
-    let (endpoints, identity) = (settings.endpoints().join(","), installation.file(GATEWAY.file));
-    let content = format!(
-        "PORTCULLIS_ENDPOINT={endpoints}\nPORTCULLIS_IDENTITY={}\n",
-        identity.display()
-    );
-    installation.write("gateway.environment", &content)
+    let endpoints = settings.endpoints().join(",");
+    let edi = settings
+        .document_folder
+        .is_some()
+        .then_some(("edi.environment", DOCUMENTS));
+    for (name, holder) in edi.into_iter().chain([("gateway.environment", GATEWAY)]) {
+        let identity = installation.file(holder.file);
+        let content = format!(
+            "PORTCULLIS_ENDPOINT={endpoints}\nPORTCULLIS_IDENTITY={}\n",
+            identity.display()
+        );
+        installation.write(name, &content)?;
+    }
+    Ok(())
 }
 
 /// Sets or removes dotted keys, and keeps all others. A change loses the comments, so the previous file is kept as `NAME.old`.
-fn update(installation: &Installation, name: &str, keys: Vec<(&str, Option<Value>)>) -> anyhow::Result<()> {
+pub(super) fn update(installation: &Installation, name: &str, keys: Vec<(&str, Option<Value>)>) -> anyhow::Result<()> {
     let before = read(installation, name)?;
     let mut table = before.clone();
     for (key, value) in keys {

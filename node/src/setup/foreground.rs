@@ -1,4 +1,4 @@
-//! Supervises the node, the gateway and the worker where systemd does not.
+//! Supervises the node, the gateways and the worker where systemd does not.
 
 use std::time::{Duration, Instant};
 
@@ -8,7 +8,9 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 use super::commands;
-use crate::installation::{GATEWAY, GATEWAY_CONFIG, Holder, Installation, NODE, NODE_CONFIG, Settings};
+use crate::installation::{
+    DOCUMENTS, GATEWAY, GATEWAY_CONFIG, Holder, Installation, NODE, NODE_CONFIG, PARTNERS_CONFIG, Settings,
+};
 use crate::output::remark;
 
 /// Holds the supervisor's process ID. A node would take a name that starts with `PORTCULLIS_` for a configuration key.
@@ -30,7 +32,7 @@ pub(crate) fn stop_with_supervisor() {
 pub(super) struct Children(Vec<(CancellationToken, JoinHandle<()>)>);
 
 impl Children {
-    /// Starts the node, the gateway or the worker, and restarts it whenever it exits.
+    /// Starts the node, a gateway or the worker, and restarts it whenever it exits.
     pub(super) fn start(&mut self, installation: &Installation, settings: &Settings, service: Holder) {
         let mut command = commands::command(installation, settings, service);
         match service {
@@ -40,6 +42,7 @@ impl Children {
                 .env("PORTCULLIS_SUPERVISED", "1")
                 .env_remove("PORTCULLIS_IDENTITY"),
             GATEWAY => command.args(["scanner", "run", "--config", GATEWAY_CONFIG, "--output=table"]),
+            DOCUMENTS => command.args(["edi", "run", "--partners", PARTNERS_CONFIG, "--output=table"]),
             _ => command
                 .args(["worker", "--config", NODE_CONFIG, "--backup-to", &settings.backup_to])
                 .arg("--work-dir")

@@ -5,6 +5,7 @@
 mod certificates;
 mod commands;
 mod configuration;
+mod document_folder;
 pub(crate) mod foreground;
 mod network;
 mod provision;
@@ -22,7 +23,7 @@ use serde_json::json;
 
 use self::foreground::Children;
 use crate::cli::{GlobalOptions, SetupArgs, print_document};
-use crate::installation::{GATEWAY, Installation, NODE, Settings, WORKER};
+use crate::installation::{DOCUMENTS, GATEWAY, Installation, NODE, Settings, WORKER};
 use crate::output::remark;
 
 pub(crate) async fn run(global: &GlobalOptions, args: &SetupArgs) -> anyhow::Result<()> {
@@ -54,11 +55,16 @@ pub(crate) async fn run(global: &GlobalOptions, args: &SetupArgs) -> anyhow::Res
     }
     configuration::check_existing(installation, saved.as_ref())?;
     let mut settings = questions::resolve(args, installation, saved.as_ref())?;
+    let previous_folder = saved.as_ref().and_then(|saved| saved.document_folder.as_deref());
+    document_folder::check(installation, &settings, previous_folder)?;
     certificates::check(installation, &settings, args)?;
     if use_systemd {
         systemd::prepare(installation, &settings, args)?;
     }
     configuration::create_directories(installation, &settings, saved.as_ref())?;
+    if let Some(folder) = &settings.document_folder {
+        document_folder::create(installation, folder, previous_folder)?;
+    }
     let lock = File::open(&installation.config)?;
     ensure!(
         lock.try_lock().is_ok(),
@@ -66,9 +72,13 @@ pub(crate) async fn run(global: &GlobalOptions, args: &SetupArgs) -> anyhow::Res
         installation.config.display()
     );
 
+    if use_systemd && previous_folder.is_some() && settings.document_folder.is_none() {
+        systemd::disable_edi()?;
+    }
     installation.save(&settings)?;
     certificates::install(installation, &settings, &args.allow)?;
     configuration::write(installation, &settings, use_systemd)?;
+    document_folder::configure(installation, &settings)?;
     if use_systemd {
         systemd::install(installation, &settings)?;
     }
@@ -83,7 +93,7 @@ pub(crate) async fn run(global: &GlobalOptions, args: &SetupArgs) -> anyhow::Res
     let provisioned = provision::run(installation, &mut settings).await;
     // An existing installation keeps its services even if it has no quorum just now.
     if settings.provisioned {
-        systemd::start_clients()?;
+        systemd::start_clients(&settings)?;
     }
     provisioned.context("setup is incomplete; see `journalctl -u portcullis`, and run it again")?;
     let link = provision::invite(installation, &mut settings).await?;
@@ -107,6 +117,9 @@ async fn run_in_foreground(
         }
         children.start(installation, &settings, GATEWAY);
         children.start(installation, &settings, WORKER);
+        if settings.document_folder.is_some() {
+            children.start(installation, &settings, DOCUMENTS);
+        }
         match provision::invite(installation, &mut settings).await {
             Ok(link) => summary::print(global, args, installation, &settings, link.as_deref())?,
             Err(error) => remark(format!("The administrator's account could not be set up: {error:#}")),

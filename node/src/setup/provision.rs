@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::commands::{self, RootShell};
 use super::configuration::{SCANNER, hand_over, write_gateway_environment};
-use crate::installation::{GATEWAY, GATEWAY_CONFIG, Installation, ROOT, Settings, WORKER};
+use crate::installation::{DOCUMENTS, GATEWAY, GATEWAY_CONFIG, Installation, ROOT, Settings, WORKER};
 
 const POLICY: &str = include_str!("../../../cluster-config/policies/x-ray-only.toml");
 const LANE_FILE: &str = "setup-lane.toml";
@@ -28,6 +28,12 @@ pub(super) async fn run(installation: &Installation, settings: &mut Settings) ->
     }
     for (holder, role) in [(GATEWAY, "device"), (WORKER, "worker")] {
         shell.run("access grant", &[holder.name, role, REASON]).await?;
+    }
+    if settings.document_folder.is_some() {
+        let terminal = format!("--terminal={}", settings.terminal);
+        shell
+            .run("access grant", &[DOCUMENTS.name, "system", terminal.as_str(), REASON])
+            .await?;
     }
     if !settings.provisioned {
         activate_policy(&shell).await?;

@@ -78,6 +78,19 @@ pub(super) fn resolve(
             .to_string_lossy(),
         parse_directory,
     )?;
+    let document_folder = prompt.ask(
+        ("--document-folder", args.document_folder.as_deref()),
+        "Folder for incoming manifests and lists, such as /srv/documents",
+        &saved
+            .and_then(|saved| saved.document_folder.as_deref())
+            .unwrap_or(Path::new("none"))
+            .to_string_lossy(),
+        |text| {
+            (!text.eq_ignore_ascii_case("none"))
+                .then(|| parse_directory(text))
+                .transpose()
+        },
+    )?;
     let time_zone = prompt.ask(
         ("--time-zone", args.time_zone.as_deref()),
         "Time zone of the port",
@@ -129,6 +142,7 @@ pub(super) fn resolve(
         listen,
         time_zone,
         scanner_folder,
+        document_folder,
         backup_to,
         admin,
     })

@@ -26,6 +26,12 @@ pub(super) fn print(
         settings.backup_to,
         installation.config.display()
     )];
+    if let Some(folder) = &settings.document_folder {
+        paragraphs.push(format!(
+            "Put manifests, declarations and lists into {}. The results appear in its folder \"answers\".",
+            folder.display()
+        ));
+    }
     if args.dir.is_some() {
         let quoted = identity.display().to_string().replace('\'', r"'\''");
         paragraphs.push(format!(
@@ -57,6 +63,7 @@ pub(super) fn print(
                 "authority": installation.file("pki/authority.pem"),
                 "authority_sha256": authority.fingerprint(),
                 "scanner_folder": settings.scanner_folder,
+                "document_folder": settings.document_folder,
                 "backup_to": settings.backup_to,
             })
         },

@@ -13,10 +13,12 @@ use crate::installation::{INSTALLED_PROGRAM, Installation, Settings};
 
 const NODE: &str = "portcullis.service";
 const GATEWAY: &str = "portcullis-scanner.service";
+const EDI: &str = "portcullis-edi.service";
 const WORKER: &str = "portcullis-worker.service";
 const RENEWAL: &str = "portcullis-renew.service";
 const RENEWAL_TIMER: &str = "portcullis-renew.timer";
-const UNITS: [(&str, &str); 5] = [
+const UNITS: [(&str, &str); 6] = [
+    (EDI, include_str!("../../../deploy/systemd/portcullis-edi.service")),
     (NODE, include_str!("../../../deploy/systemd/portcullis.service")),
     (
         GATEWAY,
@@ -106,6 +108,9 @@ pub(super) fn install(installation: &Installation, settings: &Settings) -> anyho
         write(Path::new(&path), content.as_bytes(), 0o644)?;
     }
     systemctl(&["daemon-reload"])?;
+    if settings.document_folder.is_some() {
+        systemctl(&["stop", EDI])?;
+    }
     systemctl(&["stop", WORKER, GATEWAY, NODE])
 }
 
@@ -115,13 +120,25 @@ pub(super) fn start_node() -> anyhow::Result<()> {
     systemctl(&["start", "--no-block", NODE, RENEWAL_TIMER])
 }
 
-pub(super) fn start_clients() -> anyhow::Result<()> {
+pub(super) fn disable_edi() -> anyhow::Result<()> {
+    // An installation that ran in the foreground has no such unit.
+    match systemctl(&["cat", EDI]) {
+        Ok(()) => systemctl(&["disable", "--now", EDI]),
+        Err(_) => Ok(()),
+    }
+}
+
+pub(super) fn start_clients(settings: &Settings) -> anyhow::Result<()> {
+    if settings.document_folder.is_some() {
+        systemctl(&["enable", EDI])?;
+        systemctl(&["start", "--no-block", EDI])?;
+    }
     systemctl(&["enable", GATEWAY, WORKER])?;
     systemctl(&["start", "--no-block", GATEWAY, WORKER])
 }
 
 /// The `[Service]` lines that each unit needs for these settings.
-fn overrides(installation: &Installation, settings: &Settings) -> [(&'static str, String); 3] {
+fn overrides(installation: &Installation, settings: &Settings) -> Vec<(&'static str, String)> {
     let node = match settings.listen.port() < FIRST_UNPRIVILEGED_PORT {
         true => "CapabilityBoundingSet=CAP_NET_BIND_SERVICE\nAmbientCapabilities=CAP_NET_BIND_SERVICE\n",
         false => "",
@@ -135,11 +152,16 @@ fn overrides(installation: &Installation, settings: &Settings) -> [(&'static str
             expose(&backups)
         );
     }
-    [
+    let mut all = vec![
         (NODE, node.to_owned()),
         (GATEWAY, expose(&settings.scanner_folder).to_owned()),
         (WORKER, worker),
-    ]
+    ];
+    if let Some(folder) = &settings.document_folder {
+        let writable = quote(&format!("-{}", folder.display()));
+        all.push((EDI, format!("ReadWritePaths={writable}\n{}", expose(folder))));
+    }
+    all
 }
 
 /// Relaxes the sandbox where it would hide a directory.

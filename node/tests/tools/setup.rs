@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::process::{Child, Command};
 
-use crate::support::{DEADLINE, Timeouts, eventually, free_port, program};
+use crate::support::{DEADLINE, Timeouts, eventually, free_port, program, test_data};
 
 const CA: &str = "site/config/pki";
 
@@ -281,6 +281,10 @@ async fn browsers_get_the_offices_certificate_and_its_replacement() {
             "--address localhost --certificate first.pem --key second.pem",
             "cannot be used with the key",
         ),
+        (
+            "--address localhost --document-folder site/scans/in",
+            "--document-folder",
+        ),
         ("--address localhost --time-zone Mars", "--time-zone"),
         ("--address localhost --scanner-folder .", "--scanner-folder"),
     ] {
@@ -306,6 +310,75 @@ async fn browsers_get_the_offices_certificate_and_its_replacement() {
         office.browse("second", "localhost", "/healthz").await
     }))
     .await;
+    stop(setup).await;
+}
+
+#[tokio::test]
+#[ignore = "slow: setup"]
+async fn documents_of_every_format_in_the_folder_become_visits_and_get_answers() {
+    let Some(data) = test_data("the document folder") else {
+        return;
+    };
+    let mut office = Office::new();
+    let setup = office.setup("--address 127.0.0.1 --document-folder in").await;
+    let sample = |path: &str| std::fs::read(data.join(path)).unwrap();
+    let barbados = |name: &str| sample(&format!("asycuda-manifest/barbados-{name}.xml"));
+    let put = |name: &str, content: &[u8]| std::fs::write(office.path("in").join(name), content).unwrap();
+    let answer = async |ending: &str| {
+        Box::pin(eventually("the file is answered", async || {
+            let entries = std::fs::read_dir(office.path("in/answers")).into_iter().flatten();
+            let paths = Vec::from_iter(entries.map(|entry| entry.unwrap().path()));
+            let found = paths.iter().find(|path| path.to_string_lossy().ends_with(ending));
+            found
+                .map(|path| std::fs::read_to_string(path).unwrap())
+                .ok_or_else(|| format!("no {ending} in {paths:?}"))
+        }))
+        .await
+    };
+    let shown = async |container: &str| office.run(&format!("inspection show {container}")).await["inspection"].clone();
+    let awaits_houses = |case: &Value| case["release_gate"].to_string().contains("house_bills");
+
+    put("0.xml", &barbados("2-houses")[..2000]);
+    put("1.xml", &barbados("1-manifest"));
+    answer("-ACCEPTED-1.xml.txt").await;
+    assert!(awaits_houses(&shown("EXLU1000042").await) && office.path("in/0.xml").exists());
+
+    let files = [
+        ("0.xml", barbados("2-houses")),
+        ("3.xml", barbados("3-append")),
+        ("4.xml", barbados("4-reloaded")),
+        ("5.csv", include_bytes!("../../../docs/samples/containers.csv").to_vec()),
+        ("6.xlsx", sample("faults-0.3/38-title-block.xlsx")),
+        ("7.edi", sample("edifact-ifcsum/ifcsum.edi")),
+    ];
+    put("~$other.xlsx", b"a lock file");
+    for (name, content) in &files {
+        put(name, content);
+    }
+    put("8.xml", b"<Invoice><Total>12</Total></Invoice>");
+    for (name, _) in &files {
+        answer(&format!("-ACCEPTED-{name}.txt")).await;
+    }
+    assert!(answer("-REJECTED-8.xml.txt").await.contains("Correct the file"));
+    assert!(office.run("alarm ls").await.to_string().contains("refused:T1"));
+    assert!(office.path("in/~$other.xlsx").exists() && !office.path("in/7.edi").exists());
+    for (container, expected) in [
+        ("EXLU1000016", "exlmia260001"),
+        ("EXLU1000037", "rifles"),
+        ("EXLU1000037", "paint"),
+        ("EXLU1000042", "exfh260002"),
+        ("EXLU1000084", "exlmia260009"),
+        ("TEMU3412100", "green coffee"),
+        ("TSTU3000131", "felt"),
+        ("EXLU6000030", "ethanol"),
+    ] {
+        let case = shown(container).await;
+        let is_open = case["release_gate"][0].is_object();
+        assert!(
+            is_open && !awaits_houses(&case) && case.to_string().to_lowercase().contains(expected),
+            "{case}"
+        );
+    }
     stop(setup).await;
 }
 

@@ -1,0 +1,91 @@
+//! The folder from which the EDI gateway reads an office's documents.
+
+use std::path::Path;
+
+use anyhow::{Context as _, ensure};
+use toml::Value;
+
+use super::configuration::{check_access, create_directory, hand_over, read, update};
+use super::questions::backup_directory;
+use crate::installation::{Installation, PARTNERS_CONFIG, Settings};
+use crate::output::remark;
+
+/// As long as a backup is kept by default, so that the gateway can submit again what a restore has lost.
+const KEEP_PROCESSED_DAYS: i64 = 15;
+
+/// Refuses a folder that has other uses, since the gateway removes its files, and a change that would break other partners.
+pub(super) fn check(installation: &Installation, settings: &Settings, previous: Option<&Path>) -> anyhow::Result<()> {
+    if settings.document_folder.is_some() != previous.is_some() {
+        let config = read(installation, PARTNERS_CONFIG)?;
+        let partners = config.get("partners").and_then(Value::as_table);
+        ensure!(
+            partners.is_none_or(|all| all.keys().all(|name| name == "documents")),
+            "--document-folder: {} has partners of your own; edit it by hand",
+            installation.file(PARTNERS_CONFIG).display()
+        );
+    }
+    let Some(folder) = &settings.document_folder else {
+        return Ok(());
+    };
+    let backups = backup_directory(&settings.backup_to);
+    for other in backups.iter().chain([
+        &settings.scanner_folder,
+        &installation.config,
+        &installation.data,
+        &installation.gateway_state,
+        &installation.edi_state,
+        &installation.worker_state,
+    ]) {
+        ensure!(
+            !other.starts_with(folder) && !folder.starts_with(other),
+            "--document-folder: it overlaps {}; choose a folder of its own",
+            other.display()
+        );
+    }
+    Ok(())
+}
+
+/// Leaves the folder of an earlier run alone: an empty one would hide that a share is not mounted.
+pub(super) fn create(installation: &Installation, folder: &Path, previous: Option<&Path>) -> anyhow::Result<()> {
+    let is_new = previous != Some(folder);
+    if is_new && !folder.exists() {
+        create_directory(folder, 0o770).context("--document-folder")?;
+        hand_over(installation, folder)?;
+        remark(format!(
+            "Created {}. Share it with those who receive the documents.",
+            folder.display()
+        ));
+    } else if is_new && !folder.join("answers").exists() {
+        let entries = std::fs::read_dir(folder).context("--document-folder")?;
+        ensure!(
+            !entries.flatten().any(|entry| entry.path().is_file()),
+            "--document-folder: the files in {} would be submitted and removed; start with an empty folder",
+            folder.display()
+        );
+    }
+    match check_access(installation, folder, "-w", "write to") {
+        Err(error) if !is_new => remark(format!("Warning: no documents will arrive, because {error}.")),
+        result => result.context("--document-folder")?,
+    }
+    create_directory(&installation.edi_state, 0o700)?;
+    hand_over(installation, &installation.edi_state)
+}
+
+pub(super) fn configure(installation: &Installation, settings: &Settings) -> anyhow::Result<()> {
+    let Some(folder) = &settings.document_folder else {
+        return Ok(());
+    };
+    let path = |path: &Path| Some(Value::from(path.display().to_string()));
+    let mut keys = vec![
+        ("state_dir", path(&installation.edi_state)),
+        ("partners.documents.inbox", path(folder)),
+        (
+            "partners.documents.terminal",
+            Some(Value::from(settings.terminal.as_str())),
+        ),
+    ];
+    if !installation.file(PARTNERS_CONFIG).exists() {
+        keys.push(("keep_processed_days", Some(Value::from(KEEP_PROCESSED_DAYS))));
+    }
+    update(installation, PARTNERS_CONFIG, keys)
+}
