@@ -7,7 +7,7 @@ use crate::several::digits;
 use crate::table::code;
 
 /// The most codes, and the most UN numbers, of one row or goods item.
-pub(crate) const CODES_MAX: usize = 100;
+pub const CODES_MAX: usize = 100;
 /// Search keys that only say that there is no code.
 const NONE: &str = "N NA NO NIL NONE NULL FALSE TBA TBC TBD TBN UNKNOWN PENDING NOTAPPLICABLE NOTAVAILABLE NONDG NODG NOTDG NDG NONHAZ \
     NONHAZARDOUS NOTHAZARDOUS NONDANGEROUS NOTDANGEROUS NOTRESTRICTED NOTREGULATED NONIMO NEIN \u{2013} \u{2014} 无";
@@ -18,12 +18,13 @@ fn among(list: &str, word: &str) -> bool {
     word.is_empty() || list.split(' ').any(|one| one.eq_ignore_ascii_case(word))
 }
 
-pub(crate) fn says_none(text: &str) -> bool {
+/// Whether a field only says that it has no value.
+pub fn says_none(text: &str) -> bool {
     among(NONE, search_key(text).trim_start_matches('0'))
 }
 
 /// The UN numbers of a field, and whether all of it was understood.
-pub(crate) fn un_numbers(text: &str) -> (Vec<u16>, bool) {
+pub fn un_numbers(text: &str) -> (Vec<u16>, bool) {
     let text = code(text).to_uppercase();
     if says_none(&text) {
         return (Vec::new(), true);
@@ -46,7 +47,7 @@ pub(crate) fn un_numbers(text: &str) -> (Vec<u16>, bool) {
 }
 
 /// The commodity codes of a field, with their points, and whether all of it was understood.
-pub(crate) fn commodity_codes(text: &str) -> (Vec<String>, bool) {
+pub fn commodity_codes(text: &str) -> (Vec<String>, bool) {
     let is_decimal = |(whole, rest): (&str, &str)| (3..=4).contains(&whole.len()) && rest.len() <= 2;
     if says_none(text) {
         return (Vec::new(), true);
@@ -88,7 +89,7 @@ pub(crate) fn commodity_codes(text: &str) -> (Vec<String>, bool) {
 }
 
 /// An item for each code and UN number that `first` has not. Their mass is part of that of `first`.
-pub(crate) fn further_items(first: &GoodsItem, codes: &[String], un_numbers: &[u16]) -> Vec<GoodsItem> {
+pub fn further_items(first: &GoodsItem, codes: &[String], un_numbers: &[u16]) -> Vec<GoodsItem> {
     let item = |code: &str, dangerous_goods| GoodsItem {
         commodity_code: code.into(),
         dangerous_goods,

@@ -7,6 +7,7 @@
 //! - [`container_numbers`]: the containers that a refused file names
 //! - [`number_list`]: the container numbers in pasted text or a spreadsheet
 //! - [`xml`]: a hardened, lenient XML parser
+//! - [`tree`]: XML and JSON as one tree, and paths into it
 //! - [`table`]: CSV and xlsx tables
 //! - [`decimal`]: numbers with a decimal point or comma and thousands separators
 //! - [`file_type`]: file type detection, for errors about files of the wrong type
@@ -18,7 +19,7 @@ pub mod dangerous_goods;
 pub mod decimal;
 pub mod declaration;
 pub mod file_type;
-mod goods_codes;
+pub mod goods_codes;
 mod identifiers;
 pub mod number_list;
 #[cfg(test)]
@@ -27,6 +28,7 @@ mod salvage;
 mod several;
 pub mod table;
 pub mod tare;
+pub mod tree;
 pub mod unread;
 pub mod xml;
 

@@ -1,8 +1,8 @@
 //! Finds the paths of a mapping that match nothing. A wrong path would otherwise look like a record without an alarm.
 
+use portcullis_documents::tree::{Node, Path};
+
 use super::Mapping;
-use super::path::Path;
-use super::tree::Node;
 
 impl Mapping {
     fn keyed_paths(&self) -> impl Iterator<Item = (&'static str, &Path)> {

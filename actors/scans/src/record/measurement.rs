@@ -3,11 +3,10 @@
 use std::ops::RangeInclusive;
 
 use portcullis_documents::decimal::{self, DecimalMark, NotPlain};
+use portcullis_documents::tree::{Node, Path};
 use portcullis_domain::scan::FileKind;
 use serde::Deserialize;
 
-use super::path::Path;
-use super::tree::Node;
 use super::{GeneratedFile, Mapping, Record};
 use crate::device_file::{DeviceFile, Markings, Masses};
 

@@ -5,7 +5,6 @@ mod coverage;
 mod log;
 mod measurement;
 mod names;
-mod path;
 mod salvage;
 mod tree;
 
@@ -15,6 +14,7 @@ use std::sync::LazyLock;
 use encoding_rs::Encoding;
 use jiff::tz::TimeZone;
 use portcullis_detectors::file_type;
+use portcullis_documents::tree::{Node, Path};
 use portcullis_domain::scan::{CONTAINERS_MAX, FileKind};
 use serde::Deserialize;
 
@@ -22,8 +22,6 @@ pub use self::log::{LOG_HEAD_BYTES, LogReader, LogRecord};
 use self::measurement::{MassUnit, WrittenMark};
 pub use self::names::{end_of_date_in, kind_of, matches, numbers_in, numbers_in_path};
 use self::names::{is_valid_number, numbers_of_field};
-use self::path::Path;
-use self::tree::Node;
 
 /// The largest record, in bytes.
 pub const RECORD_BYTES_MAX: usize = 1 << 20;
@@ -277,7 +275,7 @@ impl Mapping {
             self.add_measurements(root, &mut record);
         }
         if record.lacks_number() {
-            record.mention(root.numbers());
+            record.mention(tree::numbers(root));
         }
         Some(record)
     }
@@ -322,8 +320,8 @@ impl Record {
         if file_type::name_of(bytes) == Some(file_type::N42_RECORD) {
             return Err(RecordError::N42);
         }
-        let root = Node::read(bytes).or_else(|error| match error {
-            RecordError::Malformed(_) => Node::read(&salvage::transcode(bytes, mapping).ok_or(error)?),
+        let root = tree::read(bytes).or_else(|error| match error {
+            RecordError::Malformed(_) => tree::read(&salvage::transcode(bytes, mapping).ok_or(error)?),
             other => Err(other),
         })?;
         Self::of_tree(&root, mapping).ok_or(RecordError::UnknownLayout)

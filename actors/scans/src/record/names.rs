@@ -2,6 +2,7 @@
 
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
+pub use portcullis_documents::tree::matches;
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::scan::FileKind;
 
@@ -81,20 +82,6 @@ pub(super) fn numbers_of_field(text: String) -> Vec<String> {
     let misread = Vec::from_iter(words.filter(is_misread).map(str::to_owned));
     numbers.extend(misread);
     numbers
-}
-
-/// Whether a text matches a pattern, in which `*` stands for any characters. ASCII case is ignored.
-pub fn matches(pattern: &str, text: &str) -> bool {
-    let Some((first, rest)) = pattern.split_once('*') else {
-        return pattern.eq_ignore_ascii_case(text);
-    };
-    let (rest, text) = (rest.to_ascii_lowercase(), text.to_ascii_lowercase());
-    let (middle, last) = rest.rsplit_once('*').unwrap_or(("", &rest));
-    let inner = text
-        .strip_prefix(&first.to_ascii_lowercase())
-        .and_then(|text| text.strip_suffix(last));
-    let after = |text, part| str::split_once(text, part).map(|(_, after)| after);
-    inner.is_some_and(|inner| middle.split('*').try_fold(inner, after).is_some())
 }
 
 /// The latest moment of the date in a file's name, or else in its directories, in milliseconds since 1970.

@@ -1,9 +1,10 @@
 //! Recovers what is left of a record that cannot be parsed. The result can stop a container, but never release one.
 
 use encoding_rs::{UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
+use portcullis_documents::tree::Node;
 use portcullis_domain::text_file::{Marked, UnicodeForm};
 
-use super::tree::{LIMITS, Node};
+use super::tree::LIMITS;
 use super::{Mapping, RECORD_BYTES_MAX, Record, RecordError, numbers_in};
 
 /// The items of a JSON array repeat its name, so a long one would multiply the size.

@@ -175,7 +175,7 @@ proptest! {
     #[test]
     fn a_fuzzed_path_is_refused_or_selects_only_texts(path in "[/@*.\\[\\]=!aé ']{0,12}") {
         if let Ok(path) = Path::try_from(path) {
-            let root = Node::read(DATA_FORM.as_bytes()).unwrap();
+            let root = tree::read(DATA_FORM.as_bytes()).unwrap();
             prop_assert!(path.select(&root).iter().all(|node| !node.text.is_empty()));
         }
     }

@@ -2,9 +2,9 @@
 //!
 //! `portcullis_documents::table` needs the whole file, and refuses it for one bad row. Here a row never affects another.
 
+use portcullis_documents::tree::{Node, Path};
+
 use super::{LogRecord, record_id};
-use crate::record::path::Path;
-use crate::record::tree::Node;
 use crate::record::{Mapping, Record, numbers_in};
 
 const SEPARATORS: [char; 4] = [',', ';', '\t', '|'];

@@ -2,15 +2,28 @@
 
 use serde::Deserialize;
 
-use super::matches;
-use super::tree::Node;
+use super::Node;
 
-/// Selects nodes below the root of a record.
+/// Whether a text matches a pattern, in which `*` stands for any characters. ASCII case is ignored.
+pub fn matches(pattern: &str, text: &str) -> bool {
+    let Some((first, rest)) = pattern.split_once('*') else {
+        return pattern.eq_ignore_ascii_case(text);
+    };
+    let (rest, text) = (rest.to_ascii_lowercase(), text.to_ascii_lowercase());
+    let (middle, last) = rest.rsplit_once('*').unwrap_or(("", &rest));
+    let inner = text
+        .strip_prefix(&first.to_ascii_lowercase())
+        .and_then(|text| text.strip_suffix(last));
+    let after = |text, part| str::split_once(text, part).map(|(_, after)| after);
+    inner.is_some_and(|inner| middle.split('*').try_fold(inner, after).is_some())
+}
+
+/// Selects nodes below a given one.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(try_from = "String")]
-pub(super) struct Path {
+pub struct Path {
     /// As written in the mapping.
-    pub(super) text: String,
+    pub text: String,
     steps: Vec<Step>,
 }
 
@@ -93,21 +106,21 @@ impl Step {
 
 impl Path {
     /// The selected nodes that have a text, in document order.
-    pub(super) fn select<'a>(&self, root: &'a Node) -> Vec<&'a Node> {
+    pub fn select<'a>(&self, root: &'a Node) -> Vec<&'a Node> {
         let mut found = self.nodes(root);
         found.retain(|node| !node.text.is_empty());
         found
     }
 
     /// Whether it leads to a value, even an empty one. An element that only holds other elements has none.
-    pub(super) fn exists(&self, root: &Node) -> bool {
+    pub fn exists(&self, root: &Node) -> bool {
         let is_value =
             |node: &Node| !node.text.is_empty() || node.children.iter().all(|child| child.name.starts_with('@'));
         self.nodes(root).into_iter().any(is_value)
     }
 
     /// The same path, whose conditions only require that the child which they test exists.
-    pub(super) fn for_any_value(&self) -> Self {
+    pub fn for_any_value(&self) -> Self {
         let mut path = self.clone();
         for predicate in path.steps.iter_mut().flat_map(|step| &mut step.predicates) {
             predicate.value = None;
@@ -115,7 +128,8 @@ impl Path {
         path
     }
 
-    fn nodes<'a>(&self, root: &'a Node) -> Vec<&'a Node> {
+    /// The selected nodes, with or without a text.
+    pub fn nodes<'a>(&self, root: &'a Node) -> Vec<&'a Node> {
         // Authors often start a path with the root's name.
         let names_root = matches!(&self.steps[..], [first, _, ..] if first.name.eq_ignore_ascii_case(&root.name) && first.takes(root));
         let mut found = Vec::new();
@@ -123,7 +137,8 @@ impl Path {
         found
     }
 
-    pub(super) fn first_text<'a>(&self, root: &'a Node) -> Option<&'a str> {
+    /// The first text that it selects.
+    pub fn first_text<'a>(&self, root: &'a Node) -> Option<&'a str> {
         self.select(root).first().map(|node| node.text.as_str())
     }
 
