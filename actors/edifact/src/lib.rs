@@ -4,19 +4,23 @@
 //! is read with a finding, and what is truncated is refused. [`cusres`], [`contrl`] and [`aperak`] write the responses.
 
 mod error;
+mod format;
 mod interchange;
+mod layout;
 mod limits;
 mod read;
 mod rejected;
 mod write;
 
 pub use error::ReadError;
+pub use format::Format;
 pub use interchange::{
     Action, Address, Aside, DateTime, Envelope, Function, GateMove, Interchange, Item, Locode, Message, MessageType,
     ReadOptions, SkipReason, Skipped,
 };
+pub use layout::{Layout, LayoutError};
 pub use limits::{BYTES_MAX, CONTAINERS_MAX};
-pub use read::{Receipt, envelope, is_interchange, is_test, read, receipt};
+pub use read::{Receipt, StructuredError, envelope, is_interchange, is_test, read, read_structured, receipt};
 pub use rejected::{GatewayFault, mark_rejected};
 pub use write::{
     Acknowledgement, CodeTable, ContainerError, CusresProfile, Outgoing, Status, StatusCode, StatusReport, Syntax,

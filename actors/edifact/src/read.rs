@@ -28,6 +28,7 @@ use portcullis_domain::id::Digest;
 use portcullis_domain::manifest::{PartyDetails, PartyRole};
 
 use self::cuscar::Cuscar;
+pub use self::cuscar::structured::{StructuredError, read_structured};
 use self::fields::PersonalSegments;
 use self::header::Header;
 use self::lists::List;

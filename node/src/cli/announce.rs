@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use portcullis_client::channel::chain;
-use portcullis_detectors::container_list::{Mapping, may_be_list};
+use portcullis_detectors::container_list::Mapping;
 use portcullis_detectors::declaration::{self, Declaration, DeclarationError, DeclaredContainer};
 use portcullis_domain::codec::to_bytes;
 use portcullis_domain::equipment::EquipmentId;
@@ -16,6 +16,7 @@ use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::{Digest, RequestId, TerminalId, Timestamp};
 use portcullis_domain::manifest::{Announcement, GoodsItem, Manifest, TEXT_MAX};
 use portcullis_domain::version::{Rule, Version};
+use portcullis_edifact::Format;
 use portcullis_proto::v1;
 use portcullis_wire::announcement::encode_announcement;
 use portcullis_wire::context::Context;
@@ -38,7 +39,7 @@ use crate::time;
 /// `portcullis announce`.
 #[derive(Debug, Clone, Args)]
 pub struct AnnounceArgs {
-    /// WCO declaration (XML), EDIFACT interchange (CUSCAR, COPRAR, BAPLIE, CODECO, COARRI), or CSV or xlsx list of containers.
+    /// WCO declaration, ASYCUDA manifest or declaration, EDIFACT interchange, CSV or xlsx list, or XML or JSON with a layout.
     #[arg(long, value_name = "FILE", required_unless_present = "equipment")]
     pub declaration: Option<PathBuf>,
     /// Container ID. With a declaration: announce only this container, or supply the ID if the declaration has none.
@@ -50,7 +51,7 @@ pub struct AnnounceArgs {
     /// Terminal where the container arrives.
     #[arg(long, default_value = "T1")]
     pub terminal: String,
-    /// Time from which the containers can be called up, such as +3d; by default the arrival that an EDIFACT message states, or now.
+    /// Time from which the containers can be called up, such as +3d; by default the arrival that a manifest or plan states, or now.
     #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
     pub ready: Option<String>,
     /// When the container must leave: a time such as 2026-03-01T12:00Z, or +90m, +25h or +3d from now.
@@ -68,7 +69,7 @@ pub struct AnnounceArgs {
     /// Show how the file would be read, without contacting a cluster.
     #[arg(long, requires = "declaration", conflicts_with_all = ["ready", "due", "priority", "simulated", "reapply", "request_id"])]
     pub dry_run: bool,
-    /// Column mapping for a list: a CSV file with the columns Column and Meaning.
+    /// For a list: a CSV file with the columns Column and Meaning. For XML or JSON: a layout in TOML.
     #[arg(long, value_name = "FILE", requires = "declaration")]
     pub mapping: Option<PathBuf>,
     /// With --dry-run: print the list's column mapping, to edit and save.
@@ -91,29 +92,26 @@ pub(super) async fn announce(cluster: &Cluster, output: &mut Output, args: Annou
         .map(read_limited)
         .transpose()?
         .unwrap_or_default();
-    for (option, given) in [
-        ("--mapping", args.mapping.is_some()),
-        ("--print-mapping", args.print_mapping),
-    ] {
-        if given && !is_list(&content) {
-            return Err(Failure::usage(option, "it applies only to a CSV or xlsx list").next("omit it"));
-        }
-    }
-    let (column_mapping, mapping) = args
+    let column_mapping = args
         .mapping
         .as_deref()
-        .map(read_mapping)
+        .map(read_limited)
         .transpose()?
         .unwrap_or_default();
+    let format = Format::of(&content, &column_mapping);
+    if args.print_mapping && format != Format::List {
+        return Err(Failure::usage("--print-mapping", "it applies only to a CSV or xlsx list").next("omit it"));
+    }
+    let reader = Reader::new(format, args.mapping.as_deref(), &column_mapping)?;
     if let Some(path) = args.declaration.as_deref().filter(|_| args.dry_run) {
-        return dry_run::run(output, &args, path, &content, &mapping, named);
+        return dry_run::run(output, &args, path, &content, &reader, named);
     }
     let routing = args.routing.routing()?;
     if args.mapping.is_some() || !routing.is_empty() {
         require_version_4(cluster).await?;
     }
     let mut containers = match (&args.declaration, named) {
-        (Some(_), _) if portcullis_edifact::is_interchange(&content) || may_be_list(&content) => Vec::new(),
+        (Some(_), _) if format != Format::Wco => Vec::new(),
         (Some(path), named) => containers_of(path, &content, named, declaration::read)?,
         (None, Some(named)) => {
             let mut container = by_hand(named, &args.goods)?;
@@ -231,14 +229,36 @@ fn read_limited(path: &Path) -> Result<Vec<u8>, Failure> {
     files::read(path)
 }
 
-fn is_list(content: &[u8]) -> bool {
-    !portcullis_edifact::is_interchange(content) && may_be_list(content)
+/// The format of a file, and what `--mapping` says about it.
+struct Reader {
+    format: Format,
+    columns: Mapping,
+    layout: Option<portcullis_edifact::Layout>,
 }
 
-fn read_mapping(path: &Path) -> Result<(Vec<u8>, Mapping), Failure> {
-    let bytes = read_limited(path)?;
-    let mapping = Mapping::read(&bytes).map_err(|error| files::failure(path, error.to_string()))?;
-    Ok((bytes, mapping))
+impl Reader {
+    fn new(format: Format, path: Option<&Path>, mapping: &[u8]) -> Result<Self, Failure> {
+        let (mut columns, mut layout) = (Mapping::default(), None);
+        match (path, format) {
+            (None, _) => {}
+            (Some(path), Format::List) => {
+                columns = Mapping::read(mapping).map_err(|error| files::failure(path, error.to_string()))?;
+            }
+            (Some(path), Format::Structured) => {
+                let parsed = portcullis_edifact::Layout::parse(mapping);
+                layout = Some(parsed.map_err(|error| files::failure(path, error.to_string()))?);
+            }
+            (Some(_), _) => {
+                let what = "it applies only to a CSV or xlsx list, or as a layout to XML or JSON";
+                return Err(Failure::usage("--mapping", what).next("omit it"));
+            }
+        }
+        Ok(Self {
+            format,
+            columns,
+            layout,
+        })
+    }
 }
 
 /// A node of an earlier release would ignore a mapping or a routing.
@@ -384,6 +404,7 @@ fn next_step(error: &DeclarationError) -> &'static str {
         DeclarationError::FileType { .. } => {
             "nothing was announced; EDIFACT and CSV or xlsx lists are read too. Without a document: portcullis announce --equipment CONTAINER --goods TEXT"
         }
+        DeclarationError::Root { .. } => "nothing was announced; for XML of your own, give a layout with --mapping",
         _ => "nothing was announced",
     }
 }

@@ -1,5 +1,7 @@
 //! CUSCAR: equipment, then consignments with their parties and goods, which SGP places in the equipment.
 
+pub(super) mod structured;
+
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use portcullis_documents::unread;

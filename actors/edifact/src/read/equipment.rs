@@ -45,7 +45,7 @@ pub(super) struct Equipment {
     pub(super) written: String,
     /// Data element 8053; empty if goods are said to be in it, whatever it is.
     pub(super) qualifier: String,
-    size_type: Option<Text>,
+    pub(super) size_type: Option<Text>,
     /// Data element 8249.
     pub(super) status: String,
     pub(super) empty: bool,
@@ -57,10 +57,10 @@ pub(super) struct Equipment {
     pub(super) identity_check: IdentityCheck,
     verified_g: Option<u64>,
     with_tare_g: Option<u64>,
-    cargo_g: Option<u64>,
+    pub(super) cargo_g: Option<u64>,
     /// Serves only to check `cargo_g`.
     net_g: Option<u64>,
-    tare_g: Option<u64>,
+    pub(super) tare_g: Option<u64>,
     seals: Vec<Text>,
     pub(super) route: Route,
     pub(super) itinerary: Itinerary,
@@ -145,7 +145,7 @@ impl Equipment {
         }
     }
 
-    fn add_seal(&mut self, seal: Text) {
+    pub(super) fn add_seal(&mut self, seal: Text) {
         if self.seals.len() == SEALS_MAX {
             self.notes.add(
                 FindingCode::ElementUnused,

@@ -129,8 +129,8 @@ pub(super) fn take_bill(rff: &Segment<'_>, bills: &mut Bills) {
 /// The bills of lading of one group.
 #[derive(Debug, Default, Clone)]
 pub(super) struct Bills {
-    master: Vec<Bill>,
-    plain: Vec<Bill>,
+    pub(super) master: Vec<Bill>,
+    pub(super) plain: Vec<Bill>,
     house: Vec<Bill>,
 }
 

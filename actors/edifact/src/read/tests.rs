@@ -7,6 +7,7 @@ mod planted;
 mod published;
 mod references;
 mod routing;
+mod structured;
 mod vessels;
 
 use portcullis_domain::finding::Finding;

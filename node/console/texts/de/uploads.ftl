@@ -25,9 +25,9 @@ upload-row-moving = Mit Erlaubnis ausgefahren
 upload-row-skipped = Übersprungen
 
 upload-list = Liste oder Manifest
-upload-list-help = Eine Excel- oder CSV-Liste, eine EDIFACT-Datei oder eine XML-Anmeldung, bis { $limit } MiB und 25.000 Container.
+upload-list-help = Eine Excel- oder CSV-Liste, eine EDIFACT-Datei oder ein ASYCUDA- oder WCO-Dokument, bis { $limit } MiB und 25.000 Container.
 upload-list-file = Datei der Liste oder des Manifests
-upload-mapping = Spaltenzuordnung (optional)
+upload-mapping = Spaltenzuordnung oder Layout für XML oder JSON (optional)
 upload-list-preview = Liste prüfen
 upload-list-read = { $name } ({ $types }) für Terminal { $terminal } gelesen. Container: { $count }.
 upload-list-cancels = Diese Datei ersetzt oder storniert eine frühere Nachricht. Nicht mehr genannte Container werden storniert.

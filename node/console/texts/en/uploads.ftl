@@ -25,9 +25,9 @@ upload-row-moving = Left under a permit
 upload-row-skipped = Skipped
 
 upload-list = List or manifest
-upload-list-help = An Excel or CSV list, an EDIFACT file or an XML declaration, up to { $limit } MiB and 25,000 containers.
+upload-list-help = An Excel or CSV list, an EDIFACT file or an ASYCUDA or WCO document, up to { $limit } MiB and 25,000 containers.
 upload-list-file = List or manifest file
-upload-mapping = Column mapping (optional)
+upload-mapping = Column mapping, or layout for XML or JSON (optional)
 upload-list-preview = Preview list
 upload-list-read = Read { $name } ({ $types }) for terminal { $terminal }. Containers: { $count }.
 upload-list-cancels = This file replaces or cancels an earlier message. Containers that it no longer lists are cancelled.

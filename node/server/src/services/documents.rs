@@ -10,6 +10,7 @@ mod omitted;
 mod preview;
 mod read;
 mod refusals;
+mod structured;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError, Weak};

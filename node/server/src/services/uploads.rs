@@ -5,6 +5,7 @@ use portcullis_actors::block_in_place;
 use portcullis_documents::number_list::{self, NumberRow};
 use portcullis_domain::command::ExternalCommand;
 use portcullis_domain::equipment::EquipmentId;
+use portcullis_edifact::Format;
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::upload_service_server::UploadService;
 use portcullis_wire::upload::{decode_gate_out, encode_gate_out_result, encode_gate_out_row};
@@ -107,7 +108,7 @@ impl UploadService for Gateway {
 fn read_list(content: &[u8]) -> Result<Vec<NumberRow>, String> {
     if content.len() > LIST_BYTES_MAX {
         return Err(format!("the list has more than {} MiB; split it", LIST_BYTES_MAX >> 20));
-    } else if portcullis_edifact::is_interchange(content) {
+    } else if Format::of(content, &[]) == Format::Edifact {
         return Err("this is an EDIFACT interchange, which may also report arrivals; send it as a document".to_owned());
     }
     let rows = number_list::read(content, LIST_ROWS_MAX).map_err(|error| error.to_string())?;

@@ -8,12 +8,12 @@ use portcullis_detectors::declaration::{self, DeclarationError, DeclaredContaine
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::Finding;
 use portcullis_domain::manifest::{Manifest, Party, PartyDetails, Personal};
-use portcullis_edifact::{self as edifact, Action, ReadOptions, SkipReason};
+use portcullis_edifact::{self as edifact, Action, Format, ReadOptions, SkipReason};
 use portcullis_wire::announcement::{encode_declaration, encode_role};
 use portcullis_wire::document::CONTAINERS_MAX;
 use serde_json::{Value, json};
 
-use super::{AnnounceArgs, containers_of, is_list};
+use super::{AnnounceArgs, Reader, containers_of};
 use crate::cli::files;
 use crate::cli::json::to_json;
 use crate::failure::{Exit, Failure, plain};
@@ -85,10 +85,10 @@ pub(super) fn run(
     args: &AnnounceArgs,
     path: &Path,
     content: &[u8],
-    mapping: &Mapping,
+    reader: &Reader,
     only: Option<EquipmentId>,
 ) -> Result<Exit, Failure> {
-    let preview = read(path, content, mapping, only)?;
+    let preview = read(path, content, reader, only)?;
     if args.print_mapping {
         let lines: Vec<_> = Mapping::template(&preview.columns).lines().map(plain).collect();
         let text = lines.join("\n");
@@ -105,12 +105,24 @@ pub(super) fn run(
     })
 }
 
-fn read(path: &Path, content: &[u8], mapping: &Mapping, only: Option<EquipmentId>) -> Result<Preview, Failure> {
-    let mut preview = if edifact::is_interchange(content) {
+fn read(path: &Path, content: &[u8], reader: &Reader, only: Option<EquipmentId>) -> Result<Preview, Failure> {
+    let mut preview = if reader.format == Format::Edifact {
         let read = edifact::read(content, &ReadOptions::default(), || [0; 16]);
         interchange(read.map_err(|error| files::failure(path, chain(&error)))?)
-    } else if is_list(content) {
-        let list = container_list::read_mapped(content, mapping, || [0; 16]);
+    } else if reader.format == Format::Structured {
+        let read = edifact::read_structured(
+            content,
+            reader.layout.as_ref(),
+            only.as_ref(),
+            &ReadOptions::default(),
+            || [0; 16],
+        );
+        Preview {
+            format: "structured",
+            ..interchange(read.map_err(|error| files::failure(path, chain(&error)))?)
+        }
+    } else if reader.format == Format::List {
+        let list = container_list::read_mapped(content, &reader.columns, || [0; 16]);
         let list = list.map_err(|error| files::failure(path, chain(&error)))?;
         let entry = |row: container_list::Listed| match row.container {
             Ok(container) => Entry::of("announce", row.line, container),
@@ -375,7 +387,8 @@ mod tests {
     use super::*;
 
     fn preview(content: &[u8]) -> Preview {
-        read(Path::new("file"), content, &Mapping::default(), None).unwrap()
+        let reader = Reader::new(Format::of(content, &[]), None, &[]).unwrap();
+        read(Path::new("file"), content, &reader, None).unwrap()
     }
 
     #[test]

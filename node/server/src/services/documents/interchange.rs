@@ -2,7 +2,7 @@
 
 use portcullis_detectors::declaration::DeclaredContainer;
 use portcullis_domain::command::{DocumentCommand, ReportCommand, Revision};
-use portcullis_domain::document::MessageReference;
+use portcullis_domain::document::{MessageReference, check_format};
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Timestamp;
@@ -28,6 +28,11 @@ const ARRIVAL_DAYS_MAX: u64 = 90;
 const VISITS_VERSION: u32 = 4;
 
 impl Port<'_> {
+    pub(super) fn read_options(&self) -> ReadOptions {
+        let ports = self.locodes.iter().filter_map(|code| code.parse().ok()).collect();
+        ReadOptions { ports }
+    }
+
     /// A time without an offset is the port's local time.
     fn instant(&self, at: edifact::DateTime) -> Timestamp {
         let in_zone = || {
@@ -48,8 +53,19 @@ impl Port<'_> {
 }
 
 pub(super) fn read(submission: &Submission, port: &Port<'_>) -> Result<Document, InvalidField> {
-    let ports = port.locodes.iter().filter_map(|code| code.parse().ok()).collect();
-    let read = edifact::read(&submission.content, &ReadOptions { ports }, rand::random).map_err(unreadable)?;
+    let read = edifact::read(&submission.content, &port.read_options(), rand::random).map_err(unreadable)?;
+    document(submission, port, read)
+}
+
+pub(super) fn document(
+    submission: &Submission,
+    port: &Port<'_>,
+    read: edifact::Interchange,
+) -> Result<Document, InvalidField> {
+    for message in &read.messages {
+        check_format(&message.format, port.cluster_version)
+            .map_err(|refusal| InvalidField::new("content", refusal.detail))?;
+    }
     let messages = read
         .messages
         .into_iter()

@@ -1,6 +1,5 @@
 //! Reads a document of any format into messages, each with a command or a result for its containers.
 
-use portcullis_detectors::container_list::may_be_list;
 use portcullis_detectors::declaration::{self, DeclarationError, DeclaredContainer};
 use portcullis_domain::command::{DocumentCommand, Revision};
 use portcullis_domain::equipment::EquipmentId;
@@ -8,7 +7,7 @@ use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::manifest::{Announcement, FINDINGS_MAX, PartyDetails};
 use portcullis_domain::packed::PackedManifest;
-use portcullis_edifact::{self as edifact, Aside};
+use portcullis_edifact::{Aside, Format};
 use portcullis_proto::v1 as pb;
 use portcullis_wire::InvalidField;
 use portcullis_wire::document::{CONTAINERS_MAX, Submission, add_findings, decline};
@@ -112,18 +111,16 @@ pub(super) fn unreadable(error: impl std::error::Error + Send + Sync + 'static) 
 
 /// Reads the whole document, so that nothing is applied of one that is refused.
 pub(super) fn read(submission: &Submission, port: &Port<'_>) -> Result<Document, InvalidField> {
-    let is_interchange = edifact::is_interchange(&submission.content);
-    let is_list = !is_interchange && may_be_list(&submission.content);
-    if !is_list && !submission.mapping.is_empty() {
-        let why = "a column mapping applies only to a CSV or xlsx list; send this document without one";
+    let format = Format::of(&submission.content, &submission.mapping);
+    if !(format.takes_mapping() || submission.mapping.is_empty()) {
+        let why = "a column mapping applies only to a CSV or xlsx list, and a layout to XML or JSON; send this document without one";
         return Err(InvalidField::new("column_mapping", why));
     }
-    let mut document = if is_interchange {
-        super::interchange::read(submission, port)?
-    } else if is_list {
-        super::list::list(submission)?
-    } else {
-        wco(submission)?
+    let mut document = match format {
+        Format::Edifact => super::interchange::read(submission, port)?,
+        Format::List => super::list::list(submission)?,
+        Format::Structured => super::structured::read(submission, port)?,
+        _ => wco(submission)?,
     };
     let count = |document: &Document| {
         document
@@ -241,7 +238,9 @@ fn wco(submission: &Submission) -> Result<Document, InvalidField> {
             pb::MessageFunction::Change,
         ),
         Err(DeclarationError::FileType { found }) => {
-            let why = format!("this is {found}; send a WCO declaration, an EDIFACT interchange, or a CSV or xlsx list");
+            let why = format!(
+                "this is {found}; send a WCO declaration, ASYCUDA XML, an EDIFACT interchange, or a CSV or xlsx list"
+            );
             return Err(InvalidField::new("content", why));
         }
         read => (read, Revision::Original, pb::MessageFunction::Original),

@@ -1,0 +1,92 @@
+//! Recognises the format of a document, for every route by which one arrives.
+
+use portcullis_documents::container_list::may_be_list;
+use portcullis_documents::file_type;
+
+use crate::layout::Layout;
+use crate::read::is_interchange;
+
+/// The root element must begin within so many bytes.
+const HEAD_BYTES: usize = 16 << 10;
+
+/// The reader that a document needs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Format {
+    /// A UN/EDIFACT interchange.
+    Edifact,
+    /// A CSV or xlsx list of containers.
+    List,
+    /// XML or JSON that a [`Layout`] describes, such as ASYCUDA's.
+    Structured,
+    /// A WCO declaration. Its reader also takes what is not recognised, and names the file's type in its refusal.
+    Wco,
+}
+
+impl Format {
+    /// `mapping` is the column mapping or layout that came with the document, if any.
+    pub fn of(content: &[u8], mapping: &[u8]) -> Self {
+        // A layout with a mistake is still a layout, so that its reader can name the mistake.
+        let has_layout = |root: String| mapping.contains(&b'=') || Layout::built_in(&root).is_some();
+        if is_interchange(content) {
+            Self::Edifact
+        } else if is_json(content) || xml_root(content).is_some_and(has_layout) {
+            Self::Structured
+        } else if may_be_list(content) {
+            Self::List
+        } else {
+            Self::Wco
+        }
+    }
+
+    /// Whether its reader takes a column mapping or a layout.
+    pub fn takes_mapping(self) -> bool {
+        matches!(self, Self::List | Self::Structured)
+    }
+}
+
+pub(crate) fn is_json(content: &[u8]) -> bool {
+    file_type::name_of(content) == Some("JSON")
+}
+
+/// The local name of the first element, even of a document that is damaged further on.
+pub(crate) fn xml_root(content: &[u8]) -> Option<String> {
+    // Without its zeros, the markup of UTF-16 reads as ASCII.
+    let head = Vec::from_iter(content.iter().copied().take(HEAD_BYTES).filter(|byte| *byte != 0));
+    let head = String::from_utf8_lossy(&head);
+    let mut rest = head.trim_start_matches(['\u{feff}', char::REPLACEMENT_CHARACTER]);
+    loop {
+        rest = rest.trim_start().strip_prefix('<')?;
+        if !rest.starts_with(['?', '!']) {
+            let name = rest
+                .split(|c: char| c.is_whitespace() || matches!(c, '>' | '/'))
+                .next()?;
+            return name.rsplit(':').next().map(str::to_owned);
+        }
+        rest = rest.split_once(if rest.starts_with("!--") { "-->" } else { ">" })?.1;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_content_and_a_layout_decide_the_format() {
+        for (content, mapping, format) in [
+            ("UNB+UNOA:2+A+B+260301:1200+1'", "", Format::Edifact),
+            ("Container,Goods\nMSKU1234565,Tea\n", "", Format::List),
+            (
+                "\u{feff}<?xml version='1.0'?>\n<!-- <a> --><x:AWMDS>",
+                "",
+                Format::Structured,
+            ),
+            ("<Declaration/>", "Column,Meaning", Format::Wco),
+            ("<Declaration/>", "name = 'own'", Format::Structured),
+            ("{\"bills\": []}", "", Format::Structured),
+            ("%PDF-1.7\n", "", Format::Wco),
+        ] {
+            assert_eq!(Format::of(content.as_bytes(), mapping.as_bytes()), format, "{content}");
+        }
+    }
+}

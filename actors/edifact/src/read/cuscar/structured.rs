@@ -1,0 +1,359 @@
+//! Reads XML or JSON by a layout into the consignments of a CUSCAR, which then gives each container its manifest.
+
+mod bills;
+mod cargo;
+mod consolidation;
+mod fields;
+mod screening;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use portcullis_documents::tree::{Node, Usage};
+use portcullis_documents::xml::Limits;
+use portcullis_domain::document::MANIFEST_FORMAT;
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::finding::FindingCode;
+use portcullis_domain::id::{Digest, Timestamp};
+use portcullis_domain::routing::{Direction, NAME_MAX, VesselCall};
+use portcullis_domain::text::Text;
+use portcullis_domain::text_file;
+
+use self::bills::BillEntry;
+use self::consolidation::Consolidation;
+use self::fields::Fields;
+use self::screening::Screening;
+use super::Cuscar;
+use crate::error::ReadError;
+use crate::format::{is_json, xml_root};
+use crate::interchange::{Action, DateTime, Function, Interchange, ReadOptions, SkipReason, Skipped};
+use crate::layout::{Definition, Layout};
+use crate::limits::{BYTES_MAX, Budget, ENTRY_BYTES};
+use crate::read::header::Header;
+use crate::read::ports::Ports;
+use crate::read::segment::{Segment, cut, segments};
+
+/// An ASYCUDA bill with one container has about 70 elements. One attachment may fill the file.
+const LIMITS: Limits = Limits {
+    bytes: BYTES_MAX,
+    elements: 2_000_000,
+    text: BYTES_MAX,
+    ..Limits::DECLARATION
+};
+/// A message reference keeps so much of a document number.
+const NUMBER_MAX: usize = 70;
+
+/// Why an XML or JSON document is refused as a whole, and what to do.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct StructuredError(String);
+
+impl From<ReadError> for StructuredError {
+    fn from(error: ReadError) -> Self {
+        Self(match error {
+            ReadError::Limit { what, limit } => format!("the document has more than {limit} {what}; split it"),
+            other => other.to_string(),
+        })
+    }
+}
+
+/// Reads a manifest or declaration as one message, by the given layout or else a built-in one.
+///
+/// `container` takes the goods of a declaration that names none. `salt` must give random bytes, for the names of parties.
+///
+/// # Errors
+/// If the file is malformed, incomplete or too large, or no layout describes it.
+pub fn read_structured(
+    bytes: &[u8],
+    layout: Option<&Layout>,
+    container: Option<&EquipmentId>,
+    options: &ReadOptions,
+    salt: fn() -> [u8; 16],
+) -> Result<Interchange, StructuredError> {
+    let layout = choose_layout(bytes, layout)?;
+    let root = parse(bytes)?;
+    let reader = Reader {
+        document: Fields {
+            layout,
+            section: &layout.document,
+            node: &root,
+        },
+        header: Header::new(&segment("UNH+1+CUSCAR'")?, None, Ports(&options.ports)),
+        cuscar: Cuscar::default(),
+        budget: Budget::new(),
+        screening: Screening::new(layout, salt),
+        directions: BTreeMap::new(),
+    };
+    reader.read(Digest::of(bytes), container)
+}
+
+fn choose_layout<'a>(bytes: &[u8], given: Option<&'a Layout>) -> Result<&'a Definition, StructuredError> {
+    let root = xml_root(bytes);
+    let found = match &root {
+        Some(root) => format!("XML with the root {}", cut(root, 40)),
+        None if is_json(bytes) => "JSON".to_owned(),
+        None => "neither XML nor JSON".to_owned(),
+    };
+    let advice = match given.or(root.as_deref().and_then(Layout::built_in)) {
+        Some(layout) if layout.applies_to(bytes) => return Ok(layout.0.as_ref()),
+        Some(_) => "the layout must name the root of XML in roots, and none for JSON",
+        None => "send a layout that describes it as the mapping",
+    };
+    Err(StructuredError(format!("this is {found}; {advice}")))
+}
+
+fn parse(bytes: &[u8]) -> Result<Node, StructuredError> {
+    if bytes.len() > BYTES_MAX {
+        return Err(StructuredError(format!(
+            "the file has more than {} MiB; split it",
+            BYTES_MAX >> 20
+        )));
+    } else if !is_json(bytes) {
+        return Node::of_xml(bytes, &LIMITS).map_err(|error| StructuredError(error.to_string()));
+    }
+    let text = text_file::decode(bytes).map_err(|error| {
+        StructuredError(format!(
+            "the text cannot be decoded at byte {}; send it as UTF-8",
+            error.offset
+        ))
+    })?;
+    Node::of_json(&text, LIMITS.elements)
+        .map_err(|error| StructuredError(format!("the JSON cannot be read: {error}; correct or split it")))
+}
+
+/// A segment for the parts of the consignment model that take their input in this form.
+fn segment(text: &str) -> Result<Segment<'_>, ReadError> {
+    segments(text).next().unwrap_or(Err(ReadError::Empty))
+}
+
+struct Reader<'a> {
+    document: Fields<'a>,
+    header: Header<'a>,
+    cuscar: Cuscar,
+    budget: Budget,
+    screening: Screening<'a>,
+    /// What the bills of each container state, by its index.
+    directions: BTreeMap<usize, Vec<Option<Direction>>>,
+}
+
+impl Reader<'_> {
+    fn read(mut self, digest: Digest, container: Option<&EquipmentId>) -> Result<Interchange, StructuredError> {
+        let document = self.document;
+        self.identify(digest)?;
+        let (call, arrival) = self.call();
+        let header = &mut self.header;
+        document.route(None, header.ports, &mut header.route, &mut header.itinerary)?;
+        self.screening
+            .parties(document, &mut self.cuscar.parties, &mut header.notes);
+        let mut bills = self.bills()?;
+        self.check_totals(&bills)?;
+        if document.layout.is_declaration() && self.cuscar.equipment.is_empty() {
+            let why =
+                "the declaration names no container; give its number with --equipment, or equipment_id in the API";
+            let index = self.container(container.ok_or_else(|| StructuredError(why.to_owned()))?.as_str())?;
+            bills
+                .iter_mut()
+                .for_each(|bill| bill.consignment.equipment.extend([index]));
+        }
+        let consolidation = Consolidation::link(&mut bills, &mut self.budget)?;
+        for bill in bills {
+            self.add_bill(bill)?;
+        }
+        self.screening.account(document.node, false, &mut self.header.notes);
+        self.refuse_unread_containers()?;
+        std::mem::take(&mut self.cuscar).finish(&mut self.header, digest, &mut self.budget)?;
+        self.complete_items(call.as_ref(), arrival, &consolidation);
+
+        let mut message = self.header.finish();
+        // Files have no function code, and one that is loaded again leaves appended bills alone.
+        message.function = if document.layout.is_declaration() {
+            Function::Replace
+        } else {
+            Function::Change
+        };
+        message.asides.extend(self.screening.common_asides);
+        self.budget
+            .manifest_bytes
+            .add(message.asides.len() * message.items.len() * ENTRY_BYTES)?;
+        Ok(Interchange {
+            digest,
+            envelope: None,
+            messages: vec![message],
+            names: Vec::from_iter(self.screening.names),
+            findings: Vec::new(),
+        })
+    }
+
+    /// Sets the format, and the number by which a later file finds this one.
+    fn identify(&mut self, digest: Digest) -> Result<(), StructuredError> {
+        let Fields { layout, node, .. } = self.document;
+        let key = layout.key.iter().find_map(|paths| {
+            let parts = paths.iter().map(|path| path.select(node).first().copied());
+            let parts: Vec<&Node> = parts.collect::<Option<_>>()?;
+            parts.iter().for_each(|part| part.mark(Usage::Code));
+            Some(Vec::from_iter(parts.iter().map(|part| part.text.to_uppercase())).join("/"))
+        });
+        let Some(key) = key.or_else(|| layout.is_declaration().then(|| digest.to_string())) else {
+            let paths = Vec::from_iter(layout.key.iter().take(1).flatten().map(|path| path.text.as_str()));
+            return Err(StructuredError(format!(
+                "the manifest cannot be identified; fill in {}",
+                paths.join(", ")
+            )));
+        };
+        let mut number = match self.document.bill("master") {
+            Some(master) => format!("{key}/{}", master.as_str()),
+            None => key.clone(),
+        };
+        if number.len() > NUMBER_MAX {
+            number = format!(
+                "{}/{}",
+                cut(&number, 50),
+                cut(&Digest::of(number.as_bytes()).to_string(), 16)
+            );
+        }
+        let prefix = if layout.is_declaration() {
+            "declaration/"
+        } else {
+            MANIFEST_FORMAT
+        };
+        let message = &mut self.header.message;
+        message.format = format!("{prefix}{}", layout.name);
+        message.reference.clear();
+        message.document_number = number;
+        // The files of one manifest may come from several agents and by several routes.
+        message.sender = format!("{prefix}{}", self.document.code("issuer").unwrap_or_default());
+        message.voyage = (!layout.is_declaration()).then_some(key);
+        self.header.document_name = Some((1, String::new()));
+        Ok(())
+    }
+
+    fn call(&mut self) -> (Option<VesselCall>, Option<DateTime>) {
+        let (document, notes) = (self.document, &mut self.header.notes);
+        let [id, name, voyage] =
+            ["vessel_id", "vessel_name", "voyage"].map(|key| document.code(key).unwrap_or_default());
+        for vessel in [id, name].into_iter().filter(|text| !text.is_empty()) {
+            notes.references.add_vessel(vessel);
+        }
+        let fitted = |text: &str| {
+            Text::from(if text.len() > NAME_MAX {
+                cut(text, NAME_MAX / 4)
+            } else {
+                text
+            })
+        };
+        let call = VesselCall {
+            vessel_id: fitted(id),
+            vessel_name: fitted(name),
+            voyage: fitted(voyage),
+            ..VesselCall::default()
+        };
+        // A declarant's spelling of a vessel's name is screened, but does not identify a call.
+        let is_call = !voyage.is_empty() || (!document.layout.is_declaration() && call != VesselCall::default());
+        (is_call.then_some(call), document.arrival(notes))
+    }
+
+    fn check_totals(&mut self, bills: &[BillEntry<'_>]) -> Result<(), StructuredError> {
+        let (document, notes) = (self.document, &mut self.header.notes);
+        let goods = Vec::from_iter(bills.iter().flat_map(|bill| &bill.cargo.goods));
+        let listings: usize = bills.iter().map(|bill| bill.cargo.listings.len()).sum();
+        let needs_goods = document.layout.is_declaration() && !document.layout.goods.is_empty();
+        let stated = document
+            .count("goods_count", notes)
+            .unwrap_or(0)
+            .max(u32::from(needs_goods));
+        if goods.len() < stated as usize {
+            let why = format!(
+                "the document is incomplete: it has {} of {stated} goods items; export it again with all items",
+                goods.len()
+            );
+            return Err(StructuredError(why));
+        }
+        for (key, what, counts) in [
+            ("bill_count", "bills", [bills.len(); 2]),
+            ("container_count", "containers", [self.cuscar.equipment.len(), listings]),
+        ] {
+            if let Some(stated) = document
+                .count(key, notes)
+                .filter(|stated| !counts.contains(&(*stated as usize)))
+            {
+                notes.add(
+                    FindingCode::CountDiffers,
+                    what,
+                    format!("the document states {stated} {what} and has {}", counts[0]),
+                );
+            }
+        }
+        let sum = cargo::total(goods.iter().map(|goods| goods.line.item.gross_mass_g));
+        if let Some((stated, sum)) = document.grams("mass", notes).zip(sum)
+            && stated.abs_diff(sum) > stated / 100
+        {
+            let detail = format!(
+                "the document states {} kg, and its goods have {} kg",
+                stated / 1_000,
+                sum / 1_000
+            );
+            notes.add(FindingCode::CountDiffers, "mass", detail);
+        }
+        Ok(())
+    }
+
+    /// The index of the container with this number. Its position in the message is one more.
+    fn container(&mut self, written: &str) -> Result<usize, ReadError> {
+        let mut eqd = segment("EQD+CN'")?;
+        eqd.position = self.cuscar.equipment.len() + 1;
+        self.cuscar.named(written, &eqd, &mut self.budget)
+    }
+
+    /// A container that only an unknown element names must not pass in silence.
+    fn refuse_unread_containers(&mut self) -> Result<(), ReadError> {
+        let unread: BTreeSet<String> = std::mem::take(&mut self.screening.unread_containers);
+        for written in unread {
+            if !self.cuscar.by_number.contains_key(&written) {
+                self.budget.containers.add(1)?;
+                let why = "it is named only in an element that the layout does not read; extend the layout";
+                self.header.message.skipped.push(Skipped {
+                    segment: 0,
+                    written,
+                    reason: SkipReason::Invalid(why.to_owned()),
+                });
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds what these documents state and a CUSCAR only implies.
+    fn complete_items(&mut self, call: Option<&VesselCall>, arrival: Option<DateTime>, consolidation: &Consolidation) {
+        for item in &mut self.header.message.items {
+            let Action::Declare(manifest) = &mut item.action else {
+                continue;
+            };
+            consolidation.apply(manifest);
+            let routing = &mut manifest.routing;
+            // One bill for this country is enough to have the container screened as such.
+            let stated = self.directions.remove(&(item.segment - 1)).unwrap_or_default();
+            let stated = stated.into_iter().min_by_key(|direction| match direction {
+                Some(Direction::Import) => 0,
+                Some(Direction::Export) => 1,
+                None => 2,
+                Some(Direction::Transhipment) => 3,
+                Some(_) => 4,
+            });
+            let by_ports = routing.direction;
+            routing.direction = stated.flatten().or(by_ports);
+            let leg = if routing.direction == Some(Direction::Transhipment) {
+                by_ports
+            } else {
+                routing.direction
+            };
+            if leg == Some(Direction::Export) {
+                routing.outbound = call.cloned();
+            } else {
+                let arrives_at = arrival.map(|at| Timestamp(at.utc_ms().unwrap_or(at.local_ms)));
+                routing.inbound = call.map(|call| VesselCall {
+                    arrives_at,
+                    ..call.clone()
+                });
+                item.arrival = arrival;
+            }
+        }
+    }
+}

@@ -1,0 +1,379 @@
+//! Reads each bill with its containers and goods, and turns it into consignments.
+
+use std::collections::{BTreeSet, HashMap};
+
+use portcullis_documents::goods_codes::says_none;
+use portcullis_documents::tree::{Node, Usage};
+use portcullis_documents::{tare, unread};
+use portcullis_domain::finding::FindingCode;
+use portcullis_domain::manifest::Manifest;
+use portcullis_domain::routing::{Bill, BillNo, Direction};
+
+use super::cargo::{Cargo, GoodsEntry, Line, Listing};
+use super::fields::Fields;
+use super::{Reader, StructuredError};
+use crate::error::ReadError;
+use crate::layout::{Code, Section};
+use crate::limits::ENTRY_BYTES;
+use crate::read::cuscar::Consignment;
+use crate::read::goods::{Goods, Placement};
+use crate::read::segment::cut;
+
+/// What a bill takes of the budget besides its goods and parties.
+const BILL_BYTES: usize = 4 * ENTRY_BYTES;
+
+/// A bill whose goods are not yet distributed.
+pub(super) struct BillEntry<'a> {
+    pub(super) number: Option<BillNo>,
+    pub(super) master: Option<BillNo>,
+    pub(super) awaits_houses: bool,
+    pub(super) consignment: Consignment,
+    pub(super) cargo: Cargo,
+    direction: Option<Direction>,
+    /// Its elements, inner ones first, each with the container that it alone concerns.
+    elements: Vec<(&'a Node, Option<usize>)>,
+}
+
+/// Containers or goods that stand outside their bills, by the bill that they name.
+type Joined<'a> = HashMap<BillNo, Vec<Fields<'a>>>;
+
+impl<'a> Reader<'a> {
+    pub(super) fn bills(&mut self) -> Result<Vec<BillEntry<'a>>, StructuredError> {
+        let (document, layout) = (self.document, self.document.layout);
+        let mut elements = document.each(&layout.bill);
+        if layout.bill.is_empty() {
+            elements.push(Fields {
+                section: &layout.bill,
+                ..document
+            });
+        } else if let ([], [path, ..]) = (elements.as_slice(), layout.bill.paths("each")) {
+            return Err(StructuredError(format!(
+                "the document has no bill in {}; send a complete file",
+                path.text
+            )));
+        }
+        self.budget.manifest_bytes.add(elements.len() * BILL_BYTES)?;
+        let (master, direction) = (document.bill("master"), document.direction(&mut self.header.notes));
+        let (mut listings, mut goods) = (self.joined(&layout.container), self.joined(&layout.goods));
+        let mut bills = Vec::new();
+        for fields in elements {
+            let mut bill = self.bill(fields, master.as_ref(), direction)?;
+            let number = bill.number.clone();
+            let members = |section: &'a Section, joined: &mut Joined<'a>| {
+                let outside = number.as_ref().and_then(|number| joined.remove(number));
+                [fields.each(section), outside.unwrap_or_default()].concat()
+            };
+            self.cargo(
+                &mut bill,
+                members(&layout.container, &mut listings),
+                members(&layout.goods, &mut goods),
+            )?;
+            let (notes, listed) = (&mut bill.consignment.notes, bill.consignment.equipment.len());
+            if let Some(stated) = fields
+                .count("container_count", notes)
+                .filter(|stated| *stated as usize > listed)
+            {
+                let notes = if listed == 0 { &mut self.header.notes } else { notes };
+                notes.add(
+                    FindingCode::CountDiffers,
+                    "bill",
+                    format!("a bill states {stated} containers and lists {listed}"),
+                );
+            }
+            bill.elements.push((fields.node, None));
+            bills.push(bill);
+        }
+        Ok(bills)
+    }
+
+    fn joined(&self, section: &'a Section) -> Joined<'a> {
+        let mut joined = Joined::new();
+        if section.has("bill") && self.document.layout.bill.has("each") {
+            for fields in self.document.each(section) {
+                if let Some(number) = fields.bill("bill") {
+                    joined.entry(number).or_default().push(fields);
+                }
+            }
+        }
+        joined
+    }
+
+    /// A bill without its cargo. `master` and `direction` are those of the document.
+    fn bill(
+        &mut self,
+        fields: Fields<'a>,
+        master: Option<&BillNo>,
+        direction: Option<Direction>,
+    ) -> Result<BillEntry<'a>, ReadError> {
+        let mut consignment = Consignment {
+            route: self.header.route.inherited(),
+            ..Consignment::default()
+        };
+        let notes = &mut consignment.notes;
+        let number = fields.bill("number");
+        if number.is_none() && !fields.layout.is_declaration() {
+            notes.add(FindingCode::ElementMissing, "bill", "a bill has no valid number");
+        }
+        let mut masters = fields.bill("master").into_iter().chain(master.cloned());
+        let master = masters.find(|master| Some(master) != number.as_ref());
+        let as_bill = |number: BillNo| Bill { number, house: false };
+        consignment.bills.plain.extend(number.clone().map(as_bill));
+        consignment.bills.master.extend(master.clone().map(as_bill));
+        let direction = fields.direction(notes).or(direction);
+        fields.route(
+            direction,
+            self.header.ports,
+            &mut consignment.route,
+            &mut consignment.itinerary,
+        )?;
+        let types = fields.all("type", Usage::Code);
+        let cargo = Cargo {
+            amount: fields.amount(notes),
+            ..Cargo::default()
+        };
+        self.screening.parties(fields, &mut consignment.parties, notes);
+        Ok(BillEntry {
+            number,
+            master,
+            awaits_houses: types
+                .iter()
+                .any(|node| fields.layout.means(&node.text, Code::Consolidated)),
+            consignment,
+            cargo,
+            direction,
+            elements: Vec::new(),
+        })
+    }
+
+    /// Containers and goods may stand side by side, or either inside the other.
+    fn cargo(
+        &mut self,
+        bill: &mut BillEntry<'a>,
+        listings: Vec<Fields<'a>>,
+        goods: Vec<Fields<'a>>,
+    ) -> Result<(), ReadError> {
+        let layout = self.document.layout;
+        let nests = layout.container.has("each") && layout.goods.has("each");
+        // A path at any depth finds a nested element twice.
+        let mut seen = BTreeSet::new();
+        let mut is_new =
+            |fields: &Fields<'a>| seen.insert((std::ptr::from_ref(fields.section), std::ptr::from_ref(fields.node)));
+        for fields in listings {
+            if !is_new(&fields) {
+                continue;
+            }
+            let container = self.listing(bill, fields, None)?;
+            for inner in fields.each(&layout.goods) {
+                if nests && is_new(&inner) {
+                    self.goods(bill, inner, container)?;
+                }
+            }
+        }
+        for fields in goods {
+            if !is_new(&fields) {
+                continue;
+            }
+            let position = bill.cargo.goods.len();
+            self.goods(bill, fields, None)?;
+            for inner in fields.each(&layout.container) {
+                if nests && is_new(&inner) {
+                    self.listing(bill, inner, Some(position))?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds the container that a node names to a bill.
+    fn place(&mut self, bill: &mut BillEntry<'a>, number: Option<&Node>) -> Result<usize, ReadError> {
+        let index = self.container(number.map_or("", |node| node.text.as_str()))?;
+        if let Some(node) =
+            number.filter(|node| self.cuscar.equipment[index].id().is_ok() && !unread::is_phrase(&node.text))
+        {
+            node.mark(Usage::Complete);
+        }
+        bill.consignment.equipment.insert(index);
+        Ok(index)
+    }
+
+    /// Returns the container's index. A listing without a number is refused later, unless it is the bill's own element.
+    fn listing(
+        &mut self,
+        bill: &mut BillEntry<'a>,
+        fields: Fields<'a>,
+        item: Option<usize>,
+    ) -> Result<Option<usize>, ReadError> {
+        let number = fields.first("number");
+        if number.is_none() && !fields.section.has("each") {
+            return Ok(None);
+        }
+        self.budget.goods.add(1)?;
+        let container = self.place(bill, number)?;
+        let equipment = &mut self.cuscar.equipment[container];
+        for seal in fields
+            .all("seals", Usage::Code)
+            .into_iter()
+            .filter(|seal| !says_none(&seal.text))
+        {
+            equipment.add_seal(cut(&seal.text, 35).into());
+        }
+        if let Some(code) = fields.code("size_type").filter(|code| code.len() == 4) {
+            equipment
+                .size_type
+                .get_or_insert_with(|| code.to_ascii_uppercase().into());
+        }
+        let empty = fields
+            .code("status")
+            .is_some_and(|code| fields.layout.means(code, Code::Empty));
+        equipment.full |= !empty;
+        equipment.empty = !equipment.full;
+        let notes = &mut equipment.notes;
+        equipment.tare_g = equipment.tare_g.or(fields.grams("tare", notes));
+        let mut line = Line::read(fields, notes);
+        let gross = fields
+            .grams("gross_mass", notes)
+            .filter(|_| line.item.gross_mass_g.is_none());
+        line.item.gross_mass_g = line.item.gross_mass_g.or(gross);
+        let unloaded = Manifest {
+            tare_mass_g: equipment.tare_g,
+            size_type: equipment.size_type.clone().unwrap_or_default(),
+            ..Manifest::default()
+        };
+        let stated = fields
+            .count("item", notes)
+            .and_then(|position| (position as usize).checked_sub(1));
+        self.screening.parties(fields, &mut equipment.parties, notes);
+        let possible_tare_g = gross.map(|_| tare::estimate(&unloaded).mass_g);
+        bill.cargo.listings.push(Listing {
+            container,
+            item: item.or(stated),
+            empty,
+            possible_tare_g,
+            line,
+        });
+        bill.elements
+            .extend(fields.section.has("each").then_some((fields.node, Some(container))));
+        Ok(Some(container))
+    }
+
+    fn goods(
+        &mut self,
+        bill: &mut BillEntry<'a>,
+        fields: Fields<'a>,
+        container: Option<usize>,
+    ) -> Result<(), ReadError> {
+        let goods = self.goods_entry(bill, fields, &BTreeSet::from_iter(container))?;
+        for inner in fields.each(&fields.layout.commodity) {
+            let commodity = self.goods_entry(bill, inner, &goods.containers)?;
+            bill.cargo.commodities.push(commodity);
+        }
+        self.screening
+            .parties(fields, &mut bill.consignment.parties, &mut bill.consignment.notes);
+        bill.cargo.goods.push(goods);
+        bill.elements
+            .extend(fields.section.has("each").then_some((fields.node, None)));
+        Ok(())
+    }
+
+    /// It is in the `outer` containers unless it names its own.
+    fn goods_entry(
+        &mut self,
+        bill: &mut BillEntry<'a>,
+        fields: Fields<'a>,
+        outer: &BTreeSet<usize>,
+    ) -> Result<GoodsEntry, ReadError> {
+        let mut containers = BTreeSet::new();
+        for node in fields
+            .all("container", Usage::Code)
+            .into_iter()
+            .filter(|node| !says_none(&node.text))
+        {
+            let known = bill.consignment.equipment.len();
+            containers.insert(self.place(bill, Some(node))?);
+            // A mistyped number would keep the goods from the container that they are in.
+            if bill.consignment.equipment.len() > known && !bill.cargo.listings.is_empty() {
+                let detail =
+                    "goods name a container that their bill does not list, and may be in this one; read the original";
+                bill.consignment.notes.add(FindingCode::TextUnread, "goods", detail);
+            }
+        }
+        if containers.is_empty() {
+            containers.clone_from(outer);
+        }
+        self.budget.goods.add(containers.len().max(1))?;
+        Ok(GoodsEntry {
+            containers,
+            line: Line::read(fields, &mut bill.consignment.notes),
+        })
+    }
+
+    /// Accounts for the rest of a bill's text, and gives its goods to its containers.
+    pub(super) fn add_bill(&mut self, bill: BillEntry<'a>) -> Result<(), ReadError> {
+        let mut consignment = bill.consignment;
+        for (node, container) in bill.elements {
+            let notes = match container {
+                Some(index) => &mut self.cuscar.equipment[index].notes,
+                None => &mut consignment.notes,
+            };
+            self.screening.account(node, false, notes);
+        }
+        if consignment.equipment.is_empty() {
+            let number = bill
+                .number
+                .as_ref()
+                .map_or("without a number", |number| number.as_str());
+            let detail = format!("bill {number} has no container, so its goods and parties were not screened");
+            self.header.notes.add(FindingCode::ElementUnused, "bill", detail);
+            return Ok(());
+        }
+        let mut further = Vec::new();
+        for (index, lines) in bill
+            .cargo
+            .distribute(&consignment.equipment, &mut consignment.notes, &mut self.budget)?
+        {
+            self.directions.entry(index).or_default().push(bill.direction);
+            let equipment = &mut self.cuscar.equipment[index];
+            if !lines.iter().any(|line| line.declares_goods(equipment.empty)) {
+                let masses = lines.iter().filter_map(|line| line.item.gross_mass_g);
+                equipment.cargo_g = masses.chain(equipment.cargo_g).reduce(u64::saturating_add);
+                if !equipment.empty {
+                    equipment.notes.add(
+                        FindingCode::ElementMissing,
+                        "goods",
+                        "a bill does not describe its goods",
+                    );
+                }
+                continue;
+            }
+            for line in lines {
+                let own_bill = line.bill.clone().filter(|number| Some(number) != bill.number.as_ref());
+                let items = line.into_items();
+                self.budget.goods.add(items.len() - 1)?;
+                let goods = items.into_iter().map(|item| {
+                    let mut goods = Goods::default();
+                    goods.place(Placement {
+                        equipment: index,
+                        ..Placement::default()
+                    });
+                    goods.item = item;
+                    goods
+                });
+                let Some(number) = own_bill else {
+                    consignment.goods.extend(goods);
+                    continue;
+                };
+                self.budget.manifest_bytes.add(BILL_BYTES)?;
+                let mut own = Consignment {
+                    itinerary: consignment.itinerary.clone(),
+                    goods: goods.collect(),
+                    ..Consignment::default()
+                };
+                own.bills.plain.push(Bill { number, house: false });
+                further.push(own);
+            }
+        }
+        self.cuscar.consignments.push(consignment);
+        self.cuscar.consignments.append(&mut further);
+        Ok(())
+    }
+}

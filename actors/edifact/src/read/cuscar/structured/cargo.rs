@@ -1,0 +1,336 @@
+//! A bill describes its cargo twice, by container and by goods item. This combines both, and counts each quantity once.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use portcullis_documents::goods_codes::{CODES_MAX, commodity_codes, further_items, un_numbers};
+use portcullis_documents::tree::Usage;
+use portcullis_documents::unread;
+use portcullis_domain::finding::FindingCode;
+use portcullis_domain::manifest::{Amount, GoodsItem, TEXT_MAX};
+use portcullis_domain::routing::BillNo;
+
+use super::fields::{Fields, finding, one_line};
+use crate::error::ReadError;
+use crate::limits::{Budget, ENTRY_BYTES};
+use crate::read::equipment::Equipment;
+use crate::read::notes::Notes;
+use crate::read::routing::country_of;
+use crate::read::segment::cut;
+
+/// The heading of the Harmonised System for containers themselves.
+const CONTAINER_HEADING: &str = "8609";
+const CODE_DIGITS_MAX: usize = 22;
+
+/// What one element says about goods.
+#[derive(Clone, Default)]
+pub(super) struct Line {
+    /// Without its codes.
+    pub(super) item: GoodsItem,
+    codes: Vec<String>,
+    un_numbers: Vec<u16>,
+    pub(super) bill: Option<BillNo>,
+}
+
+/// A container under a bill.
+pub(super) struct Listing {
+    pub(super) container: usize,
+    /// The index of the only goods item that it is about.
+    pub(super) item: Option<usize>,
+    pub(super) empty: bool,
+    /// The tare, if the mass may include it.
+    pub(super) possible_tare_g: Option<u64>,
+    pub(super) line: Line,
+}
+
+pub(super) struct GoodsEntry {
+    /// Empty if it names none.
+    pub(super) containers: BTreeSet<usize>,
+    pub(super) line: Line,
+}
+
+#[derive(Default)]
+pub(super) struct Cargo {
+    pub(super) listings: Vec<Listing>,
+    pub(super) goods: Vec<GoodsEntry>,
+    /// Details of the goods, without quantities.
+    pub(super) commodities: Vec<GoodsEntry>,
+    /// The value of the whole bill.
+    pub(super) amount: Option<Amount>,
+}
+
+/// The sum, if there are values and all are known.
+pub(super) fn total(values: impl Iterator<Item = Option<u64>>) -> Option<u64> {
+    values.reduce(|sum, value| sum?.checked_add(value?)).flatten()
+}
+
+/// The codes in a field. What `parse` does not understand may name goods, and is reported as such.
+fn read_codes<T>(fields: Fields<'_>, key: &str, notes: &mut Notes, parse: fn(&str) -> (Vec<T>, bool)) -> Vec<T> {
+    let mut codes = Vec::new();
+    for node in fields.all(key, Usage::Code) {
+        let (found, is_clear) = parse(cut(&node.text, TEXT_MAX));
+        codes.extend(found);
+        // Those of a container and of its goods item must fit together.
+        if codes.len() > CODES_MAX / 2 || node.text.len() > TEXT_MAX || (!is_clear && unread::is_prose(&node.text)) {
+            codes.truncate(CODES_MAX / 2);
+            notes.push(finding(
+                FindingCode::TextUnread,
+                node,
+                "not all of its codes were read; read the original",
+            ));
+        } else if is_clear {
+            node.mark(Usage::Complete);
+        } else {
+            notes.push(finding(FindingCode::ValueUnreadable, node, "it is not a valid code"));
+        }
+    }
+    codes
+}
+
+impl Line {
+    pub(super) fn read(fields: Fields<'_>, notes: &mut Notes) -> Self {
+        let mut description = one_line(&fields.text("description"));
+        if let Some(text) = fields.code("tariff_text").filter(|_| description.is_empty()) {
+            description = one_line(text);
+        }
+        let kept = cut(&description, TEXT_MAX);
+        notes.extend((kept.len() < description.len()).then(|| unread::cut_off("goods")));
+        notes.references.add(kept, 0);
+        let suffix = fields
+            .code("code_suffix")
+            .filter(|text| text.len() <= 4 && text.bytes().all(|byte| byte.is_ascii_digit()));
+        let complete = |code: &String| cut(code, CODE_DIGITS_MAX).replace(['.', ','], "") + suffix.unwrap_or_default();
+        let origin = fields.parsed("origin", "a country code of two letters", notes, |text| {
+            country_of(&text.to_ascii_uppercase()).filter(|_| text.len() == 2)
+        });
+        Self {
+            item: GoodsItem {
+                description: kept.into(),
+                gross_mass_g: fields.grams("mass", notes),
+                net_mass_g: fields.grams("net_mass", notes),
+                packages: fields.count("packages", notes),
+                origin: origin.unwrap_or_default(),
+                amount: fields.amount(notes),
+                ..GoodsItem::default()
+            },
+            codes: read_codes(fields, "commodity_code", notes, commodity_codes)
+                .iter()
+                .map(complete)
+                .collect(),
+            un_numbers: read_codes(fields, "un_number", notes, un_numbers),
+            bill: fields.bill("bill"),
+        }
+    }
+
+    /// Even an empty container needs a description, such as "Empty container", which declares nothing.
+    pub(super) fn declares_goods(&self, in_empty: bool) -> bool {
+        let mut container = Equipment::default();
+        (container.empty, container.description) = (in_empty, self.item.description.clone());
+        container.describes_cargo()
+            || !self.un_numbers.is_empty()
+            || self
+                .codes
+                .iter()
+                .any(|code| !(in_empty && code.starts_with(CONTAINER_HEADING)))
+    }
+
+    /// One item, and one more for each further code.
+    pub(super) fn into_items(mut self) -> Vec<GoodsItem> {
+        self.item.commodity_code = self.codes.first().map_or("", String::as_str).into();
+        self.item.dangerous_goods = self.un_numbers.first().copied();
+        let mut items = further_items(&self.item, &self.codes, &self.un_numbers);
+        items.insert(0, self.item);
+        items
+    }
+
+    /// Its copy for one of `among` containers. Quantities that several share belong to none.
+    fn share(&self, among: usize, budget: &mut Budget) -> Result<Self, ReadError> {
+        budget.manifest_bytes.add(ENTRY_BYTES * (2 + self.codes.len()))?;
+        let mut share = self.clone();
+        if among > 1 {
+            let item = &mut share.item;
+            (item.gross_mass_g, item.net_mass_g, item.packages, item.amount) = (None, None, None, None);
+        }
+        Ok(share)
+    }
+
+    /// The same goods, whose mass and packages another line counts.
+    fn counted_elsewhere(mut self) -> Self {
+        let item = &mut self.item;
+        (item.gross_mass_g, item.net_mass_g, item.packages) = (Some(0), None, Some(0));
+        self
+    }
+
+    /// Completes a container's line from its goods item. They stay two lines if one cannot hold both.
+    fn merge(mut self, goods: Self) -> Vec<Self> {
+        let (own, other) = (&mut self.item, &goods.item);
+        own.gross_mass_g = own.gross_mass_g.or(other.gross_mass_g);
+        own.net_mass_g = own.net_mass_g.or(other.net_mass_g);
+        own.packages = own.packages.or(other.packages);
+        self.bill = self.bill.or_else(|| goods.bill.clone());
+        if own.origin.is_empty() {
+            own.origin = other.origin.clone();
+        }
+        let description = match (own.description.as_str(), other.description.as_str()) {
+            ("", only) | (only, "") => only.to_owned(),
+            (one, two) if one.eq_ignore_ascii_case(two) => one.to_owned(),
+            (one, two) => format!("{one}; {two}"),
+        };
+        if description.chars().count() > TEXT_MAX || !(other.origin.is_empty() || other.origin == own.origin) {
+            return vec![self, goods.counted_elsewhere()];
+        }
+        own.description = description.into();
+        own.amount = own.amount.take().or(goods.item.amount);
+        self.codes.extend(goods.codes);
+        self.un_numbers.extend(goods.un_numbers);
+        vec![self]
+    }
+}
+
+fn mass(lines: &[Line]) -> Option<u64> {
+    total(lines.iter().map(|line| line.item.gross_mass_g))
+}
+
+/// The lines of one container, from its listings and its shares of the goods.
+fn combine(mut listed: Vec<Line>, mut goods: Vec<Line>) -> Vec<Line> {
+    if listed.len() == 1 && goods.len() == 1 {
+        return listed.remove(0).merge(goods.remove(0));
+    }
+    let goods_count = match (mass(&listed), mass(&goods)) {
+        (Some(listed), Some(goods)) => listed.abs_diff(goods) <= listed / 100,
+        (Some(_), None) => false,
+        (None, _) => !goods.is_empty(),
+    };
+    let mut lines = Vec::new();
+    if goods_count {
+        lines.append(&mut goods);
+    } else {
+        // The first goods item describes what a listing only weighs.
+        let first = goods
+            .first()
+            .map(|first| first.item.description.clone())
+            .unwrap_or_default();
+        for line in listed.iter_mut().filter(|line| line.item.description.is_empty()) {
+            line.item.description = first.clone();
+        }
+        lines.append(&mut listed);
+    }
+    let others = listed
+        .into_iter()
+        .chain(goods)
+        .filter(|line| line.declares_goods(false));
+    lines.extend(others.map(Line::counted_elsewhere));
+    lines
+}
+
+impl Cargo {
+    /// Compares the containers' masses with the bill's, and takes out the tares if they explain the difference.
+    fn check_masses(&mut self, notes: &mut Notes) {
+        let listed = total(self.listings.iter().map(|listing| listing.line.item.gross_mass_g));
+        let of_goods = total(self.goods.iter().map(|goods| goods.line.item.gross_mass_g));
+        let Some((listed, of_goods)) = listed
+            .zip(of_goods)
+            .filter(|(one, other)| one.abs_diff(*other) > other / 100)
+        else {
+            return;
+        };
+        let excess = listed.saturating_sub(of_goods);
+        let tares = total(self.listings.iter().map(|listing| listing.possible_tare_g));
+        let Some(tares) = tares.filter(|tares| tares.abs_diff(excess) <= tares / 3) else {
+            let detail = format!(
+                "a bill's containers have {} kg, and its goods {} kg",
+                listed / 1_000,
+                of_goods / 1_000
+            );
+            return notes.add(FindingCode::CountDiffers, "mass", detail);
+        };
+        for listing in &mut self.listings {
+            let tare = listing.possible_tare_g.unwrap_or(0).saturating_mul(excess) / tares.max(1);
+            listing.line.item.gross_mass_g = listing.line.item.gross_mass_g.and_then(|gross| gross.checked_sub(tare));
+        }
+        notes.add(
+            FindingCode::ValueSpelling,
+            "mass",
+            "the gross weight includes the tare, which was subtracted",
+        );
+    }
+
+    /// The lines of each of the bill's containers. Goods that name no container may be in any that is not empty.
+    pub(super) fn distribute(
+        mut self,
+        containers: &BTreeSet<usize>,
+        notes: &mut Notes,
+        budget: &mut Budget,
+    ) -> Result<BTreeMap<usize, Vec<Line>>, ReadError> {
+        self.check_masses(notes);
+        let empties = BTreeSet::from_iter(self.listings.iter().filter(|one| one.empty).map(|one| one.container));
+        let laden = BTreeSet::from_iter(containers.difference(&empties).copied());
+        let anywhere = if laden.is_empty() { containers } else { &laden };
+        let mut listed: BTreeMap<usize, Vec<Line>> = BTreeMap::new();
+        let mut of_items: BTreeMap<usize, Vec<Listing>> = BTreeMap::new();
+        let count = self.goods.len();
+        for listing in self.listings {
+            match listing.item.filter(|item| *item < count) {
+                Some(item) => of_items.entry(item).or_default().push(listing),
+                None => listed.entry(listing.container).or_default().push(listing.line),
+            }
+        }
+        let mut shares: BTreeMap<usize, Vec<Line>> = BTreeMap::new();
+        for (position, goods) in self.goods.iter().enumerate() {
+            let listings = of_items.remove(&position).unwrap_or_default();
+            let mut others = if goods.containers.is_empty() && listings.is_empty() {
+                anywhere.clone()
+            } else {
+                goods.containers.clone()
+            };
+            for listing in &listings {
+                others.remove(&listing.container);
+            }
+            let among = listings.len() + others.len();
+            for listing in listings {
+                let lines = listing.line.merge(goods.line.share(among, budget)?);
+                shares.entry(listing.container).or_default().extend(lines);
+            }
+            for index in others {
+                shares.entry(index).or_default().push(goods.line.share(among, budget)?);
+            }
+        }
+        let mut all: BTreeMap<usize, Vec<Line>> = BTreeMap::new();
+        for index in containers {
+            let mut lines = combine(
+                listed.remove(index).unwrap_or_default(),
+                shares.remove(index).unwrap_or_default(),
+            );
+            if anywhere.len() > 1 && anywhere.contains(index) && mass(&lines).is_none() {
+                notes.add(
+                    FindingCode::SharedManifest,
+                    "bill",
+                    "a bill has several containers and does not state the mass in each",
+                );
+            }
+            if let ([only], 1) = (lines.as_mut_slice(), containers.len()) {
+                only.item.amount = only.item.amount.take().or(self.amount.take());
+            }
+            all.insert(*index, lines);
+        }
+        if self.amount.is_some() {
+            notes.add(
+                FindingCode::ElementUnused,
+                "amount",
+                "the value of a bill with several containers or goods items was not used",
+            );
+        }
+        for commodity in &self.commodities {
+            let places = if commodity.containers.is_empty() {
+                anywhere
+            } else {
+                &commodity.containers
+            };
+            for index in places {
+                all.entry(*index)
+                    .or_default()
+                    .push(commodity.line.share(1, budget)?.counted_elsewhere());
+            }
+        }
+        Ok(all)
+    }
+}

@@ -1,0 +1,237 @@
+//! The values of one element, by a section of the layout. Reading a value marks its node.
+
+use std::collections::HashSet;
+
+use chrono::{NaiveDate, NaiveTime};
+use portcullis_documents::decimal::{self, DecimalMark};
+use portcullis_documents::goods_codes::says_none;
+use portcullis_documents::tree::{Node, Usage};
+use portcullis_documents::unread;
+use portcullis_domain::finding::{Finding, FindingCode};
+use portcullis_domain::manifest::Amount;
+use portcullis_domain::routing::{BillNo, Direction};
+
+use super::segment;
+use crate::error::ReadError;
+use crate::interchange::DateTime;
+use crate::layout::{Code, Definition, Section};
+use crate::read::notes::Notes;
+use crate::read::ports::{Itinerary, Ports};
+use crate::read::routing::Route;
+use crate::read::segment::cut;
+
+#[derive(Clone, Copy)]
+pub(super) struct Fields<'a> {
+    pub(super) layout: &'a Definition,
+    pub(super) section: &'a Section,
+    pub(super) node: &'a Node,
+}
+
+/// A text with single spaces in place of line ends and indentation.
+pub(super) fn one_line(text: &str) -> String {
+    Vec::from_iter(text.split_whitespace()).join(" ")
+}
+
+/// A finding about an element. It must not quote the content.
+pub(super) fn finding(code: FindingCode, node: &Node, detail: &str) -> Finding {
+    Finding::new(code, cut(&node.name, 60), detail)
+}
+
+impl<'a> Fields<'a> {
+    /// The elements below this one that a section describes; this one itself if the section has no `each`.
+    pub(super) fn each(self, section: &'a Section) -> Vec<Self> {
+        let own = Self { section, ..self };
+        if !section.has("each") {
+            return Vec::from_iter((!section.is_empty()).then_some(own));
+        }
+        let nodes = own.nodes("each").into_iter().filter(|node| has_text(node));
+        nodes.map(|node| Self { node, ..own }).collect()
+    }
+
+    /// Each node once, even if several paths lead to it.
+    pub(super) fn nodes(self, key: &str) -> Vec<&'a Node> {
+        let paths = self.section.paths(key);
+        let mut nodes = Vec::from_iter(paths.iter().flat_map(|path| path.nodes(self.node)));
+        if paths.len() > 1 && nodes.len() > 1 {
+            let mut seen = HashSet::new();
+            nodes.retain(|node| seen.insert(std::ptr::from_ref::<Node>(node)));
+        }
+        nodes
+    }
+
+    /// All nodes of a field that have a text.
+    pub(super) fn all(self, key: &str, usage: Usage) -> Vec<&'a Node> {
+        let mut nodes = self.nodes(key);
+        nodes.retain(|node| !node.text.is_empty());
+        nodes.iter().for_each(|node| node.mark(usage));
+        nodes
+    }
+
+    /// All texts of a field, for a caller that keeps them.
+    pub(super) fn text(self, key: &str) -> String {
+        Vec::from_iter(self.all(key, Usage::Complete).iter().map(|node| node.text.as_str())).join("\n")
+    }
+
+    /// The node of a field with one value. A repetition stays unread.
+    pub(super) fn first(self, key: &str) -> Option<&'a Node> {
+        let paths = self.section.paths(key).iter();
+        let nodes = Vec::from_iter(paths.filter_map(|path| path.select(self.node).first().copied()));
+        nodes.iter().for_each(|node| node.mark(Usage::Code));
+        nodes.first().copied()
+    }
+
+    pub(super) fn code(self, key: &str) -> Option<&'a str> {
+        self.first(key).map(|node| node.text.as_str())
+    }
+
+    /// Reports a value that `parse` does not take.
+    pub(super) fn parsed<T>(
+        self,
+        key: &str,
+        expected: &str,
+        notes: &mut Notes,
+        parse: impl FnOnce(&str) -> Option<T>,
+    ) -> Option<T> {
+        let node = self.first(key)?;
+        let value = parse(&node.text);
+        if value.is_some() {
+            node.mark(Usage::Complete);
+        } else {
+            notes.push(finding(
+                FindingCode::ValueUnreadable,
+                node,
+                &format!("it is not {expected}, and was not used"),
+            ));
+        }
+        value
+    }
+
+    fn number(self, key: &str, notes: &mut Notes) -> Option<f64> {
+        self.parsed(
+            key,
+            "a number with an unambiguous decimal point or comma",
+            notes,
+            |text| {
+                let usual = match self.layout.decimal_comma {
+                    true => Some(DecimalMark::Comma),
+                    false => (!text.contains(',')).then_some(DecimalMark::Point),
+                };
+                let number: f64 = decimal::plain(text, decimal::proven_mark(text).or(usual))
+                    .ok()?
+                    .parse()
+                    .ok()?;
+                (0.0..1e13).contains(&number).then_some(number)
+            },
+        )
+    }
+
+    pub(super) fn count(self, key: &str, notes: &mut Notes) -> Option<u32> {
+        self.number(key, notes).map(|number| number.round() as u32)
+    }
+
+    /// Zero stands for an unknown mass.
+    pub(super) fn grams(self, key: &str, notes: &mut Notes) -> Option<u64> {
+        let grams = (self.number(key, notes)? * self.layout.mass_unit.grams()).round() as u64;
+        (grams > 0).then_some(grams)
+    }
+
+    pub(super) fn amount(self, notes: &mut Notes) -> Option<Amount> {
+        let currency = self.code("currency").filter(|code| code.len() == 3);
+        let amount = self.number("amount", notes).filter(|amount| *amount > 0.0)?;
+        if currency.is_none() {
+            notes.add(FindingCode::ValueUnreadable, "amount", "a value lacks its currency");
+        }
+        Some(Amount {
+            hundredths: (amount * 100.0).round() as i64,
+            currency: currency?.to_ascii_uppercase().into(),
+        })
+    }
+
+    /// In a manifest even a short number counts, because a later file replaces goods by their bill.
+    pub(super) fn bill(self, key: &str) -> Option<BillNo> {
+        let written = self.code(key).filter(|text| !says_none(text))?;
+        match self.layout.is_declaration() {
+            true => unread::bill(written, false).map(|bill| bill.number),
+            false => BillNo::new(written).ok(),
+        }
+    }
+
+    pub(super) fn direction(self, notes: &mut Notes) -> Option<Direction> {
+        let meanings = [
+            (Code::Import, Direction::Import),
+            (Code::Export, Direction::Export),
+            (Code::Transhipment, Direction::Transhipment),
+            (Code::OnBoard, Direction::RemainingOnBoard),
+        ];
+        self.parsed("direction", "among the layout's codes", notes, |text| {
+            let found = meanings.into_iter().find(|(code, _)| self.layout.means(text, *code));
+            found.map(|(_, direction)| direction)
+        })
+    }
+
+    pub(super) fn arrival(self, notes: &mut Notes) -> Option<DateTime> {
+        let time = self.parsed("arrival_time", "a time such as 06:30", notes, time_of_day);
+        self.parsed("arrival_date", "a date such as 2026-03-09", notes, |text| {
+            let (date, (time, offset_minutes)) = match text.split_once(['T', ' ']) {
+                Some((date, time)) => (date, time_of_day(time)?),
+                None => (text, time.unwrap_or((NaiveTime::MIN, None))),
+            };
+            let moment = NaiveDate::parse_from_str(date, "%Y-%m-%d").ok()?.and_time(time);
+            let local_ms = u64::try_from(moment.and_utc().timestamp_millis()).ok()?;
+            Some(DateTime {
+                local_ms,
+                offset_minutes,
+            })
+        })
+    }
+
+    /// Takes its ports, under their qualifiers in code list 3227.
+    pub(super) fn route(
+        self,
+        direction: Option<Direction>,
+        ports: Ports<'_>,
+        route: &mut Route,
+        itinerary: &mut Itinerary,
+    ) -> Result<(), ReadError> {
+        for (key, qualifier) in [("loading_port", 9), ("discharge_port", 11), ("dispatch", 35)] {
+            let Some(written) = self.code(key) else { continue };
+            let place = cut(written, 25).replace(|c: char| !c.is_ascii_alphanumeric(), "");
+            let text = format!("LOC+{qualifier}+{place}'");
+            let loc = segment(&text)?;
+            route.take(&loc, ports);
+            itinerary.take(&loc, ports);
+        }
+        // Such cargo passes through this port, wherever it is discharged. An unnamed port of discharge counts as this one.
+        if matches!(direction, Some(Direction::Export | Direction::Transhipment)) {
+            itinerary.take(&segment("LOC+11'")?, ports);
+        }
+        Ok(())
+    }
+}
+
+fn has_text(node: &Node) -> bool {
+    !node.text.is_empty() || node.children.iter().any(has_text)
+}
+
+/// With its offset from UTC in minutes, if it states one.
+fn time_of_day(text: &str) -> Option<(NaiveTime, Option<i16>)> {
+    let (time, zone) = text.split_at(text.find(['Z', '+', '-']).unwrap_or(text.len()));
+    let offset = match zone {
+        "" => None,
+        "Z" => Some(0),
+        _ => Some(
+            i16::try_from(
+                zone.parse::<chrono::FixedOffset>()
+                    .ok()
+                    .filter(|_| zone.len() <= 6)?
+                    .local_minus_utc()
+                    / 60,
+            )
+            .ok()?,
+        ),
+    };
+    let time = ["%H:%M:%S%.f", "%H:%M"]
+        .into_iter()
+        .find_map(|format| NaiveTime::parse_from_str(time, format).ok())?;
+    Some((time, offset))
+}

@@ -1,0 +1,224 @@
+//! Takes parties and remarks, and has everything else that the layout leaves screened or reported (P20).
+
+use std::collections::{BTreeSet, HashMap};
+
+use portcullis_documents::tree::{Node, Usage, matches};
+use portcullis_documents::unread::{self, Relevance};
+use portcullis_domain::equipment::{EquipmentId, Iso6346};
+use portcullis_domain::finding::FindingCode;
+use portcullis_domain::manifest::{Party, PartyDetails, PartyRole, Personal, TEXT_MAX};
+use portcullis_domain::routing::references_in;
+
+use super::fields::{Fields, finding, one_line};
+use crate::interchange::Aside;
+use crate::layout::{Definition, ROLES};
+use crate::read::notes::Notes;
+
+/// Encoders break Base64 into lines of at least this length.
+const BASE64_LINE_MIN: usize = 60;
+
+pub(super) struct Screening<'a> {
+    layout: &'a Definition,
+    salt: fn() -> [u8; 16],
+    /// A party that every bill repeats has one salt, and so one stored record.
+    salts: HashMap<String, [u8; 16]>,
+    /// Whether each element name is routine.
+    routine: HashMap<&'a str, bool>,
+    pub(super) names: BTreeSet<String>,
+    /// The routine text of a declaration, which has more tariff texts than one container's notes hold.
+    pub(super) common_asides: BTreeSet<Aside>,
+    pub(super) unread_containers: BTreeSet<String>,
+}
+
+fn named(name: &str) -> PartyDetails<'_> {
+    PartyDetails {
+        name,
+        ..PartyDetails::default()
+    }
+}
+
+impl<'a> Screening<'a> {
+    pub(super) fn new(layout: &'a Definition, salt: fn() -> [u8; 16]) -> Self {
+        Self {
+            layout,
+            salt,
+            salts: HashMap::new(),
+            routine: HashMap::new(),
+            names: BTreeSet::new(),
+            common_asides: BTreeSet::new(),
+            unread_containers: BTreeSet::new(),
+        }
+    }
+
+    /// Takes the parties and remarks of an element.
+    pub(super) fn parties(&mut self, fields: Fields<'_>, list: &mut Vec<Party>, notes: &mut Notes) {
+        for (key, role) in ROLES {
+            for node in fields.nodes(key) {
+                self.party(
+                    role,
+                    Fields {
+                        section: &fields.layout.party,
+                        node,
+                        ..fields
+                    },
+                    list,
+                    notes,
+                );
+            }
+        }
+        let mut remarks = fields.nodes("remarks");
+        while let Some(node) = remarks.pop() {
+            remarks.extend(&node.children);
+            let is_new = node.usage.replace(Usage::Complete) != Usage::Complete;
+            if is_new && (node.text.chars().filter(|c| c.is_alphanumeric()).count() > 2 || !node.text.is_ascii()) {
+                list.extend(self.salted(PartyRole::Other, named(&one_line(&node.text)), notes));
+            }
+        }
+    }
+
+    /// As in NAD, the code comes first and stands for the trader.
+    fn party(&mut self, role: PartyRole, fields: Fields<'_>, list: &mut Vec<Party>, notes: &mut Notes) {
+        fields.node.mark(Usage::Complete);
+        let codes = fields.all("code", Usage::Complete);
+        for code in &codes {
+            list.extend(self.salted(role, named(&one_line(&code.text)), notes));
+        }
+        let lines = format!("{}\n{}", fields.node.text, fields.text("name"));
+        let (name, rest) = lines.trim().split_once(['\n', '\r']).unwrap_or((lines.trim(), ""));
+        let (name, address) = (one_line(name), one_line(&format!("{rest} {}", fields.text("address"))));
+        let country = fields
+            .code("country")
+            .filter(|code| code.len() == 2)
+            .unwrap_or_default()
+            .to_ascii_uppercase();
+        let details = match name.is_empty() {
+            true => named(&address),
+            false => PartyDetails {
+                name: &name,
+                address: &address,
+                country: &country,
+            },
+        };
+        list.extend(self.salted(role, details, notes));
+        // Further lines may be the address or the rest of the name.
+        if !rest.is_empty() {
+            list.extend(self.salted(PartyRole::Other, named(&one_line(&lines)), notes));
+        }
+        if name.is_empty() && !codes.is_empty() && !matches!(role, PartyRole::Carrier | PartyRole::Agent) {
+            notes.push(finding(
+                FindingCode::ElementMissing,
+                fields.node,
+                "the party has only a code, so its name was not screened",
+            ));
+        }
+        // Telephone and tax numbers must stay out of the log, even if the layout calls them routine.
+        for child in fields
+            .node
+            .children
+            .iter()
+            .filter(|child| child.usage.get() != Usage::Complete)
+        {
+            if !child.text.is_empty() {
+                child.mark(Usage::Complete);
+                notes.set_aside(Some(PartyRole::Other), named(&one_line(&child.text)), "party");
+            }
+        }
+    }
+
+    fn salted(&mut self, role: PartyRole, details: PartyDetails<'_>, notes: &mut Notes) -> Option<Party> {
+        if details.name.is_empty() {
+            return None;
+        }
+        let (value, whole) = unread::party_value(details);
+        notes.extend((!whole).then(|| unread::cut_off("party")));
+        self.names.insert(PartyDetails::of(&value).name.to_owned());
+        let salt = *self.salts.entry(value.clone()).or_insert_with(self.salt);
+        Some(Party {
+            role,
+            identity: Personal::Open { salt, value },
+        })
+    }
+
+    /// Deals with every text in and below a node that is not yet accounted for.
+    pub(super) fn account(&mut self, node: &'a Node, in_routine: bool, notes: &mut Notes) {
+        let usage = node.usage.replace(Usage::Complete);
+        let is_open = usage != Usage::Complete && !node.text.is_empty();
+        if !is_open && node.children.is_empty() {
+            return;
+        }
+        let patterns = &self.layout.routine;
+        let is_listed = || patterns.iter().any(|pattern| matches(pattern, &node.name));
+        let is_routine = in_routine || *self.routine.entry(node.name.as_str()).or_insert_with(is_listed);
+        if is_open {
+            if is_attachment(&node.text) {
+                notes.push(finding(FindingCode::ElementUnused, node, "an attachment was not read"));
+            } else if is_routine || usage == Usage::Code {
+                self.screen(&node.text, notes);
+            } else {
+                self.report(node, notes);
+            }
+        }
+        for child in &node.children {
+            self.account(child, is_routine, notes);
+        }
+    }
+
+    fn screen(&mut self, text: &str, notes: &mut Notes) {
+        if unread::is_prose(text) {
+            let (value, whole) = unread::party_value(named(&one_line(text)));
+            notes.extend((!whole).then(|| unread::cut_off("routine text")));
+            let aside = Aside { role: None, value };
+            if self.layout.is_declaration() {
+                self.common_asides.insert(aside);
+            } else {
+                notes.add_aside(aside);
+            }
+        } else if text.len() > TEXT_MAX {
+            notes.push(unread::cut_off("routine text"));
+        } else if !is_date_or_fraction(text) {
+            notes.references.add(text, 0);
+        }
+    }
+
+    fn report(&mut self, node: &Node, notes: &mut Notes) {
+        if let Ok(id) = EquipmentId::new(&node.text)
+            && matches!(Iso6346::of(id.as_str()), Iso6346::Number { category: 'U', .. })
+            && id.findings().is_empty()
+        {
+            self.unread_containers.insert(id.to_string());
+        }
+        if node.text.len() > TEXT_MAX || Relevance::of_unknown(&node.text) == Relevance::Text {
+            let detail = "the layout does not read this text, so it was not screened; read the original";
+            return notes.push(finding(FindingCode::TextUnread, node, detail));
+        }
+        notes.push(finding(
+            FindingCode::ElementUnused,
+            node,
+            "the layout does not use this value",
+        ));
+        // An unknown number may be personal.
+        if !(is_date_or_fraction(&node.text) || references_in(&node.text).is_empty()) {
+            notes.set_aside(Some(PartyRole::Other), named(&one_line(&node.text)), "references");
+        }
+    }
+}
+
+fn is_attachment(text: &str) -> bool {
+    let is_base64 = |line: &str| {
+        line.bytes()
+            .all(|byte| byte.is_ascii_alphanumeric() || b"+/=".contains(&byte))
+    };
+    let lines = || text.lines().map(str::trim);
+    text.len() > TEXT_MAX && lines().all(is_base64) && lines().rev().skip(1).all(|line| line.len() >= BASE64_LINE_MIN)
+}
+
+/// Such values are no references, although they have enough digits.
+fn is_date_or_fraction(text: &str) -> bool {
+    let lengths = |marks: [char; 2]| -> Option<Vec<usize>> {
+        text.split(marks)
+            .map(|part| part.bytes().all(|byte| byte.is_ascii_digit()).then_some(part.len()))
+            .collect()
+    };
+    matches!(lengths(['.', ',']).as_deref(), Some([_, 1..=3]))
+        || matches!(lengths(['-', '/']).as_deref(), Some([4, 2, 2] | [1..=2, 1..=2, 2 | 4]))
+}

@@ -1,0 +1,383 @@
+//! ASYCUDA files, and an office's own layouts.
+
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::routing::Direction;
+use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
+
+use super::accounting::has_unread;
+use super::published::load;
+use super::*;
+use crate::{Format, Layout};
+
+const XML: &str = include_str!("../../../../../docs/samples/asycuda.xml");
+const JSON: &str = r#"{"call": "12W", "berth": "North quay", "bills": [{"id": "B1001", "receiver": "Acme Ltd", "boxes": [
+    {"id": "MSKU1234565", "cargo": [{"text": "Tea", "kg": 1.5e3}, {"text": "Cups", "kg": 500}]},
+    {"id": "CSQU3054383", "cargo": [{"text": "Rice", "kg": "900,5"}]}]}]}"#;
+const BILL: &str = "EXL2600777";
+const NAME: &str = "Quillfeather Trading";
+
+/// The example in the manual.
+fn own_layout() -> &'static str {
+    let page = include_str!("../../../../../docs/reference/layouts.md");
+    page.split("```").nth(1).unwrap().trim_start_matches("toml")
+}
+
+fn read_by(layout: &str, bytes: impl AsRef<[u8]>) -> Result<Message, String> {
+    let layout = (!layout.is_empty()).then(|| Layout::parse(layout.as_bytes()));
+    let layout = layout.transpose().map_err(|error| error.to_string())?;
+    let read = read_structured(bytes.as_ref(), layout.as_ref(), None, &ReadOptions::default(), || {
+        [7; 16]
+    });
+    read.map(|mut read| read.messages.remove(0))
+        .map_err(|error| error.to_string())
+}
+
+fn masses(message: &Message) -> Vec<Option<u64>> {
+    message
+        .items
+        .iter()
+        .map(|item| manifest(item).declared_mass_g())
+        .collect()
+}
+
+fn is_stopped(message: &Message) -> bool {
+    has_unread(&message.findings) || message.items.iter().any(|item| has_unread(&item.findings))
+}
+
+/// The text before the bills, each bill, and the text after them.
+fn split_bills(xml: &str) -> (&str, Vec<&str>, &str) {
+    let (head, rest) = xml.split_at(xml.find("<Bol_segment>").unwrap_or(0));
+    let mut bills = Vec::from_iter(rest.split_inclusive("</Bol_segment>"));
+    let tail = bills.pop().unwrap();
+    (head, bills, tail)
+}
+
+#[test]
+fn every_sample_gives_its_expected_values() {
+    for folder in ["asycuda-manifest", "asycuda-sad"] {
+        let Some(expected) = load(&format!("{folder}/expected.csv")) else {
+            return;
+        };
+        for row in String::from_utf8(expected).unwrap().lines().skip(1) {
+            let cells = Vec::from_iter(row.split(','));
+            let [file, container, bill, master, kg, packages, un] = cells[..] else {
+                panic!("{row}")
+            };
+            let read = read_by("", load(&format!("{folder}/{file}")).unwrap()).unwrap();
+            assert!(!is_stopped(&read) && read.skipped.is_empty(), "{read:?}");
+            let found = manifest(
+                read.items
+                    .iter()
+                    .find(|item| item.equipment.as_str() == container)
+                    .unwrap(),
+            );
+            let is_house = |number: &str| {
+                found
+                    .routing
+                    .bills
+                    .iter()
+                    .find(|one| one.number.as_str() == number)
+                    .map(|one| one.house)
+            };
+            assert_eq!(
+                (is_house(bill), is_house(master).is_none()),
+                (Some(!master.is_empty()), master.is_empty()),
+                "{row}"
+            );
+            let is_own = |at: &usize| {
+                found
+                    .routing
+                    .details
+                    .goods_bills
+                    .get(*at)
+                    .is_none_or(|own| own.as_ref().unwrap().as_str() == bill)
+            };
+            let goods = Vec::from_iter((0..found.goods.len()).filter(is_own).map(|at| &found.goods[at]));
+            let grams: Option<u64> = goods.iter().map(|item| item.gross_mass_g).sum();
+            assert_eq!(grams, kg.parse::<f64>().ok().map(|kg| (kg * 1e3) as u64), "{row}");
+            assert_eq!(
+                goods.iter().filter_map(|item| item.packages).sum::<u32>().to_string(),
+                packages,
+                "{row}"
+            );
+            assert_eq!(
+                goods.iter().find_map(|item| item.dangerous_goods),
+                un.parse::<u16>().ok(),
+                "{row}"
+            );
+            assert_eq!(found.empty, kg == "0", "{row}");
+        }
+    }
+}
+
+#[test]
+fn only_cargo_that_stays_on_board_is_skipped() {
+    let at = |port: &str, file: &str| {
+        let options = ReadOptions {
+            ports: vec![port.parse().unwrap()],
+        };
+        let bytes = load(&format!("asycuda-manifest/{file}-manifest.xml"))?;
+        read_structured(&bytes, None, None, &options, || [7; 16])
+            .unwrap()
+            .messages
+            .pop()
+    };
+    let Some(read) = at("BBBGI", "barbados-1") else { return };
+    assert_eq!((read.items.len(), read.skipped[0].written.as_str()), (6, "EXLU1000058"));
+    assert_eq!(manifest(&read.items[3]).routing.consolidated_bills().count(), 1);
+    assert_eq!(
+        manifest(&read.items[4]).routing.direction,
+        Some(Direction::Transhipment)
+    );
+    assert_eq!(codes(&read.findings), ["ELEMENT_UNUSED bill"]);
+    assert_eq!(at("BDCGP", "bangladesh").unwrap().items.len(), 3);
+}
+
+#[test]
+fn a_declaration_needs_its_items_and_a_container() {
+    let Some(header) = load("asycuda-sad/jamaica-header-only.xml") else {
+        return;
+    };
+    assert!(read_by("", header).unwrap_err().contains("0 of 8 goods items"));
+    let bytes = load("asycuda-sad/bill-only.xml").unwrap();
+    assert!(read_by("", &bytes).unwrap_err().contains("--equipment"));
+    let container = EquipmentId::new("EXLU1000084").unwrap();
+    let read = read_structured(&bytes, None, Some(&container), &ReadOptions::default(), || [7; 16]).unwrap();
+    assert_eq!(masses(&read.messages[0]), [Some(24_000_000)]);
+}
+
+#[test]
+fn encoding_line_ends_letter_case_and_decimal_sign_do_not_change_the_result() {
+    let declared = |bytes: &[u8]| {
+        assert_eq!(Format::of(bytes, &[]), Format::Structured);
+        let read = read_by("", bytes).unwrap();
+        assert!(
+            read.findings.is_empty() && read.items[0].findings.is_empty(),
+            "{read:?}"
+        );
+        Manifest {
+            document: None,
+            ..manifest(&read.items[0]).clone()
+        }
+    };
+    let lower_tags = XML.split_inclusive(['<', '>']).map(|part| {
+        if part.ends_with('>') {
+            part.to_lowercase()
+        } else {
+            part.to_owned()
+        }
+    });
+    let variants: [Vec<u8>; 6] = [
+        XML.replace('\n', "\r\n").into(),
+        XML.replace("19200.5", "19.200,5").into(),
+        XML.replace("19200.5", "1.92005E4").into(),
+        String::from_iter(lower_tags).into(),
+        XML.replace("UTF-8", "ISO-8859-1").chars().map(|c| c as u8).collect(),
+        format!("\u{feff}{XML}")
+            .encode_utf16()
+            .flat_map(u16::to_le_bytes)
+            .collect(),
+    ];
+    for variant in variants {
+        assert_eq!(declared(&variant), declared(XML.as_bytes()));
+    }
+    let with_mass = |mass: &str| read_by("", XML.replace("19200.5", mass)).unwrap();
+    assert_eq!(masses(&with_mass("74.796")), [Some(74_796)]);
+    let ambiguous = with_mass("74,796");
+    assert_eq!(masses(&ambiguous), [None]);
+    assert!(ambiguous.items[0].findings[0].detail.contains("decimal"));
+}
+
+#[test]
+fn neither_a_tare_nor_house_bills_add_to_the_mass() {
+    let with_tare = XML
+        .replacen("19200.5", "21400", 1)
+        .replace("Goods_weight", "Gross_weight");
+    assert_eq!(masses(&read_by("", with_tare).unwrap()), [Some(19_200_500)]);
+    let (head, bills, tail) = split_bills(XML);
+    for mass in ["19200.5", "4000"] {
+        let house = bills[0].replace("SSZ260412", "H1001").replace("19200.5", mass).replace(
+            "</Bol_id>",
+            "<Master_bol_ref_number>SSZ260412</Master_bol_ref_number></Bol_id>",
+        );
+        let read = read_by("", format!("{head}{}{house}{tail}", bills[0])).unwrap();
+        assert_eq!(masses(&read), [Some(19_200_500)]);
+    }
+}
+
+#[test]
+fn an_office_reads_its_json_and_its_national_elements() {
+    let read = read_by(own_layout(), JSON).unwrap();
+    assert_eq!(masses(&read), [Some(2_000_000), Some(900_500)]);
+    assert!(!is_stopped(&read));
+    assert!(is_stopped(
+        &read_by(own_layout(), JSON.replace("receiver", "buyer")).unwrap()
+    ));
+    let national = XML.replace("ctn_segment", "Box");
+    assert_eq!(read_by("", &national).unwrap().skipped[0].written, "MSKU1234565");
+    let read = read_by("name = 'own'\nextends = 'asycuda'\ncontainer.each = 'Box'", national).unwrap();
+    assert_eq!(masses(&read), [Some(19_200_500)]);
+}
+
+#[test]
+fn a_refusal_names_its_cause() {
+    let too_large = format!("{XML}{}", " ".repeat(BYTES_MAX));
+    for (result, cause) in [
+        (read_by("", JSON), "send a layout"),
+        (read_by(own_layout(), XML), "root Awmds"),
+        (
+            read_by(&own_layout().replace("mass =", "weight ="), JSON),
+            "[goods] has no key \"weight\"",
+        ),
+        (
+            read_by(&own_layout().replace("\"kg\"", "\"kg[\""), JSON),
+            "is not a path",
+        ),
+        (read_by("", XML.replace("12W", "")), "Voyage_number"),
+        (
+            read_by("", XML.replace("Bol_segment", "Bill")),
+            "no bill in Bol_segment",
+        ),
+        (read_by("", XML.replace("</Awmds>", "")), "truncated"),
+        (read_by("", too_large), "32 MiB"),
+    ] {
+        let error = result.unwrap_err();
+        assert!(error.contains(cause), "{error}");
+    }
+}
+
+/// Whether holds and watch lists see a value, or an officer has to look, for some container.
+fn reaches_screening(value: &str, message: &Message) -> bool {
+    let has_value = |item: &Item| {
+        let found = manifest(item);
+        let mut texts = Vec::from_iter(found.parties.iter().map(parties::value_of));
+        texts.extend(
+            message
+                .asides
+                .iter()
+                .chain(&item.asides)
+                .map(|aside| aside.value.as_str()),
+        );
+        texts.extend(
+            found
+                .routing
+                .details
+                .references
+                .iter()
+                .chain(&found.seals)
+                .map(|text| text.as_str()),
+        );
+        texts.extend(found.routing.bills.iter().map(|bill| bill.number.as_str()));
+        texts.extend(
+            found
+                .goods
+                .iter()
+                .map(|goods| goods.description.as_str())
+                .filter(|_| value == NAME),
+        );
+        item.equipment.as_str() == value || texts.iter().any(|text| text.contains(value))
+    };
+    is_stopped(message) || message.items.iter().any(has_value) || message.skipped.iter().any(|one| one.written == value)
+}
+
+/// Plants a bill and a name as the text of every element, and in a new child of it.
+fn plant_everywhere(xml: &str) {
+    assert!(!reaches_screening(BILL, &read_by("", xml).unwrap()));
+    for (end, _) in xml.match_indices("</") {
+        let start = xml[..end].rfind('>').unwrap() + 1;
+        for value in [BILL, NAME] {
+            for planted in [value.to_owned(), format!("{}<New>{value}</New>", &xml[start..end])] {
+                let file = format!("{}{planted}{}", &xml[..start], &xml[end..]);
+                assert!(reaches_screening(value, &read_by("", &file).unwrap()), "{file}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_bill_or_name_planted_in_any_element_is_screened_or_reported() {
+    plant_everywhere(XML);
+    for old in ["12W", "North quay", "B1001", "Acme Ltd", "MSKU1234565", "Tea", "900,5"] {
+        for value in [BILL, NAME] {
+            assert!(
+                reaches_screening(value, &read_by(own_layout(), JSON.replace(old, value)).unwrap()),
+                "{old}"
+            );
+        }
+    }
+}
+
+#[test]
+#[ignore = "slow: integrations"]
+fn a_bill_or_name_planted_anywhere_in_the_samples_is_screened_or_reported() {
+    let text = |path: &str| load(path).map(|bytes| String::from_utf8(bytes).unwrap());
+    let Some(declaration) = text("asycuda-sad/two-containers.xml") else {
+        return;
+    };
+    plant_everywhere(&declaration);
+    for (file, bill) in [
+        ("barbados-1-manifest", 2),
+        ("barbados-1-manifest", 7),
+        ("barbados-2-houses", 0),
+        ("bangladesh-manifest", 2),
+        ("maldives-manifest", 0),
+    ] {
+        let xml = text(&format!("asycuda-manifest/{file}.xml")).unwrap();
+        let (head, bills, tail) = split_bills(&xml);
+        plant_everywhere(&[head, bills[bill], tail].concat());
+    }
+}
+
+#[test]
+#[ignore = "slow: integrations"]
+fn the_limits_admit_ten_thousand_bills_with_a_container_each() {
+    let Some(bytes) = load("asycuda-manifest/barbados-3-append.xml") else {
+        return;
+    };
+    let xml = String::from_utf8(bytes).unwrap().replace('\n', "\r\n");
+    let (head, bills, tail) = split_bills(&xml);
+    let bill = |number: u32| {
+        bills[0]
+            .replace("1000084", &format!("{number:07}"))
+            .replace("260009", &format!("{number:06}"))
+    };
+    let read = read_by("", format!("{head}{}{tail}", String::from_iter((0..10_000).map(bill)))).unwrap();
+    assert_eq!(masses(&read), vec![Some(24_000_000); 10_000]);
+}
+
+/// Replaces, repeats or removes the pieces between delimiters.
+fn mutated(text: &str, edits: &[(usize, usize, String)]) -> String {
+    let delimiters = ['<', '>', '"', '\n'];
+    let mut pieces = Vec::from_iter(text.split_inclusive(delimiters).map(str::to_owned));
+    for (at, from, value) in edits {
+        // Mostly values, so that most files stay well-formed.
+        let Some(at) = (at % pieces.len()..pieces.len()).find(|at| *from < 50 || pieces[*at].ends_with(['<', '"']))
+        else {
+            continue;
+        };
+        pieces[at] = match *from < 50 {
+            true => pieces[from % pieces.len()].repeat(from % 3),
+            false => format!("{value}{}", pieces[at].chars().last().unwrap()),
+        };
+    }
+    pieces.concat()
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 200, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
+
+    #[test]
+    fn damaged_files_and_layouts_are_refused_or_give_valid_manifests(
+        edits in prop::collection::vec((0..1000_usize, 0..1000_usize, "[-+0-9.,:ETZ*/é ]{0,14}|[aé ]{600}|9{13}|MTY|711"), 1..6),
+    ) {
+        let results = [
+            read_by("", mutated(XML, &edits)),
+            read_by(own_layout(), mutated(JSON, &edits)),
+            read_by(&mutated(own_layout(), &edits), JSON),
+        ];
+        for item in results.iter().flatten().flat_map(|message| &message.items) {
+            prop_assert!(manifest(item).check().is_ok());
+        }
+    }
+}

@@ -1,0 +1,38 @@
+//! Reads an XML or JSON document that a layout describes into one message.
+
+use portcullis_domain::document::DocumentKind;
+use portcullis_edifact::{Layout, read_structured};
+use portcullis_proto::v1 as pb;
+use portcullis_wire::InvalidField;
+use portcullis_wire::document::Submission;
+
+use super::interchange;
+use super::read::{Document, Port, unreadable};
+
+pub(super) fn read(submission: &Submission, port: &Port<'_>) -> Result<Document, InvalidField> {
+    let layout = (!submission.mapping.is_empty()).then(|| Layout::parse(&submission.mapping));
+    let layout = layout
+        .transpose()
+        .map_err(|error| InvalidField::new("column_mapping", error.to_string()))?;
+    let read = read_structured(
+        &submission.content,
+        layout.as_ref(),
+        submission.only.as_ref(),
+        &port.read_options(),
+        rand::random,
+    )
+    .map_err(unreadable)?;
+    let is_manifest = read
+        .messages
+        .iter()
+        .all(|one| DocumentKind::of_format(&one.format) == DocumentKind::CargoManifest);
+    let mut document = interchange::document(submission, port, read)?;
+    document.format = pb::DocumentFormat::Structured;
+    for message in &mut document.messages {
+        message.header.r#type = String::from(if is_manifest { "MANIFEST" } else { "DECLARATION" });
+        // Neither kind cancels the containers that it leaves out.
+        message.header.set_function(pb::MessageFunction::Change);
+        message.supersedes = None;
+    }
+    Ok(document)
+}
