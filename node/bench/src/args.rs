@@ -340,7 +340,7 @@ pub struct DocumentBenchArgs {
     /// Where it runs.
     #[command(flatten)]
     pub bed: NodesArgs,
-    /// The document to send; by default a generated stowage plan, and a manifest with goods and parties.
+    /// The document to send; by default a generated vessel, in three runs: as a stowage plan with a list, as CUSCAR, and as ASYCUDA XML.
     #[arg(long, value_name = "FILE")]
     pub file: Option<PathBuf>,
     /// Containers in the generated documents.

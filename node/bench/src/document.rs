@@ -3,6 +3,8 @@
 //!
 //! All times but the call's are read from the decision log, so a slow event stream does not count.
 
+mod manifests;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::process::ExitCode;
@@ -30,6 +32,7 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
+use self::manifests::{GOODS, traders};
 use super::harness::Harness;
 use super::inspect::{CYCLE_S, ROOM, actors_have_homes, announce_all};
 use super::system::{Kind, System};
@@ -49,6 +52,7 @@ const LIST_ENTRIES_PER_CONTAINER: u32 = 5;
 
 #[derive(Debug, Serialize)]
 struct Measured {
+    format: &'static str,
     bytes: usize,
     containers: usize,
     /// Entries of the watch list that every party is screened against.
@@ -125,23 +129,72 @@ pub(super) async fn run(global: &GlobalOptions, args: &DocumentBenchArgs) -> any
     );
     ensure!(!args.bed.tls, "bench document does not support --tls");
     ensure!(args.rate <= 100.0, "--rate: at most 100 containers per second");
-    let content = match &args.file {
-        Some(file) => std::fs::read(file).with_context(|| format!("--file: reading {}", file.display()))?,
-        None => generated_plan(args.containers).into_bytes(),
+    let with_manifest = |content: Vec<u8>| {
+        let manifest = manifest_for(&content).map(String::into_bytes);
+        Vec::from_iter([content].into_iter().chain(manifest))
     };
-    let manifest = manifest_for(&content).map(String::into_bytes);
-    let files: Vec<Vec<u8>> = [content].into_iter().chain(manifest).collect();
-    let measured = Harness::run(args.bed.dir.as_deref(), async |harness| {
-        Ok((measure(harness, args, &files).await?, harness.machine.clone()))
-    });
-    let Some((measured, machine)) = measured.await? else {
-        return Ok(Exit::Interrupted.into());
+    let runs = match &args.file {
+        Some(file) => {
+            let content = std::fs::read(file).with_context(|| format!("--file: reading {}", file.display()))?;
+            vec![("file", with_manifest(content))]
+        }
+        None => vec![
+            (
+                "plan-and-list",
+                with_manifest(generated_plan(args.containers).into_bytes()),
+            ),
+            ("cuscar", vec![manifests::cuscar(args.containers as usize).into_bytes()]),
+            (
+                "asycuda",
+                vec![manifests::asycuda(args.containers as usize).into_bytes()],
+            ),
+        ],
     };
+    let (mut results, mut machine) = (Vec::new(), None);
+    for (format, files) in runs {
+        // Each run has a new cluster. Later ones get a directory inside that of the first.
+        let dir = args.bed.dir.as_ref().map(|dir| {
+            if results.is_empty() {
+                dir.clone()
+            } else {
+                dir.join(format)
+            }
+        });
+        let measured = Harness::run(dir.as_deref(), async |harness| {
+            Ok((measure(harness, args, format, &files).await?, harness.machine.clone()))
+        });
+        let Some((measured, measured_on)) = measured.await? else {
+            return Ok(Exit::Interrupted.into());
+        };
+        results.push(measured);
+        machine = Some(measured_on);
+    }
+    let machine = machine.context("nothing was measured")?;
+    let mut facts = Vec::from_iter(results.iter().flat_map(facts_of));
+    if let [_, cuscar, asycuda] = results.as_slice() {
+        facts.push((
+            "ASYCUDA to CUSCAR",
+            format!("{:.2} x the time", asycuda.selected_s / cuscar.selected_s),
+        ));
+    }
+    facts.extend(machine.facts());
+    print_document(
+        global,
+        || json!({ "results": &results, "machine": &machine }),
+        |layout| layout.facts(&facts),
+    )?;
+    Ok(Exit::Ok.into())
+}
+
+fn facts_of(measured: &Measured) -> Vec<(&'static str, String)> {
     let passes = |of: &Passes| format!("{} passes, median {} ms, longest {} ms", of.count, of.p50_ms, of.max_ms);
-    let mut facts = vec![
+    vec![
         (
             "document",
-            format!("{} containers, {} bytes", measured.containers, measured.bytes),
+            format!(
+                "{}, {} containers, {} bytes",
+                measured.format, measured.containers, measured.bytes
+            ),
         ),
         ("watch list", format!("{} entries", measured.list_entries)),
         ("response after", format!("{:.2} s", measured.call_s)),
@@ -156,17 +209,15 @@ pub(super) async fn run(global: &GlobalOptions, args: &DocumentBenchArgs) -> any
         ("sent again", format!("{:.2} s", measured.repeat_s)),
         ("lanes before", passes(&measured.lanes_before)),
         ("lanes meanwhile", passes(&measured.lanes_during)),
-    ];
-    facts.extend(machine.facts());
-    print_document(
-        global,
-        || json!({ "results": [&measured], "machine": &machine }),
-        |layout| layout.facts(&facts),
-    )?;
-    Ok(Exit::Ok.into())
+    ]
 }
 
-async fn measure(harness: &mut Harness, args: &DocumentBenchArgs, files: &[Vec<u8>]) -> anyhow::Result<Measured> {
+async fn measure(
+    harness: &mut Harness,
+    args: &DocumentBenchArgs,
+    format: &'static str,
+    files: &[Vec<u8>],
+) -> anyhow::Result<Measured> {
     let speed = args.rate * CYCLE_S * ROOM / f64::from(LANES);
     let clock = PortClock {
         origin: Timestamp(unix_ms()),
@@ -275,6 +326,7 @@ async fn measure(harness: &mut Harness, args: &DocumentBenchArgs, files: &[Vec<u
         "sending the document again changed something"
     );
     Ok(Measured {
+        format,
         bytes,
         containers,
         list_entries,
@@ -367,12 +419,6 @@ fn generated_plan(containers: u32) -> String {
 /// A manifest for the laden containers that a file only plans, without which they are never selected. Each has goods and two parties,
 /// and one importer has every fourth container. None if the file has no such container.
 fn manifest_for(content: &[u8]) -> Option<String> {
-    const GOODS: [&str; 4] = [
-        "coffee,090111",
-        "toys,950300",
-        "ceramic tiles,690721",
-        "car tyres,401110",
-    ];
     let read = portcullis_edifact::read(content, &ReadOptions::default(), rand::random).ok()?;
     let (mut planned, mut declared) = (BTreeMap::new(), BTreeSet::new());
     for item in read.messages.into_iter().flat_map(|message| message.items) {
@@ -385,8 +431,8 @@ fn manifest_for(content: &[u8]) -> Option<String> {
     planned.retain(|container, _| !declared.contains(container));
     let mut list = "Container,Goods,HS code,Gross mass (kg),UN number,Origin,Importer,Exporter\n".to_owned();
     for (number, (container, plan)) in planned.iter().enumerate() {
-        let goods = GOODS[number % GOODS.len()];
-        let importer = if number % 4 == 0 { 0 } else { number % 1_999 };
+        let (goods, code) = GOODS[number % GOODS.len()];
+        let [importer, exporter] = traders(number);
         // It repeats the plan's mass and dangerous goods, because a contradiction leads to review.
         let mut dangerous: Vec<String> = plan
             .goods
@@ -399,8 +445,7 @@ fn manifest_for(content: &[u8]) -> Option<String> {
             .map(|grams| grams / 1_000 / dangerous.len() as u64);
         let mass = share.map(|kg| kg.to_string()).unwrap_or_default();
         for un in dangerous {
-            let [importer, exporter] = [importer, 2_000 + number % 499].map(|party| company(u32::MAX - party as u32));
-            let _ = writeln!(list, "{container},{goods},{mass},{un},BR,{importer},{exporter}");
+            let _ = writeln!(list, "{container},{goods},{code},{mass},{un},BR,{importer},{exporter}");
         }
     }
     (!planned.is_empty()).then_some(list)

@@ -472,9 +472,10 @@ async fn nodes_end_with_a_measurement_that_is_killed() {
 #[tokio::test]
 #[ignore = "slow: demo"]
 async fn a_document_is_measured_until_its_last_container_is_selected() {
-    let report = bench(&["document", "--containers", "600", "--nodes", "1"]).await;
+    let report = bench(&["document", "--containers", "200", "--nodes", "1"]).await;
+    assert_eq!(report["results"][2]["containers"], 200, "{report}");
     let row = &report["results"][0];
-    assert_eq!([&row["containers"], &row["list_entries"]], [600, 3000], "{report}");
+    assert_eq!([&row["containers"], &row["list_entries"]], [200, 1000], "{report}");
     assert!(
         number(row, "selected_s") > 0.0 && number(&row["lanes_before"], "count") > 0.0,
         "{report}"
