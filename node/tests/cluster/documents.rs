@@ -396,3 +396,36 @@ async fn documents_combine_apply_once_and_are_erased_with_a_trader() {
         .map(|one| one["inspection"].as_u64().unwrap());
     assert_eq!(inspections.collect::<BTreeSet<_>>().len(), 9_995);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: privacy"]
+async fn an_asycuda_manifest_takes_house_bills_an_appended_bill_and_a_reload() {
+    let Some(data) = test_data("ASYCUDA") else { return };
+    let port = Port::found_with("[cluster]\nlocodes = [\"BBBGI\"]\n").await;
+    port.grant("system/tos-1", "system", &["--terminal", "T1"]).await;
+    port.grant("person/ben", "officer", &[]).await;
+    for (file, expected) in [
+        ("manifest/barbados-1-manifest", json!({ "announced": 6, "skipped": 1 })),
+        ("manifest/barbados-2-houses", json!({ "amended": 1 })),
+        ("manifest/barbados-3-append", json!({ "announced": 1 })),
+        (
+            "manifest/barbados-4-reloaded",
+            json!({ "amended": 1, "unchanged": 5, "skipped": 1 }),
+        ),
+        ("sad/two-containers", json!({ "amended": 2 })),
+    ] {
+        let content = std::fs::read_to_string(data.join(format!("asycuda-{file}.xml"))).unwrap();
+        assert_eq!(counts(&send(&port, &content, &[]).await), expected, "{file}");
+    }
+    for (container, goods, differs) in [
+        ("EXLU1000016", "rice", false),
+        ("EXLU1000037", "Air rifles", true),
+        ("EXLU1000037", "Paint", true),
+        ("EXLU1000042", "Cotton towels", false),
+        ("EXLU1000084", "Ceramic tiles", false),
+    ] {
+        let visit = shown(&port, container).await;
+        assert!(visit["manifest"]["goods"].to_string().contains(goods), "{visit}");
+        assert_eq!(visit.to_string().contains("GOODS_DIFFER"), differs, "{visit}");
+    }
+}

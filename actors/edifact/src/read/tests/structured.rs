@@ -10,7 +10,7 @@ use super::published::load;
 use super::*;
 use crate::{Format, Layout};
 
-const XML: &str = include_str!("../../../../../docs/samples/asycuda.xml");
+const XML: &str = include_str!("asycuda.xml");
 const JSON: &str = r#"{"call": "12W", "berth": "North quay", "bills": [{"id": "B1001", "receiver": "Acme Ltd", "boxes": [
     {"id": "MSKU1234565", "cargo": [{"text": "Tea", "kg": 1.5e3}, {"text": "Cups", "kg": 500}]},
     {"id": "CSQU3054383", "cargo": [{"text": "Rice", "kg": "900,5"}]}]}]}"#;

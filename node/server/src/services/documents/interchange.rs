@@ -104,7 +104,7 @@ fn message(submission: &Submission, port: &Port<'_>, mut message: edifact::Messa
             message.findings.insert(0, finding);
             None
         });
-    let kind = message.message_type.as_str();
+    let kind = message.type_name();
     let issuer = match message.sender.as_str() {
         "" => format!("source {} {kind}", submission.context.source),
         sender => format!("{} {kind}", sender.to_uppercase()),
