@@ -2,11 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use portcullis_domain::manifest::{GoodsItem, Manifest};
+use portcullis_domain::manifest::Manifest;
 use portcullis_domain::routing::BillNo;
 
 use super::bills::BillEntry;
-use super::cargo::total;
 use crate::error::ReadError;
 use crate::limits::{Budget, ENTRY_BYTES};
 
@@ -60,38 +59,23 @@ impl Consolidation {
         ) {
             manifest.routing.await_house_bills(number);
         }
-        let mut own: BTreeMap<&BillNo, Vec<usize>> = BTreeMap::new();
-        let mut of_houses: BTreeMap<&BillNo, Vec<GoodsItem>> = BTreeMap::new();
-        for (at, (bill, item)) in manifest
-            .routing
-            .details
-            .goods_bills
-            .iter()
-            .zip(&manifest.goods)
-            .enumerate()
-        {
+        let mut own: BTreeMap<&BillNo, u64> = BTreeMap::new();
+        let mut of_houses: BTreeMap<&BillNo, u64> = BTreeMap::new();
+        for (bill, item) in manifest.routing.details.goods_bills.iter().zip(&manifest.goods) {
             let Some(bill) = bill else { continue };
-            own.entry(bill).or_default().push(at);
-            if let Some(master) = self.masters.get(bill) {
-                of_houses.entry(master).or_default().push(item.clone());
+            let of_master = self
+                .masters
+                .get(bill)
+                .map(|master| of_houses.entry(master).or_default());
+            for sum in of_master.into_iter().chain([own.entry(bill).or_default()]) {
+                *sum = sum.saturating_add(item.gross_mass_g.unwrap_or(0));
             }
         }
-        let mut counted_twice = 0_u64;
-        for (master, houses) in of_houses {
-            let Some(positions) = own.get(master) else { continue };
-            let stated = total(positions.iter().map(|at| manifest.goods[*at].gross_mass_g));
-            match stated.zip(total(houses.iter().map(|item| item.gross_mass_g))) {
-                Some((stated, of_houses)) if of_houses >= stated - stated / 100 => {
-                    for at in positions {
-                        let item = &mut manifest.goods[*at];
-                        (item.gross_mass_g, item.net_mass_g, item.packages) = (Some(0), None, Some(0));
-                    }
-                }
-                // The master keeps its quantities, by which the ledger sees that house bills are missing.
-                Some((_, of_houses)) => counted_twice = counted_twice.saturating_add(of_houses),
-                None => {}
-            }
-        }
+        // Only the total is corrected. The ledger needs the master's own quantities to see whether house bills are missing.
+        let overlaps = of_houses
+            .into_iter()
+            .filter_map(|(master, grams)| Some(grams.min(*own.get(master)?)));
+        let counted_twice = overlaps.fold(0, u64::saturating_add);
         if counted_twice > 0 {
             manifest.gross_mass_g = manifest.declared_mass_g().map(|sum| sum.saturating_sub(counted_twice));
         }
