@@ -33,7 +33,7 @@ pub(crate) const ROLES: [(&str, PartyRole); 12] = [
 ];
 const DOCUMENT_KEYS: &str =
     "issuer vessel_name vessel_id voyage arrival_date arrival_time bill_count container_count goods_count mass";
-const ROUTE_KEYS: &str = "master direction loading_port discharge_port dispatch";
+const ROUTE_KEYS: &str = "master direction loading_port discharge_port destination dispatch";
 const CARGO_KEYS: &str = "each description commodity_code un_number origin";
 const QUANTITY_KEYS: &str = "bill mass net_mass packages amount currency";
 

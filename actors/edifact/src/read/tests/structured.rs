@@ -135,6 +135,43 @@ fn only_cargo_that_stays_on_board_is_skipped() {
 }
 
 #[test]
+fn cargo_for_this_port_is_kept_when_the_vessel_sails_on() {
+    let onward = "<Load_unload_place><Place_of_destination_code>DEHAM</Place_of_destination_code></Load_unload_place>";
+    let xml = XML.replace("<General_segment>", &format!("<General_segment>{onward}"));
+    let options = ReadOptions {
+        ports: vec!["NLRTM".parse().unwrap()],
+    };
+    for (destination, kept) in [("NLRTM", 1), ("DEHAM", 0)] {
+        let xml = xml.replace("DEDUI", destination);
+        let read = read_structured(xml.as_bytes(), None, None, &options, || [7; 16]).unwrap();
+        assert_eq!(read.messages[0].items.len(), kept, "{destination}");
+    }
+}
+
+#[test]
+fn a_house_bill_waits_only_if_its_type_says_so() {
+    for (master, code, waiting) in [("", "HSB", 1), ("M1001", "HSB", 0), ("M1001", "MSB", 1)] {
+        let marks = format!(
+            "<Master_bol_ref_number>{master}</Master_bol_ref_number></Bol_id><Consolidated_Cargo>1</Consolidated_Cargo>"
+        );
+        let read = read_by("", XML.replace("710", code).replace("</Bol_id>", &marks)).unwrap();
+        assert_eq!(
+            manifest(&read.items[0]).routing.consolidated_bills().count(),
+            waiting,
+            "{master} {code}"
+        );
+    }
+}
+
+#[test]
+fn a_placeholder_is_not_announced_as_a_container() {
+    for placeholder in ["NONE", "UNKNOWN", "00000000000"] {
+        let read = read_by("", XML.replace("MSKU1234565", placeholder)).unwrap();
+        assert_eq!((read.items.len(), read.skipped.len()), (0, 1), "{placeholder}");
+    }
+}
+
+#[test]
 fn a_declaration_needs_its_items_and_a_container() {
     let Some(header) = load("asycuda-sad/jamaica-header-only.xml") else {
         return;

@@ -126,7 +126,11 @@ impl<'a> Reader<'a> {
             &mut consignment.route,
             &mut consignment.itinerary,
         )?;
-        let types = fields.all("type", Usage::Code);
+        let mut types = fields.all("type", Usage::Code);
+        // A house bill is itself consolidated cargo, so only its type code can say that further bills follow.
+        if master.is_some() {
+            types.truncate(1);
+        }
         let cargo = Cargo {
             amount: fields.amount(notes),
             ..Cargo::default()
@@ -203,7 +207,7 @@ impl<'a> Reader<'a> {
         fields: Fields<'a>,
         item: Option<usize>,
     ) -> Result<Option<usize>, ReadError> {
-        let number = fields.first("number");
+        let number = fields.first("number").filter(|node| !says_none(&node.text));
         if number.is_none() && !fields.section.has("each") {
             return Ok(None);
         }

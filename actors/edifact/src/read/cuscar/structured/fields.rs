@@ -193,7 +193,12 @@ impl<'a> Fields<'a> {
         route: &mut Route,
         itinerary: &mut Itinerary,
     ) -> Result<(), ReadError> {
-        for (key, qualifier) in [("loading_port", 9), ("discharge_port", 11), ("dispatch", 35)] {
+        for (key, qualifier) in [
+            ("loading_port", 9),
+            ("discharge_port", 11),
+            ("destination", 7),
+            ("dispatch", 35),
+        ] {
             let Some(written) = self.code(key) else { continue };
             let place = cut(written, 25).replace(|c: char| !c.is_ascii_alphanumeric(), "");
             let text = format!("LOC+{qualifier}+{place}'");
