@@ -223,7 +223,10 @@ pub(super) async fn announce(cluster: &Cluster, output: &mut Output, args: Annou
 
 fn read_limited(path: &Path) -> Result<Vec<u8>, Failure> {
     if std::fs::metadata(path).is_ok_and(|file| file.len() > BYTES_MAX as u64) {
-        let what = format!("the file has more than {} MiB; split it", BYTES_MAX >> 20);
+        let what = format!(
+            "the file has more than {} MiB; split it, or save XML as UTF-8 without indentation",
+            BYTES_MAX >> 20
+        );
         return Err(files::failure(path, what).next("nothing was announced"));
     }
     files::read(path)
@@ -390,7 +393,13 @@ impl Announced {
 
 /// What a declaration, or a complete correction of one, says about a container that is announced.
 pub(super) fn amended(path: &Path, container: EquipmentId) -> Result<Option<DeclaredContainer>, Failure> {
-    let containers = containers_of(path, &files::read(path)?, Some(container), declaration::read_amendment)?;
+    let content = read_limited(path)?;
+    if matches!(Format::of(&content, &[]), Format::Structured | Format::Edifact) {
+        let what = "this is not a WCO declaration; other documents are amended by announcing the corrected file";
+        let next = format!("portcullis announce --declaration FILE --equipment {container}");
+        return Err(files::failure(path, what.to_owned()).next(next));
+    }
+    let containers = containers_of(path, &content, Some(container), declaration::read_amendment)?;
     Ok(containers.into_iter().next())
 }
 
@@ -404,7 +413,9 @@ fn next_step(error: &DeclarationError) -> &'static str {
         DeclarationError::FileType { .. } => {
             "nothing was announced; EDIFACT and CSV or xlsx lists are read too. Without a document: portcullis announce --equipment CONTAINER --goods TEXT"
         }
-        DeclarationError::Root { .. } => "nothing was announced; for XML of your own, give a layout with --mapping",
+        DeclarationError::Root { .. } => {
+            "nothing was announced; for XML of your own, give a layout with `announce --mapping`"
+        }
         _ => "nothing was announced",
     }
 }
@@ -589,6 +600,19 @@ mod tests {
             manifest: container.manifest.into(),
             findings: container.findings,
         }
+    }
+
+    #[test]
+    fn amending_with_an_asycuda_file_names_the_command_that_takes_it() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(file.path(), "<ASYCUDA/>").unwrap();
+        let failure = amended(file.path(), equipment("MSKU1234565").unwrap()).unwrap_err();
+        assert!(
+            failure
+                .next
+                .concat()
+                .contains("announce --declaration FILE --equipment MSKU1234565")
+        );
     }
 
     #[test]

@@ -145,6 +145,26 @@ async fn a_clerk_uploads_a_list_a_scan_and_gate_outs_and_cannot_release_the_scan
         "{preview}"
     );
 
+    // The confirmation has to carry the layout too.
+    let xml = std::fs::read_to_string(format!("{ROOT}/actors/edifact/src/read/tests/asycuda.xml")).unwrap();
+    let national = file(&port, "manifest.xml", &xml.replace("ctn_segment", "Box"));
+    let layout = file(
+        &port,
+        "own.toml",
+        "name = 'own'\nextends = 'asycuda'\ncontainer.each = 'Box'",
+    )
+    .replacen("file", "mapping", 1);
+    let form = ["-F", &national, "-F", &layout, "-Fterminal=T1", "-Frequest=a"];
+    let preview = send(&port, "kim", "/list", &form, 200).await;
+    assert!(
+        preview.contains("MANIFEST") && preview.contains("Green coffee"),
+        "{preview}"
+    );
+    let [request, content, layout] = ["request", "content", "mapping"].map(|name| field(&preview, name));
+    let form = ["-F", &request, "-F", &content, "-F", &layout, "-Fterminal=T1"];
+    let result = send(&port, "kim", "/list/confirm", &form, 200).await;
+    assert!(result.contains("New case"), "{result}");
+
     let names = file(&port, "local.csv", "Name\nExample Trading Ltd\n");
     let import = ["-F", &names, "-Fname=local", "-Frequest=w"];
     send(&port, "kim", "/watchlist", &import, 403).await;

@@ -61,7 +61,10 @@ pub fn decode_submission(request: pb::SubmitDocumentRequest) -> Result<Submissio
     if request.content.is_empty() {
         return Err(InvalidField::new("content", "the file is empty"));
     } else if request.content.len() > BYTES_MAX {
-        let why = format!("the file has more than {} MiB; split it", BYTES_MAX >> 20);
+        let why = format!(
+            "the file has more than {} MiB; split it, or save XML as UTF-8 without indentation",
+            BYTES_MAX >> 20
+        );
         return Err(InvalidField::new("content", why));
     } else if request.column_mapping.len() > MAPPING_BYTES_MAX {
         let why = format!("the mapping has more than {} KiB", MAPPING_BYTES_MAX >> 10);

@@ -104,7 +104,7 @@ fn choose_layout<'a>(bytes: &[u8], given: Option<&'a Layout>) -> Result<&'a Defi
 fn parse(bytes: &[u8]) -> Result<Node, StructuredError> {
     if bytes.len() > BYTES_MAX {
         return Err(StructuredError(format!(
-            "the file has more than {} MiB; split it",
+            "the file has more than {} MiB; split it, or save XML as UTF-8 without indentation",
             BYTES_MAX >> 20
         )));
     } else if !is_json(bytes) {

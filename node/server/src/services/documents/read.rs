@@ -243,6 +243,10 @@ fn wco(submission: &Submission) -> Result<Document, InvalidField> {
             );
             return Err(InvalidField::new("content", why));
         }
+        Err(error @ DeclarationError::Root { .. }) => {
+            let why = format!("{error}, ASYCUDA XML, or a layout for this XML as the mapping");
+            return Err(InvalidField::new("content", why));
+        }
         read => (read, Revision::Original, pb::MessageFunction::Original),
     };
     let mut read = read.map_err(unreadable)?;
