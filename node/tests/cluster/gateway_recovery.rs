@@ -1,11 +1,12 @@
 //! Gateways and the console through the loss of a site with TLS, its restore, and its return.
 
 use std::fs::{self, File};
+use std::io::Write as _;
 use std::path::Path;
 
 use portcullis_config::policy_to_toml;
 use portcullis_domain::policy::{Policy, SelectionPolicy};
-use serde_json::Value;
+use serde_json::{Value, json};
 use tokio::process::Child;
 
 use crate::certified::{Port, run};
@@ -407,6 +408,55 @@ async fn a_gateway_that_was_down_until_after_the_confirmation_keeps_its_stops_an
             .await;
     }
     sites.told(&[HELD], '5').await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: recovery"]
+async fn a_folder_without_an_outbox_submits_mapped_files_again_and_its_freeze_can_be_ended() {
+    let mut sites = Sites::start("").await;
+    let put = |name: &str, text: &str| fs::write(sites.0.path(name), text).unwrap();
+    put(
+        "partners.toml",
+        "state_dir = 'state'\nsettle_ms = 0\nkeep_processed_days = 1\n[partners.office]\nterminal = 'T1'\n\
+         inbox = 'north-quay/inbox'\ncolumn_mapping = 'mapping.csv'\nlayouts = ['own.toml']",
+    );
+    put("mapping.csv", "Column,Meaning\nKiste,container\n");
+    put(
+        "own.toml",
+        "name = 'own'\nkey = [['call']]\n[bill]\neach = 'bills'\nnumber = 'id'\n[container]\neach = 'boxes'\nnumber = 'id'\n\
+         [goods]\neach = 'cargo'\ndescription = 'text'",
+    );
+    let _gateway = sites.edi();
+    let mut transfer = File::create(sites.0.path("north-quay/inbox/list.csv")).unwrap();
+    let mut append = |rows: String| transfer.write_all(rows.as_bytes()).unwrap();
+    append(format!("Kiste,Goods\n{ORDINARY},Tea\n"));
+    sites.logs("\"accepted\"").await;
+    sites.back_up().await;
+
+    append(format!("{LATE_ORDINARY},Tiles\n"));
+    let bill = json!({ "id": "BILL001", "boxes": [{ "id": LATE_GONE, "cargo": [{ "text": "Rice" }] }] });
+    put(
+        "north-quay/inbox/own.json",
+        &json!({ "call": "42", "bills": [bill] }).to_string(),
+    );
+    eventually("both files are accepted", async || {
+        (sites.log().matches("\"accepted\"").count() == 3)
+            .then_some(())
+            .ok_or(sites.log())
+    })
+    .await;
+
+    sites.lose_and_restore().await;
+    for (container, goods) in [(LATE_ORDINARY, "Tiles"), (LATE_GONE, "Rice")] {
+        sites
+            .shows(RECOVERY, BEN, &format!("inspection show {container}"), goods)
+            .await;
+    }
+    sites.ok(RECOVERY, BEN, "recovery report --terminal T1").await;
+    for officer in [ANA, BEN] {
+        sites.ok(RECOVERY, officer, "recovery confirm --reason checked").await;
+    }
+    assert_ne!(sites.ok(RECOVERY, BEN, "recovery show").await["frozen"], true);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -5,6 +5,7 @@ use serde::de::IgnoredAny;
 
 /// No document is shorter, and fewer bytes do not tell the format.
 const BYTES_MIN: usize = 12;
+const ZIP_START: &[u8] = b"PK\x03\x04";
 /// A zip archive ends with a record of this length, and a comment of up to 64 KiB.
 const ZIP_END_BYTES: usize = 22;
 
@@ -17,6 +18,10 @@ pub(super) enum Ending {
     Missing(&'static str),
 }
 
+pub(super) fn is_text_table(bytes: &[u8]) -> bool {
+    !bytes.starts_with(ZIP_START) && Format::of(bytes, &[]) == Format::List
+}
+
 pub(super) fn ending(bytes: &[u8]) -> Ending {
     let require = |is_whole: bool, fault| {
         if is_whole {
@@ -27,7 +32,7 @@ pub(super) fn ending(bytes: &[u8]) -> Ending {
     };
     if bytes.len() < BYTES_MIN {
         return Ending::Missing("the file is empty or too short for a document");
-    } else if bytes.starts_with(b"PK\x03\x04") {
+    } else if bytes.starts_with(ZIP_START) {
         let mut tail = bytes.windows(ZIP_END_BYTES).rev().take(1 << 16);
         return require(
             tail.any(|record| record.starts_with(b"PK\x05\x06")),
@@ -50,10 +55,8 @@ pub(super) fn ending(bytes: &[u8]) -> Ending {
             require(!is_cut, "the JSON is cut off")
         }
         // Windows gives a copy its full size first.
-        _ if bytes.ends_with(&[0; 4]) && Format::of(text.as_bytes(), &[]) == Format::List && bytes[0].is_ascii() => {
-            Ending::Missing("the file ends in zero bytes")
-        }
-        _ if Format::of(bytes, &[]) == Format::List => table_ending(&text),
+        _ if bytes.ends_with(&[0; 4]) && is_text_table(bytes) => Ending::Missing("the file ends in zero bytes"),
+        _ if is_text_table(bytes) => table_ending(&text),
         _ => Ending::Present,
     }
 }
@@ -112,7 +115,8 @@ mod tests {
 
     #[test]
     fn a_table_ends_with_a_line_break_or_at_least_a_full_row() {
-        let of = |last: &str| ending(format!("Container,Goods\r\nMSKU1234565,\"Tea, green\"\r\n{last}").as_bytes());
+        let of =
+            |last: &str| ending(format!("\u{feff}Container,Goods\r\nMSKU1234565,\"Tea, green\"\r\n{last}").as_bytes());
         assert_eq!((of(""), of("CSQU3054383,Tiles")), (Ending::Present, Ending::Doubtful));
         assert!(matches!(
             (of("CSQU30"), of("\0\0\0\0")),

@@ -19,12 +19,12 @@ use rustix::fs::OFlags;
 use serde_json::json;
 
 use super::answer::Answer;
-use super::completeness::{Ending, ending};
+use super::completeness::{Ending, ending, is_text_table};
 use super::journal::{self, Submission};
 use super::outbox::Outbox;
 use super::partners::Partner;
 use super::submit::{Submitted, resubmit_lost, submit};
-use super::{Gateway, PROCESSED, REJECTED, folder};
+use super::{Gateway, PROCESSED, REJECTED, folder, taken};
 use crate::fence::Site;
 use crate::state::{at, create_private, sync, write_durably};
 
@@ -81,10 +81,18 @@ impl Arrival {
     }
 
     /// Keeps the end of a long name, so that the copy of a rejected file still opens.
-    fn answer_name(&self, result: &str) -> String {
+    fn labelled_name(&self, label: &str) -> String {
         let name = self.name();
         let start = name.char_indices().nth_back(49).map_or(0, |(at, _)| at);
-        format!("{}-{}-{}", self.metadata.ctime(), result.to_uppercase(), &name[start..])
+        format!("{}-{}-{}", self.metadata.ctime(), label.to_uppercase(), &name[start..])
+    }
+
+    fn remove(&self, content: &[u8]) -> Result<(), Failure> {
+        if is_text_table(content) {
+            let name = self.labelled_name(&self.metadata.ino().to_string());
+            return taken::hide(&self.path, self.metadata.len(), &name);
+        }
+        at(&self.path, "remove the file", fs::remove_file(&self.path))
     }
 
     fn is_unchanged(&self) -> bool {
@@ -103,7 +111,7 @@ impl Arrival {
 }
 
 /// Since the last change, by the time of the inode: uploads often keep the sender's modification time.
-fn age(file: &Metadata) -> Duration {
+pub(super) fn age(file: &Metadata) -> Duration {
     let changed_ms = file
         .ctime()
         .saturating_mul(1_000)
@@ -179,7 +187,8 @@ pub(super) async fn round(gateway: &Gateway<'_>, outbox: &RefCell<Outbox>) -> Re
         Box::pin(resubmit_lost(gateway, &site, &partner, &home)).await?;
         outbox.borrow_mut().resubmitted_to.clone_from(&site.id);
     }
-    let files = match created.and_then(|()| list(inbox)) {
+    let reviewed = created.and_then(|()| taken::review(inbox, taken::KEEP));
+    let files = match reviewed.and_then(|()| list(inbox)) {
         Ok(files) => files,
         Err(failure) => return Err(Box::pin(report_blocked(&site, &partner, failure)).await),
     };
@@ -210,7 +219,7 @@ pub(super) async fn round(gateway: &Gateway<'_>, outbox: &RefCell<Outbox>) -> Re
             Err(failure) => return Err(Box::pin(report_blocked(&site, &partner, failure)).await),
         };
         let is_recent = age(&file.metadata) < gateway.settings.settle * DOUBTFUL_SETTLE_FACTOR;
-        if is_recent && Format::of(&bytes, &[]) == Format::List && ending(&bytes) == Ending::Doubtful {
+        if is_recent && is_text_table(&bytes) && ending(&bytes) == Ending::Doubtful {
             return Ok(Left { unsettled: true });
         }
         outbox.borrow_mut().recover()?;
@@ -220,7 +229,7 @@ pub(super) async fn round(gateway: &Gateway<'_>, outbox: &RefCell<Outbox>) -> Re
         }
         // A new file of the same name waits for the next round.
         if file.is_unchanged() {
-            if let Err(failure) = at(&file.path, "remove the file", fs::remove_file(&file.path)) {
+            if let Err(failure) = file.remove(&bytes) {
                 return Err(Box::pin(report_blocked(&site, &partner, failure)).await);
             }
             sync(inbox)?;
@@ -398,7 +407,7 @@ async fn take(
         (Verdict::Accepted, _) => ("accepted", answer.summary()),
         _ => ("partly_accepted", answer.summary()),
     };
-    let answer_name = file.answer_name(result);
+    let answer_name = file.labelled_name(result);
     let copied = if reasons.is_empty() {
         Ok(())
     } else {

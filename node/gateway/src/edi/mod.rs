@@ -12,6 +12,7 @@ mod recovery;
 mod statuses;
 mod stops;
 mod submit;
+mod taken;
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;

@@ -1,0 +1,69 @@
+//! A CSV file has no end mark, so a stalled transfer looks complete. Instead of being removed, a file that was taken is renamed
+//! to a hidden name with its length. Its writer can go on, and it then returns to the inbox.
+
+use std::fs;
+use std::path::Path;
+use std::time::Duration;
+
+use portcullis_command::failure::Failure;
+
+use super::inbox::age;
+use crate::state::at;
+
+const PREFIX: &str = ".taken-";
+/// Far longer than a stalled connection lasts.
+pub(super) const KEEP: Duration = Duration::from_secs(86_400);
+
+/// Hides a file of which `length` bytes were read. If it grows, it returns as `name`, which must be unique.
+pub(super) fn hide(path: &Path, length: u64, name: &str) -> Result<(), Failure> {
+    let hidden = path.with_file_name(format!("{PREFIX}{length}-{name}"));
+    at(path, "rename the file", fs::rename(path, hidden))
+}
+
+/// Returns the hidden files that have grown to the inbox, and removes those that have not changed for `keep`.
+pub(super) fn review(inbox: &Path, keep: Duration) -> Result<(), Failure> {
+    for entry in at(inbox, "list the directory", fs::read_dir(inbox))?.flatten() {
+        let (path, hidden) = (entry.path(), entry.file_name());
+        let Some((length, name)) = hidden.to_str().and_then(parse) else {
+            continue;
+        };
+        let Some(metadata) = entry.metadata().ok().filter(fs::Metadata::is_file) else {
+            continue;
+        };
+        if metadata.len() != length {
+            at(&path, "rename the file", fs::rename(&path, inbox.join(name)))?;
+        } else if age(&metadata) >= keep {
+            at(&path, "remove the file", fs::remove_file(&path))?;
+        }
+    }
+    Ok(())
+}
+
+fn parse(hidden: &str) -> Option<(u64, &str)> {
+    let (length, name) = hidden.strip_prefix(PREFIX)?.split_once('-')?;
+    (!name.is_empty() && !name.starts_with('.')).then_some((length.parse().ok()?, name))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Write as _;
+
+    use super::*;
+
+    #[test]
+    fn a_file_that_grows_after_it_was_taken_returns_whole_and_is_removed_in_the_end() {
+        let inbox = tempfile::tempdir().unwrap();
+        let [first, second] = ["a.csv", "1-a.csv"].map(|name| inbox.path().join(name));
+        let mut transfer = fs::File::create(&first).unwrap();
+        transfer.write_all(b"one\n").unwrap();
+        assert!(hide(&first, 4, "1-a.csv").is_ok() && review(inbox.path(), KEEP).is_ok());
+        assert!(!first.exists() && !second.exists());
+
+        transfer.write_all(b"two\n").unwrap();
+        assert!(review(inbox.path(), Duration::ZERO).is_ok());
+        assert_eq!(fs::read_to_string(&second).unwrap(), "one\ntwo\n");
+
+        assert!(hide(&second, 8, "2-a.csv").is_ok() && review(inbox.path(), Duration::ZERO).is_ok());
+        assert!(fs::read_dir(inbox.path()).unwrap().next().is_none());
+    }
+}
