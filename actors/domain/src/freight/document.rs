@@ -8,7 +8,9 @@ use crate::freight::manifest::Manifest;
 /// The `format` of a container list begins with this.
 pub const LIST_FORMAT: &str = "container-list/";
 /// The `format` of every cargo manifest other than CUSCAR begins with this. It needs cluster version 6.
-pub const MANIFEST_FORMAT: &str = "cargo-manifest/";
+///
+/// Clients have always been free to name their formats. The product's name keeps it apart from theirs in existing logs.
+pub const MANIFEST_FORMAT: &str = "portcullis-manifest/";
 /// Hexadecimal digits of the tags for a message's sender and voyage.
 const TAG_DIGITS: usize = 6;
 

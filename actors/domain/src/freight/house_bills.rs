@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::freight::consignments::{goods_bills, own_bills, without};
 use crate::freight::declarations::declares_goods;
+use crate::freight::document::DocumentKind;
 use crate::freight::manifest::Manifest;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::routing::{BillNo, Direction};
@@ -69,6 +70,20 @@ fn record(all: &mut ByBill, bill: &BillNo, quantity: Quantity) {
     *known = quantity.max(*known);
 }
 
+/// Whether a master is known only from its house bills, so that neither its parties nor its total are.
+fn is_master_absent(masters: &ByBill, declarations: &[PackedManifest]) -> bool {
+    let mut described = BTreeSet::new();
+    for document in declarations {
+        let kind = DocumentKind::of(document);
+        if document.is_consolidated() || matches!(kind, DocumentKind::CargoManifest | DocumentKind::List) {
+            described.extend(own_bills(document).into_iter().flat_map(BillNo::spellings));
+        }
+    }
+    !masters
+        .keys()
+        .all(|master| master.spellings().any(|one| described.contains(&one)))
+}
+
 /// Whether a container has a consolidated bill whose house bills are missing or do not add up to it.
 ///
 /// A document does not record which house bill is under which master. So each master has to be named beside house bills, and the
@@ -100,7 +115,7 @@ pub(crate) fn are_missing(declarations: &[PackedManifest]) -> bool {
         named.extend(above);
     }
     let total = |all: &ByBill| all.values().fold(Quantity::default(), Quantity::plus);
-    named.len() < masters.len() || !total(&houses).covers(total(&masters))
+    named.len() < masters.len() || !total(&houses).covers(total(&masters)) || is_master_absent(&masters, declarations)
 }
 
 /// Splits a new version of a manifest into the consignments that it had, and the house bills that it adds; none if it adds none.

@@ -57,6 +57,20 @@ fn a_master_waits_for_all_house_bills_in_any_order_and_across_reloads(version: V
 }
 
 #[apply(from_v6!)]
+fn house_bills_that_mark_their_master_wait_for_it(version: Version) {
+    for last in [master(), in_file("M", manifest("1"))] {
+        let mut port = selective(version);
+        for mut early in [lot("H1", COFFEE, 7), lot("H2", "1806", 5)] {
+            early.routing.await_house_bills(&"B-1".parse().unwrap());
+            assert_eq!(load(&mut port, early), Stage::Profiled);
+            assert_eq!(gate(&port, BOX), [Blocker::HouseBills]);
+        }
+        assert_eq!(load(&mut port, last), Stage::Released);
+        port.check();
+    }
+}
+
+#[apply(from_v6!)]
 fn a_port_that_scans_everything_waits_too_and_one_house_bill_may_repeat_the_master(version: Version) {
     let mut port = Port::at(version, None);
     assert_eq!(load(&mut port, master()), Stage::Profiled);
