@@ -326,10 +326,17 @@ fn setup_runs_under_systemd_from_the_package_and_from_the_bare_binary() {
     };
     site.follow(INSTALLING, Some("setup"));
     let bare = "dpkg-deb -x portcullis.deb /opt/unpacked; cp /opt/unpacked/usr/bin/portcullis /tmp/download; umask 077
-                /tmp/download setup --port 443 --backup-to '/mnt/night backups' | grep 'https://10.0.0.4:443/'
+                /tmp/download setup --port 443 --backup-to '/mnt/night backups' --document-folder /srv/in | grep 'https://10.0.0.4:443/'
+                printf 'Container,Goods\\nCSQU3054383,Tiles\\n' >/tmp/list.csv; chmod 644 /tmp/list.csv; mv /tmp/list.csv /srv/in
                 cp /opt/unpacked/usr/share/doc/portcullis/docs/samples/hidden.png /tmp/scan.png
                 chmod 644 /tmp/scan.png; mv /tmp/scan.png /srv/scans/MSKU1234565.png";
     site.on("node-4", bare).unwrap();
+    eventually("the list is answered", || {
+        site.on(
+            "node-4",
+            "grep 'was accepted:' /srv/in/answers/*list.csv.txt; test ! -e /srv/in/list.csv",
+        )
+    });
     for (machine, store) in [
         ("node-1", "/var/lib/portcullis-backup"),
         ("node-4", "/mnt/night%20backups"),

@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::certificates::authority;
 use crate::cli::{GlobalOptions, SetupArgs, print_document};
-use crate::installation::{Installation, ROOT, Settings};
+use crate::installation::{Installation, NODE_CONFIG, ROOT, Settings};
 
 pub(super) fn print(
     global: &GlobalOptions,
@@ -28,8 +28,10 @@ pub(super) fn print(
     )];
     if let Some(folder) = &settings.document_folder {
         paragraphs.push(format!(
-            "Put manifests, declarations and lists into {}. The results appear in its folder \"answers\".",
-            folder.display()
+            "Put manifests, declarations and lists into {}. The results appear in its folder \"answers\".\n\
+             Containers for other ports are announced too, unless cluster.locodes in {} names your port.",
+            folder.display(),
+            installation.file(NODE_CONFIG).display()
         ));
     }
     if args.dir.is_some() {
