@@ -397,7 +397,7 @@ pub(super) fn amended(path: &Path, container: EquipmentId) -> Result<Option<Decl
     if matches!(Format::of(&content, &[]), Format::Structured | Format::Edifact) {
         let what = "this is not a WCO declaration; other documents are amended by announcing the corrected file";
         let next = format!("portcullis announce --declaration FILE --equipment {container}");
-        return Err(files::failure(path, what.to_owned()).next(next));
+        return Err(files::failure(path, what).next(next));
     }
     let containers = containers_of(path, &content, Some(container), declaration::read_amendment)?;
     Ok(containers.into_iter().next())

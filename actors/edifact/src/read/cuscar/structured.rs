@@ -154,7 +154,7 @@ impl Reader<'_> {
                 .iter_mut()
                 .for_each(|bill| bill.consignment.equipment.extend([index]));
         }
-        let consolidation = Consolidation::link(&mut bills, &mut self.budget)?;
+        let consolidation = Consolidation::link(&mut bills, document.bill("master"), &mut self.budget)?;
         for bill in bills {
             self.add_bill(bill)?;
         }

@@ -164,6 +164,14 @@ fn a_house_bill_waits_only_if_its_type_says_so() {
 }
 
 #[test]
+fn a_file_of_house_bills_marks_its_master() {
+    let master = "<Awbolds><Master_bol><Reference_number>M1001</Reference_number></Master_bol>";
+    let read = read_by("", XML.replace("<Awmds>", master).replace("Awmds", "Awbolds")).unwrap();
+    let marked = manifest(&read.items[0]).routing.consolidated_bills();
+    assert_eq!(Vec::from_iter(marked.map(|bill| bill.to_string())), ["M1001"]);
+}
+
+#[test]
 fn a_placeholder_is_not_announced_as_a_container() {
     for placeholder in ["NONE", "UNKNOWN", "00000000000"] {
         let read = read_by("", XML.replace("MSKU1234565", placeholder)).unwrap();

@@ -19,8 +19,15 @@ pub(super) struct Consolidation {
 
 impl Consolidation {
     /// Also gives a bill without containers those of its master, or else of its house bills.
-    pub(super) fn link(bills: &mut [BillEntry<'_>], budget: &mut Budget) -> Result<Self, ReadError> {
+    ///
+    /// `master` is that of a whole file of house bills, which may come before the manifest and may be one of several.
+    pub(super) fn link(
+        bills: &mut [BillEntry<'_>],
+        master: Option<BillNo>,
+        budget: &mut Budget,
+    ) -> Result<Self, ReadError> {
         let mut linked = Self::default();
+        linked.awaiting.extend(master);
         let mut containers: BTreeMap<BillNo, BTreeSet<usize>> = BTreeMap::new();
         for bill in bills.iter() {
             linked.masters.extend(bill.number.clone().zip(bill.master.clone()));
