@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::freight::declarations::together;
 use crate::freight::document::DocumentKind;
+use crate::freight::house_bills::mass_by_bill;
 use crate::freight::manifest::Manifest;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::routing::BillNo;
@@ -86,7 +87,9 @@ pub(crate) fn as_one_load(declarations: &[PackedManifest]) -> PackedManifest {
     let views = BTreeSet::from_iter(declarations.iter().map(view));
     let masses = views.into_iter().filter_map(|(kind, outbound)| {
         let belongs = |one: &&PackedManifest| view(one).0 == kind && (view(one).1 == outbound || !has_inbound);
-        mass_of_leg(declarations.iter().filter(belongs)).filter(|_| kind != DocumentKind::Plan)
+        let leg = Vec::from_iter(declarations.iter().filter(belongs));
+        let mass = mass_of_leg(leg.iter().copied()).filter(|_| kind != DocumentKind::Plan)?;
+        Some(mass_by_bill(&leg).map_or(mass, |by_bill| by_bill.min(mass)))
     });
     if let Some(mass) = masses.max().filter(|mass| Some(*mass) != all.declared_mass_g()) {
         all.gross_mass_g = Some(mass);

@@ -118,6 +118,45 @@ pub(crate) fn are_missing(declarations: &[PackedManifest]) -> bool {
     named.len() < masters.len() || !total(&houses).covers(total(&masters)) || is_master_absent(&masters, declarations)
 }
 
+/// The mass of a load whose bills recur in several formats, or stand beside their house bills in one document.
+///
+/// None unless a document has a format of cluster version 6, and all goods have a bill and a mass.
+pub(super) fn mass_by_bill(documents: &[&PackedManifest]) -> Option<u64> {
+    if !documents.iter().any(|one| one.has_manifest_format()) {
+        return None;
+    }
+    let (mut all, mut masters, mut houses) = (ByBill::new(), BTreeSet::new(), BTreeSet::new());
+    for document in documents {
+        let is_weighed = !document.goods.is_empty() && document.goods.iter().all(|item| item.gross_mass_g.is_some());
+        if !is_weighed || goods_bills(document).contains(&None) {
+            return None;
+        }
+        let (stated, own) = (quantities(document), house_bills(document));
+        for (bill, quantity) in &stated {
+            record(&mut all, bill, *quantity);
+        }
+        if !own.is_empty() {
+            let above = Vec::from_iter(document.routing.bills.iter().filter(|bill| !bill.house));
+            let certain = above
+                .iter()
+                .filter(|bill| above.len() == 1 || !stated.contains_key(&bill.number));
+            masters.extend(certain.map(|bill| bill.number.clone()));
+            masters.extend(document.routing.consolidated_bills());
+            houses.extend(own.into_iter().cloned());
+        }
+    }
+    let sum = |bills: &BTreeSet<BillNo>| {
+        bills
+            .iter()
+            .try_fold(0_u64, |sum, bill| sum.checked_add(all.get(bill)?.mass_g))
+    };
+    let counted_twice = sum(&masters)?.min(sum(&(&houses - &masters))?);
+    all.values()
+        .fold(Quantity::default(), Quantity::plus)
+        .mass_g
+        .checked_sub(counted_twice)
+}
+
 /// Splits a new version of a manifest into the consignments that it had, and the house bills that it adds; none if it adds none.
 ///
 /// House bills come in several files under one reference. A further one is a new declaration, and no amendment of the others.

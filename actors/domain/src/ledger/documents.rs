@@ -367,16 +367,24 @@ fn voyage(manifest: &PackedManifest) -> Option<&str> {
 /// Whether a cargo manifest states a voyage, and the container's other cargo manifests state only other voyages.
 pub(super) fn is_of_another_voyage(open: &Inspection, manifest: &PackedManifest) -> bool {
     let same_leg = open.each_declaration().iter().filter(|one| is_same_leg(one, manifest));
-    let known = Vec::from_iter(same_leg.filter_map(voyage));
-    voyage(manifest).is_some_and(|new| !known.is_empty() && !known.contains(&new))
+    same_leg.filter_map(|one| same_voyage(one, manifest)).max() == Some(false)
+}
+
+/// Whether two cargo manifests are of one voyage, if both state one. Formats derive their tags differently, so between formats
+/// the vessel calls count too.
+fn same_voyage(one: &PackedManifest, other: &PackedManifest) -> Option<bool> {
+    let same_tag = voyage(one)? == voyage(other)?;
+    let formats = [one, other].map(|manifest| manifest.document.as_ref().map(|document| &document.format));
+    let mixed = formats[0] != formats[1] && (one.has_manifest_format() || other.has_manifest_format());
+    Some(same_tag || (mixed && one.routing.same_call(&other.routing) == Some(true)))
 }
 
 /// The position of another voyage's manifest with the same cargo, if the container is outbound or nobody has seen it in the port yet.
 pub(super) fn rolled(open: &Inspection, manifest: &PackedManifest) -> Option<usize> {
     let unseen = is_changeable(open) && !open.was_seen() && open.adjudications.is_empty();
-    let new = voyage(manifest).filter(|_| unseen || manifest.routing.is_outbound())?;
+    voyage(manifest).filter(|_| unseen || manifest.routing.is_outbound())?;
     let is_same = |known: &PackedManifest| {
-        voyage(known).is_some_and(|old| old != new) && is_same_leg(known, manifest) && known.same_cargo(manifest)
+        same_voyage(known, manifest) == Some(false) && is_same_leg(known, manifest) && known.same_cargo(manifest)
     };
     open.each_declaration().iter().position(is_same)
 }

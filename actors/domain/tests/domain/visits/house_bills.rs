@@ -80,6 +80,29 @@ fn a_port_that_scans_everything_waits_too_and_one_house_bill_may_repeat_the_mast
 }
 
 #[apply(from_v6!)]
+fn one_bill_in_two_formats_is_one_load_on_one_voyage(version: Version) {
+    let mut other = in_file("M", manifest("1"));
+    other.document.as_mut().unwrap().reference = Some(MessageReference::write(&["M"], "OFFICE", Some("P1/1")).into());
+    other.goods[0].gross_mass_g = Some(12_001_000);
+    let mut port = selective(version);
+    assert_eq!(load(&mut port, manifest("1")), Stage::Released);
+    assert_eq!(load(&mut port, other), Stage::Released);
+    assert!(port.case(BOX).manifest.declared_mass_g().unwrap() <= 12_001_000);
+    port.check();
+}
+
+#[apply(from_v6!)]
+fn house_bills_under_their_masters_reference_do_not_add_to_its_mass(version: Version) {
+    let mut port = selective(version);
+    let houses = [lot("H1", COFFEE, 7), lot("H2", COFFEE, 5)].map(|one| in_file("M", one));
+    for file in [master()].into_iter().chain(houses).chain([master()]) {
+        load(&mut port, file);
+        assert_eq!(port.case(BOX).manifest.declared_mass_g(), Some(12_000_000));
+    }
+    port.check();
+}
+
+#[apply(from_v6!)]
 fn after_the_deadline_an_officer_decides(version: Version) {
     for mut port in [selective(version), Port::at(version, None)] {
         load(&mut port, master());
