@@ -230,10 +230,12 @@ impl Ledger {
         };
         let is_master_and_house =
             || (one.is_consolidated() || other.is_consolidated()) && has_house_bill(one) != has_house_bill(other);
-        one.same_cargo(other)
-            && !is_master_and_house()
-            && !(self.reconciles() && is_other_leg())
-            && !(self.holds(Rule::VisitsAreTracked) && are_other_consignments(one, other))
+        let are_separate = || {
+            is_master_and_house()
+                || (self.reconciles() && is_other_leg())
+                || (self.holds(Rule::VisitsAreTracked) && are_other_consignments(one, other))
+        };
+        one.same_cargo(other) && !are_separate()
     }
 
     pub(super) fn amend(

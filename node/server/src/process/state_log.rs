@@ -77,11 +77,11 @@ async fn follow_backups(platform: Platform, data_dir: PathBuf) {
         let (disk, dir) = (Arc::clone(&platform.disk), data_dir.clone());
         let read = move || {
             let disk = &*disk;
-            (
+            Ok((
                 backup::last_made_ms(disk, &dir),
                 backup::last_restore_test_ms(disk, &dir),
                 backup::restore_test_failed(disk, &dir),
-            )
+            ))
         };
         if let Ok((made, tested, failed)) = platform.blocking.run(read).await
             && let Some((made_before, tested_before, failed_before)) = known.replace((made, tested, failed))
