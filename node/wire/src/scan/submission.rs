@@ -215,7 +215,7 @@ impl Submission {
         (public, Digest::of(&names))
     }
 
-    /// Changes with the record. It stays in the log, so it has only 16 bits about the names: too few to confirm a guess.
+    /// Changes with the record. It stays in the log, so it has only 16 bits about the names: too few to recover one.
     pub fn revision(&self) -> Digest {
         let (public, names) = self.encoded();
         revision_of(&public, names)
