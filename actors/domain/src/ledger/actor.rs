@@ -13,6 +13,7 @@ use crate::screening::fusion::Verdict;
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::Policy;
 use crate::screening::scans::FIRST_SCAN_PASS;
+use crate::screening::selection::Ground;
 use crate::sensing::evidence::{Evidence, Modality};
 use crate::sensing::lane::{DeviceKind, Lane};
 
@@ -278,12 +279,13 @@ impl Ledger {
         at_stage(case, !self.awaits_selection(case), "selected")?;
         self.takes(lane, case)?;
         // Or a driver could turn a selected scan into a review by choosing a lane without the sensors.
-        if case
-            .targeting
-            .selection
-            .as_ref()
-            .is_some_and(|one| one.draw.is_some() || !one.controls.sensors.is_empty())
-        {
+        let is_targeted = case.targeting.selection.as_ref().is_some_and(|one| {
+            let has_own_ground = one.grounds.iter().any(|ground| *ground != Ground::Everything);
+            one.draw.is_some()
+                || !one.controls.sensors.is_empty()
+                || (has_own_ground && self.holds(Rule::AllPassesCount))
+        });
+        if is_targeted {
             self.is_able(lane, case)?;
         }
         if mutant!(LaneTakenTwice, false, lane.is_busy()) {

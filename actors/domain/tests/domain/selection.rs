@@ -23,7 +23,7 @@ use portcullis_domain::selection::draw::SecretKey;
 use portcullis_domain::selection::{CERTAIN_PPM, Channel, Ground, Inputs, ListHit, SelectionPolicy};
 use portcullis_domain::targeting::{Action, ListVersion};
 use portcullis_domain::version::{Rule, Version};
-use portcullis_driver::from_v3;
+use portcullis_driver::{from_v3, from_v6};
 use proptest::prelude::*;
 
 use self::port::{NOTE, PASSIVE, Port, SCANNING, examination, id, policy};
@@ -451,6 +451,18 @@ fn an_examination_is_corrected_after_departure_and_the_bytes_are_pinned(version:
     for (name, leaf) in leaves {
         damage::<Leaf>(&name, &leaf.bytes());
     }
+}
+
+#[apply(from_v6!)]
+fn a_scan_that_a_rule_orders_needs_its_sensors_under_a_policy_that_scans_everything(version: Version) {
+    let mut port = Port::without_budget(version);
+    port.announce_only(BOX, "DE");
+    port.add_rule("DE", Channel::Scan).unwrap();
+    port.adopt(policy(None));
+    port.settle(BOX);
+    assert_eq!(port.pass(BOX, PASSIVE), Err(RefusalReason::LaneUnable));
+    assert_eq!(port.pass(BOX, SCANNING), Ok(Stage::Released));
+    port.check();
 }
 
 /// P15: whatever a terminal system, an analyst and one officer do, in any order.
