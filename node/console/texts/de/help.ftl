@@ -1,6 +1,6 @@
 # The built-in help. A task has its title on the first line, and a step on each further one.
 help-title = Hilfe
-help-scope = Diese Aufgaben gehören zu Ihren Rollen. Fehlt eine, bitten Sie die Administration um die Rolle. Die Taste ? zeigt auf jeder Seite die Tastenkürzel.
+help-scope = Diese Aufgaben gehören zu Ihren Rollen. Fehlt eine, bitten Sie die Verwaltung um die Rolle. Die Taste ? zeigt auf jeder Seite die Tastenkürzel.
 help-reading = Einen Scan auswerten
     Wählen Sie „Dienst beginnen“. Scans werden Ihnen zufällig zugeteilt.
     Vergleichen Sie das Bild mit den angemeldeten Waren. Das Mausrad vergrößert, die Leertaste rückt weiter, und b zeigt ähnliche Ladung.
@@ -10,7 +10,7 @@ help-reading = Einen Scan auswerten
 help-deciding = Einen Fall entscheiden
     Übernehmen Sie den nächsten Fall. Er ist 15 Minuten für Sie reserviert.
     Prüfen Sie Überschrift, Bild, Waren und offene Freigabebedingungen. Befolgen Sie bei Strahlungsalarm zuerst die Sicherheitsanweisung.
-    Wählen Sie Entscheidung und Grund. Bemerkungen bleiben dauerhaft gespeichert; Namen gehören deshalb in eine Notiz, die sich löschen lässt.
+    Wählen Sie Entscheidung und Grund. Bemerkungen bleiben dauerhaft gespeichert; Namen gehören deshalb in einen Vermerk, der sich löschen lässt.
     Wählen Sie „Prüfen und unterschreiben“, dann „Unterschreiben“. Manche Entscheidungen gelten erst, wenn eine zweite Person zustimmt.
 help-examining = Einen Container beschauen
     Öffnen Sie den Container in der Liste. Lesen Sie die Warnhinweise, und messen Sie die Luft, bevor Sie die Türen öffnen.
@@ -27,4 +27,4 @@ help-searching = Einen Fall finden
     Grenzen Sie die Treffer mit den Filtern ein. Auch abgeschlossene Fälle werden gefunden.
 help-trouble = Wenn etwas nicht klappt
 help-not-done = Nichts wurde geändert. Lesen Sie den Grund, gehen Sie zurück, und korrigieren Sie Ihre Eingabe.
-help-manual = Können Sie sich nicht anmelden, hilft die Administration. Das Paket installiert das vollständige englische Handbuch auf dem Server unter { $directory }.
+help-manual = Können Sie sich nicht anmelden, hilft die Verwaltung. Das Paket installiert das vollständige englische Handbuch auf dem Server unter { $directory }.
