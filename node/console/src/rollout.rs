@@ -134,8 +134,8 @@ async fn show(api: &ApiClient, frame: &Frame, draft: &Draft) -> Response {
         @if !lanes.is_empty() { p.soon { (say!("rollout-observe-only", lanes = lanes.join(", "))) } }
         p { (crate::jobs::policy_links(frame)) }
         div.desk {
-            div { @if let Some(run) = &state.rollout { (run::show(frame, &state.active_name, run)) } }
-            div { (candidates::all(frame, &state, &warnings, draft)) }
+            @if let Some(run) = &state.rollout { div { (run::show(frame, &state.active_name, run)) } }
+            div.out { (candidates::all(frame, &state, &warnings, draft)) }
         }
     };
     frame.page(View::Rollout, &title, "", &content)

@@ -67,7 +67,7 @@ pub(crate) fn case_section(frame: &Frame, case: &pb::Inspection, timeline: &[pb:
                         (request_field())
                         (frame.name_field())
                         label {
-                            span { (say!("pilot-result")) }
+                            span.vh { (say!("pilot-result")) }
                             select name="outcome" required {
                                 option value="" { (say!("pilot-choose")) }
                                 @for (outcome, value) in OUTCOMES {

@@ -83,7 +83,7 @@ fn selection(frame: &Frame, mut rows: Vec<pb::GateOutRow>) -> Markup {
                                     label { span { input type="checkbox" name="exit" value=(to_field(one)) checked[is_preselected(row)]; " " (container(&one.equipment_id)) } }
                                 }
                             }
-                            td { (prospect(row)) }
+                            td.soon[is_preselected(row) && !row.may_leave] { (prospect(row)) }
                             td.m { (row.line) ": " (row.text) }
                         }
                     }
