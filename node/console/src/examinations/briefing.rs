@@ -31,10 +31,13 @@ fn is_about_whole_load(case: &pb::Inspection) -> bool {
     })
 }
 
-/// The whole load, or the position of the most suspicious place in the images.
+/// The whole load, the analysts' marks, or the position of the most suspicious place in the images.
 pub(super) fn first_place(case: &pb::Inspection) -> Option<String> {
+    let mut readings = case.image_reviews.iter().flat_map(|review| &review.readings);
+    let is_marked = readings.any(|reading| !reading.marks.is_empty());
     match is_about_whole_load(case) {
         true => Some(say!("exams-whole-load")),
+        false if is_marked => Some(say!("exams-analyst-marks")),
         false => viewer::places(case).first().map(viewer::position),
     }
 }
@@ -104,6 +107,16 @@ fn declared(case: &pb::Inspection, manifest: &pb::Manifest) -> Markup {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_analysts_mark_comes_before_automatic_ones() {
+        let mut case = pb::Inspection::default();
+        case.image_reviews.resize_with(1, Default::default);
+        case.image_reviews[0].readings.resize_with(1, Default::default);
+        assert_eq!(first_place(&case), None);
+        case.image_reviews[0].readings[0].marks.resize_with(1, Default::default);
+        assert!(first_place(&case).unwrap().contains("analyst marked"));
+    }
 
     #[test]
     fn an_overweight_container_sends_the_examiner_to_the_whole_load() {

@@ -29,6 +29,7 @@ exams-required = Beschau angeordnet
 exams-look = Stelle
 exams-where = Suchhinweise
 exams-no-place = Keine Durchleuchtung weist auf eine bestimmte Stelle hin.
+exams-analyst-marks = Die Stellen, die bei der Bildauswertung markiert wurden.
 exams-whole-load = Die ganze Ladung: Art und Menge mit der Anmeldung vergleichen.
 exams-size = Größe und Typ
 exams-seals = Verschlüsse

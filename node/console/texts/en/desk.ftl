@@ -29,6 +29,7 @@ exams-required = Examination mandatory
 exams-look = Look at
 exams-where = Where to look
 exams-no-place = No scan points to a particular place.
+exams-analyst-marks = The places that the analyst marked on the image.
 exams-whole-load = The whole load: compare kind and quantity with the declaration.
 exams-size = Size and type
 exams-seals = Seals
