@@ -1,5 +1,6 @@
 //! A port with a passive lane and a scanning lane, whose actors and selector act when a test says so.
 
+use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
@@ -330,7 +331,12 @@ impl Port {
         assert_eq!(crate::replay::rederive(&self.leaves), Ok(()));
         assert_eq!(from_bytes::<Ledger>(&to_bytes(&self.ledger)).as_ref(), Ok(&self.ledger));
         let mut replayed = Ledger::new();
+        // A later document can add findings, which the conclusion did not know.
+        let mut findings_at_conclusion = BTreeMap::new();
         for leaf in &self.leaves {
+            if let Event::Concluded { inspection, .. } = &leaf.event {
+                findings_at_conclusion.insert(*inspection, replayed.inspection(*inspection).unwrap().findings.clone());
+            }
             if let Event::Selected {
                 inspection,
                 selection,
@@ -350,7 +356,11 @@ impl Port {
             assert_eq!(self.rebuilt(case.no), **case);
             if let Some(conclusion) = &case.conclusion {
                 let policy = self.ledger.policy_of(&conclusion.policy).unwrap();
-                let again = case.judged_by(
+                let mut concluded = Inspection::clone(case);
+                if let Some(findings) = findings_at_conclusion.remove(&case.no) {
+                    concluded.findings = findings;
+                }
+                let again = concluded.judged_by(
                     self.ledger.fusion_rule(),
                     policy,
                     &conclusion.evidence,
