@@ -266,6 +266,25 @@ fn an_office_reads_its_json_and_its_national_elements() {
 }
 
 #[test]
+fn a_bill_that_is_repeated_for_a_container_is_reported() {
+    let (head, bills, tail) = split_bills(XML);
+    for (second, is_reported) in [
+        (bills[0].to_owned(), true),
+        (bills[0].replace("SSZ260412", "SSZ260413"), false),
+        (bills[0].replace("MSKU1234565", "CSQU3054383"), false),
+        (bills[0].replace("19200.5", "400"), false),
+    ] {
+        let read = read_by("", format!("{head}{}{second}{tail}", bills[0])).unwrap();
+        let mut findings = read.items.iter().flat_map(|item| &item.findings);
+        assert_eq!(
+            findings.any(|one| one.detail.contains("is repeated")),
+            is_reported,
+            "{second}"
+        );
+    }
+}
+
+#[test]
 fn a_refusal_names_its_cause() {
     let too_large = format!("{XML}{}", " ".repeat(BYTES_MAX));
     for (result, cause) in [

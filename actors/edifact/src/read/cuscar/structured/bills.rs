@@ -9,7 +9,7 @@ use portcullis_domain::finding::FindingCode;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::routing::{Bill, BillNo, Direction};
 
-use super::cargo::{Cargo, GoodsEntry, Line, Listing};
+use super::cargo::{Cargo, GoodsEntry, Line, Listing, total};
 use super::fields::Fields;
 use super::{Reader, StructuredError};
 use crate::error::ReadError;
@@ -36,6 +36,24 @@ pub(super) struct BillEntry<'a> {
 
 /// Containers or goods that stand outside their bills, by the bill that they name.
 type Joined<'a> = HashMap<BillNo, Vec<Fields<'a>>>;
+
+/// A bill that recurs for a container with the same masses may be a copy or a further lot, so it is counted and reported.
+fn report_repetitions(bills: &mut [BillEntry<'_>]) {
+    let mut seen = BTreeSet::new();
+    for bill in bills {
+        let Some(number) = &bill.number else { continue };
+        let listed = total(bill.cargo.listings.iter().map(|one| one.line.item.gross_mass_g));
+        let of_goods = total(bill.cargo.goods.iter().map(|one| one.line.item.gross_mass_g));
+        let mut is_repeated = false;
+        for container in &bill.consignment.equipment {
+            is_repeated |= !seen.insert((number.clone(), *container, listed, of_goods));
+        }
+        if is_repeated && listed.or(of_goods).is_some() {
+            let detail = format!("bill {number} is repeated, and its mass was counted each time; remove any copy");
+            bill.consignment.notes.add(FindingCode::CountDiffers, "bill", detail);
+        }
+    }
+}
 
 impl<'a> Reader<'a> {
     pub(super) fn bills(&mut self) -> Result<Vec<BillEntry<'a>>, StructuredError> {
@@ -83,6 +101,7 @@ impl<'a> Reader<'a> {
             bill.elements.push((fields.node, None));
             bills.push(bill);
         }
+        report_repetitions(&mut bills);
         Ok(bills)
     }
 
