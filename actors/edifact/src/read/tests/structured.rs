@@ -285,6 +285,19 @@ fn a_bill_that_is_repeated_for_a_container_is_reported() {
 }
 
 #[test]
+fn an_unused_boolean_is_reported_and_stops_nothing() {
+    for (value, code) in [
+        ("true", "ELEMENT_UNUSED paid"),
+        ("false", "ELEMENT_UNUSED paid"),
+        ("\"True Arms\"", "TEXT_UNREAD paid"),
+    ] {
+        let json = JSON.replace("\"receiver\"", &format!("\"paid\": {value}, \"receiver\""));
+        let read = read_by(own_layout(), json).unwrap();
+        assert_eq!(codes(&read.items[0].findings), [code]);
+    }
+}
+
+#[test]
 fn a_refusal_names_its_cause() {
     let too_large = format!("{XML}{}", " ".repeat(BYTES_MAX));
     for (result, cause) in [

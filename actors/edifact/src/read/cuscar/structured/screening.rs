@@ -187,7 +187,8 @@ impl<'a> Screening<'a> {
         {
             self.unread_containers.insert(id.to_string());
         }
-        if node.text.len() > TEXT_MAX || Relevance::of_unknown(&node.text) == Relevance::Text {
+        let is_boolean = node.text.eq_ignore_ascii_case("true") || node.text.eq_ignore_ascii_case("false");
+        if node.text.len() > TEXT_MAX || (!is_boolean && Relevance::of_unknown(&node.text) == Relevance::Text) {
             let detail = "the layout does not read this text, so it was not screened; read the original";
             return notes.push(finding(FindingCode::TextUnread, node, detail));
         }
