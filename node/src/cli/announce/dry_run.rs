@@ -353,6 +353,11 @@ impl Entry {
                 ]),
             ),
         ];
+        facts.extend(
+            routing
+                .consolidated_bills()
+                .map(|bill| ("needs", format!("all house bills of {bill}"))),
+        );
         for (label, call) in [("inbound", &routing.inbound), ("outbound", &routing.outbound)] {
             facts.extend(call.iter().map(|call| {
                 let times = [("ETA", call.arrives_at), ("ETD", call.departs_at)];
@@ -401,6 +406,15 @@ mod tests {
         );
         assert_eq!(json["columns"][2]["meaning"], "gross mass (t)");
         assert_eq!(json["containers"][1]["action"], REFUSED);
+    }
+
+    #[test]
+    fn a_consolidated_bill_shows_that_it_needs_house_bills() {
+        let xml = include_str!("../../../../actors/edifact/src/read/tests/asycuda.xml");
+        for (code, waits) in [("710", false), ("711", true)] {
+            let text = preview(xml.replace("710", code).as_bytes()).text(Layout::unbounded(), "T1");
+            assert_eq!(text.contains("all house bills of SSZ260412"), waits, "{text}");
+        }
     }
 
     #[test]
