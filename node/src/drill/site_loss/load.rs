@@ -75,6 +75,14 @@ impl Client {
             .map_err(|unanswered| anyhow::anyhow!("{}", unanswered.status.message()))
     }
 
+    pub(super) async fn recovery_entries(&self) -> anyhow::Result<Vec<v1::RecoveryEntry>> {
+        let request = v1::GetRecoveryRequest {
+            with_entries: true,
+            ..Default::default()
+        };
+        Ok(self.ask(&request).await?.entries)
+    }
+
     /// Activates a policy that releases on documents, so that only holds, analysts and the freeze stop a container.
     pub(super) async fn activate_policy(&self, with_scans: bool) -> anyhow::Result<()> {
         let mut policy = Policy {

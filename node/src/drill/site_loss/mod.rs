@@ -324,7 +324,7 @@ impl Drill {
 
 /// The numbers of the recovery's open entries with such a check.
 async fn open_entries(client: &Client, wanted: impl Fn(Check) -> bool) -> anyhow::Result<Vec<String>> {
-    let mut entries = client.ask(&v1::GetRecoveryRequest::default()).await?.entries;
+    let mut entries = client.recovery_entries().await?;
     entries.retain(|entry| entry.state() == State::Open && wanted(entry.check()));
     Ok(entries.iter().map(|entry| entry.number.to_string()).collect())
 }

@@ -167,7 +167,7 @@ impl Scans {
         })
         .await?;
         self.record_exit(sites, &sites.standby).await?;
-        let entries = new.ask(&v1::GetRecoveryRequest::default()).await?.entries;
+        let entries = new.recovery_entries().await?;
         for (case, check) in [
             (Suspicious, Check::Verdict),
             (Waiting, Check::Verdict),
