@@ -1,13 +1,10 @@
 //! Recognises the format of a document, for every route by which one arrives.
 
 use portcullis_documents::container_list::may_be_list;
-use portcullis_documents::file_type;
 
 use crate::layout::Layout;
 use crate::read::is_interchange;
-
-/// The root element must begin within so many bytes.
-const HEAD_BYTES: usize = 16 << 10;
+use crate::syntax::{is_json, xml_root};
 
 /// The reader that a document needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -42,28 +39,6 @@ impl Format {
     /// Whether its reader takes a column mapping or a layout.
     pub fn takes_mapping(self) -> bool {
         matches!(self, Self::List | Self::Structured)
-    }
-}
-
-pub(crate) fn is_json(content: &[u8]) -> bool {
-    file_type::name_of(content) == Some("JSON")
-}
-
-/// The local name of the first element, even of a document that is damaged further on.
-pub(crate) fn xml_root(content: &[u8]) -> Option<String> {
-    // Without its zeros, the markup of UTF-16 reads as ASCII.
-    let head = Vec::from_iter(content.iter().copied().take(HEAD_BYTES).filter(|byte| *byte != 0));
-    let head = String::from_utf8_lossy(&head);
-    let mut rest = head.trim_start_matches(['\u{feff}', char::REPLACEMENT_CHARACTER]);
-    loop {
-        rest = rest.trim_start().strip_prefix('<')?;
-        if !rest.starts_with(['?', '!']) {
-            let name = rest
-                .split(|c: char| c.is_whitespace() || matches!(c, '>' | '/'))
-                .next()?;
-            return name.rsplit(':').next().map(str::to_owned);
-        }
-        rest = rest.split_once(if rest.starts_with("!--") { "-->" } else { ">" })?.1;
     }
 }
 

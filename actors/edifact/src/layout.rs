@@ -8,7 +8,7 @@ use portcullis_domain::manifest::PartyRole;
 use portcullis_domain::text_file;
 use serde::Deserialize;
 
-use crate::format::{is_json, xml_root};
+use crate::syntax::{is_json, xml_root};
 
 const BYTES_MAX: usize = 64 << 10;
 /// Reading time grows with the number and length of paths, codes and patterns.

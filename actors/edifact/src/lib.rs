@@ -10,6 +10,7 @@ mod layout;
 mod limits;
 mod read;
 mod rejected;
+mod syntax;
 mod write;
 
 pub use error::ReadError;

@@ -24,13 +24,13 @@ use self::fields::Fields;
 use self::screening::Screening;
 use super::Cuscar;
 use crate::error::ReadError;
-use crate::format::{is_json, xml_root};
 use crate::interchange::{Action, DateTime, Function, Interchange, ReadOptions, SkipReason, Skipped};
 use crate::layout::{Definition, Layout};
 use crate::limits::{BYTES_MAX, Budget, ENTRY_BYTES};
 use crate::read::header::Header;
 use crate::read::ports::Ports;
 use crate::read::segment::{Segment, cut, segments};
+use crate::syntax::{is_json, xml_root};
 
 /// An ASYCUDA bill with one container has about 70 elements. One attachment may fill the file.
 const LIMITS: Limits = Limits {
