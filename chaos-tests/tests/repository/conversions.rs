@@ -35,6 +35,7 @@ const EXCEPTIONS: &[(&str, &str, &str)] = &[
     ("services/readings.rs", "messages", "splits readings that wire encodes into messages of limited size"),
     ("services/request.rs", "decode_consistency", "converts to portcullis-consensus's `Consistency`"),
     ("services/rules.rs", "count", "evaluates a rule and accumulates the back-test in the response"),
+    ("services/scans/intake.rs", "response", "hides other terminals' inspections in parts that are already encoded"),
     ("services/similar.rs", "encode", "converts the server's `Traits`"),
     ("services/watchlists.rs", "encode_list", "converts the server's `ListState`"),
     ("services/watchlists/hits.rs", "encode", "loads the server's hit records from the personal data store"),
