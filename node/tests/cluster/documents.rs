@@ -402,6 +402,7 @@ async fn documents_combine_apply_once_and_are_erased_with_a_trader() {
 async fn an_asycuda_manifest_takes_house_bills_an_appended_bill_and_a_reload() {
     let Some(data) = test_data("ASYCUDA") else { return };
     let port = Port::found_with("[cluster]\nlocodes = [\"BBBGI\"]\n").await;
+    activate_selection(&port).await;
     port.grant("system/tos-1", "system", &["--terminal", "T1"]).await;
     port.grant("person/ben", "officer", &[]).await;
     for (file, expected) in [
