@@ -171,7 +171,6 @@ async fn unannounced_and_revoking_scans_are_traced_and_the_log_has_only_new_chan
     let restart = node.said().len();
     node.configure(&format!("[telemetry]\ncollector = {address:?}\nreleases_percent = 0"));
     node.start();
-    site.cluster.ready().await;
     site.logs(restart, "caught up with the cluster").await;
     let declaration = sample("declaration.xml");
     site.run(&format!(
