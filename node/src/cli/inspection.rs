@@ -318,7 +318,9 @@ pub(super) async fn exit(
     let mut done = match answer.was_free {
         _ if answer.moving => format!("{equipment} is moving under a permit; its visit goes on"),
         true => format!("{equipment} has left the port"),
-        false => format!("{equipment} was NOT cleared to leave; see `portcullis alarm ls`, or `recovery show` while frozen"),
+        false => {
+            format!("{equipment} was NOT cleared to leave; see `portcullis alarm ls`, or `recovery show` while frozen")
+        }
     };
     if request.identity_check() == v1::IdentityCheck::Failed {
         done.push_str("; the failed identity check raises an alarm");

@@ -1,7 +1,7 @@
 //! `portcullis scanner run` and `submit`: take the files of installed scanners from their folders to the cluster.
 
-mod catch_up;
 mod arrivals;
+mod catch_up;
 mod clock;
 mod groups;
 mod heartbeat;

@@ -1,4 +1,3 @@
-
 use super::*;
 
 fn poll(index: &mut Index, folder: &Path) -> usize {
