@@ -111,7 +111,7 @@ async fn mount(port: u16, point: &Path) -> Mount {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow: file-server"]
+#[ignore = "slow: outages"]
 async fn a_share_that_hangs_or_is_unmounted_raises_an_alarm_and_loses_no_scan() {
     if let Some(missing) = missing_prerequisite() {
         return missing.skip("cannot mount a Samba share");

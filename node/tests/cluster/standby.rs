@@ -228,7 +228,7 @@ async fn drill_with_scans(flag: &str) -> Option<Value> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow: site-loss"]
+#[ignore = "slow: outages"]
 async fn stops_and_real_scans_survive_a_site_loss_over_a_slow_link() {
     if let Some(report) = drill_with_scans("--bandwidth=2").await {
         assert_eq!(report["link_bandwidth_mbit"], 2.0);
@@ -236,7 +236,7 @@ async fn stops_and_real_scans_survive_a_site_loss_over_a_slow_link() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow: site-loss"]
+#[ignore = "slow: outages"]
 async fn stops_and_real_scans_survive_the_restore_of_a_single_machine() {
     if let Some(report) = drill_with_scans("--single-machine").await {
         assert_eq!(report["link_bytes_to_standby"], 0);
@@ -244,7 +244,7 @@ async fn stops_and_real_scans_survive_the_restore_of_a_single_machine() {
 }
 
 #[tokio::test]
-#[ignore = "slow: site-loss"]
+#[ignore = "slow: outages"]
 async fn the_site_loss_drill_refuses_a_directory_without_scans() {
     let dir = tempfile::tempdir().unwrap();
     let refused = run(&["drill", "site-loss", "--scans", dir.path().to_str().unwrap()]).await;
