@@ -266,6 +266,22 @@ impl Ledger {
         Ok(())
     }
 
+    /// Returns whether a pass on `lane` would skip a required X-ray scan that another enforcing lane can make (P15).
+    /// Always false before cluster version 6, and on an observe-only lane, which must not stop ordinary cargo.
+    fn would_bypass_x_ray(&self, lane: &Lane, case: &Inspection) -> bool {
+        let Some((_, policy)) = self.policy().filter(|_| self.holds(Rule::AllPassesCount)) else {
+            return false;
+        };
+        if self.is_observe_only(lane.spec.id) || self.lane_has(lane, &[Modality::Radiography]) {
+            return false;
+        }
+        let needs = self.sensors_to_finish(case, policy);
+        needs.contains(&Modality::Radiography)
+            && self.lanes.values().any(|other| {
+                !self.is_observe_only(other.spec.id) && self.lane_has(other, &needs) && self.takes(other, case).is_ok()
+            })
+    }
+
     fn claim(&self, key: &ActorKey, no: InspectionNo) -> Result<Decision, Refusal> {
         let (id, lane) = self.own_lane(key)?;
         let case = self.known_inspection(no)?;
@@ -285,7 +301,7 @@ impl Ledger {
                 || !one.controls.sensors.is_empty()
                 || (has_own_ground && self.holds(Rule::AllPassesCount))
         });
-        if is_targeted {
+        if is_targeted || self.would_bypass_x_ray(lane, case) {
             self.is_able(lane, case)?;
         }
         if mutant!(LaneTakenTwice, false, lane.is_busy()) {

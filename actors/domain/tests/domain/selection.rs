@@ -9,7 +9,9 @@ use std::collections::BTreeMap;
 use macro_rules_attribute::apply;
 use portcullis_domain::alarm::AlarmKey;
 use portcullis_domain::codec::to_bytes;
-use portcullis_domain::command::{ClusterCommand, Command, CommandBody, ExternalBody, Summary, TargetingCommand};
+use portcullis_domain::command::{
+    ClusterCommand, Command, CommandBody, ExternalBody, RolloutCommand, Summary, TargetingCommand,
+};
 use portcullis_domain::event::Leaf;
 use portcullis_domain::evidence::Modality;
 use portcullis_domain::gate::Blocker;
@@ -465,7 +467,65 @@ fn a_scan_that_a_rule_orders_needs_its_sensors_under_a_policy_that_scans_everyth
     port.check();
 }
 
+#[apply(from_v3!)]
+fn ordinary_cargo_cannot_bypass_a_required_x_ray_from_version_6(version: Version) {
+    for has_selection in [false, true] {
+        let mut port = Port::at(version, None);
+        if has_selection {
+            // While any rule exists, every container gets a selection.
+            port.add_rule("EC", Channel::Scan).unwrap();
+        }
+        port.announce(BOX, "DE");
+        let case = port.case(BOX);
+        let grounds = case.targeting.selection.as_ref().map(|one| one.grounds.clone());
+        assert_eq!(grounds, has_selection.then(|| vec![Ground::Everything]));
+        if port.ledger.holds(Rule::AllPassesCount) {
+            assert_eq!(port.pass(BOX, PASSIVE), Err(RefusalReason::LaneUnable));
+            assert_eq!(port.pass(BOX, SCANNING), Ok(Stage::Released));
+        } else {
+            assert_eq!(port.pass(BOX, PASSIVE), Ok(Stage::UnderReview));
+        }
+        port.check();
+    }
+}
+
+#[apply(from_v6!)]
+fn ordinary_cargo_may_skip_the_x_ray_unless_both_lanes_are_open_and_enforcing(version: Version) {
+    let observe = |lane| {
+        ExternalBody::Rollout(RolloutCommand::SetLaneMode {
+            lane,
+            observe_only: true,
+            reason: "trial".to_owned(),
+        })
+    };
+    for (change, stage) in [
+        (ExternalBody::CloseLane { lane: SCANNING }, Stage::UnderReview),
+        (observe(SCANNING), Stage::UnderReview),
+        (observe(PASSIVE), Stage::Observed),
+    ] {
+        let mut port = Port::at(version, None);
+        port.external("admin", change).unwrap();
+        port.announce(BOX, "DE");
+        assert_eq!(port.pass(BOX, PASSIVE), Ok(stage));
+        port.check();
+    }
+}
+
+#[apply(from_v6!)]
+fn ordinary_cargo_may_skip_an_x_ray_that_the_policy_does_not_require(version: Version) {
+    let mut port = Port::at(version, None);
+    let mut portal_only = policy(None);
+    portal_only.required.retain(|one| one.modality == Modality::Radiation);
+    port.adopt(portal_only);
+    port.announce(BOX, "DE");
+    assert_eq!(port.pass(BOX, PASSIVE), Ok(Stage::Released));
+    port.check();
+}
+
 /// P15: whatever a terminal system, an analyst and one officer do, in any order.
+///
+/// Before cluster version 6, any lane accepts a container that has no draw and needs no additional sensors.
+/// An officer's release then replaces the scan of that visit.
 #[apply(from_v3!)]
 fn one_officer_cannot_release_a_container_without_its_controls(version: Version) {
     let config = ProptestConfig::with_cases(300);
@@ -480,13 +540,22 @@ fn one_officer_cannot_release_a_container_without_its_controls(version: Version)
         let mut port = Port::at(version, Some(section));
         port.announce_only(BOX, "DE");
         let (mut scan, mut examine, mut held) = (false, false, false);
+        let mut exempt_visit = None;
         for (step, country) in steps {
             match step {
                 0..=2 => drop(port.settle(BOX)),
                 3 => drop(port.amend(BOX, country)),
                 4 => if port.withdraw(BOX).is_ok() { port.announce_only(BOX, country) },
                 5 => drop(port.add_rule(country, if country == "CO" { Channel::Examination } else { Channel::Scan })),
-                6 => drop(port.pass(BOX, PASSIVE)),
+                6 => {
+                    let case = port.case(BOX);
+                    let selection = case.targeting.selection.as_ref();
+                    let may_use_any_lane = !port.ledger.holds(Rule::AllPassesCount)
+                        && selection.is_none_or(|one| one.draw.is_none() && one.controls.sensors.is_empty());
+                    if port.pass(BOX, PASSIVE).is_ok() && may_use_any_lane {
+                        exempt_visit = Some(case.no);
+                    }
+                }
                 7 => drop(port.pass(BOX, SCANNING)),
                 8 | 9 => drop(port.rule(BOX, Ruling::Release)),
                 10 if country == "CO" => held |= port.hold(BOX).is_ok(),
@@ -504,7 +573,9 @@ fn one_officer_cannot_release_a_container_without_its_controls(version: Version)
             if case.stage == Stage::Released {
                 let examined = case.targeting.found().is_some();
                 let scanned = case.evidence.iter().any(|one| one.evidence.modality == Modality::Radiography);
-                prop_assert!(!held && (!examine || examined) && (!scan || scanned || examined), "{case:#?}");
+                let exempt = exempt_visit == Some(case.no)
+                    && case.adjudications.iter().any(|one| one.ruling == Ruling::Release);
+                prop_assert!(!held && (!examine || examined) && (!scan || scanned || examined || exempt), "{case:#?}");
             }
         }
         port.check();
