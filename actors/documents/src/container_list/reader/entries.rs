@@ -1,0 +1,139 @@
+//! Finds the entry for a table row, and adds the row's fields to its manifest.
+
+use portcullis_domain::equipment::EquipmentId;
+use portcullis_domain::finding::FindingCode;
+use portcullis_domain::manifest::TEXT_MAX;
+
+use super::fields::RowFields;
+use super::row::TableRow;
+use super::{Entry, Reader, Walk, free};
+use crate::container_list::ListError;
+use crate::container_list::columns::Column;
+use crate::container_list::draft::{Draft, Field, Source};
+use crate::container_list::values::{self, cut, numbers_in, one_line};
+use crate::table::shortened;
+
+impl<'a> Reader<'a> {
+    /// The entry of a container and its reference: the house bill, else the master bill, else the column of that name.
+    pub(super) fn entry(
+        &mut self,
+        id: Option<EquipmentId>,
+        written: &str,
+        line: u64,
+        fields: &[Field<'_>],
+        title: &[Field<'_>],
+    ) -> Result<usize, ListError> {
+        let next = self.entries.len();
+        let Some(id) = id else {
+            self.entries.push(Entry {
+                line,
+                container: Err(shortened(written)),
+            });
+            return Ok(next);
+        };
+        let usable = |field: &Field<'_>| match field.meaning.column {
+            Column::Reference => values::is_reference(field.text).then(|| one_line(field.text)),
+            _ if values::bills(field.text, false).all(|(_, bill)| bill.is_some()) => Some(one_line(field.text)),
+            _ => values::bills(field.text, false).find_map(|(part, bill)| bill.map(|_| part)),
+        };
+        // They are read again for each row.
+        let sources = [Column::HouseBill, Column::Bill, Column::Reference];
+        for field in title.iter().filter(|field| sources.contains(&field.meaning.column)) {
+            self.spend(&[*field])?;
+        }
+        let reference = [fields, title].into_iter().find_map(|fields| {
+            let of = |column| {
+                fields
+                    .iter()
+                    .filter(|field| field.meaning.column == column)
+                    .find_map(usable)
+            };
+            sources.into_iter().find_map(of)
+        });
+        let reference = reference.map(|text| cut(&text, TEXT_MAX).to_owned());
+        // Lots without goods or parties are one plan of the load, whatever their bills.
+        let declares = |field: &Field<'_>| {
+            matches!(
+                field.meaning.column,
+                Column::Goods | Column::HsCode | Column::UnNumber | Column::Party(_)
+            )
+        };
+        let is_lot = fields.iter().any(|field| field.meaning.column == Column::Gross)
+            && !fields.iter().chain(title).any(declares);
+        let first = self
+            .positions
+            .get(&id)
+            .filter(|known| is_lot && known.len() == 1)
+            .and_then(|known| known.values().next());
+        if let Some(&at) = first.filter(|at| {
+            self.entries[**at]
+                .container
+                .as_ref()
+                .is_ok_and(|(.., draft)| !draft.has_goods())
+        }) {
+            return Ok(at);
+        }
+        let entry = *self
+            .positions
+            .entry(id.clone())
+            .or_default()
+            .entry(reference.clone())
+            .or_insert(next);
+        if entry == next {
+            self.entries.push(Entry {
+                line,
+                container: Ok((id, reference, Draft::default())),
+            });
+        }
+        Ok(entry)
+    }
+
+    pub(super) fn add_row_to_entry(
+        &mut self,
+        walk: &Walk<'_>,
+        row: &TableRow<'_>,
+        entry: usize,
+        mut fields: RowFields<'a>,
+        source: Source,
+    ) -> Result<(), ListError> {
+        if let Some(draft) = self.give(entry, &fields.cells, source)? {
+            // Reading a labelled value must not mark the rest of its cell as read.
+            let unread = fields
+                .labelled
+                .iter()
+                .filter_map(|field| Some((field.at, draft.account.unused(&field.at)?)));
+            fields.unusable.extend(unread);
+        }
+        let Some(draft) = self.give(entry, &fields.labelled, Source::Title)? else {
+            return self.report_refused_row(row.container_text(), fields);
+        };
+        if source == Source::Row && !walk.entries.contains(&entry) && row.lacks_party(&fields.cells) {
+            draft.note(
+                FindingCode::ElementMissing,
+                "parties",
+                "the row has goods but no party; empty cells are not filled from above",
+            );
+        }
+        draft.shared_mass |= fields.shared_mass;
+        for (at, relevance) in fields.unusable {
+            draft.account.register(at, relevance);
+        }
+        if row.sheet.annotations.hidden_rows.contains(&row.line) {
+            draft.note(FindingCode::ValueSpelling, "row", "a hidden row was read");
+        }
+        Ok(())
+    }
+
+    /// Reports a refused row's text as unread for the containers that it names, which another row may announce.
+    fn report_refused_row(&mut self, written: &str, mut fields: RowFields<'a>) -> Result<(), ListError> {
+        fields.cells.retain(|field| match field.meaning.column {
+            Column::Codes => values::has_prose(field.text),
+            column => column != Column::Irrelevant,
+        });
+        for id in numbers_in(written) {
+            let mut unread = fields.cells.iter().chain(&fields.labelled);
+            unread.try_for_each(|field| self.mention(id.clone(), free(field.text, field.at)))?;
+        }
+        Ok(())
+    }
+}
