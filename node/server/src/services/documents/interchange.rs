@@ -8,6 +8,7 @@ use portcullis_domain::finding::{Finding, FindingCode};
 use portcullis_domain::id::Timestamp;
 use portcullis_domain::manifest::Manifest;
 use portcullis_domain::report::{Report, ReportKind};
+use portcullis_domain::routing::BillNo;
 use portcullis_domain::version::Rule;
 use portcullis_domain::visit::Collector;
 use portcullis_edifact::{self as edifact, Action, Function, ReadOptions, SkipReason};
@@ -28,6 +29,14 @@ const ARRIVAL_DAYS_MAX: u64 = 90;
 const VISITS_VERSION: u32 = 4;
 
 impl Port<'_> {
+    fn reconciles_reports(&self) -> bool {
+        self.cluster_version >= Rule::ReportsAreReconciled.since().number()
+    }
+
+    fn supports_visits(&self) -> bool {
+        self.cluster_version >= VISITS_VERSION
+    }
+
     pub(super) fn read_options(&self) -> ReadOptions {
         let ports = self.locodes.iter().filter_map(|code| code.parse().ok()).collect();
         ReadOptions { ports }
@@ -93,43 +102,86 @@ fn ready_time(at: Timestamp, due_at: Option<Timestamp>, now: Timestamp) -> Resul
     Err(Finding::new(FindingCode::ElementUnused, "DTM", detail))
 }
 
-fn message(submission: &Submission, port: &Port<'_>, mut message: edifact::Message, of_file: &[Finding]) -> Message {
+/// The ready time from the message's first arrival, unless the submission has its own.
+fn message_ready_time(
+    submission: &Submission,
+    port: &Port<'_>,
+    message: &edifact::Message,
+) -> Result<Option<Timestamp>, Finding> {
     let arrival = message.items.iter().find_map(|item| item.arrival);
     let arrival = arrival.filter(|_| submission.ready_at.is_none());
-    let arrives_at = arrival
-        .map_or(Ok(None), |arrival| {
-            ready_time(port.instant(arrival), submission.due_at, port.now)
-        })
-        .unwrap_or_else(|finding| {
-            message.findings.insert(0, finding);
-            None
-        });
-    let kind = message.type_name();
-    let issuer = match message.sender.as_str() {
-        "" => format!("source {} {kind}", submission.context.source),
-        sender => format!("{} {kind}", sender.to_uppercase()),
+    arrival.map_or(Ok(None), |arrival| {
+        ready_time(port.instant(arrival), submission.due_at, port.now)
+    })
+}
+
+fn message(submission: &Submission, port: &Port<'_>, mut message: edifact::Message, of_file: &[Finding]) -> Message {
+    let ready_at = message_ready_time(submission, port, &message).unwrap_or_else(|finding| {
+        message.findings.insert(0, finding);
+        None
+    });
+    let (function, revision) = function_and_revision(message.function, port.reconciles_reports());
+    let header = message_header(&message, function);
+    let (earlier_reference, own_reference) = references(submission, &message, revision);
+    let context = MessageContext {
+        submission,
+        port,
+        revision,
+        earlier_reference,
+        own_reference,
+        ready_at,
+        cancellation_refusal: cancellation_refusal(message.message_type),
+        vessel: format!("vessel {}", message.voyage.as_deref().unwrap_or("(not named)")),
+        shared_findings: Vec::from_iter(foremost(&[&message.findings[..], of_file].concat())),
     };
-    let reference = |numbers: &[&str]| MessageReference::write(numbers, &issuer, message.voyage.as_deref());
-    let (earlier, own) = (
-        reference(&[message.subject()]),
-        reference(&[message.subject(), &message.document_number]),
-    );
-    let reconciles = port.cluster_version >= Rule::ReportsAreReconciled.since().number();
-    let (function, revision) = match message.function {
+    let listed = message.items.into_iter().map(|item| context.item(item));
+    let skipped = message
+        .skipped
+        .into_iter()
+        .map(|one| skipped_item(submission, port, one));
+    let mut items: Vec<Item> = listed.chain(skipped).collect();
+    items.sort_by_key(|item| item.result.position);
+    let whole =
+        matches!(message.function, Function::Replace | Function::Cancel) && context.cancellation_refusal.is_none();
+    Message {
+        header,
+        supersedes: whole.then_some(context.earlier_reference),
+        asides: message.asides,
+        items,
+    }
+}
+
+fn function_and_revision(function: Function, reconciles: bool) -> (pb::MessageFunction, Revision) {
+    match function {
         Function::Original => (pb::MessageFunction::Original, Revision::Original),
         Function::Replace => (pb::MessageFunction::Replacement, Revision::Replacement),
         Function::Change if reconciles => (pb::MessageFunction::Change, Revision::Change),
         Function::Change | Function::Delete => (pb::MessageFunction::Change, Revision::Replacement),
         Function::Add => (pb::MessageFunction::Change, Revision::Addition),
         Function::Cancel => (pb::MessageFunction::Cancellation, Revision::Replacement),
+    }
+}
+
+/// Returns the reference of the document that the message amends, and the message's own.
+fn references(submission: &Submission, message: &edifact::Message, revision: Revision) -> (String, String) {
+    let kind = message.type_name();
+    let issuer = match message.sender.as_str() {
+        "" => format!("source {} {kind}", submission.context.source),
+        sender => format!("{} {kind}", sender.to_uppercase()),
     };
+    let reference = |numbers: &[&str]| MessageReference::write(numbers, &issuer, message.voyage.as_deref());
     // An original that cites another document does not become a version of it.
     let own = if revision == Revision::Original {
         reference(&[&message.document_number])
     } else {
-        own
+        reference(&[message.subject(), &message.document_number])
     };
-    let irrevocable = match message.message_type {
+    (reference(&[message.subject()]), own)
+}
+
+/// Returns the reason if messages of this type cannot be cancelled.
+fn cancellation_refusal(message_type: edifact::MessageType) -> Option<&'static str> {
+    match message_type {
         edifact::MessageType::Codeco => Some(
             "a recorded gate move cannot be cancelled; ask customs to put a container on hold that has not left, or withdraw one that has not come",
         ),
@@ -138,190 +190,263 @@ fn message(submission: &Submission, port: &Port<'_>, mut message: edifact::Messa
              discharged",
         ),
         _ => None,
-    };
-    let vessel = format!("vessel {}", message.voyage.as_deref().unwrap_or("(not named)"));
-    let shared = Vec::from_iter(foremost(&[&message.findings[..], of_file].concat()));
-    let has_visits = port.cluster_version >= VISITS_VERSION;
-    let item = |item: edifact::Item| {
-        let edifact::Item {
-            segment,
-            equipment,
-            action,
-            arrival,
-            moved,
-            bills,
-            findings,
-            asides,
-        } = item;
-        let with = |command| Item::new(&equipment, segment as u64, &findings, Some(command));
-        let declined = |outcome, reason, why: &str| {
-            Item::declined(equipment.to_string(), segment as u64, outcome, reason, why.to_owned())
-        };
-        let completed = |manifest| {
-            let mut manifest = with_reference(manifest, &own);
-            manifest.routing.details.moved_at = moved.and_then(|at| port.time_of_move(at));
-            if let Some((call, at)) = manifest.routing.inbound.as_mut().zip(arrival) {
-                call.arrives_at = Some(port.instant(at));
-            }
-            manifest
-        };
-        let exit = |kind, gate: String, moved: edifact::GateMove| {
-            let (equipment, empty, collector) = (equipment.clone(), moved.empty, moved.collector);
-            if reconciles {
-                let report = Report {
-                    kind,
-                    terminal: submission.terminal.clone(),
-                    content: completed(*moved.plan.unwrap_or_default()).into(),
-                    remark: gate,
-                };
-                let findings = foremost(&findings).chain(shared.iter().cloned()).collect();
-                let command = ReportCommand {
-                    equipment,
-                    report,
-                    collector,
-                    findings,
-                };
-                return Item {
-                    asides: asides.clone(),
-                    ..with(DocumentCommand::Report(command.into()))
-                };
-            }
-            let latest = moved
-                .at
-                .map(|at| Timestamp(at.utc_ms().unwrap_or(at.local_ms + BEHIND_UTC_MAX_MS)));
-            let names_collector = collector != Collector::default();
-            if names_collector && has_visits {
-                return with(DocumentCommand::GateOut {
-                    equipment,
-                    gate,
-                    empty,
-                    latest,
-                    collector,
-                });
-            }
-            let mut item = with(DocumentCommand::Exit {
-                equipment,
-                gate,
-                empty,
-                latest,
-            });
-            if names_collector {
-                let detail = format!(
-                    "haulier, plate, driver and identity check were neither stored nor screened; they need cluster version {VISITS_VERSION}"
-                );
-                add_findings(
-                    &mut item.result.findings,
-                    &[Finding::new(FindingCode::ElementUnused, "collector", detail)],
-                );
-            }
-            item
-        };
-        let announce = |manifest| {
-            let container = DeclaredContainer {
-                equipment: equipment.clone(),
-                manifest: completed(manifest),
-                findings: findings.clone(),
-            };
-            let mut item = declare(submission, container, segment as u64, &shared, revision);
-            item.asides.clone_from(&asides);
-            if let Some(DocumentCommand::Declare { announcement, .. }) = &mut item.command {
-                announcement.ready_at = announcement.ready_at.or(arrival.and(arrives_at));
-            }
-            item
-        };
-        match action {
-            Action::Discharged(_) if !has_visits => {
-                let why = format!("a discharge report needs cluster version {VISITS_VERSION}; finish the upgrade");
-                declined(Refused, "VERSION_NOT_ACTIVE", &why)
-            }
-            Action::Declare(manifest) | Action::Plan(manifest) | Action::Discharged(manifest) => announce(manifest),
-            Action::GateIn(edifact::GateMove { plan: Some(plan), .. }) if has_visits => announce(*plan),
-            Action::GateIn(_) => declined(
-                Skipped,
-                "GATE_IN",
-                &format!("gate-ins are recorded from cluster version {VISITS_VERSION} on"),
-            ),
-            Action::StatusChanged(manifest) => {
-                let mut command = bare_report(submission, equipment.clone(), ReportKind::Document, "");
-                (command.report.content, command.findings) = (
-                    completed(manifest).into(),
-                    foremost(&findings).chain(shared.iter().cloned()).collect(),
-                );
-                let outcome = if reconciles { Skipped } else { Refused };
-                Item {
-                    command: reconciles.then_some(DocumentCommand::Report(command)),
-                    asides: asides.clone(),
-                    ..declined(outcome, "NO_MOVE", "the report is a change of status, not a gate move")
-                }
-            }
-            Action::GateOut(moved) => exit(ReportKind::GateOut, submission.terminal.to_string(), moved),
-            Action::Loaded(moved) => exit(ReportKind::Loading, vessel.clone(), moved),
-            Action::Cancel => match irrevocable {
-                Some(why) => declined(Refused, "WRONG_STAGE", why),
-                None if reconciles && !bills.is_empty() => with(DocumentCommand::CancelBills {
-                    equipment: equipment.clone(),
-                    reference: earlier.as_str().into(),
-                    bills,
-                }),
-                None => with(DocumentCommand::Cancel {
-                    equipment: equipment.clone(),
-                    reference: earlier.as_str().into(),
-                }),
-            },
-        }
-    };
-    let skipped = message.skipped.into_iter().map(|one| {
-        let (outcome, reason) = match one.reason {
-            // It cannot be recorded, so its sender has to know.
-            SkipReason::Elsewhere(_) if !reconciles => (Refused, "INVALID_ARGUMENT"),
-            SkipReason::OtherPort(_) | SkipReason::Elsewhere(_) => (Skipped, "OTHER_PORT"),
-            SkipReason::NotAContainer(_) => (Skipped, "NOT_A_CONTAINER"),
-            SkipReason::Restow => (Skipped, "RESTOW"),
-            SkipReason::Shortlanded => (Skipped, "SHORTLANDED"),
-            SkipReason::Test => (Refused, TEST_MESSAGE),
-            SkipReason::Invalid(_) => (Refused, "INVALID_ARGUMENT"),
-        };
-        let equipment = EquipmentId::new(&one.written).ok().filter(|_| !submission.simulated);
-        let command = equipment.and_then(|equipment| {
-            let (kind, remark) = match &one.reason {
-                SkipReason::Restow => return has_visits.then_some(DocumentCommand::Restow(equipment)),
-                SkipReason::Elsewhere(port) => (ReportKind::Elsewhere, port.as_str()),
-                SkipReason::Shortlanded => (ReportKind::Shortlanded, ""),
-                _ => return None,
-            };
-            reconciles.then(|| DocumentCommand::Report(bare_report(submission, equipment, kind, remark)))
-        });
-        Item {
-            command,
-            ..Item::declined(one.written, one.segment as u64, outcome, reason, one.reason.to_string())
-        }
-    });
-    let mut items: Vec<Item> = message.items.into_iter().map(item).chain(skipped).collect();
-    items.sort_by_key(|item| item.result.position);
+    }
+}
+
+fn message_header(message: &edifact::Message, function: pb::MessageFunction) -> pb::DocumentMessage {
     let mut header = pb::DocumentMessage {
-        r#type: kind.to_owned(),
-        message_reference: message.reference,
-        document_number: message.document_number,
+        r#type: message.type_name().to_owned(),
+        message_reference: message.reference.clone(),
+        document_number: message.document_number.clone(),
         function: function.into(),
         ..pb::DocumentMessage::default()
     };
-    header.refusal = message.refusal.map(|detail| pb::DocumentRefusal {
+    header.refusal = message.refusal.clone().map(|detail| pb::DocumentRefusal {
         reason: "INVALID_ARGUMENT".to_owned(),
         detail,
     });
     add_findings(&mut header.findings, &message.findings);
-    if items.is_empty() && matches!(message.function, Function::Cancel | Function::Delete) {
-        header.refusal = irrevocable.map(|why| pb::DocumentRefusal {
+    if message.items.is_empty()
+        && message.skipped.is_empty()
+        && matches!(message.function, Function::Cancel | Function::Delete)
+    {
+        header.refusal = cancellation_refusal(message.message_type).map(|why| pb::DocumentRefusal {
             reason: "WRONG_STAGE".to_owned(),
             detail: why.to_owned(),
         });
     }
-    let whole = matches!(message.function, Function::Replace | Function::Cancel) && irrevocable.is_none();
-    Message {
-        header,
-        supersedes: whole.then_some(earlier),
-        asides: message.asides,
-        items,
+    header
+}
+
+fn skipped_item(submission: &Submission, port: &Port<'_>, one: edifact::Skipped) -> Item {
+    let (reconciles, has_visits) = (port.reconciles_reports(), port.supports_visits());
+    let (outcome, reason) = match one.reason {
+        // It cannot be recorded, so its sender has to know.
+        SkipReason::Elsewhere(_) if !reconciles => (Refused, "INVALID_ARGUMENT"),
+        SkipReason::OtherPort(_) | SkipReason::Elsewhere(_) => (Skipped, "OTHER_PORT"),
+        SkipReason::NotAContainer(_) => (Skipped, "NOT_A_CONTAINER"),
+        SkipReason::Restow => (Skipped, "RESTOW"),
+        SkipReason::Shortlanded => (Skipped, "SHORTLANDED"),
+        SkipReason::Test => (Refused, TEST_MESSAGE),
+        SkipReason::Invalid(_) => (Refused, "INVALID_ARGUMENT"),
+    };
+    let equipment = EquipmentId::new(&one.written).ok().filter(|_| !submission.simulated);
+    let command = equipment.and_then(|equipment| {
+        let (kind, remark) = match &one.reason {
+            SkipReason::Restow => return has_visits.then_some(DocumentCommand::Restow(equipment)),
+            SkipReason::Elsewhere(port) => (ReportKind::Elsewhere, port.as_str()),
+            SkipReason::Shortlanded => (ReportKind::Shortlanded, ""),
+            _ => return None,
+        };
+        reconciles.then(|| DocumentCommand::Report(bare_report(submission, equipment, kind, remark)))
+    });
+    Item {
+        command,
+        ..Item::declined(one.written, one.segment as u64, outcome, reason, one.reason.to_string())
+    }
+}
+
+/// The values shared by all containers of a message.
+struct MessageContext<'a> {
+    submission: &'a Submission,
+    port: &'a Port<'a>,
+    revision: Revision,
+    earlier_reference: String,
+    own_reference: String,
+    ready_at: Option<Timestamp>,
+    cancellation_refusal: Option<&'static str>,
+    vessel: String,
+    shared_findings: Vec<Finding>,
+}
+
+impl MessageContext<'_> {
+    fn item(&self, item: edifact::Item) -> Item {
+        let builder = ItemBuilder {
+            message: self,
+            position: item.segment as u64,
+            equipment: item.equipment,
+            arrival: item.arrival,
+            moved: item.moved,
+            findings: item.findings,
+            asides: item.asides,
+        };
+        let has_visits = self.port.supports_visits();
+        match item.action {
+            Action::Discharged(_) if !has_visits => {
+                let why = format!("a discharge report needs cluster version {VISITS_VERSION}; finish the upgrade");
+                builder.declined(Refused, "VERSION_NOT_ACTIVE", &why)
+            }
+            Action::Declare(manifest) | Action::Plan(manifest) | Action::Discharged(manifest) => {
+                builder.announce(manifest)
+            }
+            Action::GateIn(edifact::GateMove { plan: Some(plan), .. }) if has_visits => builder.announce(*plan),
+            Action::GateIn(_) => builder.declined(
+                Skipped,
+                "GATE_IN",
+                &format!("gate-ins are recorded from cluster version {VISITS_VERSION} on"),
+            ),
+            Action::StatusChanged(manifest) => builder.status_change(manifest),
+            Action::GateOut(moved) => builder.exit(ReportKind::GateOut, self.submission.terminal.to_string(), moved),
+            Action::Loaded(moved) => builder.exit(ReportKind::Loading, self.vessel.clone(), moved),
+            Action::Cancel => builder.cancel(item.bills),
+        }
+    }
+}
+
+/// Builds the command and initial result for one container of a message.
+struct ItemBuilder<'a> {
+    message: &'a MessageContext<'a>,
+    position: u64,
+    equipment: EquipmentId,
+    arrival: Option<edifact::DateTime>,
+    moved: Option<edifact::DateTime>,
+    findings: Vec<Finding>,
+    asides: Vec<edifact::Aside>,
+}
+
+impl ItemBuilder<'_> {
+    fn with_command(&self, command: DocumentCommand) -> Item {
+        Item::new(&self.equipment, self.position, &self.findings, Some(command))
+    }
+
+    fn declined(&self, outcome: pb::ContainerOutcome, reason: &str, why: &str) -> Item {
+        Item::declined(
+            self.equipment.to_string(),
+            self.position,
+            outcome,
+            reason,
+            why.to_owned(),
+        )
+    }
+
+    fn report_findings(&self) -> Vec<Finding> {
+        foremost(&self.findings)
+            .chain(self.message.shared_findings.iter().cloned())
+            .collect()
+    }
+
+    /// Adds the message's reference and the times of the move and arrival.
+    fn complete_manifest(&self, manifest: Manifest) -> Manifest {
+        let port = self.message.port;
+        let mut manifest = with_reference(manifest, &self.message.own_reference);
+        manifest.routing.details.moved_at = self.moved.and_then(|at| port.time_of_move(at));
+        if let Some((call, at)) = manifest.routing.inbound.as_mut().zip(self.arrival) {
+            call.arrives_at = Some(port.instant(at));
+        }
+        manifest
+    }
+
+    fn announce(&self, manifest: Manifest) -> Item {
+        let message = self.message;
+        let container = DeclaredContainer {
+            equipment: self.equipment.clone(),
+            manifest: self.complete_manifest(manifest),
+            findings: self.findings.clone(),
+        };
+        let mut item = declare(
+            message.submission,
+            container,
+            self.position,
+            &message.shared_findings,
+            message.revision,
+        );
+        item.asides.clone_from(&self.asides);
+        if let Some(DocumentCommand::Declare { announcement, .. }) = &mut item.command {
+            announcement.ready_at = announcement.ready_at.or(self.arrival.and(message.ready_at));
+        }
+        item
+    }
+
+    fn exit(&self, kind: ReportKind, gate: String, moved: edifact::GateMove) -> Item {
+        if !self.message.port.reconciles_reports() {
+            return self.legacy_exit(gate, moved);
+        }
+        let report = Report {
+            kind,
+            terminal: self.message.submission.terminal.clone(),
+            content: self.complete_manifest(*moved.plan.unwrap_or_default()).into(),
+            remark: gate,
+        };
+        let command = ReportCommand {
+            equipment: self.equipment.clone(),
+            report,
+            collector: moved.collector,
+            findings: self.report_findings(),
+        };
+        Item {
+            asides: self.asides.clone(),
+            ..self.with_command(DocumentCommand::Report(command.into()))
+        }
+    }
+
+    /// Builds an exit for cluster versions that do not reconcile reports.
+    fn legacy_exit(&self, gate: String, moved: edifact::GateMove) -> Item {
+        let (equipment, empty, collector) = (self.equipment.clone(), moved.empty, moved.collector);
+        let latest = moved
+            .at
+            .map(|at| Timestamp(at.utc_ms().unwrap_or(at.local_ms + BEHIND_UTC_MAX_MS)));
+        let names_collector = collector != Collector::default();
+        if names_collector && self.message.port.supports_visits() {
+            return self.with_command(DocumentCommand::GateOut {
+                equipment,
+                gate,
+                empty,
+                latest,
+                collector,
+            });
+        }
+        let mut item = self.with_command(DocumentCommand::Exit {
+            equipment,
+            gate,
+            empty,
+            latest,
+        });
+        if names_collector {
+            let detail = format!(
+                "haulier, plate, driver and identity check were neither stored nor screened; they need cluster version {VISITS_VERSION}"
+            );
+            add_findings(
+                &mut item.result.findings,
+                &[Finding::new(FindingCode::ElementUnused, "collector", detail)],
+            );
+        }
+        item
+    }
+
+    fn status_change(&self, manifest: Manifest) -> Item {
+        let mut command = bare_report(
+            self.message.submission,
+            self.equipment.clone(),
+            ReportKind::Document,
+            "",
+        );
+        command.report.content = self.complete_manifest(manifest).into();
+        command.findings = self.report_findings();
+        let reconciles = self.message.port.reconciles_reports();
+        let outcome = if reconciles { Skipped } else { Refused };
+        Item {
+            command: reconciles.then_some(DocumentCommand::Report(command)),
+            asides: self.asides.clone(),
+            ..self.declined(outcome, "NO_MOVE", "the report is a change of status, not a gate move")
+        }
+    }
+
+    fn cancel(&self, bills: Vec<BillNo>) -> Item {
+        let message = self.message;
+        match message.cancellation_refusal {
+            Some(why) => self.declined(Refused, "WRONG_STAGE", why),
+            None if message.port.reconciles_reports() && !bills.is_empty() => {
+                self.with_command(DocumentCommand::CancelBills {
+                    equipment: self.equipment.clone(),
+                    reference: message.earlier_reference.as_str().into(),
+                    bills,
+                })
+            }
+            None => self.with_command(DocumentCommand::Cancel {
+                equipment: self.equipment.clone(),
+                reference: message.earlier_reference.as_str().into(),
+            }),
+        }
     }
 }
 
