@@ -27,7 +27,7 @@ const COUNTS: [Count; 8] = [
     (
         "containers",
         "Containers",
-        "Announced in the month and not withdrawn.",
+        "Notified in the month and not withdrawn.",
         |_| true,
     ),
     (

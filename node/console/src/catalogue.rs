@@ -30,14 +30,6 @@ impl Catalogue {
         self.translate(text, &mut lookups)
     }
 
-    /// For a catalogue from English to English: only an entry changes a text, so numbers keep their decimal point.
-    pub(crate) fn reword(&self, text: &str) -> Option<String> {
-        self.exact.get(text).cloned().or_else(|| {
-            let mut patterns = self.patterns.iter();
-            patterns.find_map(|(source, target)| self.fill(target, &variables(source, text)?, &mut 0))
-        })
-    }
-
     fn translate(&self, text: &str, lookups: &mut u32) -> Option<String> {
         *lookups = lookups.checked_sub(1)?;
         if let Some(known) = self.exact.get(text).cloned().or_else(|| number(text)) {

@@ -162,11 +162,6 @@ pub(crate) fn language() -> Language {
     READER.try_with(|reader| reader.language).unwrap_or(Language::English)
 }
 
-/// Whether the text is for a browser's request, and not for a file that a command writes.
-pub(crate) fn is_request() -> bool {
-    READER.try_with(|_| ()).is_ok()
-}
-
 /// Formats an integer with the thousands separator of the reader's language.
 pub(crate) fn number(value: u64) -> String {
     let between = match language() {
@@ -312,15 +307,6 @@ pub(crate) fn in_german<T>(act: impl FnOnce() -> T) -> T {
     let reader = Reader {
         language: Language::German,
         zone: OnceLock::from(TimeZone::get("Europe/Berlin").unwrap()),
-    };
-    READER.sync_scope(reader, act)
-}
-
-#[cfg(test)]
-pub(crate) fn in_english<T>(act: impl FnOnce() -> T) -> T {
-    let reader = Reader {
-        language: Language::English,
-        zone: OnceLock::new(),
     };
     READER.sync_scope(reader, act)
 }

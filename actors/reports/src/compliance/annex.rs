@@ -129,8 +129,8 @@ fn oversight(history: &History, ledger: &Ledger) -> Section {
         "A release needs no officer. Officers decide cases that are held, and can hold a released container.";
     let rows = vec![
         ("Automatic decisions", automatic.to_owned()),
-        ("Rulings by officers in the period", history.rulings.to_string()),
-        ("Rulings that need two officers", two_officers.unwrap_or_default()),
+        ("Decisions by officers in the period", history.rulings.to_string()),
+        ("Decisions that need two officers", two_officers.unwrap_or_default()),
         ("Required evidence", required.unwrap_or_default()),
         ("Training of officers", String::new()),
     ];
@@ -143,12 +143,12 @@ fn use_of_policies(history: &History) -> Section {
         let cells = vec![Cell::Count(one.announced), one.held.cell(), one.found.cell()];
         Row::new(short(&one.digest), one.label(), cells)
     });
-    let note = "A container counts for the policy that was active when it was announced. Intervals are 95 %.";
-    let headings = ["Policy", "Announced", "Hold rate", "Hit rate"];
+    let note = "A container counts for the policy that was active when it was notified. Intervals are 95 %.";
+    let headings = ["Policy", "Notified", "Hold rate", "Hit rate"];
     let mut section = table("use", "Annex IV 3: policies in use", note, &headings, rows.collect());
     let definitions = [
-        "Containers announced in the period.",
-        "Conclusions whose evidence called for a review or an examination, of all conclusions.",
+        "Containers notified in the period.",
+        "Recommendations whose evidence called for a review or an examination, of all recommendations.",
         "Examinations with a find, of all recorded examinations.",
     ];
     for (column, definition) in section.columns.iter_mut().zip(definitions) {
@@ -243,9 +243,9 @@ fn incidents(incidents: &Listing) -> Section {
             cells.map(text).into(),
         )
     });
-    let note = "Logged alarms, drift, canary rollbacks, exits without a release, rulings without the second officer, nodes that went \
-                down (also by plan) and restores. Radiation alarms concern cargo and are left out. A policy that was in use is not \
-                thereby the cause.";
+    let note = "Logged alarms, drift, canary rollbacks, exits without a release, decisions without the second \
+                officer, nodes that went down (also by plan) and restores. Radiation alarms concern cargo and are \
+                left out. A policy that was in use is not thereby the cause.";
     let headings = ["Entry", "Time", "Kind", "What happened", "Acknowledged by"];
     let section = table("incidents", "Annex IV 9: incidents", note, &headings, rows.collect());
     with_limit(section, incidents)

@@ -68,7 +68,11 @@ fn owners(ledger: &Ledger) -> Section {
 
 fn collect(history: &History) -> Section {
     let sources = history.sources.iter().map(|(source, count)| {
-        let cells = vec![text("announcements and declarations"), Cell::Count(*count), text("")];
+        let cells = vec![
+            text("pre-arrival notices and declarations"),
+            Cell::Count(*count),
+            text(""),
+        ];
         Row::new(format!("system_{source}"), source.to_string(), cells)
     });
     let sensors = history.sensors.iter().map(|(sensor, count)| {
@@ -133,7 +137,7 @@ fn access(ledger: &Ledger) -> Section {
         Row::new(grant.to_string(), grant.name.to_string(), cells)
     });
     let note =
-        "Roles apply only with TLS. Each node records who read cases, readings and names (`portcullis access looks`).";
+        "Roles apply only with TLS. Each node records who read cases, readings and names (`portcullis access log`).";
     let headings = ["Name", "Role", "Terminals", "Granted by"];
     table(
         "data_access",
@@ -167,13 +171,13 @@ fn lineage() -> Section {
         ),
         row(
             "conclusion",
-            "Conclusion",
+            "Recommendation",
             "the listed evidence, and a policy named by its digest",
             "concluded",
         ),
         row(
             "ruling",
-            "Ruling",
+            "Decision",
             "one or two officers, with their reasons",
             "adjudicated, ruled",
         ),

@@ -26,7 +26,10 @@ fn policy(record: &PolicyRecord, history: &History) -> Section {
     let decibans = |milli: i32| f64::from(milli) / 1000.0;
     let thresholds = policy.families.iter().chain(&policy.custom_families).map(|one| {
         let (review, exam) = (decibans(one.review), decibans(one.exam));
-        format!("{}: review from {review} dB, examination from {exam} dB", one.family)
+        format!(
+            "{}: review from a risk score of {review}, examination from {exam}",
+            one.family
+        )
     });
     let inputs = policy.coefficients.iter().filter(|one| one.permille != 0);
     let inputs = inputs.map(|one| format!("{} × {}", one.modality, f64::from(one.permille) / 1000.0));
@@ -115,7 +118,7 @@ fn selection(policy: &Policy) -> String {
 fn evaluation(record: &PolicyRecord) -> Option<String> {
     let (result, by) = record.evaluation.as_ref()?;
     Some(format!(
-        "held {} of {} honest containers and {} of {} threats, report SHA-256 {}, as stated by {by}",
+        "held {} of {} compliant containers and {} of {} threats, report SHA-256 {}, as stated by {by}",
         result.held, result.honest, result.detected, result.threats, result.report
     ))
 }

@@ -49,8 +49,14 @@ pub(super) fn act(actor: &Actor, at: Timestamp, entry: EntryNo, reason: &str) ->
     format!("{} on {} (entry {}){reason}", who(actor), format_time(at), entry.0)
 }
 
-/// Lower case, with underscores for everything but letters and digits.
+/// Lower case, with underscores for everything but letters and digits. Reworded titles keep their released IDs.
 pub(super) fn id_of(title: &str) -> String {
+    let title = match title {
+        "Notified" => "announced",
+        "Decisions by officers in the period" => "rulings_by_officers_in_the_period",
+        "Decisions that need two officers" => "rulings_that_need_two_officers",
+        other => other,
+    };
     let words = title.split(|c: char| !c.is_ascii_alphanumeric());
     let words: Vec<&str> = words.filter(|word| !word.is_empty()).collect();
     words.join("_").to_ascii_lowercase()

@@ -152,7 +152,7 @@ fn a_policy_and_its_model_show_their_evaluation_approvals_and_incidents() {
     let document = document(story(), 0..10);
     for id in [&*policy_id("second"), "model_abababababab"] {
         let cell = |row| cell(&document, id, row);
-        assert!(cell("evaluation").contains("held 9 of 200 honest containers and 41 of 50 threats"));
+        assert!(cell("evaluation").contains("held 9 of 200 compliant containers and 41 of 50 threats"));
         assert!(cell("approvals").ends_with("ben on 1970-01-04 00:00 (entry 3): tested"));
         assert!(cell("incidents_while_in_use").ends_with("disk: 1; rollout: 1"));
     }
@@ -163,6 +163,17 @@ fn a_policy_and_its_model_show_their_evaluation_approvals_and_incidents() {
     assert!(cell(&document, "incidents", "6").ends_with("(entry 7): disk added"));
     let announced = section(&document, "use").rows.iter().map(|row| row.cells[0].clone());
     assert_eq!(Vec::from_iter(announced), [Cell::Count(5), Cell::Count(3)]);
+}
+
+#[test]
+fn reworded_titles_keep_their_released_ids() {
+    let document = document(story(), 0..10);
+    let column = &section(&document, "use").columns[0];
+    assert_eq!((column.id.as_str(), column.title.as_str()), ("announced", "Notified"));
+    let rows = &section(&document, "oversight").rows;
+    for id in ["rulings_by_officers_in_the_period", "rulings_that_need_two_officers"] {
+        assert!(rows.iter().any(|row| row.id == id), "{id}");
+    }
 }
 
 #[test]

@@ -93,8 +93,9 @@ pub fn report(source: &dyn Source, request: &Request, now: Timestamp) -> Result<
         from: request.period.from,
         until: request.period.until,
         notes: vec![
-            "A container belongs to the period in which it was announced. Exercises and withdrawn announcements are left out. \
-             Origin and goods are those of the heaviest item. Intervals are 95 % confidence intervals, each for itself."
+            "A container belongs to the period in which it was notified. Exercises and withdrawn pre-arrival notices \
+             are left out. Origin and goods are those of the heaviest item. Intervals are 95 % confidence intervals, \
+             each for itself."
                 .to_owned(),
             "Raw rates differ wherever risk differs. \"At equal risk\" compares containers with the same logged risk score. A \
              bias within that score shows as too few finds per control. A disparity is not proof of discrimination: a \

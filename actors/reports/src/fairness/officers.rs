@@ -72,11 +72,11 @@ impl Officers {
             notes: vec![note.to_owned()],
             label: "Officer".to_owned(),
             columns: vec![
-                Column::new("rulings", "Rulings", ""),
+                Column::new("rulings", "Decisions", ""),
                 Column::new(
                     "overrides",
                     "Overrides",
-                    "Rulings against the system's proposal, of all rulings before an examination.",
+                    "Decisions against the system's recommendation, of all decisions before an examination.",
                 ),
                 Column::new(
                     "holds_released",
@@ -91,7 +91,7 @@ impl Officers {
                 Column::new(
                     "reviews_released",
                     "Reviews released",
-                    "Releases, of the rulings where the system asked for a review.",
+                    "Releases, of the decisions where the system asked for a review.",
                 ),
             ],
             // No name has a space.

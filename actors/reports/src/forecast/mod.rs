@@ -146,8 +146,8 @@ pub fn report(source: &dyn Source, history: Period, settings: &Settings) -> Resu
         from: history.from,
         until: history.until,
         notes: vec![
-            "The period is the history that the forecast learns from, and the forecast is made at its end. It covers the whole \
-             port, without exercises and withdrawn announcements. Times are in UTC."
+            "The period is the history that the forecast learns from, and the forecast is made at its end. It covers \
+             the whole port, without exercises and withdrawn pre-arrival notices. Times are in UTC."
                 .to_owned(),
         ],
         sections: vec![

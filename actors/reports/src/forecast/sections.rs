@@ -51,18 +51,18 @@ pub(super) fn arrivals(outlooks: &[Outlook]) -> Section {
     let columns = vec![
         Column::new(
             "announced",
-            "Announced",
-            "Containers that are already announced with a ready time in this shift.",
+            "Notified",
+            "Containers that are already notified with a ready time in this shift.",
         ),
         Column::new(
             "arrivals",
             "Expected arrivals",
-            "Those, plus a seasonal forecast of later announcements. The 95 % prediction interval comes from the errors of the \
-             same forecast for past shifts.",
+            "Those, plus a seasonal forecast of later pre-arrival notices. The 95 % prediction interval comes from \
+             the errors of the same forecast for past shifts.",
         ),
     ];
     let mut notes = vec![
-        "The first shift is the one in progress. A container arrives at its announced ready time, or else when it is announced."
+        "The first shift is the one in progress. A container arrives at its notified ready time, or else when it is notified."
             .to_owned(),
     ];
     if outlooks.iter().any(|one| one.arrivals.is_err()) {
@@ -160,7 +160,7 @@ pub(super) fn rising(rises: &[(Rise, u64)], overall: Rate, tests: usize) -> Sect
         Column::new(
             "recent",
             "Recent find rate",
-            "Of the containers announced in that window. It was picked for being high, so it overstates the future rate.",
+            "Of the containers notified in that window. It was picked for being high, so it overstates the future rate.",
         ),
         Column::new("before", "Earlier find rate", "Of the rest of the period."),
         Column::new("p_value", "Corrected p-value", "One-sided, with Tarone's correction."),

@@ -47,8 +47,9 @@ pub fn report(
     }
     tallies.iter_mut().for_each(Tally::finish);
     let mut notes = vec![
-        "A container belongs to the period in which it was announced, with all that has happened to it since. Exercises are \
-         left out, and no rate counts a withdrawn announcement. Intervals are 95 % confidence intervals, exact for shares."
+        "A container belongs to the period in which it was notified, with all that has happened to it since. \
+         Exercises are left out, and no rate counts a withdrawn pre-arrival notice. Intervals are 95 % confidence \
+         intervals, exact for shares."
             .to_owned(),
     ];
     notes.extend(caveats);

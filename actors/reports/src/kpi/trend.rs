@@ -59,7 +59,7 @@ impl Trend {
         Section {
             id: "trend".to_owned(),
             title: "Trend".to_owned(),
-            label: "Announced (UTC)".to_owned(),
+            label: "Notified (UTC)".to_owned(),
             notes: vec!["Each row is a fifth of the period. Open cases can still add to the latest.".to_owned()],
             columns: columns
                 .map(|(id, title, definition)| Column::new(id, title, definition))

@@ -1,5 +1,4 @@
 //! Translates the English texts that the node puts into a report, with the catalogue `texts/de/reports.po`.
-//! On English pages, `texts/en/reports.po` replaces their internal terms.
 
 use std::sync::LazyLock;
 
@@ -8,9 +7,8 @@ use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::report_cell::Content;
 
 use crate::catalogue::Catalogue;
-use crate::language::{Language, is_request, language};
+use crate::language::{Language, language};
 
-const ENGLISH: &str = include_str!("../../texts/en/reports.po");
 const GERMAN: &str = include_str!("../../texts/de/reports.po");
 /// What the compliance report has in place of an empty value.
 pub(super) const NOT_RECORDED: &str = "not recorded";
@@ -134,10 +132,8 @@ fn list(text: &str) -> Text {
 }
 
 fn translated(text: &str) -> Option<String> {
-    static REWORDED: LazyLock<Catalogue> = LazyLock::new(|| Catalogue::read(ENGLISH));
     match language() {
         Language::German => CATALOGUE.get(text),
-        Language::English if is_request() => REWORDED.reword(text).or_else(|| Some(text.to_owned())),
         Language::English => Some(text.to_owned()),
     }
 }
@@ -149,7 +145,7 @@ mod tests {
 
     use super::*;
     use crate::catalogue::entries;
-    use crate::language::{in_english, in_german, internal_term};
+    use crate::language::{in_german, internal_term};
 
     /// The string literals of the code under a path that writes reports, with `{}` for each format argument.
     fn literals(path: &Path) -> Vec<String> {
@@ -215,19 +211,10 @@ mod tests {
     }
 
     #[test]
-    fn english_pages_reword_internal_terms_and_commands_do_not() {
-        let known: BTreeSet<_> = entries(GERMAN).map(|(source, _)| source).collect();
-        for source in &known {
-            let text = source.replace("{}", "1.5");
-            let shown = in_english(|| fixed(&text).plain);
-            assert_eq!(internal_term(&shown), None, "reword in en/reports.po: {source}");
-            assert_eq!(shown.matches("1.5").count(), text.matches("1.5").count(), "{shown}");
-            assert_eq!(fixed(&text).plain, text);
+    fn report_texts_have_no_internal_terms() {
+        for (source, _) in entries(GERMAN) {
+            assert_eq!(internal_term(&source), None, "see docs/glossary.md: {source}");
         }
-        for (source, _) in entries(ENGLISH) {
-            assert!(known.contains(&source), "no longer in the reports: {source}");
-        }
-        assert_eq!(in_english(|| fixed("1.5").plain), "1.5");
     }
 
     #[test]

@@ -46,7 +46,7 @@ pub(super) fn daily(tally: &Tally) -> Section {
         columns: columns.map(|(id, title)| Column::new(id, title, "")).to_vec(),
         rows: rows.collect(),
         chart: chart(ChartKind::Lines, &["containers", "scanned", "examined"]),
-        ..section("daily", "By day", "Announced (UTC)", &[])
+        ..section("daily", "By day", "Notified (UTC)", &[])
     }
 }
 
@@ -91,8 +91,8 @@ pub(super) fn sources(tally: &Tally) -> Section {
             [Cell::Count(total)].into_iter().chain(rates).collect(),
         )
     });
-    let note = "Each share is of the containers that the source announced first, after all amendments. A container that is \
-                declared empty needs no goods.";
+    let note = "Each share is of the containers that the source notified first, after all amendments. A container \
+                that is declared empty needs no goods.";
     Section {
         columns: vec![
             Column::new("containers", "Containers", ""),
@@ -140,7 +140,7 @@ pub(super) fn sensors(tally: &Tally) -> Section {
             Column::new(
                 "measurements",
                 "Measurements",
-                "Pieces of evidence that conclusions rest on.",
+                "Pieces of evidence that recommendations rest on.",
             ),
             Column::new(
                 "degraded",

@@ -214,9 +214,12 @@ pub(super) fn times(tallies: &[Tally]) -> Section {
         "From joining the queue to the start of the first pass.",
         |t| &t.waiting,
     );
-    rows("in_lane", "Time in a lane", "All passes, up to the conclusion.", |t| {
-        &t.in_lane
-    });
+    rows(
+        "in_lane",
+        "Time in a lane",
+        "All passes, up to the recommendation.",
+        |t| &t.in_lane,
+    );
     rows(
         "holding",
         "Time held",
@@ -226,7 +229,7 @@ pub(super) fn times(tallies: &[Tally]) -> Section {
     rows(
         "release",
         "Release time",
-        "From the ready time, or else the announcement, to the release.",
+        "From the ready time, or else the pre-arrival notice, to the release.",
         |t| &t.release,
     );
     rows(
@@ -291,8 +294,8 @@ pub(super) fn costs(tallies: &[Tally], rates: Option<&CostRates>) -> Section {
     );
     sum(
         "rulings",
-        "Rulings",
-        format!("{} for each ruling of an officer.", rates.ruling),
+        "Decisions",
+        format!("{} for each decision of an officer.", rates.ruling),
         CostRates::rulings,
     );
     sum(
@@ -310,13 +313,13 @@ pub(super) fn costs(tallies: &[Tally], rates: Option<&CostRates>) -> Section {
 
 pub(super) fn counts(tallies: &[Tally]) -> Section {
     let mut table = Metrics::new(tallies, "counts", "Counts", &[]);
-    table.count("containers", "Containers", "Announced and not withdrawn.", &|t| {
+    table.count("containers", "Containers", "Notified and not withdrawn.", &|t| {
         t.volume.containers
     });
     table.count(
         "withdrawn",
         "Withdrawn",
-        "Announced and withdrawn. No other row counts them.",
+        "Notified and withdrawn. No other row counts them.",
         &|t| t.counts.withdrawn,
     );
     table.count(
@@ -337,16 +340,19 @@ pub(super) fn counts(tallies: &[Tally]) -> Section {
     table.count("random_sample", "Random sample", "Drawn for an examination.", &|t| {
         t.counts.random_sample
     });
-    table.count("concluded", "Through a lane or scanner", "It has a conclusion.", &|t| {
-        t.counts.concluded
-    });
+    table.count(
+        "concluded",
+        "Through a lane or scanner",
+        "It has a recommendation.",
+        &|t| t.counts.concluded,
+    );
     table.count(
         "scanned",
         "Scanned",
-        "It has a conclusion, and not only from the passive sensors.",
+        "It has a recommendation, and not only from the passive sensors.",
         &|t| t.volume.scanned,
     );
-    table.count("observed", "Observed", "An observe-only lane concluded it.", &|t| {
+    table.count("observed", "Observed", "An observe-only lane assessed it.", &|t| {
         t.counts.observed
     });
     for (tier, word) in [
@@ -358,7 +364,7 @@ pub(super) fn counts(tallies: &[Tally]) -> Section {
         table.count(
             &id,
             &title,
-            "The tier of its evidence alone, without holds and selections.",
+            "The recommendation from its evidence alone, without holds and selections.",
             &|t| t.counts.tiers.get(&tier).copied().unwrap_or(0),
         );
     }
