@@ -53,7 +53,7 @@ pub struct Image {
 pub enum ImagesError {
     /// Too few images.
     #[error(
-        "too few images: {honest} of innocent containers and {hiding} of one concealment method; at least \
+        "too few images: {honest} of compliant containers and {hiding} of one concealment method; at least \
          {IMAGES_MIN} of each are needed"
     )]
     TooFew {

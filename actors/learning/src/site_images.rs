@@ -45,7 +45,7 @@ pub enum SiteError {
     )]
     NoContainer,
     /// Too few scans.
-    #[error("the honest scans are of {0} shipments; provide at least {SCANS_MIN}, and about 30 for a useful model")]
+    #[error("the compliant scans are of {0} shipments; provide at least {SCANS_MIN}, and about 30 for a useful model")]
     TooFew(usize),
     /// Nothing can be learned.
     #[error(

@@ -84,7 +84,7 @@ pub(super) async fn run(global: &GlobalOptions, args: &AuditBenchArgs) -> anyhow
         ("Inspections", count("inspections").to_string()),
         ("Entries", format!("{}, {pack_mb} MB", count("entries"))),
         ("Random draws", count("draws").to_string()),
-        ("Conclusions", count("conclusions").to_string()),
+        ("Recommendations", count("conclusions").to_string()),
         ("Time", format!("{seconds:.1} s, {cpu_s:.1} s of processor time")),
         ("Entries a second", entries_per_s.to_string()),
         ("Peak memory", format!("{memory_mb} MB")),

@@ -218,12 +218,12 @@ pub(super) async fn run(harness: &mut Harness, global: &GlobalOptions, args: &In
         first.failed = open as u64;
     }
     if open > 0 {
-        report.wrong.push(format!("{open} containers have no conclusion"));
+        report.wrong.push(format!("{open} containers have no recommendation"));
     }
     if observed.twice > 0 {
         report
             .wrong
-            .push(format!("{} inspections have a second conclusion", observed.twice));
+            .push(format!("{} inspections have a second recommendation", observed.twice));
     }
     report.rows = Results::Load(rows_of_all);
     Ok(report)

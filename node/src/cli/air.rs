@@ -61,7 +61,7 @@ fn result(gas: &v1::GasResult) -> String {
     }
     let weight = gas
         .weight_milli_decibans
-        .map(|weight| format!("{} dB at a lane", decibans(weight.into())));
+        .map(|weight| format!("{} points at a lane", decibans(weight.into())));
     format!(
         "{exposure}; marker of {}, {}",
         words::family(gas.marker_of),

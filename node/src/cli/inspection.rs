@@ -84,12 +84,13 @@ pub(super) async fn ls(cluster: &Cluster, output: &mut Output, filter: ListFilte
 }
 
 const CHANNEL_COLUMN: usize = 3;
+const RECOMMENDATION_COLUMN: usize = 4;
 const COLUMNS: [Column<'_>; 11] = [
     Column::key("INSPECTION"),
     Column::key("CONTAINER"),
     Column::key("STAGE"),
     Column::main("CHANNEL"),
-    Column::main("TIER"),
+    Column::main("RECOMMENDATION"),
     Column::main("LANE"),
     Column::main("ANNOUNCED"),
     Column::extra("FINDINGS").number(),
@@ -118,6 +119,10 @@ fn list_text(inspections: &[v1::Inspection], layout: Layout) -> String {
         ]
     });
     let (mut columns, mut rows) = (COLUMNS.to_vec(), rows.collect::<Vec<_>>());
+    if layout.is_csv() {
+        // CSV column names are a released interface.
+        columns[RECOMMENDATION_COLUMN] = Column::main("TIER");
+    }
     // A port that scans every container has no channels.
     if !layout.is_csv() && inspections.iter().all(|one| one.channel() == v1::Channel::Unspecified) {
         columns.remove(CHANNEL_COLUMN);
@@ -374,9 +379,9 @@ mod tests {
             },
         ];
         let expected = "\
-INSPECTION  CONTAINER    STAGE    TIER  LANE    ANNOUNCED             FINDINGS  TERMINAL  PRIORITY  DUE
-insp-41     MSKU1234565  in_pass  -     lane-3  2026-03-01 12:00:00Z         0  T1               0  -
-insp-7      DM1234       held     exam  -       2026-03-01 12:00:00Z         1  T1               9  2026-03-01 13:00:00Z";
+INSPECTION  CONTAINER    STAGE    RECOMMENDATION  LANE    ANNOUNCED             FINDINGS  TERMINAL  PRIORITY  DUE
+insp-41     MSKU1234565  in_pass  -               lane-3  2026-03-01 12:00:00Z         0  T1               0  -
+insp-7      DM1234       held     exam            -       2026-03-01 12:00:00Z         1  T1               9  2026-03-01 13:00:00Z";
         assert_eq!(list_text(&inspections, Layout::unbounded()), expected);
 
         let [mut selected, _] = inspections;

@@ -106,7 +106,7 @@ fn show(output: &mut Output, model: &RiskModel) -> Result<Exit, Failure> {
             let facts = layout.facts(&[
                 ("digest", digest.clone()),
                 ("trained on", parts.name.clone()),
-                ("prior odds", format!("{:.3} dB", f64::from(parts.prior) / 1000.0)),
+                ("prior odds", format!("{:.3} points", f64::from(parts.prior) / 1000.0)),
                 ("trees", parts.trees.len().to_string()),
                 ("known values", values.to_string()),
                 ("size", format!("{} bytes", to_bytes(model).len())),

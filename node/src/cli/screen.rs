@@ -225,7 +225,7 @@ fn text(
         .map(|one| one.describe().trim_start_matches("the ").to_owned())
         .collect();
     let head = [
-        ("verdict", tier.unwrap_or_default()),
+        ("recommendation", tier.unwrap_or_default()),
         ("not checked", not_checked.join(", ")),
         ("container", case.equipment_id.clone()),
     ];

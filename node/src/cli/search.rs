@@ -312,11 +312,12 @@ async fn by_text(
     Ok((found, more))
 }
 
+const RECOMMENDATION_COLUMN: usize = 3;
 const COLUMNS: [Column<'_>; 8] = [
     Column::key("INSPECTION"),
     Column::key("CONTAINER"),
     Column::main("ANNOUNCED"),
-    Column::main("TIER"),
+    Column::extra("RECOMMENDATION"),
     Column::key("OUTCOME"),
     Column::extra("HS CODE"),
     Column::extra("ORIGIN"),
@@ -344,7 +345,12 @@ pub(super) fn table(results: &[v1::SearchResult], layout: Layout) -> String {
             },
         ])
     });
-    layout.table(&COLUMNS, rows.collect())
+    let mut columns = COLUMNS;
+    if layout.is_csv() {
+        // CSV column names are a released interface.
+        columns[RECOMMENDATION_COLUMN] = Column::main("TIER");
+    }
+    layout.table(&columns, rows.collect())
 }
 
 pub(super) fn outcome(outcome: v1::InspectionOutcome) -> String {

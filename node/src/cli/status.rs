@@ -325,7 +325,7 @@ fn text(status: &v1::GetStatusResponse, data: &Data, placements: bool, layout: L
                 .map(|policy| format!("{}, digest {}", policy.name, short(&policy.sha256)))
                 .unwrap_or_default(),
         ),
-        ("adrift", status.adrift.join(", ")),
+        ("drifting", status.adrift.join(", ")),
         (
             "inspections",
             match stages.as_str() {

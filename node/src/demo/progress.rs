@@ -49,7 +49,7 @@ impl Progress {
         bar.set_position(concluded);
         let latency = course.latency_ms(0.5).map_or(0.0, |port_ms| port_ms as f64 / speed);
         bar.set_message(format!(
-            "{:.0} a minute, {} open, {} on lanes, conclusion after {latency:.1} ms",
+            "{:.0} a minute, {} open, {} on lanes, recommendation after {latency:.1} ms",
             self.per_minute,
             course.open(),
             course.on_lanes().count(),

@@ -209,7 +209,7 @@ impl Report {
             );
         }
         text += &format!(
-            "latency      evidence to conclusion p50 {} ms, p99 {} ms\n",
+            "latency      evidence to recommendation p50 {} ms, p99 {} ms\n",
             self.conclusion_latency_ms.p50, self.conclusion_latency_ms.p99
         );
         text += &format!(

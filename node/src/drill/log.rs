@@ -277,7 +277,7 @@ pub(super) fn promises(logs: &[Log], probes: &ProbeResults, barrier_orders: Opti
             .find(|breach| breach.promise == promise)
             .map(|breach| breach.what.clone());
         let looked_at = match promise {
-            Promise::OneConclusion => format!("{concluded} conclusions"),
+            Promise::OneConclusion => format!("{concluded} recommendations"),
             _ => format!("{entries} entries followed"),
         };
         Check::unless(what, breach, looked_at)

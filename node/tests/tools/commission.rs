@@ -123,7 +123,7 @@ async fn a_folder_that_cannot_train_is_measured_or_refused_with_the_cause() {
         files.sort();
         files
     };
-    refused(&["--hold-rate", "1"], "needs at least 100 honest scans").await;
+    refused(&["--hold-rate", "1"], "needs at least 100 compliant scans").await;
 
     let scans = with("jpg");
     scans[1..].iter().for_each(|file| std::fs::remove_file(file).unwrap());

@@ -232,7 +232,7 @@ pub fn describe(reason: &Reason) -> String {
             threshold,
             tier,
         } => format!(
-            "{family} stands at {} dB, at or above the {tier} threshold of {} dB",
+            "{family} stands at {} points, at or above the {tier} threshold of {} points",
             decibans(i64::from(*score)),
             decibans(i64::from(*threshold))
         ),
@@ -264,7 +264,7 @@ fn would_change(policy: &Policy, verdict: &Verdict, sums: &[Sum]) -> Vec<String>
             .map(|sum| {
                 let distance = i64::from(sum.review) - i64::from(sum.score);
                 format!(
-                    "{} dB more for {} would mean a review ({} instead of {})",
+                    "{} points more for {} would mean a review ({} instead of {})",
                     decibans(distance),
                     words::family_name(sum.family),
                     words::chance(chances::at(policy, &verdict.scores, sum.family, sum.review)),
@@ -296,7 +296,7 @@ fn would_take_away(policy: &Policy, verdict: &Verdict, reason: &Reason, sums: &[
                 format!("; decisive evidence: {}", sources.join(" or "))
             };
             format!(
-                "the score for {1} is {0} dB past its threshold of {2}{without}",
+                "the score for {1} is {0} points past its threshold of {2}{without}",
                 decibans(over),
                 words::family_name(*family),
                 words::chance(chances::at(policy, &verdict.scores, *family, *threshold))
@@ -315,7 +315,7 @@ fn would_take_away(policy: &Policy, verdict: &Verdict, reason: &Reason, sums: &[
             }
             FindingCode::OnHold => "two officers have to lift the hold before a release".to_owned(),
             FindingCode::ReleaseBlocked => "closing the open entries of the release gate allows a release".to_owned(),
-            _ => format!("the finding {code} leads to this tier by itself"),
+            _ => format!("the finding {code} leads to this recommendation by itself"),
         },
         Reason::PassesExhausted { .. } => "a complete pass would clear this reason".to_owned(),
         Reason::NothingAgainst => String::new(),

@@ -59,7 +59,7 @@ fn limits(report: &Report, policy: &Policy, members: &[Member<'_>], options: &Op
     let (data, mut limits) = (&report.data, Vec::new());
     if report.image_model.is_none() {
         limits.push(format!(
-            "No image model was trained: that needs {SCANS_MIN} honest scans of {SHIPMENTS_MIN} shipments, and the data has {} of {}. \
+            "No image model was trained: that needs {SCANS_MIN} compliant scans of {SHIPMENTS_MIN} shipments, and the data has {} of {}. \
              The policy keeps the image model and thresholds of its base, so the hold rate is measured, not set to {}.",
             data.honest_scans,
             data.shipments,
@@ -106,19 +106,19 @@ fn limits(report: &Report, policy: &Policy, members: &[Member<'_>], options: &Op
     let is_reefer = |one: &&Member<'_>| SizeType(&one.container.manifest.size_type).is_reefer() == Some(true);
     match (report.image_model.as_ref().map(|model| model.reefer_units), scans().filter(is_reefer).count()) {
         (None, _) | (Some(0), 0) => {}
-        (Some(0), _) => limits.push("Reefer units are not compared with honest ones: that needs reefers of 8 shipments.".to_owned()),
+        (Some(0), _) => limits.push("Reefer units are not compared with compliant ones: that needs reefers of 8 shipments.".to_owned()),
         (Some(units), _) => limits.push(format!(
-            "Reefer units are compared with {units} honest ones. Their holds are counted, but no threat was projected into them."
+            "Reefer units are compared with {units} compliant ones. Their holds are counted, but no threat was projected into them."
         )),
     }
     let has_empties = scans().any(|one| one.container.manifest.empty);
     match report.image_model.as_ref().filter(|_| has_empties).map(|model| (model.floors, model.end_walls)) {
         None => {}
         Some((0, 0)) => limits.push(
-            "Floors and end walls are not compared with honest ones: that needs empty containers of 8 shipments.".to_owned(),
+            "Floors and end walls are not compared with compliant ones: that needs empty containers of 8 shipments.".to_owned(),
         ),
         Some((floors, walls)) => limits.push(format!(
-            "Empty containers are compared with {floors} honest floors and {walls} end walls. Their holds are counted, but no \
+            "Empty containers are compared with {floors} compliant floors and {walls} end walls. Their holds are counted, but no \
              threat was projected into those parts."
         )),
     }
@@ -138,7 +138,7 @@ fn limits(report: &Report, policy: &Policy, members: &[Member<'_>], options: &Op
     }
     if data.read_as_suspicious + data.read_as_unreadable > 0 {
         limits.push(format!(
-            "Analysts read {} scans as suspicious and {} as unreadable. These count neither as honest nor as finds, so their holds \
+            "Analysts read {} scans as suspicious and {} as unreadable. These count neither as compliant nor as finds, so their holds \
              come on top of the hold rate.", data.read_as_suspicious, data.read_as_unreadable));
     }
     if report.detection.is_some() {
@@ -165,9 +165,9 @@ fn limits(report: &Report, policy: &Policy, members: &[Member<'_>], options: &Op
 fn advice(report: &Report, members: &[Member<'_>]) -> Vec<String> {
     let (data, mut advice) = (&report.data, Vec::new());
     match &report.image_model {
-        None => advice.push("30 or more honest scans train an image model for this scanner and set the hold rate.".to_owned()),
+        None => advice.push("30 or more compliant scans train an image model for this scanner and set the hold rate.".to_owned()),
         Some(model) if model.scans < TRAINING_MAX => advice.push(format!(
-            "Up to {TRAINING_MAX} honest scans train the model, and it had {}. Scans of other shipments and goods help most.",
+            "Up to {TRAINING_MAX} compliant scans train the model, and it had {}. Scans of other shipments and goods help most.",
             model.scans
         )),
         Some(_) => {}

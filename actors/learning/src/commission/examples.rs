@@ -55,7 +55,7 @@ fn example(
     let picture = Picture::of(&strips)?;
     let content = match projection {
         Some(one) => format!("Projected {}", one.shape.name()),
-        None if container.is_honest() => "Presumed honest".to_owned(),
+        None if container.is_honest() => "Presumed compliant".to_owned(),
         None => format!("Real find ({})", container.class),
     };
     let verdict = trial.verdict(figures.policy, figures.now);

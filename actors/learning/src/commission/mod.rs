@@ -110,13 +110,13 @@ pub struct Commissioned {
 pub enum CommissionError {
     /// The data is too little for anything.
     #[error(
-        "too little data: {} honest scans of {} shipments and {} honest portal passes, after {} duplicates and {} unreadable files; \
+        "too little data: {} compliant scans of {} shipments and {} compliant portal passes, after {} duplicates and {} unreadable files; \
          commissioning needs {SCANS_MIN} scans of {SHIPMENTS_MIN} shipments, or {PASSES_MIN} passes if no algorithm is calibrated",
         .0.honest_scans, .0.shipments, .0.honest_passes, .0.duplicates.len(), .0.unreadable.len()
     )]
     TooLittle(Box<Data>),
     /// Not even one scan may be held.
-    #[error("a hold rate of {} needs at least {} honest scans, and the data has {scans}", percent(*.requested), (1.0 / .requested).ceil())]
+    #[error("a hold rate of {} needs at least {} compliant scans, and the data has {scans}", percent(*.requested), (1.0 / .requested).ceil())]
     RateTooFine {
         /// The share that was asked for.
         requested: f64,
@@ -125,7 +125,7 @@ pub enum CommissionError {
     },
     /// No thresholds give the hold rate.
     #[error(
-        "the policy would hold {} of honest containers ({} of {}), far from the requested {}",
+        "the policy would hold {} of compliant containers ({} of {}), far from the requested {}",
         percent(.reached.share.value), .reached.count, .reached.of, percent(*.requested)
     )]
     RateMissed {

@@ -111,7 +111,7 @@ pub(super) fn train(
     if scans < SCANS_MIN {
         let first = untrained.first().map(|one| format!("{}: {}", one.file, one.error));
         return Err(CommissionError::Training(format!(
-            "only {scans} honest scans can train, and {SCANS_MIN} of {SHIPMENTS_MIN} shipments are needed; the first that cannot is {}",
+            "only {scans} compliant scans can train, and {SCANS_MIN} of {SHIPMENTS_MIN} shipments are needed; the first that cannot is {}",
             first.unwrap_or_default()
         )));
     }

@@ -202,7 +202,7 @@ fn check(samples: &[Labelled], options: &LearnOptions) -> Result<(), LearnError>
     if !budgets.iter().all(|budget| (0.0..=1.0).contains(budget)) || budgets.iter().sum::<f64>() > 1.0 {
         return bad(
             "needless",
-            "each budget is a fraction of the innocent containers; it must be from 0 to 1, and their sum at most 1",
+            "each budget is a fraction of the compliant containers; it must be from 0 to 1, and their sum at most 1",
         );
     }
     if !(options.alpha > 0.0 && options.alpha < 1.0) {
@@ -246,7 +246,7 @@ fn divide(samples: &[Labelled], seed: u64) -> Result<[Vec<&Labelled>; 3], LearnE
         }
     }
     for (what, needed, threat) in [
-        ("innocent containers", INNOCENT_MIN, false),
+        ("compliant containers", INNOCENT_MIN, false),
         ("containers with threats", THREATS_MIN, true),
     ] {
         let count = |part: &Vec<&Labelled>| part.iter().filter(|one| one.content.is_some() == threat).count();

@@ -52,7 +52,7 @@ const BIASES: [(Option<Bias>, &str, &str); 5] = [
     (Some(Bias::Selection), "selection", "10 % referred for a scan"),
     (Some(Bias::FalseHolds), "false_holds", "Five times the reviews"),
     (Some(Bias::Delay), "delay", "Four hours more to a lane"),
-    (Some(Bias::Score), "score", "Risk score 8 dB too high"),
+    (Some(Bias::Score), "score", "Risk score 8 points too high"),
 ];
 
 /// Runs the simulations. `progress` gets the months that are done, and their total.

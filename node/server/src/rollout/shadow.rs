@@ -57,7 +57,7 @@ impl Shadow<'_> {
     async fn compare(&self, entry: EntryNo, no: InspectionNo) -> anyhow::Result<Option<Comparison>> {
         let case = self.as_concluded(entry, no).await?;
         let conclusion = case.conclusion.as_deref().filter(|one| one.entry == entry);
-        let conclusion = conclusion.with_context(|| format!("the conclusion of {no} is not indexed yet"))?;
+        let conclusion = conclusion.with_context(|| format!("the recommendation of {no} is not indexed yet"))?;
         if case.is_simulated() {
             return Ok(None);
         }

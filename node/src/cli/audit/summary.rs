@@ -252,7 +252,7 @@ fn selected(case: &Case, selection: &Selection) -> Vec<(&'static str, String)> {
         [
             (
                 "risk",
-                format!("{} dB above the base rate", decibans(selection.risk.into())),
+                format!("{} points above the base rate", decibans(selection.risk.into())),
             ),
             ("probability", probability.clone()),
             (

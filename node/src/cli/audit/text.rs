@@ -69,9 +69,9 @@ pub(super) fn counts(tally: &Tally) -> Vec<(&'static str, String)> {
         ("inspections", tally.inspections),
         ("selections", tally.selections),
         ("random draws", tally.draws),
-        ("conclusions", tally.conclusions),
+        ("recommendations", tally.conclusions),
         ("rescans", tally.rescans),
-        ("rulings", tally.rulings),
+        ("decisions", tally.rulings),
         ("four-eyes approvals", tally.four_eyes),
         ("examination records", tally.examinations),
     ];

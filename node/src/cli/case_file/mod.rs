@@ -54,10 +54,10 @@ pub(super) fn text(answer: &v1::GetInspectionResponse, parties: &[v1::NamedParty
         }),
         layout.section("Evidence", |layout| evidence(&inspection.evidence, layout)),
         layout.section(of_evidence, |layout| evidence_findings(&inspection.evidence, layout)),
-        layout.section("Scores in dB: the sum of what each source adds", |layout| {
+        layout.section("Scores in points: the sum of what each source adds", |layout| {
             sums(&inspection, layout)
         }),
-        layout.section("Conclusion", |layout| conclusion(&inspection, layout)),
+        layout.section("Recommendation", |layout| conclusion(&inspection, layout)),
         layout.section("Decisions by officers", |layout| {
             adjudications(&inspection.adjudications, layout)
         }),
@@ -446,7 +446,7 @@ pub(super) fn check_sums(inspection: &v1::Inspection) -> Vec<String> {
         let concluded = scores.and_then(|scores| score_of(&scores, family.family()));
         if concluded.is_some_and(|score| score != family.score_milli_decibans) {
             troubles.push(format!(
-                "the score of {name} is not the one that the conclusion is based on"
+                "the score of {name} is not the one that the recommendation is based on"
             ));
         }
     }
@@ -498,7 +498,7 @@ pub(super) fn conclusion(inspection: &v1::Inspection, layout: Layout) -> String 
         false => (conclusion.tier, reasons.join("; ")),
     };
     layout.facts(&[
-        ("tier", words::tier(tier) + &overruled),
+        ("result", words::tier(tier) + &overruled),
         ("reasons", reasons),
         ("based on", basis),
         ("evidence", format!("# {}", evidence.join(", "))),
@@ -520,7 +520,7 @@ fn reason(reason: &v1::Reason) -> String {
     let source = |modality| words::any_modality(modality, &reason.sensor_kind);
     let why = match &reason.reason {
         Some(Why::ScoreReached(score)) => format!(
-            "{} reached {} dB (threshold {} dB)",
+            "{} reached {} points (threshold {} points)",
             words::any_family(score.family, &reason.custom_family),
             decibans(i64::from(score.score_milli_decibans)),
             decibans(i64::from(score.threshold_milli_decibans))

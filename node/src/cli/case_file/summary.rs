@@ -97,7 +97,7 @@ fn score(family: &v1::FamilyExplanation) -> String {
     sources.sort_by_key(|one| Reverse(one.adds_milli_decibans));
     let sources = sources
         .iter()
-        .map(|one| format!("; {} {} dB", source(one), signed(one.adds_milli_decibans)));
+        .map(|one| format!("; {} {} points", source(one), signed(one.adds_milli_decibans)));
     format!(
         "{}: {}{}",
         why::threat_words(family),

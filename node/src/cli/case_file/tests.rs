@@ -170,8 +170,8 @@ document   wco-dm/3.6, reference LRN1, sha256 aaaa
 Why
   Held for an officer's review: the weighbridge says nothing.
 
-  How nuclear material comes to about 1 in 810 (10 dB more means ten times as likely):
-  SOURCE                 DB  WHAT IT SAW
+  How nuclear material comes to about 1 in 810 (10 points more means ten times as likely):
+  SOURCE             POINTS  WHAT IT SAW
   prior             -30.000  how common it is among containers
   manifest            0.000  noticed nothing unusual
   lane-9-radiation  +15.000  saw only in part
@@ -205,7 +205,7 @@ Findings about the evidence
   #  FINDING             MEANING                                             DETAIL    FIELD     FROM SAMPLE
   0  OCCUPANCY_UNUSABLE  The occupancy flag never changes and says nothing.  always 1  Occupied            0
 
-Scores in dB: the sum of what each source adds
+Scores in points: the sum of what each source adds
                      nuclear  undeclared
   prior              -30.000     -30.000
   manifest             0.000      +1.500
@@ -215,8 +215,8 @@ Scores in dB: the sum of what each source adds
   exam threshold       0.000       0.000
   probability       0.1234 %    0.1234 %
 
-Conclusion
-  tier      review
+Recommendation
+  result    review
   reasons   review: required weighbridge evidence is missing
   based on  readings up to sample 133; later ones changed nothing
   evidence  # 0
@@ -243,7 +243,7 @@ fn a_sum_that_does_not_add_up_or_is_not_the_concluded_one_is_found() {
         check_sums(&inspection),
         [
             "the sum of nuclear does not add up",
-            "the score of undeclared is not the one that the conclusion is based on"
+            "the score of undeclared is not the one that the recommendation is based on"
         ]
     );
     assert!(sums(&inspection, Layout::unbounded()).contains("DOES NOT ADD UP"));

@@ -19,7 +19,7 @@ pub(super) fn text(inspection: &v1::Inspection, layout: Layout) -> String {
     let mut parts = vec![sentence + "\n"];
     if let Some(family) = leading_family(inspection) {
         let title = format!(
-            "How {} comes to {} (10 dB more means ten times as likely):",
+            "How {} comes to {} (10 points more means ten times as likely):",
             threat_words(family),
             chance(family.probability_ppm),
         );
@@ -84,7 +84,7 @@ pub(super) fn leading_family(inspection: &v1::Inspection) -> Option<&v1::FamilyE
 fn ladder(family: &v1::FamilyExplanation, sources: &[v1::SourceView], layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 3] = [
         Column::key("SOURCE"),
-        Column::key("DB").number(),
+        Column::key("POINTS").number(),
         Column::key("WHAT IT SAW").prose(),
     ];
     let line = |source: &str, amount: String, says: String| vec![source.to_owned(), amount, says];

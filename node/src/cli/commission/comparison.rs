@@ -30,7 +30,7 @@ pub(super) fn headline(report: &Report) -> Vec<Row> {
     let mut rows =
         Vec::from_iter(found.map(|rate| Row::new("projected threats found in laden containers", rate, before)));
     let held = format!(
-        "honest containers held ({} requested)",
+        "compliant containers held ({} requested)",
         percent(report.hold_rate_requested)
     );
     rows.push(Row::new(held, report.hold_rate, base.map(|base| base.hold_rate)));
@@ -61,8 +61,8 @@ pub(super) fn by_load(report: &Report) -> Vec<Row> {
             let name = format!("{}: {what}", load.load);
             rows.extend(select(load).map(|rate| Row::new(name, rate, before.and_then(select))));
         };
-        add("honest, held as suspect", |one| Some(one.honest.found));
-        add("honest, held for no clear view", |one| Some(one.honest.not_seen));
+        add("compliant, held as suspect", |one| Some(one.honest.found));
+        add("compliant, held for no clear view", |one| Some(one.honest.not_seen));
         add("threats found", |one| Some(one.threats?.found));
         add("threats held for no clear view", |one| Some(one.threats?.not_seen));
     }

@@ -249,9 +249,9 @@ fn refusal(error: CommissionError) -> Failure {
                 listed.map(|cause| format!("{} held for: {}, such as {}", cause.count, cause.reason, cause.example));
             let advice = match reached.share.value > requested {
                 true => {
-                    "label containers that are not honest, or correct their declarations; thresholds never release these holds"
+                    "label containers that are not compliant, or correct their declarations; thresholds never release these holds"
                 }
-                false => "fewer honest containers have any evidence against them",
+                false => "fewer compliant containers have any evidence against them",
             };
             let instead = format!(
                 "to accept this rate: --hold-rate {}",

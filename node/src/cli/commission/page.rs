@@ -66,7 +66,7 @@ fn tiles(report: &Report) -> Markup {
         report
             .portal
             .as_ref()
-            .map(|portal| Row::new("honest portal passes held", portal.held, None)),
+            .map(|portal| Row::new("compliant portal passes held", portal.held, None)),
     );
     html! {
         .tiles {
@@ -127,13 +127,13 @@ fn detection(report: &Report) -> Markup {
         }
         @if !report.shapes.is_empty() {
             h2 { "Projected threats" }
-            p { "Synthetic objects were multiplied into honest scans. Training used other shapes than these. These rates include empty containers and holds for no clear view." }
+            p { "Synthetic objects were multiplied into compliant scans. Training used other shapes than these. These rates include empty containers and holds for no clear view." }
             .beside { (curves(&report.shapes, report.hold_rate_requested)) (curve_rates("Shape", &report.shapes)) }
         }
         h2 { "Recorded containers" }
         .beside {
             div {
-                h3 { "Why honest containers are held" }
+                h3 { "Why compliant containers are held" }
                 @if report.hold_reasons.is_empty() { p { "None was held." } } @else {
                     table {
                         tr { th { "Reason" } th { "Count" } th { "Example" } }
@@ -167,7 +167,7 @@ fn external(algorithm: &External, requested: f64) -> Markup {
                 (curve_rates("Detector", &algorithm.curves))
                 table {
                     tr { th { "Score" } th { "Weight" } }
-                    @for (score, weight) in &algorithm.calibration { tr { td { (score) } td { (format!("{weight:+.1} dB")) } } }
+                    @for (score, weight) in &algorithm.calibration { tr { td { (score) } td { (format!("{weight:+.1} points")) } } }
                 }
             }
         }
@@ -202,7 +202,7 @@ fn scans(examples: &[Example]) -> Markup {
 
 fn goods_match(goods: &GoodsMatch) -> Markup {
     let rows = [
-        ("Honest scans that could be checked", goods.checked),
+        ("Compliant scans that could be checked", goods.checked),
         ("Of those, doubted (false positives)", goods.false_positives),
         ("Swapped headings noticed", goods.swaps_noticed),
         ("Swapped headings held by the policy", goods.swaps_held),
@@ -211,7 +211,7 @@ fn goods_match(goods: &GoodsMatch) -> Markup {
         h2 { "Does the image match the declared goods?" }
         .beside {
             p {
-                "Honest scans were judged again with another HS heading declared. The model checks only the headings that it "
+                "Compliant scans were judged again with another HS heading declared. The model checks only the headings that it "
                 "has seen in several shipments: " (goods.headings.join(", ")) "."
             }
             (rates("Measure", rows.iter().filter_map(|(name, rate)| Some((*name, (*rate)?)))))
@@ -259,7 +259,7 @@ fn radiation(portal: &Portal) -> Markup {
                         }
                     }
                 }
-                @if !portal.by_portal.is_empty() { (named("Honest passes held, by portal", &portal.by_portal)) }
+                @if !portal.by_portal.is_empty() { (named("Compliant passes held, by portal", &portal.by_portal)) }
             }
         }
     }
@@ -273,7 +273,7 @@ fn more_data(report: &Report) -> Markup {
         .beside {
             @if !more.intervals.is_empty() {
                 table {
-                    tr { th { "Honest shipments" } th { "Interval of a " (percent(report.hold_rate_requested)) " hold rate" } }
+                    tr { th { "Compliant shipments" } th { "Interval of a " (percent(report.hold_rate_requested)) " hold rate" } }
                     @for one in &more.intervals { tr { td { (one.shipments) } td { (interval(one.low, one.high)) } } }
                 }
             }
@@ -292,7 +292,7 @@ fn policy(report: &Report) -> Markup {
                 p.note { "Seed " (report.seed) ". Digest " code { (report.policy_digest) } }
             }
             table {
-                tr { th { "Review / exam, dB above the prior" } th { "Base" } th { "Now" } }
+                tr { th { "Review / exam, points above the prior" } th { "Base" } th { "Now" } }
                 @for one in &report.thresholds { tr { td { (one.family) } td { (pair(one.before)) } td { (pair(one.after)) } } }
             }
         }
@@ -341,7 +341,7 @@ fn curves(curves: &[Curve], requested: f64) -> Markup {
     };
     let ticks = [0, 1, 5, 10, 25, 50, 100].map(|percent| ((f64::from(percent) / 100.0).sqrt(), format!("{percent} %")));
     let chart = Chart {
-        across: "honest containers held",
+        across: "compliant containers held",
         up: "projected threats held",
         ticks: ticks.to_vec(),
         marker: Some((requested.sqrt(), "requested")),

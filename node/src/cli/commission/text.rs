@@ -23,7 +23,7 @@ pub(super) fn summary(report: &Report, to: &Path, layout: Layout) -> String {
     ];
     let model = report.image_model.as_ref().map_or("not trained".to_owned(), |model| {
         format!(
-            "trained on {} honest scans, {} real finds and {} suspicious scans",
+            "trained on {} compliant scans, {} real finds and {} suspicious scans",
             model.scans, model.finds, model.suspicious
         )
     });
@@ -120,7 +120,7 @@ fn other_rates(report: &Report) -> Vec<(String, Rate)> {
         );
     }
     if let Some(portal) = &report.portal {
-        rates.push(("honest portal passes held".to_owned(), portal.held));
+        rates.push(("compliant portal passes held".to_owned(), portal.held));
         let doubled = portal.injected.iter().filter(|one| one.strength == 1.0);
         rates.extend(doubled.map(|one| {
             (
@@ -135,7 +135,7 @@ fn other_rates(report: &Report) -> Vec<(String, Rate)> {
 /// What was read, in a line.
 pub(super) fn data(data: &Data) -> String {
     let counts = [
-        (data.honest_passes, "honest portal passes"),
+        (data.honest_passes, "compliant portal passes"),
         (data.declared, "declarations"),
         (data.finds, "containers labelled with a find or source"),
         (data.read_as_suspicious, "scans read as suspicious"),
@@ -145,7 +145,7 @@ pub(super) fn data(data: &Data) -> String {
         (data.unused.len(), "unused files"),
     ];
     let counts = counts.into_iter().filter(|(count, _)| *count > 0);
-    let scans = format!("{} honest scans of {} shipments", data.honest_scans, data.shipments);
+    let scans = format!("{} compliant scans of {} shipments", data.honest_scans, data.shipments);
     counts.fold(scans, |line, (count, what)| format!("{line}, {count} {what}"))
 }
 

@@ -54,13 +54,13 @@ fn text(lanes: &[v1::Lane], layout: Layout) -> String {
             (false, false) => "closed",
             (false, true) => "closed, observe-only",
         };
-        let devices = definition.devices.iter().map(|one| device(one, lane));
-        let devices = devices.chain(lane.scanners.iter().map(scanner));
+        let devices = definition.devices.iter().map(|one| device(one, lane, layout));
+        let devices = devices.chain(lane.scanners.iter().map(|one| scanner(one, layout)));
         vec![
             format!("lane-{}", definition.lane),
             match lane.adrift.is_empty() && lane.scanners.iter().all(|one| !one.drifting) {
                 true => state.to_owned(),
-                false => format!("{state}, ADRIFT"),
+                false => format!("{state}, {}", drift_label(layout)),
             },
             inspection(lane.current_inspection),
             inspection(lane.next_inspection),
@@ -75,8 +75,13 @@ fn text(lanes: &[v1::Lane], layout: Layout) -> String {
     layout.table(&COLUMNS, rows.collect())
 }
 
+/// CSV keeps the released value, because scripts match it.
+fn drift_label(layout: Layout) -> &'static str {
+    if layout.is_csv() { "ADRIFT" } else { "DRIFTING" }
+}
+
 /// What a device is, in a word, and whether it is adrift or not there.
-fn device(device: &v1::Device, lane: &v1::Lane) -> String {
+fn device(device: &v1::Device, lane: &v1::Lane, layout: Layout) -> String {
     let word = match &device.kind {
         Some(v1::device::Kind::Sensor(modality)) => words::modality(*modality),
         Some(v1::device::Kind::SensorKind(name)) => name.clone(),
@@ -85,16 +90,16 @@ fn device(device: &v1::Device, lane: &v1::Lane) -> String {
     };
     match (lane.absent.contains(&device.id), lane.adrift.contains(&device.id)) {
         (true, _) => format!("{word} ABSENT"),
-        (_, true) => format!("{word} ADRIFT"),
+        (_, true) => format!("{word} {}", drift_label(layout)),
         _ => word,
     }
 }
 
 /// An installed scanner with its sensors, and its fault if it has one.
-fn scanner(scanner: &v1::LaneScanner) -> String {
+fn scanner(scanner: &v1::LaneScanner, layout: Layout) -> String {
     let sensors = Vec::from_iter(scanner.sensors.iter().map(|sensor| words::modality(*sensor)));
     let sensors = (!sensors.is_empty()).then(|| format!("({})", sensors.join(" and ")));
-    let fault = fault_word(scanner.state()).or(scanner.drifting.then_some("adrift"));
+    let fault = fault_word(scanner.state()).or(scanner.drifting.then_some(drift_label(layout)));
     let parts = [Some(scanner.name.clone()), sensors, fault.map(str::to_uppercase)];
     Vec::from_iter(parts.into_iter().flatten()).join(" ")
 }
@@ -148,9 +153,9 @@ mod tests {
             },
         ];
         let expected = "\
-LANE    STATE         SCANNING  NEXT  QUEUED  NODE    TERMINAL  TAKES      EPOCH  DEVICES
-lane-1  open, ADRIFT  insp-41   -          3  node-2  T1        scheduled     17  controller, radiation ADRIFT
-lane-9  closed        -         -          0  -       T1        any            0  north (radiation) NO GATEWAY";
+LANE    STATE           SCANNING  NEXT  QUEUED  NODE    TERMINAL  TAKES      EPOCH  DEVICES
+lane-1  open, DRIFTING  insp-41   -          3  node-2  T1        scheduled     17  controller, radiation DRIFTING
+lane-9  closed          -         -          0  -       T1        any            0  north (radiation) NO GATEWAY";
         assert_eq!(text(&lanes, Layout::unbounded()), expected);
     }
 }

@@ -107,7 +107,7 @@ fn second_looks(looks: &Value, layout: Layout) -> String {
     let facts = layout.facts(&[
         ("rescanned", figure(&looks["share"], percent)),
         ("threats released without", figure(&looks["missed_without"], percent)),
-        ("innocent held without", figure(&looks["needless_without"], percent)),
+        ("compliant held without", figure(&looks["needless_without"], percent)),
     ]);
     let rows = looks["by_share"].as_array().into_iter().flatten().map(|one| {
         vec![
@@ -117,7 +117,7 @@ fn second_looks(looks: &Value, layout: Layout) -> String {
         ]
     });
     let curve = layout.table(&COLUMNS, rows.collect());
-    format!("{facts}\n\nWith as many innocent containers held as by this policy:\n{curve}")
+    format!("{facts}\n\nWith as many compliant containers held as by this policy:\n{curve}")
 }
 
 fn fusion_text(report: &Value, layout: Layout) -> String {
@@ -151,8 +151,8 @@ fn rates(policies: &[(&str, &Value)], layout: Layout) -> String {
     let shares = [
         ("threats released", "missed"),
         ("  as claimed", "claimed_missed"),
-        ("innocent, reviewed", "needless_review"),
-        ("innocent, examined", "needless_exam"),
+        ("compliant, reviewed", "needless_review"),
+        ("compliant, examined", "needless_exam"),
         ("  both, as claimed", "claimed_needless"),
         ("  not visible to sensors", "unseen"),
         ("threats among held ones", "ppv"),

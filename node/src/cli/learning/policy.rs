@@ -191,7 +191,7 @@ fn summary_text(summary: &OutcomesSummary, layout: Layout) -> String {
             format!("{}, {} of them picked at random", summary.containers, summary.random),
         ),
         (
-            "innocent",
+            "compliant",
             format!(
                 "{}, as good as {:.0} equally likely ones",
                 summary.innocent, summary.innocent_effective

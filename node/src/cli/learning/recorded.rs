@@ -147,7 +147,7 @@ fn name(group: &Group) -> String {
 }
 
 fn measures(group: &Group) -> Vec<(String, Rate)> {
-    let of_honest = [("false alarms", &group.alarms), ("honest held", &group.held)];
+    let of_honest = [("false alarms", &group.alarms), ("compliant held", &group.held)];
     let of_honest = of_honest
         .into_iter()
         .filter_map(|(name, rates)| Some((name.to_owned(), *rates.get(HONEST)?)));

@@ -59,7 +59,7 @@ fn text(report: &SensorsReport, layout: Layout) -> String {
         Column::key("LEFT OUT"),
         Column::key("NARCOTICS HELD"),
         Column::main("BY SEED"),
-        Column::key("INNOCENT HELD"),
+        Column::key("COMPLIANT HELD"),
         Column::main("FOUND AT 5 %"),
     ];
     let rate = |rate: Estimate| figure(&json!(rate), |share| format!("{:.1} %", 100.0 * share));
@@ -84,7 +84,7 @@ fn text(report: &SensorsReport, layout: Layout) -> String {
     let check = layout.section("NQR alarms for one unloaded package of each held container", |layout| {
         layout.facts(&[
             ("with narcotics", rate(report.nqr_check_confirms)),
-            ("innocent", rate(report.nqr_check_false_alarms)),
+            ("compliant", rate(report.nqr_check_false_alarms)),
         ])
     });
     format!("{facts}\n{lanes}{check}")

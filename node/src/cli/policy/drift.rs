@@ -67,7 +67,7 @@ fn text(charts: &v1::ListChartsResponse, layout: Layout) -> String {
             chart.chart.clone(),
             alarm.map_or_else(
                 || if chart.seen == 0 { "no data" } else { "steady" }.to_owned(),
-                |alarm| format!("ADRIFT: {}", words::trend(alarm.trend)),
+                |alarm| format!("DRIFTING: {}", words::trend(alarm.trend)),
             ),
             share(chart.rises_micro_nats),
             share(chart.falls_micro_nats),
@@ -115,9 +115,9 @@ mod tests {
             read_point: None,
         };
         let expected = "\
-CHART                STATE          RISING  FALLING  SINCE                 AT LEAST  OBSERVED  LANE    ENTRY
-device:l1-radiation  ADRIFT: falls     0 %    100 %  2026-03-01 12:00:00Z  review        2411  lane-1     90
-share:held           steady           25 %      0 %  -                     -             5000  -           -";
+CHART                STATE            RISING  FALLING  SINCE                 AT LEAST  OBSERVED  LANE    ENTRY
+device:l1-radiation  DRIFTING: falls     0 %    100 %  2026-03-01 12:00:00Z  review        2411  lane-1     90
+share:held           steady             25 %      0 %  -                     -             5000  -           -";
         assert_eq!(text(&charts, Layout::unbounded()), expected);
         let nothing = text(&v1::ListChartsResponse::default(), Layout::unbounded());
         assert!(nothing.contains("no drift monitoring"), "{nothing}");

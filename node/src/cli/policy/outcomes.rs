@@ -169,7 +169,7 @@ fn built_in_finds(outcome: &v1::ExaminationOutcome) -> Vec<String> {
 fn join(mut line: Map<String, Value>, inspection: &v1::Inspection) -> Result<Value, String> {
     let Some(conclusion) = &inspection.conclusion else {
         return Err(format!(
-            "insp-{} has no conclusion yet, so its evidence is not complete",
+            "insp-{} has no recommendation yet, so its evidence is not complete",
             inspection.number
         ));
     };
@@ -311,6 +311,6 @@ mod tests {
             conclusion: None,
             ..inspected()
         };
-        assert!(join(Map::new(), &unfinished).unwrap_err().contains("no conclusion"));
+        assert!(join(Map::new(), &unfinished).unwrap_err().contains("no recommendation"));
     }
 }

@@ -92,7 +92,7 @@ pub(in crate::cli) fn text_of(policy: &Policy, digest: &str, known: &[(&str, Str
         (
             "scans stop early",
             format!(
-                "after {} samples or more, once radiation and imaging are complete and each score is {} dB below review or {} dB above exam",
+                "after {} samples or more, once radiation and imaging are complete and each score is {} points below review or {} points above exam",
                 stopping.least_samples,
                 thousandths(stopping.release_margin),
                 thousandths(stopping.exam_margin)
@@ -117,7 +117,7 @@ pub(in crate::cli) fn text_of(policy: &Policy, digest: &str, known: &[(&str, Str
     let models = models.collect::<Vec<_>>().join("\n");
     let again = policy.look_again.map(|again| {
         format!(
-            "by {} where {} could not see, or from odds of {} dB; after a rescan, the review threshold is {} dB lower. After {} s the first scan decides",
+            "by {} where {} could not see, or from odds of {} points; after a rescan, the review threshold is {} points lower. After {} s the first scan decides",
             again.with,
             again.makes_up_for,
             thousandths(again.from),
@@ -131,7 +131,7 @@ pub(in crate::cli) fn text_of(policy: &Policy, digest: &str, known: &[(&str, Str
         layout.section("Selection", |layout| selection(policy, layout)),
         layout.section("Images that analysts read", |layout| image_review(policy, layout)),
         layout.section("When reports differ", |layout| differences(policy, layout)),
-        layout.section("Thresholds in dB of posterior odds", |layout| {
+        layout.section("Thresholds in points of posterior odds", |layout| {
             thresholds(policy, layout)
         }),
         layout.section("Share of each source's weight that counts", |layout| {
@@ -187,7 +187,7 @@ fn image_review(policy: &Policy, layout: Layout) -> String {
     };
     let score = section
         .score_from
-        .map(|score| format!("from {} dB", thousandths(score)));
+        .map(|score| format!("from {} points", thousandths(score)));
     layout.facts(&[
         ("share of all", percent(section.share_ppm)),
         ("by score", score.unwrap_or_default()),
@@ -215,7 +215,7 @@ fn selection(policy: &Policy, layout: Layout) -> String {
         return String::new();
     };
     let from = |risk: Option<i32>| {
-        let risk = risk.map(|risk| format!("from {} dB above the base rate", thousandths(risk)));
+        let risk = risk.map(|risk| format!("from {} points above the base rate", thousandths(risk)));
         risk.unwrap_or_default()
     };
     let passive: Vec<String> = section.passive.iter().map(ToString::to_string).collect();
@@ -262,7 +262,7 @@ fn sensor_kinds(policy: &Policy, layout: Layout) -> String {
         };
         let families: Vec<&str> = kind.families.iter().map(ThreatFamily::name).collect();
         let points = kind.calibration.iter();
-        let points = points.map(|point| format!("{} is {} dB", point.score, thousandths(point.weight)));
+        let points = points.map(|point| format!("{} is {} points", point.score, thousandths(point.weight)));
         layout.paragraph(&format!(
             "{}: {source}, for {}. Calibration: {}",
             kind.name,
@@ -286,7 +286,7 @@ fn shares(policy: &Policy, layout: Layout) -> String {
 fn watched(policy: &Policy, layout: Layout) -> String {
     const COLUMNS: [Column<'_>; 4] = [
         Column::key("MODALITY"),
-        Column::key("MEAN WEIGHT, DB").number(),
+        Column::key("MEAN WEIGHT, POINTS").number(),
         Column::key("DEVIATION").number(),
         Column::main("COUNTED FROM, TO"),
     ];

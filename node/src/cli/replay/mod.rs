@@ -294,7 +294,7 @@ async fn open_case(cluster: &Cluster, equipment: &EquipmentId) -> Result<v1::Ins
         return Ok(case);
     }
     let what = format!(
-        "{equipment} already has a conclusion (stage: {})",
+        "{equipment} already has a recommendation (stage: {})",
         words::stage(case.stage)
     );
     Err(Failure::new(Exit::Precondition, what)
@@ -423,7 +423,7 @@ fn text(played: &[Played], case: &v1::Inspection, layout: Layout) -> String {
         ("refused", refused.collect::<Vec<_>>().join("; ")),
         ("why", why.unwrap_or_default()),
     ]);
-    let conclusion = layout.section("Conclusion", |layout| case_file::conclusion(case, layout));
+    let conclusion = layout.section("Recommendation", |layout| case_file::conclusion(case, layout));
     let scans = layout.section("Scans", |layout| case_file::scans::text(case, &[], layout));
     format!(
         "{facts}\n{conclusion}{scans}\nMore: portcullis inspection show {}",

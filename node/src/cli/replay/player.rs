@@ -253,7 +253,7 @@ impl Player<'_> {
                     let waits_for = match pass {
                         Pass::Waiting => "the lane did not start the pass",
                         Pass::Running { .. } | Pass::Ending { .. } => "the lane did not accept samples",
-                        Pass::Ended => "the pass ended without a conclusion",
+                        Pass::Ended => "the pass ended without a recommendation",
                     };
                     return Err(self.gave_up(waits_for));
                 }

@@ -128,7 +128,7 @@ fn selection_facts(selection: &v1::SelectionRecord) -> Vec<(&'static str, String
             ),
         };
         let risk = format!(
-            "{:+.1} dB against the base rate",
+            "{:+.1} points against the base rate",
             f64::from(selection.risk_mdb) / 1000.0
         );
         facts.extend([("Risk", risk), ("Trader history", history)]);

@@ -87,7 +87,7 @@ pub enum OutcomesError {
     },
     /// Innocent containers stand for so different numbers that they know too little.
     #[error(
-        "{file}: the effective sample size of the innocent containers is {effective}, but at least {RANDOM_MIN} \
+        "{file}: the effective sample size of the compliant containers is {effective}, but at least {RANDOM_MIN} \
          are needed; sample more containers at random, or with a higher probability"
     )]
     Uneven {
