@@ -23,8 +23,10 @@ pub(super) fn summary(report: &Report, to: &Path, layout: Layout) -> String {
     ];
     let model = report.image_model.as_ref().map_or("not trained".to_owned(), |model| {
         format!(
-            "trained on {} compliant scans, {} real finds and {} suspicious scans",
-            model.scans, model.finds, model.suspicious
+            "trained on {} compliant scans, {} and {}",
+            model.scans,
+            quantity(model.finds, "real find", "real finds"),
+            quantity(model.suspicious, "suspicious scan", "suspicious scans")
         )
     });
     let base = report
@@ -135,20 +137,61 @@ fn other_rates(report: &Report) -> Vec<(String, Rate)> {
 /// What was read, in a line.
 pub(super) fn data(data: &Data) -> String {
     let counts = [
-        (data.honest_passes, "compliant portal passes"),
-        (data.declared, "declarations"),
-        (data.finds, "containers labelled with a find or source"),
-        (data.read_as_suspicious, "scans read as suspicious"),
-        (data.read_as_unreadable, "scans read as unreadable"),
-        (data.duplicates.len(), "duplicates"),
-        (data.unreadable.len(), "unreadable files"),
-        (data.unused.len(), "unused files"),
+        (data.honest_passes, "compliant portal pass", "compliant portal passes"),
+        (data.declared, "declaration", "declarations"),
+        (
+            data.finds,
+            "container labelled with a find or source",
+            "containers labelled with a find or source",
+        ),
+        (
+            data.read_as_suspicious,
+            "scan read as suspicious",
+            "scans read as suspicious",
+        ),
+        (
+            data.read_as_unreadable,
+            "scan read as unreadable",
+            "scans read as unreadable",
+        ),
+        (data.duplicates.len(), "duplicate", "duplicates"),
+        (data.unreadable.len(), "unreadable file", "unreadable files"),
+        (data.unused.len(), "unused file", "unused files"),
     ];
-    let counts = counts.into_iter().filter(|(count, _)| *count > 0);
-    let scans = format!("{} compliant scans of {} shipments", data.honest_scans, data.shipments);
-    counts.fold(scans, |line, (count, what)| format!("{line}, {count} {what}"))
+    let counts = counts.into_iter().filter(|(count, ..)| *count > 0);
+    let scans = format!(
+        "{} of {}",
+        quantity(data.honest_scans, "compliant scan", "compliant scans"),
+        quantity(data.shipments, "shipment", "shipments")
+    );
+    counts.fold(scans, |line, (count, singular, plural)| {
+        format!("{line}, {}", quantity(count, singular, plural))
+    })
+}
+
+fn quantity(count: usize, singular: &str, plural: &str) -> String {
+    format!("{count} {}", if count == 1 { singular } else { plural })
 }
 
 pub(super) fn interval(low: f64, high: f64) -> String {
     format!("{} to {}", percent(low).trim_end_matches(" %"), percent(high))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_count_of_one_is_singular() {
+        let counts = Data {
+            honest_scans: 2,
+            shipments: 1,
+            finds: 1,
+            ..Data::default()
+        };
+        assert_eq!(
+            data(&counts),
+            "2 compliant scans of 1 shipment, 1 container labelled with a find or source"
+        );
+    }
 }
