@@ -87,7 +87,7 @@ def read_export(folder: Path) -> Dataset:
                 if entry["label"] != Label.HONEST.value:
                     doubted[scan.fingerprint()] = entry["file"]
                 elif other := doubted.get(scan.fingerprint()):
-                    raise InputError(f"its image is also that of {other}, which is not honest")
+                    raise InputError(f"its image is also that of {other}, which is not compliant")
                 samples += samples_of(scan, entry)
             except InputError as error:
                 skipped.append(f"{entry['file']}: {error}")
@@ -101,7 +101,7 @@ def read_export(folder: Path) -> Dataset:
 
 def samples_of(scan: Scan, entry: dict[str, Any]) -> list[Sample]:
     if entry["label"] is None:
-        raise InputError(f"its class is {entry['class']}, so it is neither honest nor known to show an object")
+        raise InputError(f"its class is {entry['class']}, so it is neither compliant nor known to show an object")
     label = Label(entry["label"])
     if not scan.containers:
         raise InputError("no container was located")
@@ -139,7 +139,7 @@ def split(samples: list[Sample]) -> list[list[Sample]]:
         laden, reefer = any(one.laden for one in honest), any(one.reefer_unit for one in honest)
         strata["laden" if laden else "reefer" if reefer else "empty" if honest else "marked"].append(shipment)
     if (count := len(shipments) - len(strata["marked"])) < SHIPMENTS_MIN:
-        raise InputError(f"the usable honest scans are of {count} shipments; supply at least {SHIPMENTS_MIN}")
+        raise InputError(f"the usable compliant scans are of {count} shipments; supply at least {SHIPMENTS_MIN}")
     folds: list[list[Sample]] = [[] for _ in range(FOLDS)]
     for stratum in strata.values():
         for position, shipment in enumerate(stratum):

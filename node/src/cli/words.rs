@@ -139,6 +139,11 @@ pub(super) fn cause(cause: Option<&v1::StopCause>) -> String {
     }
 }
 
+/// Marks a drifting source in a listing. CSV keeps the released value, because scripts match it.
+pub(super) fn drift_label(layout: crate::layout::Layout) -> &'static str {
+    if layout.is_csv() { "ADRIFT" } else { "DRIFTING" }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

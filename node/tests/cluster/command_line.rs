@@ -101,6 +101,9 @@ async fn guessed_commands_do_what_they_say() {
     })
     .await;
     assert_eq!(csv("search bananas").await[0]["goods"], "'=1+1,\"bananas\"");
+    for line in ["ls", "search bananas"] {
+        assert!(csv(line).await[0].contains_key("tier"), "{line}");
+    }
     assert!(csv("search coffee").await.is_empty());
     assert_eq!(run("search bananas --origin Ecuador").await.code, Some(1));
     let short = run("case BOX -o table").await.stdout;

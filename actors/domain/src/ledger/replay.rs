@@ -331,12 +331,12 @@ fn refused(refusal: Refusal) -> String {
         }
         (RefusalReason::VerdictDiffers, _) => {
             format!(
-                "its tier, scores or reasons do not follow from the evidence: {}",
+                "its recommendation, scores or reasons do not follow from the evidence: {}",
                 refusal.detail
             )
         }
         (RefusalReason::DriftChanged, _) => {
-            "its verdict ignores a drift alarm, or names one that was not raised".to_owned()
+            "its recommendation ignores a drift alarm, or names one that was not raised".to_owned()
         }
         _ => format!("the rules refuse it: {}", refusal.detail),
     }

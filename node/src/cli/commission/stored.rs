@@ -118,7 +118,7 @@ pub(in crate::cli) async fn fetch(
     }
     if undecided > 0 {
         remark(format!(
-            "{undecided} containers still await a decision and are presumed compliant, even if one is a threat or an \
+            "Containers that still await a decision ({undecided}) are presumed compliant, even if one is a threat or an \
              exercise. To leave them out, choose a period whose cases are closed with --until."
         ));
     }

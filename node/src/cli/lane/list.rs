@@ -60,7 +60,7 @@ fn text(lanes: &[v1::Lane], layout: Layout) -> String {
             format!("lane-{}", definition.lane),
             match lane.adrift.is_empty() && lane.scanners.iter().all(|one| !one.drifting) {
                 true => state.to_owned(),
-                false => format!("{state}, {}", drift_label(layout)),
+                false => format!("{state}, {}", words::drift_label(layout)),
             },
             inspection(lane.current_inspection),
             inspection(lane.next_inspection),
@@ -75,11 +75,6 @@ fn text(lanes: &[v1::Lane], layout: Layout) -> String {
     layout.table(&COLUMNS, rows.collect())
 }
 
-/// CSV keeps the released value, because scripts match it.
-fn drift_label(layout: Layout) -> &'static str {
-    if layout.is_csv() { "ADRIFT" } else { "DRIFTING" }
-}
-
 /// What a device is, in a word, and whether it is adrift or not there.
 fn device(device: &v1::Device, lane: &v1::Lane, layout: Layout) -> String {
     let word = match &device.kind {
@@ -90,7 +85,7 @@ fn device(device: &v1::Device, lane: &v1::Lane, layout: Layout) -> String {
     };
     match (lane.absent.contains(&device.id), lane.adrift.contains(&device.id)) {
         (true, _) => format!("{word} ABSENT"),
-        (_, true) => format!("{word} {}", drift_label(layout)),
+        (_, true) => format!("{word} {}", words::drift_label(layout)),
         _ => word,
     }
 }
@@ -99,7 +94,7 @@ fn device(device: &v1::Device, lane: &v1::Lane, layout: Layout) -> String {
 fn scanner(scanner: &v1::LaneScanner, layout: Layout) -> String {
     let sensors = Vec::from_iter(scanner.sensors.iter().map(|sensor| words::modality(*sensor)));
     let sensors = (!sensors.is_empty()).then(|| format!("({})", sensors.join(" and ")));
-    let fault = fault_word(scanner.state()).or(scanner.drifting.then_some(drift_label(layout)));
+    let fault = fault_word(scanner.state()).or(scanner.drifting.then_some(words::drift_label(layout)));
     let parts = [Some(scanner.name.clone()), sensors, fault.map(str::to_uppercase)];
     Vec::from_iter(parts.into_iter().flatten()).join(" ")
 }

@@ -67,7 +67,7 @@ fn text(charts: &v1::ListChartsResponse, layout: Layout) -> String {
             chart.chart.clone(),
             alarm.map_or_else(
                 || if chart.seen == 0 { "no data" } else { "steady" }.to_owned(),
-                |alarm| format!("DRIFTING: {}", words::trend(alarm.trend)),
+                |alarm| format!("{}: {}", words::drift_label(layout), words::trend(alarm.trend)),
             ),
             share(chart.rises_micro_nats),
             share(chart.falls_micro_nats),

@@ -170,7 +170,7 @@ impl Ledger {
         match derived == *verdict {
             true => Ok(()),
             false => Err(format!(
-                "its tier, scores or reasons do not follow from the evidence: the evidence gives {}, the log has {}",
+                "its recommendation, scores or reasons do not follow from the evidence: the evidence gives {}, the log has {}",
                 derived.tier, verdict.tier
             )),
         }
@@ -251,7 +251,7 @@ impl Ledger {
         });
         match derived.as_ref() == Some(event) {
             true => Ok(()),
-            false => Err("its verdict or release does not follow from the evidence".to_owned()),
+            false => Err("its recommendation or release does not follow from the evidence".to_owned()),
         }
     }
 }
