@@ -1,29 +1,29 @@
-//! The order in which the selector takes inspections.
+//! The selector's work queue, with a concurrency limit per class and delayed retries.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use portcullis_domain::id::InspectionNo;
 use tokio::time::Instant;
 
-/// The most inspections in progress in each of the two classes.
+/// Maximum number of inspections in progress per class.
 const IN_PROGRESS_MAX: usize = 128;
 
-/// Why an inspection is queued. Each class has its own places, so that neither can starve the other.
+/// The reason an inspection is queued. Each class has its own concurrency limit, so neither can starve the other.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Class {
-    /// It cannot go on until it is selected.
+    /// The inspection is blocked until it is selected.
     Awaiting,
     /// Reselection, or a retry.
     Recheck,
 }
 
-/// Each inspection is in progress at most once. One that is pushed meanwhile is queued again when it is done.
+/// An inspection is never processed twice concurrently. If pushed while in progress, it is requeued on completion.
 #[derive(Debug, Default)]
 pub(super) struct Queue {
-    /// By class.
+    /// Indexed by class.
     waiting: [BTreeSet<InspectionNo>; 2],
     counts: [usize; 2],
-    /// The class that it was taken in, and the one that it was pushed in since.
+    /// The class each inspection was taken from, and the class to requeue it in, if it has been pushed since.
     in_progress: BTreeMap<InspectionNo, (Class, Option<Class>)>,
     retries: BTreeSet<(Instant, InspectionNo)>,
     retry_of: BTreeMap<InspectionNo, Instant>,
@@ -40,7 +40,7 @@ impl Queue {
         }
     }
 
-    /// Queues an inspection at a later time, in place of an earlier retry.
+    /// Schedules a retry at `at`, replacing any pending retry of the inspection.
     pub(super) fn retry(&mut self, no: InspectionNo, at: Instant) {
         if let Some(earlier) = self.retry_of.insert(no, at) {
             self.retries.remove(&(earlier, no));
@@ -48,7 +48,7 @@ impl Queue {
         self.retries.insert((at, no));
     }
 
-    /// The next inspection for which there is a place. Call [`Self::done`] for it.
+    /// Returns the next inspection whose class is below its limit. Call [`Self::done`] after processing it.
     pub(super) fn take(&mut self, now: Instant) -> Option<InspectionNo> {
         while let Some(&(at, no)) = self.retries.first()
             && at <= now
@@ -77,7 +77,7 @@ impl Queue {
         }
     }
 
-    /// Whether [`Self::take`] has something without waiting for a retry.
+    /// Returns whether [`Self::take`] would return an inspection, ignoring scheduled retries.
     pub(super) fn is_ready(&self) -> bool {
         let mut classes = self.waiting.iter().zip(self.counts);
         classes.any(|(waiting, count)| !waiting.is_empty() && count < IN_PROGRESS_MAX)

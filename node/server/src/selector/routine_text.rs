@@ -1,4 +1,5 @@
-//! Screens the routine text of a document, such as a handling instruction, that is stored only if it has a hit.
+//! Screens a document's routine text, such as handling instructions. Such text is stored only if it has a watch-list
+//! hit.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -17,7 +18,7 @@ use crate::personal::PersonalData;
 /// The timeout for a watch list's index to load.
 const INDEX_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// The texts with a watch-list hit that is not dismissed. An unreadable list counts as a hit.
+/// Returns the texts that have an undismissed watch-list hit. An unreadable list counts as a hit.
 pub(crate) async fn routine_text_hits(
     lists: &Lists,
     personal: &PersonalData,

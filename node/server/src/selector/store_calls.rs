@@ -5,12 +5,12 @@ use std::time::Duration;
 use tokio::time::timeout;
 use tonic::Status;
 
-/// Shorter than the store's wait for a node that is up, so that a slow node does not look like a missing record.
+/// Shorter than the store's own timeout for a live node, so that a slow node is not mistaken for a missing record.
 const SELECTION_TIMEOUT: Duration = Duration::from_secs(8);
 /// For callers that treat a timeout like any other failure.
 const SHORT_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// The problems of one attempt at a selection.
+/// Store problems encountered during one selection attempt.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Problems {
     /// A call timed out, or the store is behind the log.
@@ -20,7 +20,7 @@ pub(super) struct Problems {
 }
 
 impl Problems {
-    /// Returns the result of a call, or records why there is none.
+    /// Returns the call's result, or records the timeout or failure and returns `None`.
     pub(super) async fn call<T>(&mut self, call: impl Future<Output = Result<T, Status>>) -> Option<T> {
         let result = timeout(SELECTION_TIMEOUT, call).await;
         self.slow |= result.is_err();

@@ -26,22 +26,24 @@ use super::queue::{Class, Queue};
 use super::{ListState, Selector, held_bills};
 use crate::tasks;
 
-/// The interval of retries, and of looking at the ledger while nothing is selective.
+/// The base retry interval, and the ledger polling interval while selection is inactive.
 const TICK: Duration = Duration::from_millis(250);
-/// The most selections in one proposal.
+/// Maximum number of selections per proposal.
 const BATCH: usize = 64;
-/// From this size on a batch is computed off the async threads: a proof takes a fraction of a millisecond.
+/// Batches of at least this size run in `block_in_place`, because each proof takes a fraction of a millisecond.
 const LONG_BATCH: usize = 8;
-/// A container that awaits selection goes to review if an attempt still fails that started this long after the first failure.
+/// Grace period after the first failure for a container awaiting selection. If an attempt started after this period
+/// also fails, the container goes to review.
 const AWAITING_GRACE: Duration = Duration::from_secs(5);
-/// The same for a reselection. It is longer because a short outage would otherwise send the whole yard to review.
+/// Grace period for a reselection. Longer, because a short outage would otherwise send the whole yard to review.
 const RECHECK_GRACE: Duration = Duration::from_secs(30);
-/// The interval of further attempts after that.
+/// Retry interval for a reselection after its grace period has expired.
 const OVERDUE_RETRY: Duration = Duration::from_secs(60);
-/// For this long after its import, containers go to their controls while a list is being indexed, in milliseconds.
+/// Period after a list's import during which containers may be selected for controls without waiting for the list's
+/// index.
 const NEW_LIST_MS: u64 = 5 * 60 * 1000;
 
-/// What selections depend on, apart from the inspection. After a change every open inspection is checked again.
+/// The selection inputs shared by all inspections. Any change triggers a recheck of every open inspection.
 #[derive(Default, PartialEq)]
 struct Criteria {
     policy: Option<Digest>,
@@ -49,7 +51,7 @@ struct Criteria {
     lists: Vec<ListVersion>,
 }
 
-/// One attempt at one inspection.
+/// One selection attempt for one inspection.
 struct Job {
     case: Arc<Inspection>,
     generation: u64,
@@ -60,20 +62,21 @@ struct Job {
 struct Worker<'a> {
     selector: &'a Selector,
     key: watch::Receiver<HeldKey>,
-    /// None before the first look at the ledger.
+    /// The last ledger command processed. `None` until the ledger is first read.
     cursor: Option<CommandNo>,
     selective: bool,
     criteria: Criteria,
-    /// Without those that are being built and have no previous version.
+    /// The watch lists in use. Excludes lists that are still being indexed and have no previous version.
     lists: Arc<[(ListVersion, ListState)]>,
-    /// Counts changes of the criteria, the states of the lists and the key. Inputs of an earlier generation are discarded.
+    /// Incremented when the criteria, a list's state or the key changes. Inputs from an earlier generation are
+    /// discarded.
     generation: u64,
     queue: Queue,
     /// The documents and the routing of each inspection that were screened against `lists`.
     screened: BTreeMap<InspectionNo, (Vec<PackedManifest>, Routing)>,
-    /// Since when the inputs of an inspection have been unreadable.
+    /// The time at which each inspection's inputs first became unreadable.
     failing: BTreeMap<InspectionNo, Instant>,
-    /// The inspections whose last attempt met a slow store, for the alarm.
+    /// Inspections whose last attempt was delayed by a slow store. Used to raise an alarm.
     delayed: watch::Sender<BTreeSet<InspectionNo>>,
     gathering: FuturesUnordered<BoxFuture<'a, Job>>,
     ready: Vec<Job>,
@@ -135,7 +138,8 @@ pub(super) async fn run(
 }
 
 impl Worker<'_> {
-    /// Queues the inspections that have changed, or all of them. `loaded`: a list, a partner or the key has changed its state.
+    /// Queues the changed inspections, or all inspections if the criteria changed or `inputs_changed` is set. That flag
+    /// means that the state of a list, a partner or the key has changed.
     fn follow(&mut self, ledger: &Ledger, loaded: bool) {
         if !loaded && self.cursor == Some(ledger.number()) {
             return;
@@ -184,7 +188,7 @@ impl Worker<'_> {
         }
     }
 
-    /// Starts gathering inputs for as many queued inspections as there are places.
+    /// Starts gathering inputs for queued inspections, up to the concurrency limit.
     fn dispatch(&mut self, ledger: &Ledger) {
         let started = Instant::now();
         let draws = ledger.policy().is_some_and(|(_, policy)| policy.selection.is_some());
@@ -222,7 +226,7 @@ impl Worker<'_> {
             let awaiting = ledger.awaits_selection(case);
             let with_history = draws && awaiting;
             let with_bills = has_held_bills && awaiting;
-            // No job may skip the partners: inputs that name none as unchecked say that all have responded.
+            // Partners must always be checked: an empty list of unchecked partners means that all of them responded.
             let partners = ledger.has_partners().then_some(&self.selector.partners);
             if lists.is_empty() && !with_history && !with_bills && partners.is_none() {
                 self.ready.push(job);
@@ -233,7 +237,7 @@ impl Worker<'_> {
                 if !lists.is_empty() || with_history {
                     job.gathered = gather(personal, &job.case, &lists, with_history).await;
                 }
-                // A bill that it notes outdates this job, so the selection comes after the hold.
+                // Recording a held bill makes this job stale, so the selection is committed after the hold.
                 if with_bills {
                     let problems = Box::pin(held_bills::note(selector, &job.case)).await;
                     job.gathered.problems.slow |= problems.slow;
@@ -268,10 +272,10 @@ impl Worker<'_> {
         }
     }
 
-    /// The command for a job. Without one the job is finished.
+    /// Builds the command for a job, or completes the job and returns `None` if there is nothing to propose.
     fn command(&mut self, ledger: &Ledger, job: Job) -> Option<(Job, ClusterCommand)> {
         let (case, no) = (&job.case, job.case.no);
-        // The change that outdated it has queued it again.
+        // The change that made the job stale has already requeued the inspection.
         if job.generation != self.generation || ledger.inspection(no).map(|now| now.version) != Some(case.version) {
             self.queue.done(no);
             return None;
@@ -285,7 +289,8 @@ impl Worker<'_> {
         } = job.gathered;
         self.set_delayed(no, problems.slow);
         let overdue = if problems.failed || lacks_history && !problems.slow {
-            // Neither attempt's own duration counts, so one pause cannot use up the grace period.
+            // Measured from the end of the first failed attempt to the start of this one, so a single stall cannot use
+            // up the grace period.
             let since = *self.failing.entry(no).or_insert_with(Instant::now);
             erased || job.started >= since + if awaiting { AWAITING_GRACE } else { RECHECK_GRACE }
         } else {
@@ -304,7 +309,7 @@ impl Worker<'_> {
         if let Some(input) = ledger.draw_input(case) {
             inputs.proof = self.key.borrow().as_ref().map(|(_, secret)| secret.prove(&input));
         }
-        // A release on documents waits for a list that has no index yet. Every inspection is queued again once it has.
+        // A release on documents must wait until every list is indexed. All inspections are requeued at that point.
         let releases = |event| {
             matches!(
                 event,
@@ -314,7 +319,7 @@ impl Worker<'_> {
                 }))
             )
         };
-        // So does every selection if the list has long been in force, as after a restart.
+        // If the unindexed list is not new, for example after a restart, every selection must wait.
         let lacks_old_list = || {
             let mut old = ledger
                 .watch_lists()
@@ -355,7 +360,7 @@ impl Worker<'_> {
         }
     }
 
-    /// The log has everything that this job found.
+    /// Completes a job whose results are all in the log.
     fn finish(&mut self, job: &Job) {
         if job.generation == self.generation && !self.lists.is_empty() && !job.gathered.problems.any() {
             let screened = (job.case.documents().cloned().collect(), job.case.routing());

@@ -1,4 +1,4 @@
-//! Who may do what: granting, revoking, listing and explaining roles.
+//! The access service: grants, revokes and lists roles, and explains authorization decisions.
 
 use portcullis_domain::access::{Name, NameKind, Role};
 use portcullis_domain::ledger::{Ledger, Scope};

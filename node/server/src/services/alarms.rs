@@ -1,4 +1,4 @@
-//! Alarms: what is abnormal and wants somebody's answer.
+//! The alarm service: lists, acknowledges and shelves alarms.
 
 use portcullis_domain::alarm::{Alarm, AlarmKey};
 use portcullis_domain::command::ExternalBody;
@@ -14,7 +14,8 @@ use tonic::{Code, Request, Response, Status};
 use super::{Asked, Core, Gateway, Viewed};
 
 impl Core {
-    /// Whether an alarm is about no container, or about one that was at a terminal of the reader when it was raised.
+    /// Returns whether `reader` may see an alarm. An alarm about a container is visible only if the container was at
+    /// one of the reader's terminals when the alarm was raised.
     async fn concerns(&self, reader: &Reader, key: &AlarmKey, alarm: &Alarm) -> Result<bool, Status> {
         let event = Event::AlarmCleared { alarm: key.clone() };
         if reader.terminals().is_none() || container_of(&event).is_none() {

@@ -1,4 +1,5 @@
-//! Attaching devices: any node takes a device's stream and carries it to the lane's actor, here or over the link.
+//! Device attachment. Any node accepts a device's stream and relays it to the lane actor, locally or over the
+//! inter-node link.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
@@ -28,20 +29,20 @@ use crate::link::HostSlot;
 use crate::link::Links;
 use crate::link::RemotePort;
 
-/// How long the first message of a device may take.
+/// Timeout for a device's first message.
 const HELLO_WITHIN: Duration = Duration::from_secs(5);
-/// A device of which nothing comes for so long is gone, and its lane has to know: the contract says so.
+/// A device that is silent for this long is detached and its lane notified, as the API specifies.
 const PONG_WITHIN: Duration = Duration::from_secs(5);
-/// Whoever looks less often than this was asleep or busy, and has no idea whether the device was silent meanwhile.
+/// A longer gap between ping ticks means that this task was stalled, so the gap does not count as device silence.
 const NAP: Duration = Duration::from_millis(1500);
-/// Pings show both sides within seconds that the other one is gone.
+/// Pings let both sides detect a dead connection within seconds.
 const PING_EVERY: Duration = Duration::from_millis(750);
-/// Messages of the lane that may wait for the device.
+/// Capacity of each channel from the lane to the device, in messages.
 const TO_DEVICE: usize = 64;
-/// A device that does not take a message within this time is as good as gone.
+/// A device that does not accept a message within this time is treated as disconnected.
 const SEND_WITHIN: Duration = Duration::from_secs(2);
 
-/// A device's way to its lane.
+/// The connection from a device to its lane actor.
 enum Route {
     Here(Box<DeviceConnection>),
     There(RemotePort),
@@ -55,7 +56,7 @@ impl Route {
         }
     }
 
-    /// Resolves with the reason when the lane's node gave the device up.
+    /// Resolves with the reason once the lane's node drops the device.
     async fn gone(&self) -> DeviceReason {
         match self {
             // The lane closes the channel to the device instead.
@@ -74,7 +75,6 @@ pub(super) struct Devices {
     pub(super) homes: tokio::sync::watch::Receiver<LanePlacements>,
     pub(super) slots: Arc<Semaphore>,
     pub(super) attached: Arc<AtomicU32>,
-    /// Of the next ping.
     pub(super) nonce: AtomicU64,
 }
 
@@ -119,7 +119,7 @@ impl Devices {
         Ok(ReceiverStream::new(answers))
     }
 
-    /// Finds the lane's actor and announces the device to it.
+    /// Finds the lane actor and registers the device with it.
     fn route(&self, hello: &Hello, to_device: mpsc::Sender<ToDevice>) -> Result<(Route, Placement), Status> {
         let view = self.core.consensus.view();
         let lane = view.ledger.lane(hello.lane).ok_or_else(|| {
@@ -185,8 +185,8 @@ impl Devices {
     }
 }
 
-/// Resolves when this node has been out of touch for so long. By then the others have taken its lanes over and wait for the
-/// devices, and nobody can tell it so.
+/// Resolves once this node has been partitioned from the cluster for `duration`. By then other nodes have taken over
+/// its lanes and are waiting for the devices, but cannot notify this node.
 async fn cut_off(mut in_touch: watch::Receiver<bool>, lasting: Duration) {
     while in_touch.wait_for(|is| !is).await.is_ok() {
         if tokio::time::timeout(lasting, in_touch.wait_for(|is| *is))
@@ -199,7 +199,7 @@ async fn cut_off(mut in_touch: watch::Receiver<bool>, lasting: Duration) {
             break;
         }
     }
-    // The node stops, and says that instead.
+    // The node is shutting down, which the caller reports with a different reason.
     std::future::pending().await
 }
 
@@ -221,7 +221,7 @@ fn attach_here(
     })
 }
 
-/// A place among the devices of this node, given back when the device detaches.
+/// One of this node's limited device slots, released when the device detaches.
 struct Counted {
     _permit: OwnedSemaphorePermit,
     attached: Arc<AtomicU32>,
@@ -243,7 +243,7 @@ impl Drop for Counted {
     }
 }
 
-/// One attached device.
+/// Relays messages between one attached device and its lane.
 struct Serving {
     devices: Arc<Devices>,
     hello: Hello,
@@ -261,14 +261,14 @@ impl Serving {
         let mut heard = tokio::time::Instant::now();
         let mut looked = heard;
         let mut homes = self.devices.homes.clone();
-        // It may have moved since the route was found.
+        // The lane may have moved since the route was resolved.
         homes.mark_changed();
         let stop = self.devices.core.stop.clone();
         let core = &self.devices.core;
         let mut cut_off = std::pin::pin!(cut_off(core.heartbeats.in_touch(), core.config.liveness.down));
         let why = loop {
             tokio::select! {
-                // What the lane has said goes out before anything ends the attachment.
+                // Flush the lane's pending messages before handling any event that ends the attachment.
                 biased;
                 message = from_lane.recv() => {
                     let Some(message) = message else { break DeviceReason::LaneGaveUp };
@@ -320,7 +320,7 @@ impl Serving {
                             return;
                         }
                     }
-                    // Time that the lane took to hear it is not the device's silence.
+                    // Reset after delivery, so that time spent waiting for the lane does not count as device silence.
                     heard = tokio::time::Instant::now();
                 }
                 _ = pings.tick() => {
@@ -348,7 +348,7 @@ impl Serving {
         let _ = self.send(LaneFrame::Message(ToDevice::Detached { reason: why })).await;
     }
 
-    /// Waits for room at the lane, but not when that cannot come any more.
+    /// Delivers a message to the lane, waiting for capacity until the attachment ends or `idle` elapses.
     async fn deliver(&self, message: FromDevice, idle: Duration) -> Result<(), DeviceReason> {
         tokio::select! {
             taken = self.route.deliver(message) => if taken { Ok(()) } else { Err(DeviceReason::LaneGaveUp) },
@@ -359,7 +359,7 @@ impl Serving {
         }
     }
 
-    /// The device does not keep to the contract.
+    /// Reports a protocol violation to the device.
     async fn refuse(&self, invalid: &InvalidField) {
         let _ = self
             .out
@@ -367,16 +367,16 @@ impl Serving {
             .await;
     }
 
-    /// Whether the lane's actor runs elsewhere or again since the device was announced to it.
+    /// Returns whether the lane actor has moved or restarted since the device attached.
     fn moved(&self, homes: &watch::Receiver<LanePlacements>) -> bool {
-        // What is known here may be older than what the route was found with.
+        // The watched placements may be older than the placement used to resolve the route.
         homes
             .borrow()
             .get(&self.hello.lane)
             .is_some_and(|home| *home != self.placement && home.epoch >= self.placement.epoch)
     }
 
-    /// A device that does not take its messages within seconds is as good as gone.
+    /// Sends a frame to the device. Returns `false` if the stream is closed or the send times out.
     async fn send(&self, frame: LaneFrame) -> bool {
         self.out
             .send_timeout(Ok(encode_lane_message(&frame)), SEND_WITHIN)

@@ -1,4 +1,4 @@
-//! What an audit export needs besides the log, the readings and the models.
+//! The audit service: provides the data for an audit export other than the log, readings and models.
 
 use portcullis_domain::event::Event;
 use portcullis_domain::id::{Digest, InspectionNo};
@@ -12,7 +12,7 @@ use super::examinations::find;
 use super::{AGAIN_AFTER, Asked, Core, Gateway, failed_read};
 use crate::personal::{Kind, Lookup};
 
-/// One call looks at so many entries, and returns about so many bytes at most.
+/// Limits per call. The response size limit is approximate.
 const SCANNED_MAX: u64 = 65_536;
 const RESPONSE_BYTES: usize = 2 << 20;
 
@@ -100,7 +100,7 @@ impl AuditService for Gateway {
         }
         core.personal.caught_up(size).await?;
         match core.personal.record(id).await? {
-            // A caller can put any commitment into an announcement, so the kind of the record decides.
+            // A caller can put any commitment into an announcement, so check the record's kind before disclosing it.
             Lookup::Found(record) if matches!(record.kind(), Kind::Party(_) | Kind::Note | Kind::Photo | Kind::Hit) => {
                 let number = inspection.map_or(0, |no| no.0);
                 self.access_log
@@ -118,7 +118,8 @@ impl AuditService for Gateway {
     }
 }
 
-/// The size of this node's log once it has `size` entries. After a failover, the node may be behind the one that was asked before.
+/// Returns the local log size, first catching up if it is below `size`. After a failover, this node may be behind the
+/// node that served the client's previous request.
 async fn reach(core: &Core, asked: &Asked, size: u64) -> Result<u64, Status> {
     let mut here = core.consensus.view().log_size;
     if here < size {

@@ -57,7 +57,7 @@ mod tests {
         });
         let received = with_backpressure(items, 1, Duration::from_millis(20));
         let free = tokio::time::timeout(Duration::from_secs(10), permits.acquire()).await;
-        assert!(free.is_ok(), "the place is held by somebody who takes nothing");
+        assert!(free.is_ok(), "an idle client still holds the permit");
         let left: Vec<i32> = received.map(Result::unwrap).collect().await;
         assert!(left.len() < 3, "{left:?}");
     }

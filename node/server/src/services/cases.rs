@@ -1,4 +1,4 @@
-//! What waits for officers, in the order in which it has to be decided.
+//! Lists the cases that await an officer's decision, most urgent first.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -20,14 +20,14 @@ use tonic::Status;
 use super::search::require_customs;
 use super::{Asked, Core, Viewed};
 
-/// Cases in an answer, if nobody says how many, and at most.
+/// Number of cases per response if the request sets no limit.
 const USUAL: u32 = 100;
 const MOST: u32 = 500;
-/// Groups of one kind in an answer.
+/// Maximum number of groups of each kind in a response.
 const GROUPS_MAX: usize = 50;
 
 impl Core {
-    /// The port's time, which is never before that of the log.
+    /// Returns the port clock's time, or the log time if that is later.
     pub(super) fn now(&self, ledger: &Ledger) -> Timestamp {
         self.port_time.now().max(ledger.now())
     }
@@ -168,7 +168,7 @@ impl<'a> Filter<'a> {
     }
 }
 
-/// Counts equal names, the largest group first.
+/// Counts the occurrences of each name and returns the largest groups first.
 fn groups(names: impl Iterator<Item = String>) -> Vec<pb::CaseGroup> {
     let mut counts = BTreeMap::<String, u32>::new();
     for name in names.filter(|name| !name.is_empty()) {

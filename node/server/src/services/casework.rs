@@ -1,4 +1,4 @@
-//! Notes, reassignment and the radiation safety instruction.
+//! The casework service: case notes, reassignment and the radiation safety instruction.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,5 @@
-//! Signs checkpoints of the committed log on request, and has outside witnesses cosign them. `docs/adr/checkpoints.md` gives the reasons.
+//! Signs checkpoints of the committed log on request and collects cosignatures from external witnesses. See
+//! `docs/adr/checkpoints.md` for the rationale.
 
 mod keys;
 mod witness;
@@ -25,20 +26,20 @@ use super::{Core, failed_read};
 use crate::actor_ports::unstamped;
 use crate::tasks::{self, supervise, while_leader};
 
-/// How long witnesses have to cosign. It is well below the default timeout of the call that waits for them.
+/// Well below the default timeout of the RPC that waits for the cosignatures.
 const COSIGN_WITHIN: Duration = Duration::from_secs(4);
-/// A witness is stalled after this many rounds in a row without a response.
+/// A witness is considered stalled after this many consecutive rounds without a cosignature.
 const STALLED_AFTER: u32 = 3;
-/// How often the leader looks for alarms about witnesses that are no longer configured.
+/// Interval at which the leader clears alarms about witnesses that are no longer configured.
 const TIDY_EVERY: Duration = Duration::from_secs(10);
 
-/// The signer of one node.
+/// This node's checkpoint signer and witness clients.
 pub(super) struct Checkpoints {
     core: Arc<Core>,
     witnesses: Vec<Witness>,
 }
 
-/// A checkpoint with what verifies it.
+/// A signed checkpoint and the keys needed to verify it.
 pub(super) struct Signed {
     pub(super) checkpoint: SignedCheckpoint,
     pub(super) key: VerifierKey,
@@ -46,7 +47,7 @@ pub(super) struct Signed {
 }
 
 impl Checkpoints {
-    /// Also starts the task that feeds the witnesses while this node leads.
+    /// Creates the signer and spawns the task that sends checkpoints to the witnesses while this node is leader.
     pub(super) fn start(core: Arc<Core>) -> Arc<Self> {
         let witnesses = core.config.witnesses.iter().map(Witness::new).collect();
         let checkpoints = Arc::new(Self { core, witnesses });
@@ -61,7 +62,7 @@ impl Checkpoints {
         checkpoints
     }
 
-    /// Signs the head as a quorum confirms it, so that a cut-off node cannot sign with a retired key.
+    /// Signs the log head after a quorum read, so that a partitioned node cannot sign with a retired key.
     pub(super) async fn sign(&self) -> Result<Signed, Status> {
         let (view, signer) = Box::pin(keys::signer(&self.core)).await?;
         let checkpoint = Checkpoint {
@@ -76,7 +77,8 @@ impl Checkpoints {
         })
     }
 
-    /// Signs the head and asks every witness. Also returns a message for each that did not cosign.
+    /// Signs the log head and requests a cosignature from every witness. Also returns an error message for each witness
+    /// that did not cosign.
     pub(super) async fn sign_with_witnesses(&self) -> Result<(Signed, Vec<String>), Status> {
         let (signed, problems) = self.cosigned(&self.witnesses).await?;
         Ok((signed, problems.iter().map(|(_, message)| message.clone()).collect()))
@@ -112,7 +114,7 @@ impl Checkpoints {
         ended.run_until_cancelled(join(feeding, Box::pin(self.tidy()))).await;
     }
 
-    /// Sends a witness the head at its interval, and keeps its alarm.
+    /// Sends the log head to a witness at the configured interval, and raises or clears the witness's alarm.
     async fn feed(&self, witness: &Witness) {
         let (consensus, mut silent_rounds) = (&self.core.consensus, 0);
         while !consensus.peek(|ledger| ledger.cluster().is_some() && ledger.holds(Rule::CheckpointsAreSigned)) {
@@ -136,7 +138,7 @@ impl Checkpoints {
             });
             let stalled = standing.is_none() && silent_rounds >= STALLED_AFTER;
             let cosigned = problem.is_none();
-            // A new refusal replaces a standing alarm, so that an acknowledged outage cannot hide a fork.
+            // A new refusal replaces the active alarm, so that an acknowledged outage cannot hide a fork.
             let raise = problem.and_then(|(problem, mut detail)| {
                 while detail.len() > TEXT_MAX {
                     detail.pop();
@@ -173,19 +175,19 @@ impl Checkpoints {
 }
 
 impl Core {
-    /// The consistency proof between two sizes that this node's log has reached.
+    /// Returns the consistency proof between two log sizes. The local log must have reached both.
     pub(super) async fn consistency_proof(&self, old: u64, new: u64) -> Result<Vec<Digest>, Status> {
         let roots = self.consensus.subtree_roots(consistency_ranges(old, new)).await;
         roots.map_err(|error| failed_read(&error))
     }
 
-    /// A view with everything that was acknowledged before.
+    /// Performs a quorum read, which includes every previously acknowledged write.
     async fn confirmed_view(&self) -> Result<Arc<View>, Status> {
         let view = self.consensus.read(Consistency::Quorum).await;
         view.map_err(|error| failed_read(&error))
     }
 
-    /// Whether the command is known to be applied.
+    /// Proposes a command and returns whether it is known to have been applied.
     async fn try_propose(&self, command: ClusterCommand) -> bool {
         let command = unstamped(CommandBody::Cluster(command), String::new());
         let outcome = self.consensus.propose(vec![command]).await.pop();

@@ -1,4 +1,5 @@
-//! Closed inspections, which the ledger no longer holds: found through the index, rebuilt from the decision log.
+//! Reads closed inspections. The ledger no longer holds them, so they are located through the index and rebuilt from
+//! the decision log.
 
 use portcullis_consensus::View;
 use portcullis_domain::equipment::EquipmentId;
@@ -11,19 +12,19 @@ use tonic::Status;
 use super::{Core, failed_read};
 use crate::closed::{self, Course, CourseError};
 
-/// The most closed inspections that are rebuilt for one page of a list, whether they are wanted or not.
+/// Maximum number of inspections rebuilt per page, including those that do not match the query.
 const REBUILT_MAX: usize = 100;
-/// Inspections asked of the index at once.
+/// Number of inspection numbers fetched per index query.
 const NUMBERS: usize = 500;
 
 impl Core {
-    /// All events of an inspection, open or closed, oldest first; none if there is no such inspection.
+    /// Returns all events of an open or closed inspection, oldest first. Empty if the inspection does not exist.
     pub(super) async fn course(&self, no: InspectionNo) -> Result<Course, Status> {
         let course = closed::course(&self.consensus, no).await;
         course.map_err(|error| unreadable(&error))
     }
 
-    /// An inspection that is not open in a view: closed by then, or never there.
+    /// Rebuilds an inspection that is not open in `view`. Returns `None` if it did not exist as of that view.
     pub(super) async fn closed(&self, view: &View, no: InspectionNo) -> Result<Option<(Inspection, Course)>, Status> {
         if no.0 > view.ledger.number().0 {
             return Ok(None);
@@ -32,7 +33,7 @@ impl Core {
         closed.map_err(|error| unreadable(&error))
     }
 
-    /// The last closed visit of a container at the terminals of a reader. Visits elsewhere make no difference to the result.
+    /// Returns a container's last closed visit at one of the reader's terminals. Visits at other terminals are ignored.
     pub(super) async fn last_visit(
         &self,
         view: &View,
@@ -56,8 +57,8 @@ impl Core {
         Ok(None)
     }
 
-    /// One page of the closed inspections that a list asks for, ascending, and the last number that was looked at when
-    /// there may be more.
+    /// Returns one page of the closed inspections that match `query`, in ascending order. If more may follow, also
+    /// returns the last inspection number examined.
     pub(super) async fn closed_page(
         &self,
         view: &View,
@@ -83,7 +84,7 @@ impl Core {
                     continue;
                 }
                 let Some((inspection, _)) = self.closed(view, no).await? else {
-                    // Announced after the view was taken, and so is everything after it.
+                    // This inspection and all later ones were announced after the view was taken.
                     return Ok((found, None));
                 };
                 rebuilt += 1;

@@ -1,4 +1,4 @@
-//! How the cluster and this node are doing, for SREs.
+//! The cluster service: cluster and node status, diagnostics and membership operations for SREs.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -45,7 +45,7 @@ impl ClusterService for Gateway {
         };
         let is_written = || consensus.status().snapshot.unwrap_or(0) >= position;
         if !is_written() {
-            // The answer has to come before the call is given up; what was begun goes on.
+            // Respond before the RPC times out. The snapshot continues in the background.
             let half = self.core.config.limits.call / 2;
             if let Ok(Err(error)) = tokio::time::timeout(half, consensus.snapshot()).await {
                 return Err(status::internal(&error.to_string()));
@@ -103,7 +103,7 @@ impl ClusterService for Gateway {
         let needed = ledger.placements().filter(|(key, _)| is_needed(key));
         let placements = needed.map(|(key, placement)| {
             let mut placement = encode_placement(key, placement);
-            // Nobody runs actors without a quorum.
+            // No node runs actors without a quorum.
             placement.live &= has_quorum;
             placement
         });
@@ -234,7 +234,7 @@ fn encode_stages(stages: &CommitStages) -> pb::CommitStages {
     }
 }
 
-/// This node, as status requests see it.
+/// The local node's state needed to serve status requests.
 pub(super) struct LocalNode {
     pub(super) core: Arc<Core>,
     pub(super) address: String,
@@ -268,7 +268,7 @@ impl LocalNode {
         }
     }
 
-    /// A node as this one sees it: the ledger's record, and the last heartbeat.
+    /// Builds a node's status from its ledger record and last heartbeat.
     fn node(&self, id: NodeId, address: &str, status: &portcullis_consensus::Status) -> pb::Node {
         let core = &self.core;
         let view = core.consensus.view();
@@ -290,7 +290,7 @@ impl LocalNode {
         let mut node = portcullis_wire::cluster::encode_node(id, &record, heartbeat.as_ref());
         node.address = address.to_owned();
         let now = core.consensus.address_now(id.0, address.to_owned());
-        // A member that is down listens nowhere, wherever it was found before.
+        // Do not report a previously discovered address for a member that is down.
         if !me && now != address && record.up {
             node.found_at = now;
         }
@@ -304,13 +304,13 @@ impl LocalNode {
             .is_standby(id)
             .then(|| encode_standby_lag(core.heartbeats.standby_lag(id)));
         view.ledger.zone(id).clone_into(&mut node.zone);
-        // Without a quorum the ledger cannot take down who is gone.
+        // Without a quorum the ledger cannot record node failures, so use heartbeats.
         let has_quorum = *core.heartbeats.quorum().borrow();
         if !has_quorum {
             node.up = core.heartbeats.answers(id);
         }
         if me {
-            // Known here even while the ledger has an earlier process of this node.
+            // The local health is known even while the ledger still records this node's previous process.
             node.not_ready = heartbeat
                 .as_ref()
                 .map(|own| own.health.not_ready.clone())

@@ -1,4 +1,4 @@
-//! What the compliance report says about this node's configuration and about model files.
+//! Describes this node's configuration and the model files for the compliance report.
 
 use portcullis_config::NodeConfig;
 use portcullis_detectors::LearnedModel;
@@ -6,7 +6,7 @@ use portcullis_domain::ledger::Ledger;
 use portcullis_domain::version::Version;
 use portcullis_reports::compliance::{Deployment, ModelCard};
 
-/// Reads every model, so call it on a blocking thread.
+/// Describes the deployment. Parses every model, so call it on a blocking thread.
 pub(super) fn deployment(config: &NodeConfig, ledger: &Ledger) -> Deployment {
     let models = ledger.models();
     Deployment {
@@ -64,7 +64,7 @@ fn recipients(config: &NodeConfig) -> Vec<(String, String)> {
         .collect()
 }
 
-/// A URL without the credentials, path and query that could hold a secret.
+/// Strips the credentials, path and query from a URL, because they could contain a secret.
 fn place(url: &str) -> String {
     let Some((scheme, rest)) = url.split_once("://") else {
         return url.to_owned();

@@ -1,4 +1,5 @@
-//! Raw readings and personal data at risk: counting their copies, refusing a removal that may lose some, and importing lost ones.
+//! Protects raw readings and personal data against loss: counts replicas, refuses node removals that could lose data,
+//! and imports lost data.
 
 use std::time::Duration;
 
@@ -21,20 +22,24 @@ use super::{AGAIN_AFTER, Core, ReadingExpander, absent, failed_read};
 use crate::access::Caller;
 use crate::closed::{self, course, deletion, logged_scans};
 
-/// How long another node may take to say how far it is.
+/// Timeout for another node to report its replication progress.
 const ANSWER: Duration = Duration::from_secs(1);
-/// Between two looks at nodes that are still copying.
+/// Interval between checks on nodes that are still copying.
 const LOOK: Duration = Duration::from_millis(250);
-/// A node that has checked all but so many entries is up to date: new readings get all their copies before they are recorded.
+/// A node with at most this many unchecked log entries counts as up to date, because new readings are fully replicated
+/// before they are logged.
 const CHECK_LAG: u64 = 2_048;
-/// Missing personal records in one page.
+/// Page size for listing missing personal records.
 const PAGE: u32 = 1_024;
-/// Lost readings in one page with descriptions, each of which reads an inspection from the log.
+/// Page size for listing lost readings with descriptions. Each description reads an inspection from the log.
 const DESCRIBED_PAGE: usize = 100;
 
 impl Core {
-    /// Refuses to remove a node that is down while some reading may be on no node that is up. One that is up gives its readings away
-    /// before it leaves, and only one does so at a time: two that are switched off early could take both copies with them.
+    /// Checks that removing `node` cannot lose readings.
+    ///
+    /// Refuses to remove a down node while any reading may have no replica on a live node. A live node transfers its
+    /// readings before it leaves. Only one node may leave at a time, because shutting down two of them early could lose
+    /// both copies.
     pub(super) async fn readings_without(&self, node: NodeId, deadline: Instant) -> Result<(), Status> {
         let (consensus, heartbeats) = (&self.consensus, &self.heartbeats);
         let refuse = |why: String| {
@@ -59,7 +64,7 @@ impl Core {
             }
             sleep(LOOK).await;
         }
-        // A node that never came up has none.
+        // A node that has never started has no readings.
         while !heartbeats.is_up(node) && consensus.peek(|ledger| ledger.node(node).is_some()) {
             let layout = consensus.layout();
             let (up, down): (Vec<NodeId>, Vec<NodeId>) =
@@ -80,7 +85,7 @@ impl Core {
                     Ok(Some(copies)) if copies.keepers == layout.nodes() && copies.checked >= checked => {
                         missing += copies.missing
                     }
-                    // Its binary keeps no copies.
+                    // That node's binary does not store replicas.
                     Ok(None) => {}
                     _ => settled = false,
                 }
@@ -200,7 +205,8 @@ impl Core {
         Ok(())
     }
 
-    /// Whether any event of an inspection names this blob. That includes the original files of its scans, in every revision.
+    /// Returns whether any event of the inspection references this blob, including the original files of every scan
+    /// revision.
     async fn is_logged(&self, no: InspectionNo, digest: Digest) -> Result<bool, Status> {
         let events = course(&self.consensus, no).await.map_err(|error| unreadable(&error))?;
         let mut named = events.iter().filter_map(|(_, leaf)| readings_of(leaf).ok().flatten());
@@ -252,7 +258,7 @@ impl Core {
         if !named && !self.is_logged(no, digest).await? {
             return Err(invalid("data", format!("no evidence of {no} has the digest {digest}")));
         }
-        // A recipe only claims its digest, so follow it before accepting it.
+        // A recipe's digest is self-declared, so verify it by expanding the recipe.
         expander.expand(content.clone()).await?;
         let kept = self.consensus.keep_readings(no, vec![(digest, content)]).await;
         kept.map_err(|error| failed_read(&error))?;

@@ -1,4 +1,4 @@
-//! Documents: applying a file, and reading its stored original.
+//! The document service: applies submitted files and serves their stored originals.
 
 mod apply;
 mod asides;
@@ -36,16 +36,16 @@ use super::{Asked, Core, Gateway, Viewed};
 use crate::personal::{Lookup, not_applied};
 use crate::selector::Lists;
 
-/// The most bytes of an original in one response.
+/// Maximum size of the chunk of an original returned in one response.
 const PAGE_BYTES: usize = 2 << 20;
-/// A smaller file counts as this many bytes, which bounds the number of documents in progress.
+/// Minimum memory charge per file, which bounds the number of documents in progress.
 const WEIGHT_MIN: usize = 64 << 10;
 
-/// The documents that a node is working on.
+/// Admission control for the documents that this node is processing.
 pub(super) struct Intake {
-    /// Bounds their memory. A permit is one byte of a file.
+    /// Bounds memory use, with one permit per byte of input.
     budget: Arc<Semaphore>,
-    /// A retry waits here for the attempt before it.
+    /// One lock per document, so that a retry waits for the previous attempt.
     turns: Mutex<BTreeMap<Digest, Weak<Semaphore>>>,
 }
 
@@ -104,7 +104,7 @@ impl DocumentService for Gateway {
         let (core, asked) = (&self.core, Asked::of(&self.core, &request));
         let request = request.into_inner();
         let id = decode_digest(&request.sha256).map_err(|invalid| status::invalid(&invalid))?;
-        // An erasure that was acknowledged must have reached this replica.
+        // Make sure that this replica has applied every acknowledged erasure.
         let view = core.view(pb::Consistency::Lease.into(), &asked).await?.view;
         core.personal.caught_up(view.log_size).await?;
         let (state, content) = match core.personal.document(id).await? {
@@ -154,7 +154,7 @@ impl DocumentService for Gateway {
     }
 }
 
-/// Once admitted, a document is applied to its end, whether or not the caller still waits.
+/// Applies a document. Once admitted, it is processed to completion even if the caller stops waiting.
 async fn submit(
     core: &Arc<Core>,
     intake: &Intake,
@@ -167,7 +167,7 @@ async fn submit(
     let original = Arc::new(block_in_place(|| Record::document(submission.content.to_vec())));
     let begin = ExternalBody::Document(submission.begin(original.id()));
     let begin = submission.context.clone().command(begin);
-    // Before the work of reading it.
+    // Authorize the caller before the expensive parsing.
     core.access.sign(&asked.caller, &mut begin.clone())?;
     let Ok(Some(permits)) = timeout_at(deadline, intake.admit(&original)).await else {
         return Err(status::unknown(
@@ -208,7 +208,7 @@ async fn read_and_apply(
     let mut document = match document {
         Ok(document) => document,
         Err(invalid) => {
-            // A wrong option is the caller's to correct, and says nothing about the containers.
+            // An invalid option is a caller error unrelated to the containers, so report only unreadable content.
             if invalid.field == "content" {
                 Box::pin(report_unreadable(core, asked, submission, original)).await?;
             }

@@ -1,4 +1,4 @@
-//! Drills: what the log knows of them, and what this node does to itself in their name.
+//! The drill service: records drills in the decision log and injects their faults into this node.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,27 +25,26 @@ use crate::access::Caller;
 use crate::platform::faults::Faults;
 use crate::platform::faults::{Fault, Harm, LASTS_MAX, STALL_MAX, is_supervised};
 
-/// The longest that a connection or a disk is slowed down by, milliseconds.
+/// Maximum injected link or disk latency.
 const SLOW_MAX_MS: u32 = 10_000;
-/// The farthest that a clock is put off, milliseconds.
+/// Maximum injected clock skew.
 const CLOCK_OFF_MAX_MS: u64 = 3_600_000;
 
 /// Fault injection on this node.
 pub(super) struct Drills {
     pub(super) core: Arc<Core>,
     pub(super) faults: Faults,
-    /// The node has a certificate.
     pub(super) certified: bool,
 }
 
 impl Drills {
-    /// The drill that is under way, as far as this node knows. By the log's own time: the clock of this node may be
-    /// what the drill has put off.
+    /// Returns the running drill according to the local replica. Uses log time, because the drill may have skewed this
+    /// node's clock.
     fn drill_now(&self) -> Option<Drill> {
         self.core.consensus.peek(|ledger| ledger.drill(ledger.now()).cloned())
     }
 
-    /// Writes what a request says about drills into the log.
+    /// Decodes a drill request and commits it to the log.
     async fn record<R>(
         &self,
         request: Request<R>,
@@ -161,7 +160,8 @@ impl DrillService for Gateway {
             }
             Ok::<_, String>(faults.set(request.number, drill, harm, lasts))
         };
-        // In a task: a node that has deleted its store has to end, even if the caller has gone.
+        // Spawned so that cancellation cannot interrupt it: a node that has deleted its store must exit even if the
+        // caller disconnects.
         let number = tokio::spawn(inject)
             .await
             .unwrap_or_else(|error| Err(error.to_string()));
@@ -176,7 +176,7 @@ impl DrillService for Gateway {
     ) -> Result<Response<pb::EndFaultsResponse>, Status> {
         let under_way = self.drills.drill_now().map(|drill| drill.entry);
         let ended = match request.into_inner().drill.map(EntryNo) {
-            // The next one has begun meanwhile.
+            // A newer drill has started in the meantime.
             Some(meant) if under_way > Some(meant) => self.drills.faults.end(under_way),
             _ => self.drills.faults.stop(under_way),
         };
@@ -184,7 +184,7 @@ impl DrillService for Gateway {
     }
 }
 
-/// What goes into the log as a plan is a drill, and the one that it is said to be.
+/// Checks that `plan` is a valid drill plan with the given name before it is logged.
 fn check_plan(name: &str, plan: &str) -> Result<(), InvalidField> {
     let plan = drill_from_toml(plan).map_err(|error| InvalidField::new("plan", error.to_string()))?;
     match plan.name == name {

@@ -152,7 +152,7 @@ impl ExaminationService for Gateway {
         let request = request.into_inner();
         let view = self.core.view(request.consistency, &asked).await?.view;
         let case = find(&self.core, &view, request.inspection).await?;
-        // The store has other records too, which this method must not return.
+        // Accept only this case's photos, so that the method cannot be used to read other records from the store.
         let mut photos = case.targeting.photos.iter().zip(1_u32..);
         let Some((photo, number)) = photos.find(|(photo, _)| photo.0 == *request.photo) else {
             let why = format!("{} has no such photo; GetExamination lists them", case.no);
@@ -232,7 +232,7 @@ impl ExaminationService for Gateway {
     }
 }
 
-/// An inspection, open or closed.
+/// Looks up an open or closed inspection.
 pub(super) async fn find(core: &Core, view: &View, number: u64) -> Result<Arc<Inspection>, Status> {
     let no = InspectionNo(number);
     match view.ledger.inspection(no) {
@@ -249,7 +249,7 @@ fn check_reason(field: &str, text: &str) -> Result<(), Status> {
     Ok(())
 }
 
-/// Refuses a caller who is an officer only at other terminals than that of the case.
+/// Refuses an officer whose role does not cover the case's terminal.
 pub(super) fn check_officer(view: &View, asked: &Asked, case: &Inspection) -> Result<(), Status> {
     let (ledger, terminal) = (&view.ledger, Scope::Terminal(case.terminal.clone()));
     if let Some(name) = asked.caller.proved()
@@ -272,8 +272,8 @@ struct Change<'a> {
 }
 
 impl<'a> Change<'a> {
-    /// Reads the latest state of the inspection, and checks that the caller is an officer at its terminal. The ledger no longer
-    /// knows the terminal of a closed one.
+    /// Reads the latest state of the inspection and checks that the caller is an officer at its terminal. The ledger
+    /// cannot check this for a closed inspection, which it no longer holds.
     async fn begin(
         core: &'a Core,
         asked: Asked,
@@ -293,12 +293,12 @@ impl<'a> Change<'a> {
         })
     }
 
-    /// What the ledger needs to know of a closed inspection.
+    /// Returns the summary that the ledger needs if the inspection is closed.
     fn closed(&self) -> Option<Summary> {
         (!self.is_open).then(|| Summary::of(&self.case))
     }
 
-    /// A required reason, without the names of parties.
+    /// Validates a required reason and redacts party names from it.
     async fn reason(&self, field: &str, text: &str) -> Result<String, Status> {
         check_reason(field, text)?;
         self.core.personal.redact(&self.case, text).await
@@ -311,7 +311,8 @@ impl<'a> Change<'a> {
             .await
     }
 
-    /// Takes the names of parties out of every text that enters the log, and stores the notes. A find does not depend on the store.
+    /// Redacts party names from all text that enters the log, and stores the notes. An examination with a find is
+    /// recorded even if the store is unavailable.
     async fn seal(
         &self,
         examination: &mut Examination,

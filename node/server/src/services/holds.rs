@@ -1,4 +1,5 @@
-//! Holds on containers and bills of lading, of customs and of other agencies, and rejections that keep a control in force.
+//! Places, lists and lifts holds by customs and other agencies on containers and bills of lading. Also rejects pending
+//! approvals, which leaves the control in force.
 
 use portcullis_domain::approval::RequestKey;
 use portcullis_domain::command::{ExternalBody, TargetingCommand, VisitCommand};
@@ -45,7 +46,7 @@ impl Core {
         check_note("reason", &request.reason, true).map_err(invalid)?;
         self.check_agency(&asked.caller, key.agency)?;
         let Viewed { view, .. } = self.view(pb::Consistency::Quorum.into(), asked).await?;
-        // Before cluster version 4 the ledger's answer does not name the inspection.
+        // Before cluster version 4, the ledger's result does not include the inspection number.
         let seen = match &key.target {
             StopTarget::Container(equipment) if !view.ledger.holds(Rule::VisitsAreTracked) => {
                 view.ledger.open_inspection(equipment).map(|case| case.no.0)
@@ -116,20 +117,20 @@ impl Core {
             });
         }
         if asked.caller.proved().is_some() && !self.access.has_role(&asked.caller, CUSTOMS) {
-            // Or a hold would tell another agency what customs has seized.
+            // Hide the stage, which would reveal customs seizures to other agencies.
             holds.iter_mut().for_each(|hold| hold.set_stage(pb::Stage::Unspecified));
         }
         let last = page.last().filter(|_| page.len() < wanted.len());
         Ok(pb::ListHoldsResponse {
             holds,
-            // Clients of 0.3.0 continue after the last container, and would start again after a bill.
+            // Version 0.3.0 clients paginate by the last container, so a page ending on a bill would make them restart.
             more: last.is_some_and(|(key, _)| matches!(key.target, StopTarget::Container(_))),
             next_after: last.map(|(key, _)| encode_position(&key.target)).unwrap_or_default(),
             read_point: Some(read_point),
         })
     }
 
-    /// A reason without the names of the parties of the held containers.
+    /// Redacts the party names of the held containers from `reason`.
     async fn redact_for_hold(&self, key: &StopKey, mut reason: String) -> Result<String, Status> {
         match &key.target {
             StopTarget::Container(equipment) => {
@@ -209,7 +210,7 @@ impl Core {
         })
     }
 
-    /// Refuses a caller of another agency before its note is stored.
+    /// Refuses a caller from another agency. Call this before storing the caller's note.
     fn check_agency(&self, caller: &Caller, agency: Agency) -> Result<(), Status> {
         let roles = roles_of(agency);
         if self.access.has_role(caller, roles) {
@@ -226,14 +227,15 @@ impl Core {
         )))
     }
 
-    /// Customs and nodes read every agency's holds, and other agencies their own.
+    /// Returns the agencies whose holds the caller may read: all of them for customs and nodes, otherwise only the
+    /// caller's own.
     pub(super) fn readable_agencies(&self, caller: &Caller) -> Vec<Agency> {
         let all = caller.proved().is_none() || self.access.has_role(caller, CUSTOMS);
         let readable = |agency: &Agency| all || self.access.has_role(caller, roles_of(*agency));
         Agency::ALL.into_iter().filter(readable).collect()
     }
 
-    /// A hold with its note from the store.
+    /// Encodes a customs hold with its note from the personal data store.
     pub(super) async fn hold_with_note(
         &self,
         equipment: &EquipmentId,
@@ -244,7 +246,7 @@ impl Core {
         Ok(encode_hold(equipment, hold, case, reason))
     }
 
-    /// The same for a hold on a bill, or of another agency.
+    /// Encodes a stop (a hold on a bill or by another agency) with its note.
     pub(super) async fn stop_with_note(
         &self,
         ledger: &Ledger,
@@ -255,8 +257,8 @@ impl Core {
     }
 }
 
-/// How many of these sorted holds make a page. It never splits a target, and ends on a bill only after a page of bills: older
-/// clients continue after the last container.
+/// Returns how many of the sorted holds belong on the page. Holds on the same target are never split. A page is cut at
+/// a bill only after a full page of bills, because older clients paginate by the last container.
 fn page_length(targets: &[&StopTarget]) -> usize {
     let containers = targets.partition_point(|target| matches!(target, StopTarget::Container(_)));
     let last = if containers > PAGE { PAGE } else { containers + PAGE } - 1;

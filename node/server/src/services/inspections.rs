@@ -1,4 +1,4 @@
-//! Announcing containers and changing what was announced, looking at inspections, adjudicating, leaving.
+//! The inspection service: announcements and amendments, queries, adjudication and departures.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -21,7 +21,7 @@ use super::{Asked, Gateway, Viewed};
 use crate::access::Caller;
 use crate::closed::{self, Course, CourseError};
 
-/// The most bytes of inspections in one answer. Clients of gRPC take 4 MiB unless they are told otherwise.
+/// Maximum size of the inspections in one response. gRPC clients accept 4 MiB by default.
 const PAGE_BYTES: usize = 3 << 20;
 
 #[tonic::async_trait]
@@ -92,7 +92,7 @@ impl InspectionService for Gateway {
         let (inspection, course) = match (found, detail) {
             (Found::Open(inspection), InspectionView::Full) => {
                 let course = match closed::course(&self.core.consensus, inspection.no).await {
-                    // The ledger has everything else of an open inspection.
+                    // Omit only the timeline. The rest of an open inspection comes from the ledger.
                     Err(CourseError::Read(ReadError::IndexBehind { .. })) => Course::new(),
                     course => course.map_err(|error| super::closed::unreadable(&error))?,
                 };
@@ -134,9 +134,9 @@ impl InspectionService for Gateway {
             (found.collect(), more_after)
         } else {
             let first = InspectionNo(query.after.map_or(0, |after| after.0.saturating_add(1)));
-            // One more than the page tells whether there is a next one.
+            // Fetch one extra item to detect whether there is a next page.
             block_in_place(|| {
-                // Every open case page polls its container.
+                // Fast path for a single container, which every open case page in the web console polls.
                 let (first, most) = match query.container.as_ref().map(|one| ledger.open_inspection(one)) {
                     Some(open) => (open.map_or(first, |case| case.no.max(first)), 1),
                     None => (first, usize::MAX),
@@ -339,7 +339,7 @@ pub(super) fn unknown(no: InspectionNo) -> Status {
     )
 }
 
-/// An inspection as it was found.
+/// The result of an inspection lookup. A closed inspection includes the events that it was rebuilt from.
 enum Found {
     Open(Arc<Inspection>),
     Closed(Arc<Inspection>, Course),
@@ -351,18 +351,19 @@ impl Found {
     }
 }
 
-/// How many items of a page clients take in one message.
+/// Returns how many leading items of `page` fit into one response.
 pub(super) fn fitting(page: &[impl Message]) -> usize {
     let mut bytes = 0;
     let fit = page.iter().take_while(|item| {
         bytes += item.encoded_len() + 16;
         bytes <= PAGE_BYTES
     });
-    // One alone is smaller than that.
+    // A single item is always below the limit.
     fit.count().max(1)
 }
 
-/// Ends a page where clients would not take more in one message. The last inspection that is in it, if some are not.
+/// Truncates `page` to the response size limit. If items were dropped, returns the number of the last remaining
+/// inspection.
 fn cut_to_fit(page: &mut Vec<pb::Inspection>) -> Option<InspectionNo> {
     let fit = fitting(page);
     if fit >= page.len() {

@@ -1,4 +1,4 @@
-//! Requests for jobs, workers' updates, and training reports.
+//! The job service: backup and training requests, worker updates and training reports.
 
 use portcullis_domain::command::ExternalCommand;
 use portcullis_domain::id::EntryNo;
@@ -68,10 +68,10 @@ impl JobService for Gateway {
         request: Request<pb::UpdateJobRequest>,
     ) -> Result<Response<pb::UpdateJobResponse>, Status> {
         let (asked, request) = (Asked::of(&self.core, &request), request.into_inner());
-        // The salt follows from the request id, so that a retry is the same command.
+        // Derive the salt from the request id, so that a retry produces the same command.
         let salt = webhook::salt(request.context.as_ref());
         let mut report: Option<Record> = None;
-        // A report shows cargo, and is stored and expires like a photo.
+        // A report shows cargo, so it has the same storage and retention as a photo.
         let command = job::decode_update_job(request, |html| report.insert(Record::new(Kind::Photo, salt, html)).id());
         if let Some(report) = report.filter(|_| command.is_ok()) {
             Box::pin(self.core.personal.put_record(report)).await?;

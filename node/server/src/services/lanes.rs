@@ -18,7 +18,7 @@ use super::{Asked, Core, Gateway, Viewed};
 use crate::access::Caller;
 
 impl Core {
-    /// Why a lane is opened or closed, as far as the cluster's version has room for it.
+    /// Returns the reason for opening or closing a lane, or an empty string if the cluster version cannot store it.
     fn kept_reason(&self, reason: String) -> String {
         let kept = self.consensus.peek(|ledger| ledger.holds(Rule::LanesChange));
         if kept { reason } else { String::new() }
@@ -108,7 +108,7 @@ impl LaneService for Gateway {
             let case = ledger.inspection(InspectionNo(*no));
             case.is_none_or(|case| reader.covers(&case.terminal))
         };
-        // How many, and since when the first one of them.
+        // The number of queued containers and their earliest ready time, per terminal.
         let waiting = block_in_place(|| {
             let mut waiting: BTreeMap<&TerminalId, (u32, Timestamp)> = BTreeMap::new();
             let open = ledger.inspections_from(InspectionNo(0));

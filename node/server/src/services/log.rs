@@ -20,9 +20,9 @@ use crate::access::Caller;
 use crate::closed::Course;
 use crate::custody::CustodyTracker;
 
-/// The most events that the timeline of one answer has.
+/// Maximum number of timeline events per response.
 const TIMELINE_MAX: usize = 500;
-/// A response of `GetEntries` ends at this many entries, or after this many bytes.
+/// Limits on a `GetEntries` response. The entry that exceeds the byte limit is still included.
 const ENTRIES_MAX: usize = 16_384;
 const ENTRIES_BYTES: usize = 2 << 20;
 
@@ -56,7 +56,7 @@ impl LogService for Gateway {
             .map_err(|error| super::failed_read(&error))?;
         let Some((_, bytes)) = leaves.into_iter().find(|(found, _)| *found == entry) else {
             return Err(status::internal(&format!(
-                "entry {entry} is not in the log that it belongs to"
+                "entry {entry} is missing from the log"
             )));
         };
         let leaf = leaf_of(entry, &bytes)?;
@@ -128,7 +128,7 @@ impl LogService for Gateway {
             ENTRIES_MAX.min(max as usize)
         };
         if from >= self.core.consensus.view().log_size {
-            // The caller may have its size from a node that is ahead of this one.
+            // The caller may have obtained the log size from a node that is ahead of this one.
             self.core.view(pb::Consistency::Quorum.into(), &asked).await?;
         }
         let size = self.core.consensus.view().log_size;
@@ -202,11 +202,11 @@ impl LogService for Gateway {
         let lost = request.lost;
         let command = decode_rotate_log_key(request).map_err(|invalid| status::invalid(&invalid))?;
         if !lost {
-            // Refuse before anything is logged if the old key cannot endorse.
+            // Fail before anything is logged if the old key cannot endorse its successor.
             self.checkpoints.sign().await?;
         }
         let applied = self.core.write(command, &asked).await?;
-        // The ledger has only retired the old key. Whoever signs next creates its successor.
+        // The command only retires the old key. The next signing operation creates the successor.
         let signed = self.checkpoints.sign().await.map_err(|error| {
             let why = error.message();
             status::unknown(&format!(
@@ -222,7 +222,7 @@ impl LogService for Gateway {
 }
 
 impl Core {
-    /// Waits until this node's log has `size` entries, if the cluster's has.
+    /// Waits until the local log has `size` entries. Fails if the cluster's log is shorter.
     async fn reach(&self, size: u64, asked: &Asked) -> Result<(), Status> {
         if self.consensus.view().log_size >= size {
             return Ok(());
@@ -237,12 +237,12 @@ impl Core {
         }
     }
 
-    /// What a caller may read.
+    /// Returns the caller's read permissions.
     pub(super) fn reader(&self, caller: &Caller) -> Reader {
         self.access.reader(caller)
     }
 
-    /// As much of one entry as a reader may know.
+    /// Encodes a log entry, redacted for `reader`.
     pub(super) async fn event_for(&self, reader: &Reader, entry: u64, leaf: &Leaf) -> Result<pb::Event, Status> {
         let mut tracker = CustodyTracker::new(&self.consensus);
         let event = tracker.encode(reader, EntryNo(entry), leaf).await;
@@ -251,7 +251,7 @@ impl Core {
         Ok(event)
     }
 
-    /// When an entry was written, on the port's clock.
+    /// Reads and decodes one log entry.
     pub(super) async fn leaf(&self, entry: u64) -> Result<Option<Leaf>, Status> {
         let read = self.consensus.entries(entry, 1).await;
         let leaves = read.map_err(|error| super::failed_read(&error))?;
@@ -264,7 +264,8 @@ fn leaf_of(entry: u64, bytes: &[u8]) -> Result<Leaf, Status> {
     codec::from_bytes(bytes).map_err(|error| status::internal(&format!("entry {entry} cannot be read: {error}")))
 }
 
-/// The events of one of its inspections that a reader may know of, and whether there are more than fit into a response.
+/// Returns the events that `reader` may see of an inspection at one of its terminals, and whether the list was
+/// truncated.
 pub(super) fn timeline(course: &Course, no: InspectionNo, reader: &Reader) -> Result<(Vec<pb::Event>, bool), Status> {
     let mut events = Vec::new();
     for (entry, bytes) in course {

@@ -1,4 +1,4 @@
-//! Logging in and out.
+//! The login service: identity provider logins, login links and sessions.
 
 use std::sync::Arc;
 
@@ -22,7 +22,7 @@ use crate::access::{Caller, LOGIN_SOURCE, Peer, Proof};
 use crate::login::Logins;
 use crate::login::{Account, Failed, Finished, Provider};
 
-/// Who may know of and end the sessions of others.
+/// Administrators may list and end other users' sessions. Auditors may only list them.
 const ADMINISTRATORS: &[Role] = &[Role::Administrator];
 const AUDITORS: &[Role] = &[Role::Administrator, Role::Auditor];
 
@@ -102,7 +102,7 @@ impl LoginService for Gateway {
         let request = request.into_inner();
         let invalid = |invalid: InvalidField| status::invalid(&invalid);
         let session = digest_of_secret("secret", &request.secret).map_err(invalid)?;
-        // It may be a repetition, whose link is used up.
+        // This may be a retry, in which case the single-use link has already been consumed.
         if let Some(known) = self.sessions.session(&session) {
             return Ok(known);
         }
@@ -147,7 +147,7 @@ impl LoginService for Gateway {
             .propose(CommandBody::External(command), &asked)
             .await
             .inspect_err(refused)?;
-        // The leader has it, and this node may apply it a moment later.
+        // The leader has committed the session, but this node may not have applied it yet.
         self.core.view(pb::Consistency::Quorum.into(), &asked).await?;
         let ended = || {
             status::denied(
@@ -168,7 +168,7 @@ impl LoginService for Gateway {
         let mut command = decode_create_login_link(request.into_inner(), |real| logins.port_ms(real))
             .map_err(|invalid| status::invalid(&invalid))?;
         let ExternalBody::MakeLoginLink { link, name, .. } = &command.body else {
-            return Err(status::internal("a request for a link became another one"));
+            return Err(status::internal("a login link request decoded to a different command"));
         };
         let link = *link;
         if let Proof::Proved(node) = &asked.caller.proof
@@ -233,7 +233,7 @@ impl LoginService for Gateway {
     }
 }
 
-/// Login of people, by identity provider or link.
+/// State for logging users in through an identity provider or a login link.
 pub(super) struct Sessions {
     pub(super) core: Arc<Core>,
     pub(super) logins: Logins,
@@ -249,7 +249,7 @@ impl Sessions {
         self.logins.provider().ok_or_else(none)
     }
 
-    /// What an account logs in with, and as whom.
+    /// Resolves a provider account to its login method and person.
     fn login_of(&self, account: Account) -> Result<(Login, Option<Name>), Status> {
         let (by_account, bound) = self.core.consensus.peek(|ledger| {
             (
@@ -264,7 +264,8 @@ impl Sessions {
         if bound.is_some() {
             return Ok((Login::Account(account.id), bound));
         }
-        // The person copies this for an administrator to run, so nothing in it may mean anything to a shell.
+        // An administrator will paste this command into a shell, so it must not contain shell metacharacters from the
+        // account.
         let is_plain = |text: &String| {
             text.chars()
                 .all(|c| c.is_ascii_alphanumeric() || "/@._-|:=+".contains(c))
@@ -283,7 +284,7 @@ impl Sessions {
         Err(failed(Failed::Login(why)))
     }
 
-    /// A session that counts, as whoever has logged in is told of it.
+    /// Returns the login response for a session, or `None` if the session is not valid.
     fn session(&self, session: &Digest) -> Option<Response<pb::FinishLoginResponse>> {
         let now = self.core.port_time.now();
         self.core.consensus.peek(|ledger| {

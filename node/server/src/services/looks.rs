@@ -1,4 +1,4 @@
-//! Who has looked at what: putting it on record before anything is shown, and listing it.
+//! Records each read in the access log before data is returned, and lists the records of all nodes.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,25 +18,25 @@ use crate::access::Caller;
 use crate::access_log::Looks;
 use crate::access_log::{Look, Wanted};
 
-/// How long another node may take to say who has looked there.
+/// Timeout for fetching another node's access log records.
 const ANSWER: Duration = Duration::from_secs(3);
-/// A message holds at least so many looks.
+/// Maximum size of another node's response.
 const MESSAGE_BYTES: usize = 64 << 20;
 
-/// The detail of a look at the pending approvals.
+/// The `detail` value recorded for a read of the pending approvals.
 pub(super) const APPROVALS: &str = "approvals";
 
-/// Records and lists who read what.
+/// Records and lists data accesses.
 pub(super) struct AccessLog {
     pub(super) core: Arc<Core>,
     pub(super) looks: Looks,
 }
 
 impl AccessLog {
-    /// Puts on record that a caller looks at something, if its name is proved.
+    /// Records a read if the caller is authenticated.
     ///
     /// # Errors
-    /// For the caller, when that cannot be written: then nothing is shown.
+    /// Fails if the record cannot be written, in which case the data must not be returned.
     pub(super) async fn record_look(
         &self,
         caller: &Caller,
@@ -45,9 +45,10 @@ impl AccessLog {
         detail: String,
     ) -> Result<(), Status> {
         let Some(name) = caller.proved() else { return Ok(()) };
-        // A terminal's system reads every case as its work, and an open queue page polls the approvals.
+        // Expected reads do not count towards the bulk-read alarm: terminal systems read every case, and an open queue
+        // page polls the approvals.
         let is_polled = what == "list" && detail == APPROVALS;
-        // Reading in bulk is what a job does, and the job is in the decision log.
+        // Jobs read in bulk by design and are recorded in the decision log.
         let is_job = || {
             self.core.access.has_role(caller, &[Role::Worker])
                 && self
@@ -64,7 +65,8 @@ impl AccessLog {
         self.record_routine_look(caller, what, inspection, detail).await
     }
 
-    /// The same for what the cluster hands out or a page polls. It does not count towards the alarm about bulk reads.
+    /// Records a read without counting it towards the bulk-read alarm. Used for work that the cluster assigns and data
+    /// that a page polls.
     pub(super) async fn record_routine_look(
         &self,
         caller: &Caller,

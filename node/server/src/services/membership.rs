@@ -1,4 +1,4 @@
-//! Taking nodes in, and what operators ask of the members: found, drain, remove, hand over leadership.
+//! Cluster membership: bootstrap, joining, draining and removing nodes, and leadership transfer.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -25,12 +25,12 @@ use super::{Asked, Core, Gateway};
 use crate::access::PASSED_ON;
 use crate::members::removal::keeps_quorum;
 
-/// Between two looks at a node that starts again.
+/// Polling interval while waiting for a node to restart.
 const STARTS_AGAIN: Duration = Duration::from_millis(50);
-/// When asking again makes sense while a node gives its actors away.
+/// Retry delay suggested to clients, for example while a node is draining.
 const DRAINING: Duration = Duration::from_millis(500);
 
-/// Who carries a request out.
+/// The location of the leader, which must execute the request.
 enum Leads {
     Here,
     There(Channel),
@@ -60,13 +60,13 @@ impl MembershipService for Gateway {
         if let Some(wanted) = wanted {
             asked.caller.speaks_for(wanted)?;
         }
-        // The applicant contacts only the members in the response, so an empty or outdated list would strand it.
+        // The joining node contacts only the members in the response, so an empty or outdated list would strand it.
         if members.get(core.consensus.node()).is_none() {
             return Err(Status::unavailable(
                 "this node is not a member of the cluster yet; retry, or join through another node",
             ));
         }
-        // A founder that has not enrolled yet is not in the ledger.
+        // An initial member is not in the ledger until it has enrolled.
         if let Some(wanted) = wanted
             && view.ledger.node_of(incarnation).is_none()
             && members.get(wanted.0).is_some()
@@ -137,15 +137,15 @@ impl MembershipService for Gateway {
     }
 }
 
-/// Another founder, as it answered.
+/// The state of another initial member during bootstrap.
 enum Founder {
-    /// It has the id of the cluster.
+    /// The peer has this cluster's id.
     Ready,
-    /// It has another one, and may take this.
+    /// The peer has a different cluster id and may be able to adopt ours.
     Elsewhere,
 }
 
-/// Our own words are labels.
+/// Converts a validation failure of a server-generated id into an internal error.
 fn label<T>(label: Result<T, portcullis_domain::id::InvalidId>) -> Result<T, Status> {
     label.map_err(|error| status::internal(&error.to_string()))
 }
@@ -153,9 +153,9 @@ fn label<T>(label: Result<T, portcullis_domain::id::InvalidId>) -> Result<T, Sta
 /// Bootstrap, membership changes and leadership transfer.
 pub(super) struct Members {
     pub(super) core: Arc<Core>,
-    /// Where this node is reached.
+    /// This node's advertised address.
     pub(super) address: String,
-    /// Takes the id of the cluster that another node bootstraps with this one.
+    /// Publishes the cluster id to adopt when another node bootstraps a cluster that includes this node.
     pub(super) tell: tokio::sync::watch::Sender<Option<ClusterId>>,
 }
 
@@ -203,7 +203,7 @@ impl Members {
                 elsewhere.push((NodeId(*node), member));
             }
         }
-        // Only once all are there: nobody is told anything for a founding that fails.
+        // Assign the id only after all peers have responded, so that a failed probe leaves every node unchanged.
         for (node, member) in elsewhere {
             self.lend_id(node, member, deadline).await?;
         }
@@ -228,7 +228,7 @@ impl Members {
         }))
     }
 
-    /// Another founder must be there and be who it is said to be.
+    /// Checks that another initial member is reachable and has the expected node id.
     async fn ask_founder(&self, node: NodeId, member: &Member, deadline: Instant) -> Result<Founder, Status> {
         let field = format!("members.{node}");
         let mut client = ClusterServiceClient::new((self.core.connector)(&member.address, Some(node.0)));
@@ -255,7 +255,8 @@ impl Members {
         })
     }
 
-    /// Has a founder that was started without an id take this cluster's, and waits until it is back.
+    /// Assigns this cluster's id to an initial member that was started without one, and waits for that member to
+    /// restart.
     async fn lend_id(&self, node: NodeId, member: &Member, deadline: Instant) -> Result<(), Status> {
         let request = internal::TakeClusterIdRequest {
             cluster_id: self.core.cluster.0.to_vec().into(),
@@ -270,7 +271,7 @@ impl Members {
             Err(_) => {
                 return Err(status::unavailable(
                     "MEMBER_UNREACHABLE",
-                    &format!("{node} is silent"),
+                    &format!("{node} does not respond"),
                     DRAINING,
                 ));
             }
@@ -279,7 +280,7 @@ impl Members {
             match self.ask_founder(node, member, deadline).await {
                 Ok(Founder::Ready) => return Ok(()),
                 Err(status) if Instant::now() >= deadline => return Err(status),
-                // It starts again.
+                // The peer is still restarting.
                 _ => tokio::time::sleep(STARTS_AGAIN).await,
             }
         }
@@ -309,7 +310,7 @@ impl Members {
         let context = decode_context(request.into_inner().context).map_err(|invalid| status::invalid(&invalid))?;
         let core = &self.core;
         let version = Version::NEWEST;
-        // Founders that never came up are members of the Raft group alone: the ledger does not know of them.
+        // Initial members that have never started are in the Raft membership but not in the ledger.
         let members = core.consensus.members().into_keys().map(NodeId);
         let view = core.consensus.view();
         if view.ledger.version() < version.number()
@@ -338,7 +339,7 @@ impl Members {
         if core.consensus.leads() && node == core.config.node.id {
             self.quorum_without(node)?;
             self.log_without(node, deadline).await?;
-            // The next leader carries it out.
+            // The leader cannot remove itself, so the next leader performs the removal.
             self.hand_over(None, deadline).await?;
         }
         if let Leads::There(channel) = self.leads(asked.caller.passed_on)? {
@@ -374,7 +375,8 @@ impl Members {
         }))
     }
 
-    /// Makes a voter a standby. It stays a member, so the others can still fetch what only it has.
+    /// Demotes a voter to a standby. It remains a member, so other nodes can still fetch data that is stored only
+    /// there.
     pub(super) async fn demote(
         &self,
         request: Request<pb::DemoteNodeRequest>,
@@ -413,7 +415,7 @@ impl Members {
         }))
     }
 
-    /// Refuses unless more than half of the voters that would be left are up.
+    /// Fails unless a majority of the remaining voters are up.
     fn quorum_without(&self, node: NodeId) -> Result<(), Status> {
         let core = &self.core;
         let voters: Vec<NodeId> = core
@@ -429,7 +431,7 @@ impl Members {
         keeps_quorum(node, &voters, available).map_err(|refusal| status::refused(&refusal))
     }
 
-    /// Refuses unless the voters that would be left hold the decision log.
+    /// Fails unless the remaining voters hold the decision log.
     async fn log_without(&self, node: NodeId, deadline: Instant) -> Result<(), Status> {
         let core = &self.core;
         let voters = core.consensus.membership().borrow().voters.clone();
@@ -441,7 +443,7 @@ impl Members {
             .map_err(|why| status::refused(&Refusal::new(RefusalReason::LogAtRisk, "node", why)))
     }
 
-    /// Drains a node that is up, and waits until it carries nothing.
+    /// Drains a live node and waits until it runs no actors.
     async fn empty(
         &self,
         node: NodeId,
@@ -469,8 +471,8 @@ impl Members {
             if keys.is_empty() {
                 return Ok(());
             }
-            // Somebody else may have put it back into service since. A drain that is repeated changes nothing, so each is a
-            // request of its own: one that was answered once would be answered from memory.
+            // The node may have been undrained in the meantime. Draining is idempotent, so each attempt uses a new
+            // request id. A reused id would only return the cached result.
             if !core.consensus.peek(|ledger| ledger.carries_nothing(node)) {
                 let mut drain = context.clone();
                 drain.request = label(RequestId::new(format!("drain-{:032x}", rand::random::<u128>())))?;
@@ -479,7 +481,7 @@ impl Members {
                     .await?;
             }
             if !matches!(timeout_at(deadline, changes.changed()).await, Ok(Ok(()))) {
-                let detail = format!("{node} still carries {}", keys.join(", "));
+                let detail = format!("{node} still runs {}", keys.join(", "));
                 return Err(status::not_applied("DRAINING", &detail, DRAINING));
             }
         }
@@ -541,7 +543,7 @@ impl Members {
     }
 }
 
-/// The same request to the leader.
+/// Builds a request for the leader that is marked as forwarded.
 fn passing_on<T>(message: T, deadline: Instant) -> Request<T> {
     let mut request = Request::new(message);
     request.set_timeout(deadline.saturating_duration_since(Instant::now()));
@@ -551,7 +553,7 @@ fn passing_on<T>(message: T, deadline: Instant) -> Request<T> {
     request
 }
 
-/// A change of members or leadership that did not come about.
+/// Converts a failed membership or leadership change to a gRPC status.
 fn failed(error: &ChangeError) -> Status {
     let detail = error.to_string();
     match error {

@@ -37,7 +37,7 @@ pub(super) struct Metrics {
 }
 
 impl Metrics {
-    /// The current value of every metric.
+    /// Returns the current value of every metric.
     pub(super) fn collect(&self) -> Vec<Figure> {
         let mut metrics = self.node_metrics();
         metrics.extend(self.certificate_metrics());
@@ -60,7 +60,7 @@ impl Metrics {
         metrics
     }
 
-    /// Whether clients and load balancers should use this node; if not, the reason.
+    /// Checks whether clients and load balancers should use this node. The error gives the reason if not.
     pub(super) fn is_ready(&self) -> Result<(), String> {
         if let Some(why) = self.core.consensus.status().fatal {
             return Err(format!("the node has to stop: {why}"));
@@ -243,7 +243,7 @@ impl Metrics {
         ]
     }
 
-    /// Background tasks and projections.
+    /// Returns the metrics of background tasks and projections.
     fn task_metrics(&self) -> Vec<Figure> {
         let size = self.core.consensus.peek(|ledger| ledger.log().size());
         let records = self.core.heartbeats.tasks().records();
@@ -264,7 +264,7 @@ impl Metrics {
         ]
     }
 
-    /// Backups and the archive.
+    /// Returns the backup and archive metrics.
     fn backup_metrics(&self) -> Vec<Figure> {
         let core = &self.core;
         let (disk, data_dir) = (&*self.disk, &core.config.node.data_dir);
@@ -318,7 +318,7 @@ impl Metrics {
             .partition(|node| view.ledger.is_standby(*node));
         for node in standbys {
             let (label, lag) = (("standby", node.0.to_string()), core.heartbeats.standby_lag(node));
-            // Without a report, it has lagged at least since it came up or went down.
+            // A standby that has not reported has lagged at least since it last came up or went down.
             let at_least = view.ledger.node(node).map_or(self.started.elapsed(), |record| {
                 core.port_time
                     .rate
@@ -339,7 +339,7 @@ impl Metrics {
         [
             Figure::gauge(
                 "portcullis_standby_lag_seconds",
-                "The standby has all data that the leader had this long ago.",
+                "Replication lag of the standby behind the leader.",
             )
             .in_unit("seconds")
             .with(lags),
@@ -351,7 +351,7 @@ impl Metrics {
         ]
     }
 
-    /// Heartbeats of the other nodes, and clock skew.
+    /// Returns the peer heartbeat and clock skew metrics.
     fn peer_metrics(&self) -> Vec<Figure> {
         let heartbeats = &self.core.heartbeats;
         let me = self.core.config.node.id;
@@ -467,7 +467,7 @@ fn reading_room_metrics(ledger: &Ledger, now: Timestamp) -> [Figure; 3] {
     ]
 }
 
-/// The counts are those of the current or latest run.
+/// Returns the metrics of the current or latest rollout run.
 fn rollout_metrics(ledger: &Ledger) -> [Figure; 3] {
     let rollout = ledger.rollout();
     let running = [("shadow", false), ("canary", true)].map(|(mode, canary)| {

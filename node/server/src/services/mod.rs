@@ -1,5 +1,5 @@
-//! The gRPC services that port operators, terminal systems, devices, auditors and SREs call. No rule of screening is here:
-//! [`Gateway`] decodes a request and hands it to the one component that has the state for it.
+//! The gRPC services for port operators, terminal systems, devices, auditors and SREs. They contain no screening rules:
+//! [`GrpcServices`] decodes each request and delegates it to the component that owns the relevant state.
 
 mod access;
 mod alarms;
@@ -109,61 +109,61 @@ pub struct Gateway {
     webhooks: crate::webhooks::Webhooks,
 }
 
-/// Parts of a running process that the services use.
+/// The node components that the services depend on.
 pub struct Parts {
-    /// The cluster.
+    /// The cluster's id.
     pub cluster: ClusterId,
-    /// Takes the id of another cluster that this node is to be founded in.
+    /// Publishes the cluster id to adopt when another node bootstraps a cluster that includes this node.
     pub tell: tokio::sync::watch::Sender<Option<ClusterId>>,
-    /// Where this node is reached.
+    /// This node's advertised address.
     pub address: String,
-    /// Reaches other nodes.
+    /// Opens gRPC channels to other nodes.
     pub connector: Connector,
-    /// This process.
+    /// The boot id of this process.
     pub boot: BootId,
-    /// How it is configured.
+    /// The node's configuration.
     pub config: NodeConfig,
-    /// The replicated core.
+    /// The handle to Raft and the replicated ledger.
     pub consensus: Consensus,
-    /// Heartbeats.
+    /// Tracks the liveness and health of the nodes.
     pub heartbeats: Heartbeats,
     /// Links to the other nodes.
     pub links: Links,
-    /// The actors here.
+    /// The host of this node's actors.
     pub host: HostSlot,
     /// The port's clock.
     pub port_time: PortTime,
     /// Counts attached devices.
     pub attached: Arc<AtomicU32>,
-    /// The port's archive, if this node knows one.
+    /// The port's archive, if configured on this node.
     pub archive: Option<Archive>,
-    /// What callers may do.
+    /// Authorizes callers.
     pub access: Access,
-    /// How people log in.
+    /// Login settings and the identity provider.
     pub logins: Logins,
-    /// Who has looked at what.
+    /// This node's access log.
     pub looks: Looks,
     /// The model servers.
     pub inference: crate::inference::Inference,
-    /// How long calls take.
+    /// RPC latency metrics.
     pub calls: Durations,
-    /// What happened in the port.
+    /// Metrics on port activity.
     pub counted: Port,
-    /// What its lanes did lately.
+    /// Lane statistics for the last hour.
     pub last_hour: LastHour,
-    /// Who this node is, if it has a certificate.
+    /// This node's TLS identity, if it has a certificate.
     pub identity: Option<Identity>,
-    /// Where its data directory is.
+    /// The file system that holds the data directory.
     pub disk: Arc<dyn Disk>,
-    /// What drills do to this node.
+    /// The faults that drills inject into this node.
     pub faults: Faults,
-    /// Ends every stream.
+    /// Cancelled on shutdown, which ends every stream.
     pub stop: CancellationToken,
 }
 
 impl Gateway {
-    /// Services over these parts. Starts the personal data store and the selector, and the search index if the data directory is
-    /// on the real file system.
+    /// Creates the services and starts the personal data store and the selector. Also starts the search index if the
+    /// data directory is on a real file system.
     pub fn new(parts: Parts) -> Self {
         let started = tokio::time::Instant::now();
         let personal = PersonalData::start(
@@ -316,22 +316,22 @@ impl Gateway {
         }
     }
 
-    /// Has the steps that happen here sent there. Only the first call counts.
+    /// Exports this node's trace spans to `collector`. Only the first call has an effect.
     pub fn send_traces(&self, traces: Traces, collector: Collector) {
         let _ = self.core.traced.set((traces, collector));
     }
 
-    /// This node's personal data store.
+    /// Returns this node's personal data store.
     pub(crate) fn personal(&self) -> PersonalData {
         self.core.personal.clone()
     }
 
-    /// All metrics of this node.
+    /// Returns all metrics of this node.
     pub fn figures(&self) -> Vec<Figure> {
         self.metrics.collect()
     }
 
-    /// Whether clients and load balancers should use this node, and else why not.
+    /// Checks whether clients and load balancers should use this node. The error gives the reason if not.
     pub fn is_ready(&self) -> Result<(), String> {
         self.metrics.is_ready()
     }

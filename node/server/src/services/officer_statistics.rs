@@ -99,7 +99,7 @@ mod tests {
                 decided(Ruling::Hold, "eva", 5_000),
                 decided(Ruling::Seize, "eva", 8_000),
             ],
-            // Two differ, and a third one settles it.
+            // Two officers disagree, and a third breaks the tie.
             vec![
                 decided(Ruling::Release, "ana", 1_000),
                 decided(Ruling::Seize, "ben", 2_000),

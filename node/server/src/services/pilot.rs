@@ -1,4 +1,5 @@
-//! Results of the port's present process, and the progress of a pilot.
+//! The pilot service: records reference results from the port's existing inspection process and reports the pilot's
+//! progress.
 
 use jiff::tz::TimeZone;
 use portcullis_documents::container_list::results;
@@ -20,9 +21,9 @@ use super::search::unanswered;
 use super::{Asked, Gateway};
 
 const QUORUM: i32 = pb::Consistency::Quorum as i32;
-/// The search matches parts of numbers, so a short one could otherwise read the whole index.
+/// The search matches substrings, so without this limit a short container number could scan the whole index.
 const MATCHES_PER_ROW: usize = 200;
-/// Shipments are counted among this many of the latest concluded cases.
+/// Number of recently concluded cases examined when counting shipments.
 const SHIPMENT_CASES_MAX: usize = 1000;
 
 #[tonic::async_trait]
@@ -60,7 +61,7 @@ impl PilotService for Gateway {
         let log_size = self.core.view(QUORUM, &asked).await?.view.log_size;
         let zone = TimeZone::get(&self.core.config.time_zone).unwrap_or(TimeZone::UTC);
         let caller = self.core.reader(&asked.caller);
-        // The file is parsed here too: the index limits how many readers run, and keeps them off the async threads.
+        // Parse the file inside the index read, which limits concurrency and runs off the async threads.
         let previewed = self.queries.index.read(log_size, move |index| {
             let rows = match results::read(&content) {
                 Ok(rows) => rows,
@@ -164,7 +165,8 @@ impl PilotService for Gateway {
     }
 }
 
-/// The wall-clock time of a visit's first scan, or else of its announcement, in milliseconds since 1970.
+/// Returns the local wall-clock time of a visit's first scan, falling back to its announcement, in milliseconds
+/// since 1970.
 fn local_scan_time_ms(case: &Inspection, zone: &TimeZone) -> u64 {
     let captured = case
         .scans

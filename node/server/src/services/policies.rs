@@ -1,5 +1,4 @@
-//! Policies and the learned models that they name: bringing one in, making a policy the active one, reading one, listing all;
-//! and the charts that watch whether the active one still fits.
+//! The policy service: manages policies, the trained models that they reference, and the active policy's drift charts.
 
 use std::cmp::Reverse;
 
@@ -21,7 +20,7 @@ use tonic::{Request, Response, Status};
 
 use super::{Asked, Gateway, Viewed};
 
-/// What a model was learned from; empty if this version cannot read it.
+/// Returns the model's name, which describes its training data. Empty if this binary cannot parse the model.
 fn name_of(model: &Model) -> String {
     LearnedModel::read(model.bytes()).map_or_else(|_| String::new(), |read| read.name().to_owned())
 }
@@ -99,7 +98,7 @@ impl PolicyService for Gateway {
             .policies()
             .map(|(digest, policy)| encode_policy_record(ledger, digest, policy))
             .collect();
-        // The active one is the one that was activated last.
+        // Most recently activated first, which puts the active policy at the top.
         policies.sort_by_key(|record| Reverse(record.activation.as_ref().map(|activation| activation.entry)));
         Ok(Response::new(pb::ListPoliciesResponse {
             policies,
@@ -112,10 +111,10 @@ impl PolicyService for Gateway {
         let command =
             decode_add_model(request.into_inner()).map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
         let sha256 = match &command.body {
-            // A policy must not come to rest on bytes that no fusion engine can weigh with.
+            // Parse the model now, so that no policy can reference a file that the fusion engine cannot load.
             ExternalBody::AddModel(model) => match block_in_place(|| LearnedModel::read(model.bytes())) {
                 Ok(read) => {
-                    // A replica that lags may not know yet that the upgrade is finished.
+                    // Use a quorum read, because a lagging replica may not have seen the upgrade finish.
                     let Viewed { view, .. } = self.core.view(pb::Consistency::Quorum.into(), &asked).await?;
                     let admitted = view.ledger.admits_version(read.since());
                     admitted.map_err(|refusal| portcullis_wire::status::refused(&refusal))?;

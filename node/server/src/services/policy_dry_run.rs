@@ -73,7 +73,7 @@ fn reason(policy: &Policy, inspection: &Inspection, conclusion: &Conclusion, ver
         verdict,
         ..conclusion.clone()
     }));
-    // The trial is about the conclusion, also if a later scan has overtaken it.
+    // Explain the conclusion itself, even if a later scan has superseded it.
     inspection.scans.clear();
     explain(policy, &inspection)
         .map(|explained| explained.sentence)

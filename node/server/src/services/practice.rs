@@ -1,4 +1,4 @@
-//! Practice for image analysts. It proposes no command and stores no image.
+//! Practice exercises for image analysts. This service proposes no commands and stores no images.
 
 use std::collections::BTreeSet;
 
@@ -30,9 +30,9 @@ use super::search::unanswered;
 use crate::access::Caller;
 use crate::access::methods::TRAINEES;
 
-/// The latest released containers that an exercise is drawn from.
+/// Number of recently released containers that exercises are drawn from.
 const LOOKED_THROUGH: usize = 1_000;
-/// Scans that are tried for one exercise.
+/// Maximum number of scans tried when generating one exercise.
 const TRIES: usize = 24;
 
 #[tonic::async_trait]
@@ -119,7 +119,7 @@ impl ClearedScan {
 }
 
 impl Gateway {
-    /// The terminals whose scans the caller may practise on; none for all.
+    /// Returns the terminals whose scans the caller may practise on. `None` means all terminals.
     fn practice_terminals(&self, caller: &Caller) -> Option<BTreeSet<TerminalId>> {
         let name = caller.proved()?;
         self.core.consensus.peek(|ledger| {
@@ -129,7 +129,7 @@ impl Gateway {
         })
     }
 
-    /// Newest first.
+    /// Returns the cleared inspections that the caller may practise on, newest first.
     async fn cleared_inspections(&self, caller: &Caller) -> Result<Vec<InspectionNo>, Status> {
         let (terminals, size) = (self.practice_terminals(caller), self.core.consensus.view().log_size);
         let found = self.queries.index.read(size, move |reader| {
@@ -153,7 +153,8 @@ impl Gateway {
         found.await.map_err(unanswered)
     }
 
-    /// Checks the inspection again: the caller sends its number, and a release can be revoked.
+    /// Loads a cleared scan. Rechecks eligibility, because the inspection number comes from the caller and a release
+    /// can be revoked.
     async fn cleared_scan(&self, caller: &Caller, no: InspectionNo) -> Result<ClearedScan, Status> {
         let (view, terminals) = (self.core.consensus.view(), self.practice_terminals(caller));
         let describe = |case: &Inspection| {
@@ -187,21 +188,21 @@ impl Gateway {
     }
 }
 
-/// The latest side view of a released container that was never held, and whose images no analyst doubted.
+/// Returns the latest side view if the container was released, was never held, and every image review was clear.
 fn cleared_image(case: &Inspection) -> Option<Digest> {
     let cleared = matches!(case.stage, Stage::Released | Stage::Departed)
         && Disposition::of(case) == Disposition::Released
         && !case.is_simulated()
         && Fate::of(case) == Fate::Released
         && case.image_reviews.iter().all(|one| one.outcome == Some(ImageVerdict::Clear))
-        // Otherwise the image may show another container, which need not be cleared.
+        // Otherwise the image may show another container that has not been cleared.
         && case.scans.iter().all(|one| one.scan.containers <= 1 && !one.detached);
     let mut evidence = case.evidence.iter().rev().map(|recorded| &recorded.evidence);
     let image = evidence.find(|one| one.modality == Modality::Radiography && one.readings.is_some())?;
     cleared.then_some(image.digest)
 }
 
-/// One answer for every cause, so that it tells nothing about a case.
+/// Returns the same error for every cause, so that it reveals nothing about a case.
 fn gone() -> Status {
     status::reading_missing(
         "exercise",

@@ -1,4 +1,5 @@
-//! Personal data for those who may see it, legal holds and retention periods. Export and erasure are in `privacy/requests.rs`.
+//! The privacy service: authorized access to personal data, legal holds and retention periods. Export and erasure are
+//! in `privacy/requests.rs`.
 
 mod legacy;
 mod requests;
@@ -26,10 +27,10 @@ use tonic::{Request, Response, Status, Streaming};
 use super::{Asked, Core, Gateway, Viewed};
 use crate::personal::{Lookup, NamedParty, not_applied};
 
-/// Visits in one response that come with their goods. Each is read from the decision log.
+/// Maximum number of visits per response that include a goods summary. Each is read from the decision log.
 const DESCRIBED_MAX: usize = 200;
 
-/// The default and the largest number of traders in a search, and of visits for each.
+/// `(default, maximum)` limits for traders per search and visits per trader.
 const TRADERS: (u32, u32) = (20, 100);
 const VISITS: (u32, u32) = (10, 200);
 
@@ -249,7 +250,7 @@ pub(super) async fn open_or_closed(core: &Core, view: &View, no: InspectionNo) -
     closed.ok_or_else(|| super::inspections::unknown(no))
 }
 
-/// The error does not quote the text, which may be a name.
+/// Validates the length of `text`. The error does not quote the text, which may be a name.
 fn check_text(field: &str, text: &str) -> Result<(), Status> {
     match text.trim().is_empty() || text.len() > TEXT_MAX {
         true => Err(status::invalid(&InvalidField::new(
@@ -271,7 +272,7 @@ fn limit(field: &str, value: u32, (default, max): (u32, u32)) -> Result<u32, Sta
     }
 }
 
-/// Identifies traders in the access log by one inspection each. A name could not be erased from there.
+/// Describes traders for the access log by one inspection each, because names cannot be erased from that log.
 fn traders_of(inspections: impl IntoIterator<Item = InspectionNo>) -> String {
     let inspections: Vec<String> = inspections.into_iter().map(|no| no.to_string()).collect();
     match inspections.is_empty() {

@@ -1,4 +1,4 @@
-//! The reading room: image analysts' duty, images and verdicts.
+//! The reading room service, through which image analysts go on duty, receive X-ray images and submit verdicts.
 
 pub(super) mod permissions;
 mod references;
@@ -110,7 +110,7 @@ impl ReadingRoomService for Gateway {
         let context = asked.context(&mut request.context)?;
         let (review, report) = (EntryNo(request.review), self.seal_report(request.report).await?);
         Box::pin(self.check_image_exists(review, &report, &asked)).await?;
-        // The check of the caller's terminal needs the review.
+        // Catch up first: authorizing the caller's terminal requires the review to be in the local ledger.
         self.core.view(pb::Consistency::Lease.into(), &asked).await?;
         let command = context.command(ExternalBody::ImageReview(ImageReviewCommand::Arbitrate {
             review,
@@ -206,13 +206,14 @@ impl ReadingRoomService for Gateway {
 }
 
 impl Gateway {
-    /// Refuses to clear an image that nobody can see. The ledger cannot check this, because it does not know what the disks hold.
+    /// Refuses a clear verdict if the image is lost. The ledger cannot check this, because it has no access to blob
+    /// storage.
     async fn check_image_exists(&self, review: EntryNo, report: &ImageReport, asked: &Asked) -> Result<(), Status> {
         if report.verdict != ImageVerdict::Clear {
             return Ok(());
         }
         let Viewed { view, .. } = self.core.view(pb::Consistency::Lease.into(), asked).await?;
-        // The ledger refuses the verdict, or answers its retry.
+        // If the review is not open, the ledger either refuses the verdict or returns a retry's cached result.
         let Some(open) = view.ledger.open_review(review) else {
             return Ok(());
         };
@@ -224,7 +225,7 @@ impl Gateway {
         for digest in views {
             if !self.scans.is_available(digest).await? {
                 let why = format!(
-                    "the image of review {review} is lost, so it cannot be cleared; have its files submitted again, or call it \
+                    "the image of review {review} is lost, so it cannot be cleared; have its files submitted again, or mark it \
                      unreadable, so that officers order a rescan or an examination"
                 );
                 return Err(status::refused(&Refusal::new(
@@ -246,7 +247,8 @@ impl Gateway {
         Ok(report)
     }
 
-    /// Commits an analyst's command, and returns the analyst's images if there is time. No later failure hides the commit.
+    /// Commits an analyst's command, then allocates and returns the analyst's images if time permits. Errors after the
+    /// commit are ignored, so that the caller still sees the success.
     async fn write_and_allocate(
         &self,
         context: Context,
@@ -268,7 +270,8 @@ impl Gateway {
         Ok((encode_applied(&applied), work))
     }
 
-    /// The note of each reading. That of an inherited one is with the inspection at which it was made.
+    /// Returns the note of each reading. An inherited reading's note is stored with the inspection where the reading
+    /// was made.
     async fn notes_of(&self, view: &View, review: &ImageReview) -> Result<Vec<Option<Digest>>, Status> {
         let mut readings = Vec::from_iter(review.all_readings().cloned());
         let mut heir = review.clone();

@@ -1,4 +1,4 @@
-//! Raw readings, for whoever wants to see what a decision rests on; on how many nodes they are kept, and for how long.
+//! The reading service: serves the raw readings behind decisions, and manages their replication and retention.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -30,14 +30,14 @@ use crate::access::Caller;
 use crate::archive::Archive;
 use crate::closed::{Deletion, deletion};
 
-/// Readings are collected into messages up to this size; one reading has at most 1 MiB.
+/// Target size of a streamed message. A single reading is at most 1 MiB.
 const MESSAGE_BYTES: usize = 1 << 20;
-/// Calls that may have readings in memory at the same time.
+/// Maximum number of calls that hold readings in memory at the same time.
 pub(super) const READERS: usize = 16;
-/// How long another node may take to say how far it is.
+/// Timeout for another node to report its replication progress.
 const ANSWER: Duration = Duration::from_secs(1);
 
-/// Metadata key of `GetReading`. With it, a backup gets derived readings as their recipe, which is much smaller.
+/// Request metadata key that makes `GetReading` return derived readings as their much smaller recipe. Used by backups.
 pub const AS_STORED_HEADER: &str = "portcullis-as-stored";
 
 /// Where to look for a blob.
@@ -65,7 +65,7 @@ impl Gateway {
 }
 
 impl Readings {
-    /// A permit to have readings or imported personal records in memory.
+    /// Acquires a permit to hold readings or imported personal records in memory.
     pub(super) fn admit(&self) -> Result<OwnedSemaphorePermit, Status> {
         let why = || format!("this node is already transferring data for {READERS} callers; retry or use another node");
         let permit = Arc::clone(&self.readers).try_acquire_owned();
@@ -127,7 +127,7 @@ impl ReadingService for Gateway {
             false => log.record_look(&caller, "readings", of, detail).await?,
         }
         let messages = messages(digest, &kept)?.into_iter().map(move |message| {
-            // Free when the last message has been taken, or none for too long.
+            // The permit is released when the stream ends or hits the idle timeout.
             let _held = &place;
             Ok(message)
         });
@@ -143,7 +143,8 @@ impl ReadingService for Gateway {
         let log_size = consensus.peek(|ledger| ledger.log().size());
         let keepers = consensus.keepers();
         let asked = keepers.iter().map(|node| async {
-            // A node that has not begun, or counts on others than this one, has yet to look for what belongs on it.
+            // Ignore a node that has not started checking or uses a different replica set, because it has not yet
+            // determined which readings it is missing.
             let copies = consensus.copies_of(*node, ANSWER).await.ok().flatten();
             (*node, copies.filter(|copies| copies.keepers == keepers))
         });
@@ -266,14 +267,15 @@ impl Readings {
         on_disks.map_err(|error| failed_read(&error))
     }
 
-    /// Readings must not wait for an archive that was never there.
+    /// Checks that the archive works before it is enabled, so that readings do not queue for a missing archive.
     async fn try_archive(&self) -> Result<(), Status> {
         let refuse = |why: String| status::invalid(&InvalidField::new("retention.archive", why));
         let Some(archive) = &self.archive else {
             let why = "this node has no archive configured: set archive.url on every node and restart it";
             return Err(refuse(why.to_owned()));
         };
-        // The check writes the marker, which must not land beneath the mount point of an archive in use.
+        // `check` writes a marker file. If the archive is in use, verify the mount first, so that the marker is not
+        // written to an empty mount point.
         let in_use = self
             .core
             .consensus
@@ -284,7 +286,7 @@ impl Readings {
         archive.check().await.map_err(refuse)
     }
 
-    /// What the readings of a source of an inspection are kept under.
+    /// Returns the digest under which a device's readings for an inspection are stored.
     async fn digest_of(&self, source: &pb::ReadingSource) -> Result<Digest, Status> {
         let view = self.core.consensus.view();
         let no = InspectionNo(source.inspection);
@@ -337,7 +339,7 @@ impl Readings {
     }
 }
 
-/// The evidence of an inspection, with the pass of each piece.
+/// Returns each piece of an inspection's evidence with its pass number.
 fn spoken(inspection: &Inspection) -> Vec<(u32, Arc<Evidence>)> {
     let recorded = inspection.evidence.iter();
     recorded

@@ -1,4 +1,4 @@
-//! Disaster recovery: the release freeze, and what a restore may have lost.
+//! The disaster recovery service: reports possible data loss after a restore and manages the release freeze.
 
 use portcullis_domain::outcome::{Answer, RefusalReason};
 use portcullis_proto::v1 as pb;
@@ -20,7 +20,7 @@ impl RecoveryService for Gateway {
         let asked = Asked::of(&self.core, &request);
         let request = request.into_inner();
         let Viewed { view, read_point } = self.core.view(request.consistency, &asked).await?;
-        // Until then, the lineage would be incomplete.
+        // The list of predecessor clusters is incomplete until bootstrap has finished.
         let cluster = view.ledger.cluster().ok_or_else(|| {
             status::unavailable(
                 RefusalReason::NotFounded.as_str(),

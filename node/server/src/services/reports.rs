@@ -1,4 +1,4 @@
-//! Reports, computed from the search index, and who may read which.
+//! The report service: authorizes report requests and computes the reports from the search index.
 
 use std::cmp::Reverse;
 
@@ -21,12 +21,13 @@ use tonic::{Code, Request, Response, Status};
 use super::search::unanswered;
 use super::{Asked, Gateway, Viewed};
 
-/// These reports show random rates, misses or risky routes, which would help to evade targeting.
+/// Roles for reports that reveal random sampling rates, false negatives or risky routes, which could help to evade
+/// targeting.
 const CUSTOMS: &[Role] = &[Officer, SeniorOfficer, Analyst, Auditor];
 const OVERSIGHT: &[Role] = &[SeniorOfficer, Analyst, Auditor];
-/// Who sees the figures of each officer.
+/// Roles that may see per-officer statistics.
 const SUPERVISORS: &[Role] = &[SeniorOfficer, Auditor];
-/// Each candidate in the fairness report costs a pass over its shadow run.
+/// Limited because each candidate in the fairness report requires a pass over its shadow run.
 const CANDIDATES_SHOWN: usize = 4;
 
 #[tonic::async_trait]
@@ -45,7 +46,7 @@ impl ReportService for Gateway {
             }
             pb::ReportKind::Fairness => Some(OVERSIGHT),
             pb::ReportKind::Analysts => Some(SUPERVISORS),
-            // It lists both grants and targeting rules.
+            // The compliance report lists both grants and targeting rules.
             pb::ReportKind::Compliance => Some(&[Auditor][..]),
             pb::ReportKind::Transparency | pb::ReportKind::Unspecified => None,
         };
@@ -148,7 +149,8 @@ fn cost_rates(costs: &CostsSection) -> Option<CostRates> {
     })
 }
 
-/// The candidates that ran in shadow: first the one that runs, then those that failed their check, each newest first.
+/// Returns the candidates that ran in shadow mode. The running candidate comes first, then those that failed the
+/// fairness check, with the newest first in each group.
 fn candidates(ledger: &Ledger) -> Vec<(Digest, String)> {
     let rollout = ledger.rollout();
     let running = rollout.running().map(|run| run.policy);

@@ -1,4 +1,5 @@
-//! What all services share: the caller and deadline of a request, writes, reads, and their errors as gRPC statuses.
+//! Request handling shared by all services: caller identity, timeouts, ledger reads and writes, and mapping errors to
+//! gRPC statuses.
 
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -26,10 +27,10 @@ use crate::personal::{OtherForm, PersonalData};
 use crate::telemetry::collector::Collector;
 use crate::telemetry::trace::Traces;
 
-/// The retry delay of a read that failed.
+/// Retry delay suggested to clients after a failed read.
 pub(super) const AGAIN_AFTER: Duration = Duration::from_millis(200);
 
-/// The node, as every request needs it.
+/// Node state shared by all request handlers.
 pub(super) struct Core {
     pub(super) cluster: ClusterId,
     pub(super) config: NodeConfig,
@@ -39,14 +40,14 @@ pub(super) struct Core {
     pub(super) access: Access,
     pub(super) port_time: PortTime,
     pub(super) personal: PersonalData,
-    /// Which inspections have a trace, and where it goes.
+    /// The trace sampler and the collector that spans are exported to.
     pub(super) traced: OnceLock<(Traces, Collector)>,
-    /// Ends every stream.
+    /// Cancelled on shutdown, which ends every stream.
     pub(super) stop: CancellationToken,
 }
 
 impl Core {
-    /// Proposes a command from outside and waits for its outcome. Names of parties are taken out of it first.
+    /// Proposes a client's command and waits for its outcome. Party names are removed from the command first.
     pub(super) fn write(
         &self,
         command: ExternalCommand,
@@ -55,7 +56,8 @@ impl Core {
         self.write_warned(command, asked).map_ok(|(applied, _)| applied)
     }
 
-    /// The same for a command that stops a container, and so may take effect without its reason.
+    /// Like `write`, but also returns a warning if text was withheld. A command that stops a container may take effect
+    /// without its reason text.
     pub(super) async fn write_warned(
         &self,
         mut command: ExternalCommand,
@@ -74,7 +76,8 @@ impl Core {
             .as_ref()
             .is_err_and(|status| status.code() == tonic::Code::AlreadyExists);
         match other_form.filter(|_| id_is_taken) {
-            // With its id taken, it can only fetch the cached response.
+            // The first attempt may have had its text withheld. The request id is already used, so proposing that form
+            // can only fetch the cached response.
             Some(OtherForm::Withheld(first)) => {
                 let left = asked.within.saturating_sub(started.elapsed());
                 applied = Box::pin(self.propose_within(CommandBody::External(*first), asked, left)).await;
@@ -100,13 +103,15 @@ impl Core {
         Ok((applied, warning))
     }
 
-    /// Takes the inspection out of the response to an exit report, unless it is known to be at a terminal of the caller.
+    /// Removes the inspection number from the response to an exit report, unless the inspection is known to be at one
+    /// of the caller's terminals.
     pub(super) async fn conceal_foreign_exit(&self, caller: &Caller, applied: &mut Applied) {
         let recorded = applied.entry.is_some();
         let Answer::Exit { inspection, free } = &mut applied.answer else {
             return;
         };
-        // Only its own terminal can close an inspection.
+        // If this report closed the inspection, there is nothing to hide: only the inspection's own terminal can close
+        // it.
         let Some(no) = inspection.filter(|_| !(*free && recorded)) else {
             return;
         };
@@ -118,13 +123,14 @@ impl Core {
         }
     }
 
-    /// What hides a ruling until another officer has decided, too; none where one officer is always enough.
+    /// Returns a salt that hides a ruling until a second officer has decided, or `None` if the cluster version has no
+    /// four-eyes approval.
     pub(super) fn ruling_salt(&self) -> Option<[u8; 16]> {
         let confirm = self.consensus.peek(|ledger| ledger.holds(Rule::OfficersConfirm));
         confirm.then(rand::random)
     }
 
-    /// The same in whatever name stands in the command.
+    /// Proposes a command as is, without authorizing the caller or setting the principal, and waits for its outcome.
     pub(super) async fn propose(&self, command: CommandBody, asked: &Asked) -> Result<Applied, Status> {
         self.propose_within(command, asked, asked.within).await
     }
@@ -150,7 +156,7 @@ impl Core {
         }
     }
 
-    /// A view that has seen what the request says it must have.
+    /// Returns a view of the ledger at the requested consistency level.
     pub(super) async fn view(&self, consistency: i32, asked: &Asked) -> Result<Viewed, Status> {
         let consistency = decode_consistency(consistency)?;
         let read = self.consensus.read_within(consistency, asked.within).await;
@@ -164,7 +170,7 @@ impl Core {
         Ok(Viewed { view, read_point })
     }
 
-    /// Why nothing can be decided, if that is because too few nodes answer.
+    /// Returns an error message if too few voters respond to form a quorum.
     pub(super) fn no_majority(&self) -> Option<String> {
         let (answering, voters) = self.heartbeats.voters_that_answer();
         (2 * answering <= voters).then(|| portcullis_wire::cluster::no_majority(answering, voters))
@@ -180,7 +186,7 @@ impl Core {
     }
 }
 
-/// What a read sees, and as of when.
+/// A ledger view and the log position at which it was read.
 pub(super) struct Viewed {
     pub(super) view: Arc<View>,
     pub(super) read_point: pb::ReadPoint,
@@ -198,7 +204,7 @@ pub(super) fn decode_consistency(value: i32) -> Result<Consistency, Status> {
     }
 }
 
-/// What every call brings beside its message.
+/// Per-call metadata: the caller, trace context and timeout.
 #[derive(Clone)]
 pub(super) struct Asked {
     pub(super) caller: Caller,
@@ -207,7 +213,8 @@ pub(super) struct Asked {
 }
 
 impl Asked {
-    /// Reads trace context and deadline; a call without a deadline gets the configured one, which is also the longest.
+    /// Extracts the caller, trace context and timeout. The configured call limit is both the default and the maximum
+    /// timeout.
     pub(super) fn of<T>(core: &Core, request: &Request<T>) -> Self {
         Self::from_metadata(core, Caller::of(request), request.metadata())
     }
@@ -225,7 +232,8 @@ impl Asked {
             .filter(|value| value.len() <= 64)
             .unwrap_or_default()
             .to_owned();
-        // A little less than the caller waits, so that our answer, also "unknown", still reaches it.
+        // Time out slightly before the client does, so that it still receives a response, even if that is "outcome
+        // unknown".
         let within = stated.map_or(longest, |stated| stated.min(longest)).mul_f64(0.9);
         Self {
             caller,
@@ -234,7 +242,8 @@ impl Asked {
         }
     }
 
-    /// The context of a write that another node may have to carry out: from here on it has the name that the log will have.
+    /// Decodes a write's request context and sets the principal that will be logged. Also updates `encoded` in place,
+    /// because the request may be forwarded to another node.
     pub(super) fn context(&self, of: &mut Option<pb::RequestContext>) -> Result<Context, Status> {
         let context = decode_context(of.take()).map_err(|invalid| portcullis_wire::status::invalid(&invalid))?;
         let principal = self.caller.principal(context.principal.clone());
@@ -244,7 +253,7 @@ impl Asked {
     }
 }
 
-/// The `grpc-timeout` header: up to eight digits and a unit.
+/// Parses the `grpc-timeout` header: up to eight digits and a unit.
 fn grpc_timeout(text: &str) -> Option<Duration> {
     let (digits, unit) = text.split_at_checked(text.len().checked_sub(1)?)?;
     if digits.is_empty() || digits.len() > 8 {
@@ -276,7 +285,7 @@ pub(super) fn failed_write(error: &ProposeError) -> Status {
     }
 }
 
-/// A read that the replicated core could not answer.
+/// Converts a consensus read error to a gRPC status.
 pub(super) fn failed_read(error: &ReadError) -> Status {
     let reason = match error {
         ReadError::NoQuorum { .. } => "NO_QUORUM",
@@ -289,12 +298,12 @@ pub(super) fn failed_read(error: &ReadError) -> Status {
     portcullis_wire::status::unavailable(reason, &error.to_string(), AGAIN_AFTER)
 }
 
-/// Something that a request names and that is not there.
+/// Builds the refusal for a request that references something that does not exist.
 pub(super) fn absent(reason: RefusalReason, field: &str, detail: String) -> Status {
     portcullis_wire::status::refused(&Refusal::new(reason, field, detail))
 }
 
-/// A limit of this node that is reached for now.
+/// Builds a retryable error for a capacity limit of this node.
 pub(super) fn full(reason: &str, detail: &str) -> Status {
     portcullis_wire::status::unavailable(reason, detail, Duration::from_secs(1))
 }

@@ -1,4 +1,4 @@
-//! Observe-only lanes, candidate policies and their checkpoints.
+//! The rollout service: observe-only lanes, candidate policies and the requirements for activating them.
 
 use portcullis_domain::command::{ExternalBody, ExternalCommand, RolloutCommand};
 use portcullis_proto::v1 as pb;

@@ -1,4 +1,4 @@
-//! Targeting rules: adding, listing and retiring them, and back-tests on the rows of the search index.
+//! Adds, lists and retires targeting rules, and back-tests them against the search index.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,10 +25,10 @@ use super::search::{Queries, unanswered};
 use super::targeting::{PAGE, invalid};
 use super::{Asked, Core, Viewed, absent};
 
-/// A page of a back-test ends after so many inspections, or after this time: a rule can be slow on large manifests.
+/// Limits per back-test page. The time limit is needed because a rule can be slow on large manifests.
 const TESTED_MAX: usize = 10_000;
 const TEST_TIME: Duration = Duration::from_millis(500);
-/// The most matches that a back-test shows.
+/// Maximum number of example matches that a back-test returns.
 const EXAMPLES: usize = 10;
 
 /// The record of a rule in the personal data store, as JSON.
@@ -100,7 +100,7 @@ impl Core {
                 let name =
                     RuleName::new(&request.rule).map_err(|error| invalid(InvalidField::new("rule", error.why)))?;
                 let Viewed { view, .. } = self.view(pb::Consistency::Quorum.into(), asked).await?;
-                // Older rules of that name have ended.
+                // Only the newest rule with a given name can still be active.
                 let newest = view.ledger.rules().filter(|(_, rule)| rule.spec.name == name).last();
                 let unknown = || {
                     absent(
@@ -123,7 +123,7 @@ impl Core {
         })
     }
 
-    /// A rule with its note from the store.
+    /// Encodes a rule with its note from the personal data store.
     pub(super) async fn rule_with_note(
         &self,
         no: RuleNo,
@@ -131,7 +131,7 @@ impl Core {
         now: Timestamp,
     ) -> Result<pb::TargetingRule, Status> {
         let text = self.personal.text(Some(rule.spec.note)).await?;
-        // In place of a note that is erased or unavailable, the text says so.
+        // For an erased or unavailable note, `text` is a placeholder instead of JSON.
         let RuleNote { reason, instructions } = serde_json::from_str(&text).unwrap_or(RuleNote {
             reason: text,
             instructions: String::new(),
@@ -179,7 +179,7 @@ impl Queries {
 }
 
 fn count(response: &mut pb::TestRuleResponse, rule: &Condition, case: &Inspection, now: Timestamp) {
-    // A covert exercise counts until it is revealed: its absence would give it away.
+    // Count covert exercises until they are revealed, because omitting them would expose them.
     if case.is_known_exercise() {
         return;
     }

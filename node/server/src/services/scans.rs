@@ -34,7 +34,8 @@ use crate::access::missing;
 use crate::inference::Inference;
 use crate::tasks::supervise;
 
-/// Scans that a node decodes and interprets at the same time. Others wait, which bounds memory and leaves CPU time to Raft.
+/// Limit on concurrent decoding and interpretation. Further scans wait, which bounds memory and leaves CPU time for
+/// Raft.
 const CONCURRENT: usize = 2;
 
 /// Stores submitted records, and interprets stored ones for the actors of this node.
@@ -44,12 +45,13 @@ pub(super) struct Scans {
     inference: Inference,
     models: Models,
     slots: Semaphore,
-    /// The revision and decoded files of the last record that has a further container, so that a trailer is decoded once.
+    /// Caches the revision and decoded files of the last record with another container still to process, so that a
+    /// multi-container trailer is decoded only once.
     last_trailer: Mutex<Option<(Digest, Originals)>>,
 }
 
 impl Scans {
-    /// Also starts the reanalysis, which works while this node leads a cluster of version 5.
+    /// Creates the component and spawns the reanalysis task, which is active while this node leads a version 5 cluster.
     pub(super) fn start(core: Arc<Core>, readings: Arc<Readings>, inference: Inference) -> Arc<Self> {
         let scans = Arc::new(Self {
             core,
@@ -67,7 +69,8 @@ impl Scans {
     }
 }
 
-/// Refuses a caller whose roles are limited to other terminals. The guard has checked that it has one of them.
+/// Refuses a caller whose roles are limited to other terminals. The per-method check has already verified that the
+/// caller has one of `roles`.
 fn check_terminal(ledger: &Ledger, asked: &Asked, roles: &[Role], terminal: &TerminalId) -> Result<(), Status> {
     let scope = Scope::Terminal(terminal.clone());
     match asked.caller.proved() {

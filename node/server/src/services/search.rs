@@ -1,4 +1,4 @@
-//! Queries that the search index answers.
+//! The search service and other queries on the search index.
 
 use std::sync::Arc;
 
@@ -26,7 +26,7 @@ impl SearchService for Gateway {
     ) -> Result<Response<pb::SearchInspectionsResponse>, Status> {
         let asked = Asked::of(&self.core, &request);
         let response = self.queries.search(&asked, request.into_inner()).await?;
-        // Without the conditions: they may name a person.
+        // Omit the search terms from the access log, because they may name a person.
         self.access_log
             .record_look(&asked.caller, "list", 0, "search".to_owned())
             .await?;
@@ -62,7 +62,7 @@ impl Queries {
         let page = self.index.read(view.log_size, move |reader| {
             let (mut results, mut numbers) = (Vec::new(), Vec::new());
             let visit = |case: Inspection| {
-                // The index does not know about the freeze.
+                // The index does not reflect a release freeze, so filter again on the effective disposition.
                 let (case, wanted) = (view.ledger.shown(&case), &search.query.dispositions);
                 if !wanted.is_empty() && !wanted.contains(&Disposition::of(&case)) {
                     return true;
@@ -95,7 +95,8 @@ impl Queries {
         page.await.map_err(unanswered)
     }
 
-    /// Folds the last `wanted` inspections that have a conclusion into `state`, newest first. Exercises among them come on top.
+    /// Folds the last `limit` concluded inspections into `state`, newest first. Exercises are included but do not count
+    /// towards the limit.
     pub(super) async fn fold_concluded<S: Send + 'static>(
         &self,
         view: &View,
@@ -115,7 +116,7 @@ impl Queries {
     }
 }
 
-/// Refuses a filter whose matches would tell a caller what its responses leave out.
+/// Restricts a filter to customs, because its matches would reveal fields that are redacted for other callers.
 pub(super) fn require_customs(reader: &Reader, what: &str) -> Result<(), Status> {
     if reader.audience() == Audience::Customs {
         return Ok(());

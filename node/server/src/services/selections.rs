@@ -1,4 +1,4 @@
-//! Selections: why a container has its controls, waivers, the use of the budget, and pending four-eyes approvals.
+//! Handlers for selection grounds, waivers, scan budget usage and pending four-eyes approvals.
 
 use std::sync::Arc;
 
@@ -45,7 +45,7 @@ impl Core {
             Some(open) => (Arc::clone(open), true),
             None => (Arc::new(self.closed(&view, no).await?.ok_or_else(unknown)?.0), false),
         };
-        // A hold that precedes the announcement joins the inspection with its selection.
+        // A hold placed before the announcement is attached to the inspection only when it is selected.
         let unattached = ledger.hold_on(&case.equipment).filter(|_| open);
         let hold = match case.targeting.hold.as_ref().or(unattached) {
             Some(hold) => Some(self.hold_with_note(&case.equipment, hold, Some(&case)).await?),
@@ -73,7 +73,7 @@ impl Core {
         })
     }
 
-    /// A selection with its rules, whose notes come from the store.
+    /// Encodes a selection and its rules, with the rules' notes from the personal data store.
     async fn selection_with_rules(
         &self,
         ledger: &Ledger,
@@ -135,7 +135,7 @@ impl Core {
         let cause = decode_cause(request.cause.clone()).map_err(invalid)?;
         let command = decode_withdraw_cause(request).map_err(invalid)?;
         let Viewed { view, .. } = self.view(pb::Consistency::Quorum.into(), asked).await?;
-        // The ledger checks this for open inspections, and holds no closed ones.
+        // The ledger runs these checks for open inspections but no longer holds closed ones.
         if let Cause::Find(no) = cause
             && view.ledger.inspection(no).is_none()
             && let Some((case, _)) = self.closed(&view, no).await?
@@ -145,7 +145,7 @@ impl Core {
                 .last()
                 .is_some_and(|last| last.ruling == Ruling::Seize)
             {
-                let why = format!("{no} ended with a seizure, which stands; decide the other containers one by one");
+                let why = format!("{no} ended with a seizure, which remains in force; decide the other containers one by one");
                 return Err(absent(RefusalReason::WrongStage, "cause", why));
             }
             if case.targeting.found() == Some(true) {

@@ -1,4 +1,5 @@
-//! Shares and partners: the commands of both agencies, and the two methods that a partner calls on the list owner.
+//! Watch-list sharing between agencies: manages shares and partners, and serves the two RPCs that a partner calls on
+//! the list owner.
 
 mod editions;
 
@@ -67,7 +68,7 @@ impl SharingService for Gateway {
         let applied = self
             .change_sharing(&asked, request.context, &request.name, kind, request.reason)
             .await?;
-        // After a retry, the key is that of the first attempt.
+        // Read the key back from the ledger, because on a retry the first attempt's key applies.
         let view = self.core.view(QUORUM, &asked).await;
         let view = view.map_err(|_| status::unknown("the share is granted, but its key could not be read"))?;
         let key = view.view.ledger.share(&name).map(|share| share.terms.key.to_vec());
@@ -181,7 +182,7 @@ impl SharingService for Gateway {
             rotations: share.rotations,
             identifiers: block_in_place(|| EditionKey::count(&request.blinded)).map_err(malformed)?,
         };
-        // Only a committed charge is followed by an evaluation, so no crash or timeout gives a query for free.
+        // Commit the quota charge before evaluating, so that a crash or timeout cannot yield a free query.
         self.core.propose(CommandBody::Cluster(charge), &asked).await?;
         let evaluation = block_in_place(|| key.evaluate(&request.blinded)).map_err(malformed)?;
         Ok(Response::new(pb::EvaluateBlindedResponse {
@@ -204,7 +205,8 @@ impl Gateway {
         Ok(Some(encode_applied(&self.core.write(command, asked).await?)))
     }
 
-    /// Another partner's share gets the same refusal as an unknown one.
+    /// Checks that the share is granted to the caller and loads its key. Another partner's share returns the same error
+    /// as an unknown share.
     async fn admit_partner(&self, ledger: &Ledger, asked: &Asked, name: &str) -> Result<Admitted, Status> {
         let name = decode_name("share", name).map_err(invalid)?;
         let is_grantee = |share: &&Share| match asked.caller.proved() {

@@ -1,4 +1,4 @@
-//! Cases that are like another one, and what officers decided about them.
+//! Finds cases similar to a given case, together with the officers' decisions on them.
 
 mod scans;
 
@@ -20,19 +20,19 @@ use tonic::Status;
 use self::scans::SimilarScans;
 use super::search::Queries;
 
-/// Containers that are looked through.
+/// Number of recent containers searched.
 const LOOKED_THROUGH: usize = 1_000;
-/// Cases in an answer, if nobody says how many, and at most.
+/// Number of cases per response if the request sets no limit.
 const USUAL: u32 = 5;
 const MOST: u32 = 50;
 
-/// What makes one case like another.
+/// The features on which cases are compared.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 struct Traits {
     family: Option<ThreatFamily>,
-    /// What says most about it.
+    /// The modality that contributes most to the score of `family`.
     source: Option<Modality>,
-    /// Of the Harmonised System.
+    /// The Harmonised System chapters of the declared goods.
     chapters: BTreeSet<String>,
 }
 
@@ -62,7 +62,7 @@ impl Traits {
         }
     }
 
-    /// The same suspicion tells more than the same goods, and what saw it least.
+    /// Scores shared features. The threat family weighs most, then the goods, then the modality.
     fn weight(&self) -> u32 {
         4 * u32::from(self.family.is_some())
             + 3 * u32::from(!self.chapters.is_empty())
@@ -149,7 +149,7 @@ mod tests {
         let goods = weight(case(ThreatFamily::People, Some(Modality::Trace), &["09"]));
         assert!(suspicion > goods && goods > 0);
         assert_eq!(weight(case(ThreatFamily::People, Some(Modality::Trace), &["84"])), 0);
-        // Nothing known is nothing in common.
+        // Missing features do not count as shared.
         assert_eq!(Traits::default().shared_with(&Traits::default()).weight(), 0);
     }
 }

@@ -22,9 +22,8 @@ use crate::actor_ports::unstamped;
 /// One response for each batch.
 pub(super) type ResponseStream = Pin<Box<dyn Stream<Item = Result<pb::SubmitResponse, Status>> + Send>>;
 
-/// The most batches of one stream that may await their response. Beyond that, flow control blocks the client.
+/// Maximum batches per stream awaiting a response. Beyond that, flow control blocks the client.
 const MAX_PENDING_BATCHES: usize = 1024;
-/// The most writes in one batch.
 const MAX_BATCH_WRITES: usize = 1024;
 /// Batches that have already arrived are proposed as one group until it has this many writes, the capacity of a Raft entry.
 const COALESCE_WRITES: usize = 64;
@@ -35,7 +34,8 @@ struct PendingBatch {
     permit: mpsc::OwnedPermit<Result<pb::SubmitResponse, Status>>,
 }
 
-/// Keeps groups in order: the previous one may still be storing its personal data. Dropping `own` lets the next group proceed.
+/// Preserves the order of groups, since the previous group may still be storing personal data. Dropping `done` lets the
+/// next group proceed.
 struct Turn {
     previous: Option<oneshot::Receiver<()>>,
     own: oneshot::Sender<()>,

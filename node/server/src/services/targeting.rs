@@ -1,4 +1,5 @@
-//! The targeting service. Reads that show notes or grounds go to the access log before they are answered.
+//! The targeting service. Reads that expose notes or selection grounds are recorded in the access log before the
+//! response is sent.
 
 use portcullis_proto::v1 as pb;
 use portcullis_proto::v1::targeting_service_server::TargetingService;
@@ -7,7 +8,7 @@ use tonic::{Request, Response, Status};
 
 use super::{Asked, Gateway};
 
-/// The most rules or holds in one response.
+/// Maximum number of rules or holds per response.
 pub(super) const PAGE: usize = 100;
 
 #[tonic::async_trait]
@@ -157,7 +158,7 @@ impl TargetingService for Gateway {
     }
 }
 
-/// The status for a bad field, in the form that `map_err` takes.
+/// Converts an invalid field to a gRPC status. Takes it by value for use with `map_err`.
 pub(super) fn invalid(field: InvalidField) -> Status {
     status::invalid(&field)
 }

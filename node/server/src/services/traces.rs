@@ -1,4 +1,5 @@
-//! Steps of an inspection's trace that are not in the decision log: what a caller asked for, and the order to the barrier.
+//! Emits the spans of an inspection's trace that cannot be derived from the decision log: the announce request and the
+//! barrier order.
 
 use portcullis_domain::id::{EntryNo, InspectionNo};
 use portcullis_domain::inspection::Inspection;
@@ -8,7 +9,7 @@ use super::Core;
 use crate::telemetry::trace::caller;
 
 impl Core {
-    /// The id of the trace that an inspection has at the port's collector; empty without one.
+    /// Returns the inspection's trace id, or an empty string if it is not traced.
     pub(super) fn trace_of(&self, inspection: &Inspection) -> String {
         match self.traced.get() {
             Some((traces, _)) if traces.has_trace(inspection) => traces.id(inspection.no),
@@ -16,7 +17,8 @@ impl Core {
         }
     }
 
-    /// In the trace of whoever has announced a container, a link to that of its inspection. `since`: real time, milliseconds since 1970.
+    /// Adds a span to the announcing client's trace that links to the inspection's trace. `start_ms` is real Unix time
+    /// in milliseconds.
     pub(super) fn trace_announcement(&self, traceparent: &str, since: u64, applied: &Applied) {
         let Some((traces, collector)) = self.traced.get() else {
             return;
@@ -32,7 +34,7 @@ impl Core {
         collector.send(span);
     }
 
-    /// The last step of a screening: the order that leaves this node for the barrier.
+    /// Emits the span for the last step of a screening: sending the order to the barrier.
     pub(super) fn trace_barrier(&self, no: InspectionNo, entry: EntryNo, open: bool) {
         let Some((traces, collector)) = self.traced.get() else {
             return;

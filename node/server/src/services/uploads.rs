@@ -1,4 +1,4 @@
-//! The upload service: documents, scans and gate-out lists that a person sends.
+//! The upload service: manually uploaded documents, scans and gate-out lists.
 
 use futures::future::try_join_all;
 use portcullis_actors::block_in_place;

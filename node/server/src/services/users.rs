@@ -24,7 +24,7 @@ use super::targeting::invalid;
 use super::{Asked, Gateway, Viewed};
 use crate::access::Peer;
 
-/// NIST SP 800-63B, 4.2, allows this for a recovery code that is sent by email.
+/// The lifetime that NIST SP 800-63B, 4.2, allows for a recovery code sent by email.
 const INVITATION_TTL: Duration = Duration::from_secs(24 * 3600);
 
 #[tonic::async_trait]
@@ -58,7 +58,8 @@ impl UserService for Gateway {
         let name = parse_user_name(&request.get_ref().name).ok();
         let lasts_ms = self.sessions.logins.port_ms(INVITATION_TTL);
         let mut command = decode_reset_user(request.into_inner(), lasts_ms).map_err(invalid)?;
-        // Not `root`: this name becomes an origin of the account, and root must stay free to answer alarms about it.
+        // Do not use `root`: this principal is recorded as an origin of the account, and `root` must remain uninvolved
+        // to acknowledge alarms about it.
         if let Some(root) = asked.caller.node_principal("access.administrator") {
             let is_administrator = name.is_some_and(|name| {
                 self.core

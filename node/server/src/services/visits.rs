@@ -1,4 +1,5 @@
-//! The visit service: arrivals, permits to move, closing, vessel calls, bills of lading and deliveries of statuses.
+//! The visit service: arrivals, permits to move, visit closure, vessel calls, bills of lading and status delivery
+//! confirmations.
 
 use portcullis_actors::block_in_place;
 use portcullis_domain::calls::{Call, calls};
@@ -26,7 +27,7 @@ use super::targeting::invalid;
 use super::{Asked, Core, Gateway, Viewed, absent};
 use crate::access::methods::CUSTOMS;
 
-/// The most calls in one response, and the most that an error names.
+/// Maximum number of vessel calls per response.
 const CALLS_MAX: usize = 1000;
 const NAMED_MAX: usize = 5;
 
@@ -149,7 +150,7 @@ impl VisitService for Gateway {
         let (core, asked) = (&self.core, Asked::of(&self.core, &request));
         let log_size = request.get_ref().log_size;
         let command = reconciliation::decode_confirm_delivery(request.into_inner()).map_err(invalid)?;
-        // Even the answer that nothing waits is only for that terminal.
+        // Authorize first: only that terminal may learn that no delivery is pending.
         core.access.sign(&asked.caller, &mut command.clone())?;
         let Viewed { view, .. } = core.view(pb::Consistency::Lease.into(), &asked).await?;
         if !view.ledger.holds(Rule::ReportsAreReconciled) {
@@ -254,7 +255,7 @@ impl VisitService for Gateway {
                     result.inspection = Some(shown);
                     response.in_port.push(result);
                 }
-                // It has just moved to another terminal.
+                // The container has just moved to another terminal.
                 Some(_) => {}
                 None => response.left.push(result),
             }
@@ -283,7 +284,8 @@ impl Core {
     }
 }
 
-/// Calls are made from the reader's own containers, so that neither counts nor times tell it of others.
+/// Builds vessel calls from only the reader's own containers, so that counts and times reveal nothing about other
+/// terminals.
 fn visible_calls(ledger: &Ledger, reader: &Reader, filter: &CallFilter) -> Vec<Call> {
     let wanted = |case: &Inspection| filter.terminal.as_ref().is_none_or(|only| *only == case.terminal);
     block_in_place(|| filter.select(calls(ledger, |case| reader.covers(&case.terminal) && wanted(case))))

@@ -1,4 +1,4 @@
-//! Following the decision log as events, from a resume token, with bookmarks when nothing happens.
+//! Streams the decision log as events, with resume tokens and periodic bookmarks.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,11 +24,11 @@ use super::backpressure::with_backpressure;
 use crate::access::Caller;
 use crate::custody::CustodyTracker;
 
-/// A watcher hears at least this often: it then knows that it misses nothing and where to resume.
+/// A bookmark confirms to the client that it has missed nothing, and carries a fresh resume token.
 const BOOKMARK_EVERY: Duration = Duration::from_secs(1);
-/// Events that may wait for a watcher.
+/// Number of events buffered per watcher.
 const WAITING: usize = 64;
-/// Visits of one container that are asked of the index at once.
+/// Number of a container's visits fetched per index query.
 const VISITS: usize = 500;
 
 /// The event streams that this node serves.
@@ -91,8 +91,8 @@ impl Watchers {
 }
 
 impl Watchers {
-    /// The inspections of the containers that a watch asks for, as far as their events may come without naming them. Those
-    /// to come are learned from their announcements.
+    /// Maps the existing inspections of the watched containers to their container numbers, which events may omit.
+    /// Future inspections are added when they are announced.
     async fn visits(
         &self,
         view: &View,
@@ -103,7 +103,7 @@ impl Watchers {
         for container in filter.containers() {
             let mut after = 0;
             loop {
-                // What is closed has no more events: a watch of what is to come needs the open one only.
+                // Closed inspections emit no more events, so a watch that starts now needs only the open inspection.
                 let numbers = match from {
                     WatchFrom::Now => {
                         let open = view.ledger.open_inspection(container).map(|open| open.no.0);
@@ -131,13 +131,13 @@ struct Watcher {
     conditions: Conditions,
     visits: BTreeMap<InspectionNo, EquipmentId>,
     custody: CustodyTracker,
-    /// The first entry that it has not looked at.
+    /// The next log entry to process.
     next: u64,
     _permit: OwnedSemaphorePermit,
 }
 
 impl Watcher {
-    /// None for an event that is not wanted.
+    /// Builds the response for a log entry or tick. Returns `None` if the event is filtered out.
     async fn respond(&mut self, item: Item) -> Result<Option<pb::WatchResponse>, Status> {
         let item = match item {
             Item::Leaf(read) => {
@@ -149,7 +149,7 @@ impl Watcher {
                 event.map(pb::watch_response::Item::Event)
             }
             Item::Tick => Some(pb::watch_response::Item::Bookmark(pb::Bookmark {
-                // What this stream has looked at, which is what the watcher may rely on.
+                // Report this stream's position, because the client can rely only on entries that have been processed.
                 log_size: self.next,
                 port_time_ms: self.core.port_time.now().0,
             })),
@@ -171,11 +171,11 @@ impl Watcher {
             self.visits.insert(*inspection, announcement.equipment.clone());
         }
         self.custody.advance(entry, &leaf.event);
-        // For each event, so that a revoked role ends at once.
+        // Recheck permissions for every event, so that revoking a role takes effect immediately.
         let reader = self.core.reader(&self.caller);
         let visits = &self.visits;
         let container = |no: InspectionNo| visits.get(&no).cloned();
-        // Spares the encoding of most unwanted events.
+        // A cheap prefilter that avoids encoding most non-matching events.
         let may_match = self.filter.may_match_at_terminal(&leaf.event)
             || self.filter.matches(&leaf.event, reader.audience(), container);
         if !may_match {
@@ -184,7 +184,7 @@ impl Watcher {
         let event = self.custody.encode(&reader, entry, leaf).await;
         let mut event = event.map_err(|error| super::closed::unreadable(&error))?;
         if self.core.consensus.peek(Ledger::is_frozen) {
-            // The log may be ahead of the ledger, and this entry may follow the confirmation.
+            // Wait for the ledger to apply this entry, which may come after the confirmation that lifts the freeze.
             let _ = self.core.consensus.changes().wait_for(|size| *size > entry.0).await;
         }
         self.core

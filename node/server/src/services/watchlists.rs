@@ -1,4 +1,4 @@
-//! Watch lists: importing them, checking names against them, and the hits of inspections.
+//! The watch-list service: imports lists, checks names against them and manages inspections' hits.
 
 mod hits;
 mod import;
@@ -22,7 +22,7 @@ use tonic::{Request, Response, Status};
 use super::{AGAIN_AFTER, Asked, Gateway, Viewed, absent};
 use crate::selector::{ListState, Listed};
 
-/// The most names and identifiers in one check, and the most hits shown for each.
+/// Maximum number of names and identifiers per check, and of hits returned for each.
 const CHECK_MAX: usize = 100;
 
 #[tonic::async_trait]
@@ -75,7 +75,7 @@ impl WatchlistService for Gateway {
     ) -> Result<Response<pb::CheckNameResponse>, Status> {
         let asked = Asked::of(&self.core, &request);
         let response = check(self, &asked, request.into_inner()).await?;
-        // The access log cannot be erased, so it does not get the names.
+        // Omit the names, because the access log cannot be erased.
         let detail = format!("watchlist check of {} values", response.checks.len());
         self.access_log.record_look(&asked.caller, "list", 0, detail).await?;
         Ok(Response::new(response))
@@ -97,7 +97,7 @@ impl WatchlistService for Gateway {
     ) -> Result<Response<pb::ListOpenHitsResponse>, Status> {
         let asked = Asked::of(&self.core, &request);
         let response = hits::list_open(&self.core, &asked, request.into_inner()).await?;
-        // Names are read, so each inspection gets its entry, as with `list_hits`.
+        // The response contains names, so record one access per inspection, as `list_hits` does.
         for one in &response.inspections {
             let detail = format!("{} watchlist hits", one.equipment_id);
             self.access_log
@@ -118,7 +118,8 @@ impl WatchlistService for Gateway {
     }
 }
 
-/// Never reports "no hit" unless every list was checked.
+/// Checks names and identifiers against all watch lists. Fails instead of reporting "no hit" if any list is
+/// unavailable.
 async fn check(
     gateway: &Gateway,
     asked: &Asked,

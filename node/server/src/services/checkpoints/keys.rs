@@ -1,4 +1,4 @@
-//! The signing key: created when it is first needed, and replaced after a rotation or a restore.
+//! Manages the log's signing key, which is created on first use and replaced after a rotation or restore.
 
 use std::sync::Arc;
 
@@ -12,10 +12,10 @@ use tonic::{Code, Status};
 use crate::personal::{Kind, check_enabled};
 use crate::services::{AGAIN_AFTER, Core};
 
-/// Enough to create a key, or lose the race for that to another node, and then use it.
+/// Enough attempts to create a key, or lose the creation race to another node, and then use the key.
 const ATTEMPTS: usize = 4;
 
-/// The key that may sign, and the confirmed view in which it may.
+/// Returns a quorum-confirmed view and the signing key valid in that view, creating a key if needed.
 pub(super) async fn signer(core: &Core) -> Result<(Arc<View>, Signer), Status> {
     let mut missing = None;
     for _ in 0..ATTEMPTS {
@@ -32,7 +32,7 @@ pub(super) async fn signer(core: &Core) -> Result<(Arc<View>, Signer), Status> {
         };
         match (newest, secret) {
             (_, Some(signer)) if view.ledger.signing_key().is_some() => return Ok((Arc::clone(&view), signer)),
-            // The first time, another node may just have replaced the key and erased its secret.
+            // Retry once: another node may have just replaced the key and erased its secret.
             (Some(key), None) if !key.lost => {
                 if missing.replace(key.public) == Some(key.public) {
                     let why = "no node has the secret of the log's signing key; an administrator can replace it with \
@@ -71,7 +71,7 @@ async fn create(core: &Core, previous: Option<&LogKey>, endorser: Option<Signer>
     Ok(())
 }
 
-/// Every endorsement that the ledger has.
+/// Returns the chain of all key endorsements in the ledger.
 pub(super) fn chain(ledger: &Ledger) -> KeyChain {
     let verifier = |key: &LogKey| VerifierKey::new(origin(key.cluster), KeyKind::Log, key.public);
     let pairs = ledger.log_keys().zip(ledger.log_keys().skip(1));

@@ -1,4 +1,4 @@
-//! The client of one witness (c2sp.org/tlog-witness).
+//! An HTTP client for the witness protocol (c2sp.org/tlog-witness).
 
 use std::error::Error;
 use std::fmt;
@@ -14,30 +14,32 @@ use tokio::time::{Instant, timeout_at};
 use crate::services::Core;
 
 const RESPONSE_MAX: usize = 64 << 10;
-/// Requests for one checkpoint. The first may only learn the witness's size, and other nodes can move that.
+/// Maximum requests per checkpoint. The first request may only discover the witness's log size, which other nodes can
+/// advance concurrently.
 const ATTEMPTS: usize = 4;
 
 pub(super) struct Witness {
     pub(super) section: WitnessSection,
     client: Result<Client, String>,
-    /// The size that it last cosigned, as far as this node knows. It corrects a wrong guess, so nothing is stored.
+    /// The last log size that this node saw the witness cosign. Not persisted, because the witness responds to a wrong
+    /// size with the correct one.
     size: AtomicU64,
 }
 
-/// Why there is no cosignature.
+/// The reason a witness did not cosign.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Problem {
-    /// Another node has just sent it a newer checkpoint.
+    /// Another node has just sent the witness a newer checkpoint.
     Overtaken,
     /// A retry may succeed.
     Unreachable(String),
-    /// Somebody has to act.
+    /// Requires operator intervention.
     Refused(String),
 }
 
 enum Response {
     Cosigned(Signature),
-    /// The size that it has.
+    /// Contains the log size that the witness last cosigned.
     Conflict(u64),
 }
 
@@ -60,7 +62,7 @@ impl Witness {
         }
     }
 
-    /// Its verified cosignature of a checkpoint.
+    /// Requests and verifies the witness's cosignature of `checkpoint`.
     pub(super) async fn cosign(
         &self,
         core: &Core,
@@ -96,7 +98,7 @@ impl Witness {
                     self.size.store(size, Ordering::Relaxed);
                     return Ok(signature);
                 }
-                // Version 1.0 of the protocol says so for another root at the same size.
+                // In protocol version 1.0, this means a different root hash at the same size.
                 Response::Conflict(theirs) if theirs == old => return Err(inconsistent()),
                 Response::Conflict(theirs) => old = theirs,
             }
@@ -142,7 +144,7 @@ fn inconsistent() -> Problem {
     )
 }
 
-/// The witness's own words are left out: they would go into the log.
+/// Parses a witness's response. Errors omit the response body, because they can end up in the decision log.
 fn interpret(status: u16, body: &str, checkpoint: &SignedCheckpoint, key: &VerifierKey) -> Result<Response, Problem> {
     let refused = |why: &str| Problem::Refused(why.to_owned());
     match status {

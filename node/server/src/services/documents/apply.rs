@@ -26,7 +26,7 @@ use super::refusals::Refusals;
 use crate::actor_ports::unstamped;
 use crate::services::{Asked, Core, failed_write};
 
-/// Commands in flight for one document. Lanes' commands are committed between its batches.
+/// Maximum commands in flight per document. Lane commands can commit between batches.
 const BATCH: usize = 256;
 
 /// One attempt to apply a document.
@@ -34,21 +34,23 @@ pub(super) struct Attempt<'a> {
     pub(super) core: &'a Core,
     pub(super) asked: &'a Asked,
     pub(super) submission: &'a Submission,
-    /// The state after the request's first command, which has the number `begun`.
+    /// The ledger state after the request's first command, whose number is `begin_command`.
     pub(super) ledger: &'a Ledger,
     pub(super) begun: CommandNo,
     pub(super) original: Arc<Record>,
     pub(super) names: Option<Arc<Record>>,
-    /// Otherwise the original is not stored, because an erasure could not find the names in it.
+    /// Whether the document could be parsed. If not, the original is not stored, because an erasure could not find the
+    /// names in it.
     pub(super) is_readable: bool,
-    /// The records are on a quorum.
+    /// Whether `original` and `names` have been stored on a quorum.
     pub(super) stored: bool,
 }
 
 type Step<'a> = (RequestId, &'a mut Item);
 
 impl Attempt<'_> {
-    /// Completes the result of every item. After an error, any part of the document may have been applied.
+    /// Applies the messages and fills in each item's result. After an error, any part of the document may have been
+    /// applied.
     pub(super) async fn apply(&mut self, messages: &mut [Message]) -> Result<(), Status> {
         let only = self.submission.only.as_ref().map_or("", EquipmentId::as_str);
         let end = self.id(&format!("end {only}"))?;
@@ -56,7 +58,8 @@ impl Attempt<'_> {
         let listed: Vec<usize> = messages.iter().map(|message| message.items.len()).collect();
         block_in_place(|| cancel_omitted(messages, self.original.id(), self.ledger));
         for (number, (message, listed)) in messages.iter_mut().zip(listed).enumerate() {
-            // A later copy reports the refusals of the first, but must not cancel what has been announced since.
+            // A resubmitted document reports the first submission's refusals, but must not cancel containers announced
+            // since then.
             if ended {
                 for item in message.items.split_off(listed) {
                     let id = self.id(&format!("{number} {} 1", item.result.equipment_id))?;
@@ -88,7 +91,7 @@ impl Attempt<'_> {
         }
     }
 
-    /// Raises the alarm about a refused document, and keeps what it says with the visits that it names.
+    /// Raises the refused-document alarm and attaches the document's content to the visits that it references.
     pub(super) async fn report_refusals(&mut self, mut refusals: Refusals, ended: bool) -> Result<(), Status> {
         let is_recorded = self.ledger.holds(Rule::ReportsAreReconciled) && !self.submission.simulated;
         let Some(what) = refusals.summary().filter(|_| is_recorded) else {
@@ -135,7 +138,8 @@ impl Attempt<'_> {
         Ok(())
     }
 
-    /// Refuses a cancellation that finds no container. A marker tells a retry that the first attempt found some.
+    /// Refuses a cancellation that matches no container. Otherwise writes a marker, so that a retry can detect that the
+    /// first attempt matched.
     async fn check_matched(&self, number: usize, message: &mut Message) -> Result<(), Status> {
         let marker = self.id(&format!("matched {number}"))?;
         if self.ledger.document_outcome(&marker).is_some() {
@@ -211,7 +215,7 @@ impl Attempt<'_> {
         self.write(id, DocumentCommand::Store(document)).await
     }
 
-    /// Stores the names of the whole batch in one round, then proposes it.
+    /// Stores the personal names of the whole batch in one round trip, then proposes the batch.
     async fn propose(&self, mut commands: Vec<ExternalCommand>) -> Result<Vec<Result<Outcome, ProposeError>>, Status> {
         let Core {
             consensus, personal, ..
@@ -251,7 +255,8 @@ impl Attempt<'_> {
             .map_err(|error| status::unknown(&format!("the document is partly applied ({})", error.message())))
     }
 
-    /// A duplicate changes neither times nor priority, and says so.
+    /// Lists in `unchanged_fields` the time and priority options that were ignored because the container is a
+    /// duplicate.
     fn note_ignored_options(&self, result: &mut pb::ContainerResult) {
         let open = result
             .inspection
@@ -276,7 +281,7 @@ impl Attempt<'_> {
         }
     }
 
-    /// The request id of a step. It must stay the same in every release.
+    /// Derives the request id of a step. The derivation must not change between releases.
     fn id(&self, step: &str) -> Result<RequestId, Status> {
         let Submission {
             context,
@@ -305,7 +310,7 @@ impl Attempt<'_> {
     }
 }
 
-/// Whether a retry would fail in the same way, as with a command that is too large.
+/// Returns whether a retry would fail in the same way, for example because the command is too large.
 fn is_final(error: &ProposeError) -> bool {
     matches!(error, ProposeError::NotApplied { retry_after, .. } if retry_after.is_zero())
 }

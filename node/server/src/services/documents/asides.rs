@@ -1,5 +1,7 @@
-//! Routine text that a manifest leaves out, such as a plan's carrier. Names and references become parties, so that later lists
-//! and holds see them. The rest is screened once, here.
+//! Handles a document's routine text: values that a manifest omits, such as the carrier of a stowage plan.
+//!
+//! Names and references are stored as parties, so that later watch lists and holds can match them. All other text is
+//! screened only once, on submission.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -55,17 +57,17 @@ pub(super) async fn screen(core: &Core, lists: &Lists, document: &mut Document) 
     Ok(())
 }
 
-/// The routine text of one document that becomes parties.
+/// The routine text of one document that is stored as parties.
 #[derive(Default)]
 struct Kept {
-    /// Each has one salt, so that all containers share one record, as they share the original.
+    /// One salt per text, so that all containers share one record, just as they share the original.
     parties: BTreeMap<Aside, Party>,
-    /// Other text with a hit, which officers can then judge and dismiss.
+    /// Other text with a watch-list hit, retained so that officers can review and dismiss the hit.
     listed: BTreeSet<Aside>,
 }
 
 impl Kept {
-    /// Returns whether the text is kept whatever the lists say.
+    /// Retains `text` if it is a name or reference, regardless of watch lists. Returns whether it was retained.
     fn offer(&mut self, aside: &Aside) -> bool {
         let role = PartyRole::of_routine_text(aside.role, &aside.value);
         self.parties
@@ -97,7 +99,8 @@ impl Kept {
     }
 }
 
-/// Several texts in each party: groupage has more phone and tax numbers than a manifest has room for.
+/// Packs several numbers into each party, because a groupage container can have more phone and tax numbers than a
+/// manifest's party limit.
 fn packed<'a>(asides: impl Iterator<Item = &'a Aside>) -> Vec<Party> {
     let mut all: Vec<Aside> = Vec::new();
     let is_number = |aside: &Aside| {
@@ -168,7 +171,7 @@ mod tests {
             let mut item = Item::new(&number.parse().unwrap(), 0, &[], Some(command));
             kept.add_to(&mut item, &header);
             let Some(DocumentCommand::Report(command)) = item.command else {
-                panic!("the command is gone")
+                panic!("expected a report command")
             };
             assert_eq!((command.report.content.parties.len(), command.findings.len()), (1, 0));
             command.report.content

@@ -1,7 +1,8 @@
-//! Keeps the results of a document from telling a terminal about the inspections of another.
+//! Redacts document results so that one terminal cannot learn about another terminal's inspections.
 //!
-//! A command about another terminal's container is denied. But a repeated document returns the results of its first sender, a late
-//! gate-out finds a visit that ended elsewhere, and a replacement finds the containers of an earlier message at any terminal.
+//! Commands about another terminal's container are denied, but results could still leak in three ways: a duplicate
+//! document returns the first sender's results, a late gate-out matches a visit that ended at another terminal, and a
+//! replacement matches an earlier message's containers at any terminal.
 
 use portcullis_domain::equipment::EquipmentId;
 use portcullis_domain::id::InspectionNo;
@@ -12,7 +13,8 @@ use tonic::Status;
 use super::read::Message;
 use crate::services::{Asked, Core};
 
-/// Removes what the caller may not read. The document has been applied, so an error leaves its outcome unknown.
+/// Removes the results that the caller may not read. The document has already been applied, so errors are reported as
+/// an unknown outcome.
 pub(super) async fn conceal(core: &Core, asked: &Asked, messages: &mut [Message]) -> Result<(), Status> {
     let reader = core.access.reader(&asked.caller);
     if reader.terminals().is_none() {
@@ -59,7 +61,8 @@ fn conceal_result(result: &mut pb::ContainerResult) {
     result.findings.clear();
     result.unchanged_fields.clear();
     if let Some(applied) = &mut result.applied {
-        // An inspection is numbered by the command that opened it.
+        // The command number would reveal the inspection number, because an inspection takes the number of the command
+        // that opened it.
         *applied = pb::Applied::default();
     }
     match &mut result.refusal {

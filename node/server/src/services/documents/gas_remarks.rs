@@ -1,4 +1,4 @@
-//! Keeps the gas hazards that remarks and handling instructions mention, before that text is sealed or dropped.
+//! Extracts gas hazards from remarks and handling instructions before that text is sealed or dropped.
 
 use std::collections::BTreeSet;
 
@@ -19,7 +19,8 @@ impl Core {
         self.consensus.peek(|ledger| ledger.holds(Rule::GasRemarksAreKept))
     }
 
-    /// Text in a message's header applies to all its containers.
+    /// Records the gas hazards in each container's manifest. Text in a message header applies to all containers of the
+    /// message.
     pub(super) fn keep_gas_remarks_of_document(&self, document: &mut Document) {
         if !self.keeps_gas_remarks() {
             return;
@@ -37,7 +38,7 @@ impl Core {
         }
     }
 
-    /// Covers the documents that a client has read itself.
+    /// Records the gas hazards of documents that the client parsed itself and submitted as commands.
     pub(in crate::services) fn keep_gas_remarks_of_commands(&self, commands: &mut [ExternalCommand]) {
         if !self.keeps_gas_remarks() {
             return;

@@ -23,9 +23,9 @@ use super::refusals::{TEST_MESSAGE, bare_report};
 const DAY_MS: u64 = 24 * 3600 * 1000;
 /// A local time without an offset is at most this far behind UTC.
 const BEHIND_UTC_MAX_MS: u64 = DAY_MS / 2;
-/// An arrival that is further ahead is taken for a mistake.
+/// An arrival further in the future is treated as a mistake.
 const ARRIVAL_DAYS_MAX: u64 = 90;
-/// Nodes of earlier versions know neither arrivals nor collectors.
+/// The first cluster version that supports arrivals and collectors.
 const VISITS_VERSION: u32 = 4;
 
 impl Port<'_> {
@@ -42,7 +42,7 @@ impl Port<'_> {
         ReadOptions { ports }
     }
 
-    /// A time without an offset is the port's local time.
+    /// Converts an EDIFACT time to a timestamp. A time without an offset is in the port's time zone.
     fn instant(&self, at: edifact::DateTime) -> Timestamp {
         let in_zone = || {
             let written = jiff::Timestamp::from_millisecond(at.local_ms.try_into().ok()?).ok()?;
@@ -54,7 +54,8 @@ impl Port<'_> {
         Timestamp(at.utc_ms().or_else(in_zone).unwrap_or(at.local_ms))
     }
 
-    /// None for a date without a time, and for a time that no time zone explains: neither tells which visit a move belongs to.
+    /// Returns the time of a move, or `None` for a date without a time or a time too far in the future to be a time
+    /// zone error. Neither identifies the visit that the move belongs to.
     fn time_of_move(&self, at: edifact::DateTime) -> Option<Timestamp> {
         Some(self.instant(at))
             .filter(|instant| !at.local_ms.is_multiple_of(DAY_MS) && instant.millis_since(self.now) <= DAY_MS)
@@ -87,7 +88,7 @@ pub(super) fn document(
     })
 }
 
-/// The ready time that a vessel's arrival gives; none if that has passed.
+/// Derives the ready time from a vessel's arrival time. Returns `None` if the arrival is in the past.
 fn ready_time(at: Timestamp, due_at: Option<Timestamp>, now: Timestamp) -> Result<Option<Timestamp>, Finding> {
     let why = if at <= now {
         return Ok(None);
@@ -102,7 +103,7 @@ fn ready_time(at: Timestamp, due_at: Option<Timestamp>, now: Timestamp) -> Resul
     Err(Finding::new(FindingCode::ElementUnused, "DTM", detail))
 }
 
-/// The ready time from the message's first arrival, unless the submission has its own.
+/// Derives the ready time from the message's first arrival, unless the submission specifies a ready time.
 fn message_ready_time(
     submission: &Submission,
     port: &Port<'_>,
@@ -162,7 +163,7 @@ fn function_and_revision(function: Function, reconciles: bool) -> (pb::MessageFu
     }
 }
 
-/// Returns the reference of the document that the message amends, and the message's own.
+/// Returns the reference of the document that the message amends, and the message's own reference.
 fn references(submission: &Submission, message: &edifact::Message, revision: Revision) -> (String, String) {
     let kind = message.type_name();
     let issuer = match message.sender.as_str() {
@@ -221,7 +222,7 @@ fn message_header(message: &edifact::Message, function: pb::MessageFunction) -> 
 fn skipped_item(submission: &Submission, port: &Port<'_>, one: edifact::Skipped) -> Item {
     let (reconciles, has_visits) = (port.reconciles_reports(), port.supports_visits());
     let (outcome, reason) = match one.reason {
-        // It cannot be recorded, so its sender has to know.
+        // This cluster version cannot record the report, so refuse it to alert the sender.
         SkipReason::Elsewhere(_) if !reconciles => (Refused, "INVALID_ARGUMENT"),
         SkipReason::OtherPort(_) | SkipReason::Elsewhere(_) => (Skipped, "OTHER_PORT"),
         SkipReason::NotAContainer(_) => (Skipped, "NOT_A_CONTAINER"),

@@ -9,7 +9,8 @@ use portcullis_wire::document::{CONTAINERS_MAX, Submission};
 
 use super::read::{Document, Item, declare, only_message, unreadable};
 
-/// A row replaces what an earlier list said about its container: people correct a sheet and send it again.
+/// Parses a CSV or XLSX container list. Each row replaces an earlier list's data for its container, because users
+/// correct a sheet and resubmit it.
 pub(super) fn list(submission: &Submission) -> Result<Document, InvalidField> {
     let mapping = match submission.mapping.is_empty() {
         true => Mapping::default(),

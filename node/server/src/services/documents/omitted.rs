@@ -1,4 +1,5 @@
-//! Finds the containers that a replacement or cancellation affects without listing them. The ledger checks each again.
+//! Finds the containers that a replacement or cancellation affects without listing them. The ledger revalidates each
+//! resulting cancellation.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -50,7 +51,8 @@ impl Announced {
     }
 }
 
-/// Appends a cancellation for each such container. `document` is the digest of the file that the messages are in.
+/// Appends a cancellation for each container that a superseding message omits. `document` is the digest of the file
+/// that contains the messages.
 pub(super) fn cancel_omitted(messages: &mut [Message], document: Digest, ledger: &Ledger) {
     if messages.iter().all(|message| message.supersedes.is_none()) {
         return;
@@ -58,13 +60,13 @@ pub(super) fn cancel_omitted(messages: &mut [Message], document: Digest, ledger:
     let mut announced = Announced::default();
     for case in ledger.inspections_from(InspectionNo(0)) {
         for manifest in case.each_declaration() {
-            // What an interrupted attempt has applied is added below, in the order of the messages.
+            // Skip declarations from an interrupted attempt at this document. They are added below, in message order.
             if manifest.document.as_ref().is_some_and(|of| of.digest != document) {
                 announced.add(&case.equipment, manifest);
             }
         }
     }
-    // A long replacement may come in several messages, and none of them cancels what another lists.
+    // A long replacement may span several messages, which must not cancel each other's containers.
     let mut kept: BTreeSet<(String, String)> = BTreeSet::new();
     for message in messages.iter().filter(|message| is_replacement(message)) {
         let listed = message.items.iter().filter(|item| is_for_this_port(item));
@@ -99,7 +101,7 @@ fn is_replacement(message: &Message) -> bool {
     message.header.function() == pb::MessageFunction::Replacement
 }
 
-/// A container whose new data is invalid still comes.
+/// Also true for refused items: a container is still expected even if its new data is invalid.
 fn is_for_this_port(item: &Item) -> bool {
     item.result.outcome() != pb::ContainerOutcome::Skipped
 }

@@ -1,4 +1,4 @@
-//! Reads a document of any format into messages, each with a command or a result for its containers.
+//! Parses a document of any format into messages that hold a command or a final result for each container.
 
 use portcullis_detectors::declaration::{self, DeclarationError, DeclaredContainer};
 use portcullis_domain::command::{DocumentCommand, Revision};
@@ -12,16 +12,18 @@ use portcullis_proto::v1 as pb;
 use portcullis_wire::InvalidField;
 use portcullis_wire::document::{CONTAINERS_MAX, Submission, add_findings, decline};
 
-/// So many findings about a file and its message are copied to each of its inspections, those about unread text first.
+/// Maximum number of file-level and message-level findings copied to each inspection. Findings about unread text come
+/// first.
 const SHARED_FINDINGS_MAX: usize = 5;
-/// Leaves room for the mark of an exercise, for the finding about asides, and for two findings of the ledger, which drops the last to make room.
+/// Reserves space for the exercise marker, the finding about routine text (`asides`), and two findings added by the
+/// ledger, which would otherwise drop the last findings.
 const OWN_FINDINGS_MAX: usize = FINDINGS_MAX - 4;
 
-/// What reading depends on besides the request.
+/// The port settings and state that parsing depends on.
 pub(super) struct Port<'a> {
     pub(super) locodes: &'a [String],
     pub(super) now: Timestamp,
-    /// That of times without an offset.
+    /// Applies to times without a UTC offset.
     pub(super) time_zone: jiff::tz::TimeZone,
     pub(super) cluster_version: u32,
 }
@@ -35,9 +37,9 @@ pub(super) struct Document {
 }
 
 pub(super) struct Message {
-    /// Without containers.
+    /// The message's part of the response, without the container results.
     pub(super) header: pb::DocumentMessage,
-    /// The reference of the earlier message whose unlisted containers it cancels.
+    /// The reference of an earlier message. Its containers are cancelled unless this message lists them.
     pub(super) supersedes: Option<String>,
     pub(super) items: Vec<Item>,
     pub(super) asides: Vec<Aside>,
@@ -45,14 +47,14 @@ pub(super) struct Message {
 
 /// One container of a message.
 pub(super) struct Item {
-    /// Complete unless there is a command.
+    /// Final if there is no command. Otherwise filled in when the command is applied.
     pub(super) result: pb::ContainerResult,
     pub(super) command: Option<DocumentCommand>,
-    /// The message names it. Otherwise only an earlier one did.
+    /// `false` if the container appears only in an earlier message.
     pub(super) listed: bool,
-    /// It had a command, so its result comes from the cluster.
+    /// Whether the item had a command, so that its result comes from the cluster.
     pub(super) proposed: bool,
-    /// What its command declared or reported, to be kept if that is refused.
+    /// The content that the command declared or reported, saved so that it can be recorded if the command is refused.
     pub(super) content: Option<PackedManifest>,
     pub(super) asides: Vec<Aside>,
 }
@@ -109,7 +111,7 @@ pub(super) fn unreadable(error: impl std::error::Error + Send + Sync + 'static) 
     InvalidField::new("content", format!("{:#}", anyhow::Error::new(error)))
 }
 
-/// Reads the whole document, so that nothing is applied of one that is refused.
+/// Parses the whole document up front, so that an invalid document is never partly applied.
 pub(super) fn read(submission: &Submission, port: &Port<'_>) -> Result<Document, InvalidField> {
     let format = Format::of(&submission.content, &submission.mapping);
     if !(format.takes_mapping() || submission.mapping.is_empty()) {
@@ -163,7 +165,7 @@ pub(super) fn read(submission: &Submission, port: &Port<'_>) -> Result<Document,
     Ok(document)
 }
 
-/// The findings that are copied to each container.
+/// Returns the highest-priority findings, to be copied to each container.
 pub(super) fn foremost(shared: &[Finding]) -> impl Iterator<Item = Finding> {
     let of = |unread: bool| {
         shared
@@ -187,7 +189,7 @@ pub(super) fn declare(
     } = container;
     let mut item = Item::new(&equipment, position, &findings, None);
     item.result.goods = u32::try_from(manifest.goods.len()).unwrap_or(u32::MAX);
-    // The ledger checks every number itself.
+    // The ledger validates the container number itself and would add these findings again.
     let of_number = equipment.findings();
     findings.retain(|finding| !of_number.contains(finding));
     findings.extend(foremost(shared));

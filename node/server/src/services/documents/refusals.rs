@@ -1,4 +1,4 @@
-//! What customs learns of a document that is refused in whole or in part (P22).
+//! Reports fully or partly refused documents to customs (invariant P22).
 
 use std::collections::BTreeSet;
 
@@ -13,23 +13,25 @@ use portcullis_wire::document::Submission;
 
 use super::read::{Item, Message};
 
-/// The reason for the containers of a test message, which changes nothing.
+/// The refusal reason for containers in a test message. Test messages have no effect.
 pub(super) const TEST_MESSAGE: &str = "TEST_MESSAGE";
-/// The alarm names so many containers.
+/// Maximum number of containers listed in the alarm text.
 const NAMED_MAX: usize = 5;
 
 /// The refused containers of a document.
 #[derive(Default)]
 pub(super) struct Refusals {
-    /// A report for each one with a valid number.
+    /// One report per refused container that has a valid number.
     pub(super) items: Vec<Item>,
     reasons: BTreeSet<String>,
-    /// The text of the alarm if the file only reports a fault of the EDI gateway. No container has a refused document then.
+    /// The alarm text if the file is only a fault report from the EDI gateway. In that case no container is marked as
+    /// refused.
     gateway_fault: Option<String>,
 }
 
 impl Refusals {
-    /// Those of a document that was applied. To cancel what is not there loses nothing.
+    /// Collects the refusals from an applied document. Ignores test messages and cancellations of unknown containers,
+    /// which lose no data.
     pub(super) fn among(submission: &Submission, messages: &[Message]) -> Self {
         let counts =
             |refusal: &&pb::DocumentRefusal| ![TEST_MESSAGE, "UNKNOWN_CONTAINER"].contains(&refusal.reason.as_str());
@@ -51,7 +53,7 @@ impl Refusals {
                 let Some(refusal) = item.result.refusal.as_ref().filter(counts) else {
                     continue;
                 };
-                // A replacement also finds containers that have moved on to another terminal.
+                // A replacement also matches containers that have since moved to another terminal.
                 if !item.listed && refusal.reason != "WRONG_STAGE" {
                     continue;
                 }
@@ -64,7 +66,7 @@ impl Refusals {
         all
     }
 
-    /// Those of a file that cannot be read: whatever looks like a container number in it.
+    /// Collects the refusals for an unreadable file by scanning it for anything that looks like a container number.
     pub(super) fn of_unreadable(submission: &Submission) -> Self {
         let mut all = Self::default();
         if let Some(fault) = GatewayFault::of(&submission.content) {
@@ -87,7 +89,7 @@ impl Refusals {
             .push(Item::new(equipment, 0, &[], Some(DocumentCommand::Report(command))));
     }
 
-    /// The text for the alarm; none if nothing was refused.
+    /// Returns the alarm text, or `None` if nothing was refused.
     pub(super) fn summary(&self) -> Option<String> {
         let reasons = Vec::from_iter(self.reasons.iter().map(String::as_str)).join(", ");
         let containers = Vec::from_iter(self.items.iter().map(|item| item.result.equipment_id.as_str()));
@@ -119,7 +121,7 @@ fn describe_fault(fault: GatewayFault, content: &[u8]) -> String {
     )
 }
 
-/// A report that says nothing about the load.
+/// Builds a report without cargo data.
 pub(super) fn bare_report(
     submission: &Submission,
     equipment: EquipmentId,

@@ -1,4 +1,4 @@
-//! Reads an XML or JSON document that a layout describes into one message.
+//! Parses an XML or JSON document into a single message, using a layout.
 
 use portcullis_domain::document::DocumentKind;
 use portcullis_edifact::{Layout, read_structured};
@@ -30,7 +30,7 @@ pub(super) fn read(submission: &Submission, port: &Port<'_>) -> Result<Document,
     document.format = pb::DocumentFormat::Structured;
     for message in &mut document.messages {
         message.header.r#type = String::from(if is_manifest { "MANIFEST" } else { "DECLARATION" });
-        // Neither kind cancels the containers that it leaves out.
+        // Neither a manifest nor a declaration cancels the containers that it omits.
         message.header.set_function(pb::MessageFunction::Change);
         message.supersedes = None;
     }

@@ -1,4 +1,4 @@
-//! Examined inspections as training data, from the search index.
+//! Lists examination outcomes from the search index, for use as training data.
 
 use portcullis_proto::v1 as pb;
 use portcullis_wire::examination::encode_examination_outcome;
@@ -11,7 +11,7 @@ use tonic::Status;
 use crate::services::search::{Queries, unanswered};
 use crate::services::{Asked, Viewed};
 
-/// A page ends with the outcome that takes it past so many bytes.
+/// Soft limit on the page size. The outcome that exceeds it is still included.
 const PAGE_BYTES: usize = 1 << 20;
 
 pub(super) async fn list(

@@ -13,7 +13,7 @@ use tonic::Status;
 use crate::services::{Asked, Core, Viewed};
 
 const PAGE: usize = 50;
-/// A page ends with the inspection that takes it past so many bytes.
+/// Soft limit on the page size. The inspection that exceeds it is still included.
 const PAGE_BYTES: usize = 1 << 20;
 
 pub(super) async fn list(
@@ -54,7 +54,7 @@ pub(super) async fn list(
     }))
 }
 
-/// The time of the latest conclusion, suspicious scan, selection, hold or ruling.
+/// Returns the time of the latest conclusion, suspicious scan, selection, hold or ruling.
 fn held_since(case: &Inspection) -> Timestamp {
     let concluded = case.conclusion.as_ref().map(|conclusion| conclusion.at);
     let selected = case.targeting.selected.map(|(_, at)| at);

@@ -1,4 +1,5 @@
-//! Names from before cluster version 3. They are part of Raft commands and snapshots, where export and erasure do not reach.
+//! Reports names recorded before cluster version 3. They are embedded in Raft commands and snapshots, so they cannot be
+//! exported or erased.
 
 use portcullis_consensus::View;
 use portcullis_domain::event::Event;
@@ -16,7 +17,8 @@ const BOOTSTRAP_ENTRIES: u64 = 256;
 const WARNING: &str = "This cluster ran before cluster version 3. Names from that time can be neither exported nor erased: they stay \
      in open inspections, and afterwards in the Raft log and snapshots until newer ones replace them.";
 
-/// What may remain of a name; none if the cluster has always kept names in the personal data store.
+/// Reports where legacy copies of `name` may remain. Returns `None` if the cluster has always used the personal data
+/// store.
 pub(super) async fn about(core: &Core, view: &View, name: &str) -> Option<pb::LegacyNames> {
     if was_always_erasable(core).await {
         return None;
@@ -31,7 +33,8 @@ pub(super) async fn about(core: &Core, view: &View, name: &str) -> Option<pb::Le
     })
 }
 
-/// Whether names were erasable before the first announcement. False in doubt, such as when the start of the log is unreadable.
+/// Returns whether names were erasable before the first announcement. Returns `false` if unknown, for example when the
+/// start of the log is unreadable.
 async fn was_always_erasable(core: &Core) -> bool {
     let since = Rule::PersonalDataIsErasable.since().number();
     for entry in 0..BOOTSTRAP_ENTRIES {

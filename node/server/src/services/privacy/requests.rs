@@ -1,4 +1,4 @@
-//! The requests of a data subject: export and erasure of the records about one name.
+//! Data subject requests: export and erasure of the records about one name.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -20,16 +20,16 @@ use tonic::Status;
 use super::{Asked, Core, check_text, context, legacy, newest_view};
 use crate::personal::{Kind, check_enabled, erasures, not_applied};
 
-/// A page of an export ends once it has this many records, or this many bytes.
+/// Limits per export page. The record that exceeds the byte limit is still included.
 const PAGE_RECORDS: usize = 5_000;
 const PAGE_BYTES: usize = 2 << 20;
-/// The longest wait for the nodes to confirm an erasure.
+/// Timeout for the nodes to confirm an erasure.
 const CONFIRM_WITHIN: Duration = Duration::from_secs(5);
-/// What to do about spared records.
+/// Advice returned when an erasure skips protected records.
 const SPARED_NEXT_STEP: &str = "Repeat the erasure once the open inspections are closed. To erase these records now, or those of a \
      seizure, set `force` (`privacy erase --force`). That destroys evidence, and watch lists can no longer be checked against the name.";
 
-/// The records about a name as of `view`, and the number of records that this node could not examine.
+/// Returns the records about a name as of `view`, and the number of records that this node could not examine.
 async fn about(core: &Core, view: &View, name: &str) -> Result<(Vec<Linked>, u64), Status> {
     core.personal.check_working()?;
     let unavailable = core.personal.completed(view.log_size).await?;
@@ -43,16 +43,16 @@ fn is_held(view: &View, record: &Linked) -> bool {
 
 /// The inspections whose records only a forced erasure removes.
 struct Protected {
-    /// Without the seized ones.
+    /// Excludes seized inspections.
     open: BTreeSet<InspectionNo>,
     seized: BTreeSet<InspectionNo>,
 }
 
 impl Protected {
-    /// Finds them among the inspections of these records.
+    /// Finds the protected inspections that `records` are linked to.
     async fn among(core: &Core, view: &View, records: &[Linked]) -> Result<Self, Status> {
         let all: BTreeSet<InspectionNo> = records.iter().flat_map(|record| &record.inspections).copied().collect();
-        // The store may be ahead of the view, and so know an inspection that has just been opened.
+        // The store may be ahead of the view and reference an inspection that has just been opened.
         let is_open = |no: &InspectionNo| view.ledger.inspection(*no).is_some() || no.0 > view.ledger.number().0;
         let open: BTreeSet<InspectionNo> = all.iter().copied().filter(is_open).collect();
         let seized = core.personal.read(move |store| store.seized_among(&all)).await?;
@@ -182,8 +182,8 @@ pub(super) async fn erase(
         true => (Vec::new(), Vec::new(), numbers(&(&protected.open | &protected.seized))),
         false => (numbers(&protected.open), numbers(&protected.seized), Vec::new()),
     };
-    // Old list versions may have the name in any encoding. If they are all there is, the name's aliases are unknown, and the
-    // reason could hold one.
+    // Old watch-list versions are always erased, because they may contain the name in any encoding. If nothing else is
+    // erased, the name's aliases are unknown and cannot be redacted, so a fixed reason is used.
     let reason = if erased.is_empty() {
         "old watch-list versions, on a request for erasure".to_owned()
     } else if forced.is_empty() {
@@ -192,7 +192,8 @@ pub(super) async fn erase(
         format!("forced: {reason}")
     };
     erased.extend(core.personal.ended_lists(&view.ledger).await.map_err(not_applied)?);
-    // Names go last: if this call is interrupted, the next one finds the remaining notes and originals through them.
+    // Erase names last, so that a retry after an interruption can still use them to find the remaining notes and
+    // originals.
     erased.sort_by_key(|record| {
         (
             matches!(record.kind, Some(Kind::Party(_))),
@@ -212,7 +213,8 @@ pub(super) async fn erase(
         core.write(context.command(ExternalBody::Targeting(command)), &asked)
             .await
     };
-    // Without records nothing is proposed: the aliases of an erased or misspelt name are unknown, so the reason could hold one.
+    // Propose nothing if there are no records: the aliases of an erased or misspelt name are unknown, so the reason
+    // could leak one.
     let mut applied = pb::Applied {
         command_number: view.ledger.number().0,
         entry: None,
@@ -222,7 +224,8 @@ pub(super) async fn erase(
     let mut done = 0;
     if let Some(first) = commands.first() {
         applied = encode_applied(&write(context.clone(), first.clone()).await?);
-        // A retry gets the first response and erases nothing, so its first records need a request id of their own, too.
+        // A retry returns the cached response without erasing anything, so its first batch must also be sent with a new
+        // request id.
         done = usize::from(applied.command_number > view.ledger.number().0);
     }
     for records in commands.into_iter().skip(done) {

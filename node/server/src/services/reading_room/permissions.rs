@@ -1,4 +1,5 @@
-//! What image analysts may see beyond the table of methods: their own images, and no verdict that awaits a second reading.
+//! Access rules for image analysts, in addition to the per-method role check. Analysts may see only their own images,
+//! and no verdict that awaits a blind second reading.
 
 use portcullis_domain::access::Role;
 use portcullis_domain::event::Event;
@@ -13,7 +14,7 @@ use crate::access::{Caller, missing};
 use crate::allocator::covers;
 use crate::services::Core;
 
-/// The first readings whose log entries a caller must not get as bytes, because the second reading may go to that caller.
+/// First readings whose raw log entries must be hidden from a caller, who may be assigned the second reading.
 pub(in crate::services) struct BlindReadings(Vec<ImageReading>);
 
 impl BlindReadings {
@@ -36,14 +37,14 @@ impl BlindReadings {
         self.0.is_empty()
     }
 
-    /// Refuses an entry that holds one of them.
+    /// Fails if the log entry contains one of the hidden readings.
     pub(in crate::services) fn check(&self, entry: u64, event: &Event) -> Result<(), Status> {
         let first = match event {
             Event::ImageRead { reading, .. } => Some(reading),
             Event::ImageReviewOpened { task, .. } => task.inherited.first(),
             _ => None,
         };
-        // An inherited reading need not equal its original in every field.
+        // Compare only time and author, because an inherited reading may differ from its original in other fields.
         match first.is_some_and(|first| self.0.iter().any(|one| one.at == first.at && one.by == first.by)) {
             false => Ok(()),
             true => Err(denied(&format!(
@@ -58,7 +59,7 @@ fn denied(why: &str) -> Status {
     status::denied(Code::PermissionDenied, "NOT_PERMITTED", why)
 }
 
-/// The terminals at which the caller is an image analyst; empty for all.
+/// Returns the terminals at which the caller is an image analyst. Empty means all terminals.
 pub(super) fn terminals(ledger: &Ledger, caller: &Caller) -> Vec<TerminalId> {
     let grants = ledger.grants().map(|(grant, _)| grant);
     let own = grants.filter(|grant| grant.role == Role::ImageAnalyst && Some(&grant.name) == caller.proved());
@@ -67,7 +68,7 @@ pub(super) fn terminals(ledger: &Ledger, caller: &Caller) -> Vec<TerminalId> {
         .unwrap_or_default()
 }
 
-/// The current review of an analyst, then the next one.
+/// Returns the reviews allocated to an analyst: the current one, then the next.
 pub(super) fn held_by<'a>(ledger: &'a Ledger, analyst: &Principal) -> Vec<&'a OpenReview> {
     let held = ledger.duty(analyst).into_iter().flat_map(|duty| &duty.held);
     held.filter_map(|review| ledger.open_review(*review)).collect()
@@ -78,7 +79,7 @@ fn held_by_caller<'a>(ledger: &'a Ledger, caller: &Caller) -> Vec<&'a OpenReview
     analyst.map(|analyst| held_by(ledger, &analyst)).unwrap_or_default()
 }
 
-/// The inspection of an image, if it is allocated to the caller.
+/// Returns the inspection that `image` belongs to, if the image is allocated to the caller.
 pub(in crate::services) fn allocated(ledger: &Ledger, caller: &Caller, image: Digest) -> Option<InspectionNo> {
     let has_it = |open: &&OpenReview| {
         let current = ledger
@@ -94,21 +95,21 @@ pub(in crate::services) fn allocated(ledger: &Ledger, caller: &Caller, image: Di
         .map(|open| open.inspection)
 }
 
-/// Whether an image of an inspection is allocated to the caller.
+/// Returns whether an image of the inspection is allocated to the caller.
 pub(in crate::services) fn holds(ledger: &Ledger, caller: &Caller, inspection: u64) -> bool {
     held_by_caller(ledger, caller)
         .iter()
         .any(|open| open.inspection.0 == inspection)
 }
 
-/// Whether the guard has admitted the caller only as an image analyst.
+/// Returns whether an already authorized caller has access only through the image analyst role.
 pub(in crate::services) fn is_only_analyst(core: &Core, caller: &Caller) -> bool {
     caller.proved().is_some()
         && !core.access.has_role(caller, CUSTOMS)
         && !core.access.has_role(caller, &[Role::Worker])
 }
 
-/// Refuses to look up readings by inspection for a mere image analyst, who learns digests only from the reading room.
+/// Denies lookups by inspection to callers who are only image analysts. They must get digests from the reading room.
 pub(in crate::services) fn check_lookup(core: &Core, caller: &Caller) -> Result<(), Status> {
     match is_only_analyst(core, caller) {
         true => Err(denied(
@@ -118,7 +119,8 @@ pub(in crate::services) fn check_lookup(core: &Core, caller: &Caller) -> Result<
     }
 }
 
-/// A mere image analyst gets the decoded X-ray images of an allocated scan, and no photo or record.
+/// Restricts callers who are only image analysts to the decoded X-ray images of an allocated scan, excluding photos and
+/// records.
 pub(in crate::services) fn check_scan_file(
     core: &Core,
     caller: &Caller,
@@ -132,7 +134,7 @@ pub(in crate::services) fn check_scan_file(
     }
 }
 
-/// The terminals whose images the caller may compare with those of an inspection; empty for all.
+/// Returns the terminals whose images the caller may use as references for an inspection. Empty means all terminals.
 pub(super) fn reference_terminals(
     core: &Core,
     ledger: &Ledger,
@@ -150,7 +152,8 @@ pub(super) fn reference_terminals(
     }
 }
 
-/// Ending another's duty needs a senior officer of all the terminals of that duty.
+/// Checks that the caller may end another analyst's duty, which requires the senior officer role at all terminals of
+/// that duty.
 pub(super) fn check_supervisor(core: &Core, caller: &Caller, analyst: &Principal) -> Result<(), Status> {
     let Some(name) = caller.proved() else { return Ok(()) };
     core.consensus.peek(|ledger| {

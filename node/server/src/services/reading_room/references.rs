@@ -1,4 +1,4 @@
-//! Images to compare a scan with, from the search index.
+//! Searches the index for reference images that an analyst can compare a scan with.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -18,18 +18,18 @@ use crate::services::inspections::fitting;
 use crate::services::search::{Queries, unanswered};
 
 const EACH_MAX: usize = 4;
-/// A consolidated load has hundreds of bills.
+/// Maximum number of bills searched. A consolidated load can have hundreds.
 const BILLS_MAX: usize = 8;
-/// The inspections that one search reads.
+/// Maximum number of inspections read per search.
 const ROWS_MAX: usize = 500;
 
-/// Those for `case`, at `terminals` unless that is empty.
+/// Returns reference images for `case` from the given terminals, or from all terminals if the list is empty.
 pub(super) async fn list(
     queries: &Queries,
     case: Arc<Inspection>,
     terminals: Vec<TerminalId>,
 ) -> Result<Vec<pb::ReferenceImage>, Status> {
-    // An index that lags still has references, and the analyst is waiting.
+    // Do not wait for the index to catch up: older references are still useful, and the analyst is waiting.
     let found = queries.index.read(0, move |reader| {
         let earlier = passes(&case).into_values().rev().skip(1).take(EACH_MAX);
         let earlier = Vec::from_iter(earlier.map(|views| encode_images(&case, &views)));
@@ -73,7 +73,7 @@ pub(super) async fn list(
     Ok(all)
 }
 
-/// The searches for the same container, for its bills, and for its goods.
+/// Builds the queries for the same container, the same bills and the same goods.
 fn searches(case: &Inspection) -> [Vec<Query>; 3] {
     let container = Query {
         container: case.equipment.to_string(),
@@ -91,7 +91,8 @@ fn searches(case: &Inspection) -> [Vec<Query>; 3] {
     ]
 }
 
-/// The index has no term for empty containers, so [`is_comparable`] picks them from the latest releases.
+/// Builds a query for released containers with the same main goods. Empty containers are not indexed as such, so
+/// [`is_comparable`] filters them from the latest releases.
 fn same_goods(manifest: &Manifest) -> Option<Query> {
     let mut hs_codes = Vec::new();
     if !manifest.empty {
@@ -105,13 +106,14 @@ fn same_goods(manifest: &Manifest) -> Option<Query> {
     })
 }
 
-/// An empty container is compared with empty ones of its length, as far as both size codes are known.
+/// An empty container is comparable only to empty containers of the same length. The length is ignored if either size
+/// code is unknown.
 fn is_comparable(own: &Manifest, other: &Manifest) -> bool {
     let mut codes = own.size_type.as_str().chars().zip(other.size_type.as_str().chars());
     !own.empty || (other.empty && codes.next().is_none_or(|(own, other)| own == other))
 }
 
-/// Whether a released container shows what honest cargo looks like.
+/// Returns whether a released container is a reliable example of compliant cargo.
 fn is_cleared(case: &Inspection) -> bool {
     let read_as_clear = case
         .image_reviews
@@ -120,7 +122,7 @@ fn is_cleared(case: &Inspection) -> bool {
     read_as_clear && case.targeting.found() != Some(true) && !case.is_simulated()
 }
 
-/// The latest analysis of each X-ray view of each pass, without the scans that show another container.
+/// Returns the latest analysis of each X-ray view per pass, excluding scans that show another container.
 fn passes(case: &Inspection) -> BTreeMap<PassNo, Vec<&RecordedEvidence>> {
     let mut passes = BTreeMap::<_, Vec<&RecordedEvidence>>::new();
     for one in &case.evidence {

@@ -1,4 +1,4 @@
-//! Reviewed inspections as training data, from the search index.
+//! Lists reviewed inspections from the search index, for use as training data.
 
 use portcullis_consensus::View;
 use portcullis_proto::v1 as pb;
@@ -12,7 +12,7 @@ use tonic::Status;
 
 use crate::services::search::{Queries, unanswered};
 
-/// A page ends with the inspection that takes it past so many bytes.
+/// Soft limit on the page size. The inspection that exceeds it is still included.
 const PAGE_BYTES: usize = 1 << 20;
 
 pub(super) async fn list(

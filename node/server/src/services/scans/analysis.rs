@@ -1,4 +1,5 @@
-//! The evidence of a scan about one container: the interpreters of the lanes, then the policy's external algorithms.
+//! Derives evidence about one container from a scan by running the lane interpreters and then the policy's external
+//! algorithms.
 
 use bytes::Bytes;
 use portcullis_actors::{AlgorithmInput, block_in_place, evaluate};
@@ -26,7 +27,8 @@ pub(super) fn read_originals(files: &[Original], setup: Setup) -> Originals {
     block_in_place(|| Originals::read(&files, setup))
 }
 
-/// Adds to a record what its decoded files show: their fingerprint, their defects, and a container that it does not name.
+/// Updates a scan from its decoded files: adds their fingerprint, findings about defects, and any second container that
+/// the record does not list.
 pub(super) fn add_decoded(scan: &mut Scan, originals: &mut Originals) {
     block_in_place(|| {
         if scan.containers == 1 && originals.containers_shown() > 1 {
@@ -54,7 +56,8 @@ pub(super) fn declared(case: &Inspection) -> Declared<'_> {
 }
 
 impl Scans {
-    /// Stores a record's files and readings with a visit. Returns the scan, which now names these copies, and its analysis.
+    /// Stores a record's files and readings under a visit. Returns the scan, updated to reference the stored copies,
+    /// and its analysis.
     pub(super) async fn store_and_analyse(
         &self,
         ledger: &Ledger,
@@ -70,8 +73,11 @@ impl Scans {
         Ok((scan, analysis))
     }
 
-    /// Also returns the readings that the evidence names, which have to be stored before it is recorded. `neighbour` is the other
-    /// container on the trailer. `scan.files` must name this inspection's copies of the originals, because recipes refer to them.
+    /// Analyses a scan. Also returns the readings that the evidence references, which must be stored before the
+    /// evidence is recorded.
+    ///
+    /// `neighbour` is the other container on the trailer. `scan.files` must reference this inspection's copies of the
+    /// originals, because recipes refer to them.
     pub(super) async fn analyse(
         &self,
         ledger: &Ledger,

@@ -1,4 +1,4 @@
-//! Takes the heartbeats of scanners' gateways, and replicates those that the ledger needs.
+//! Receives heartbeats from scanner gateways and replicates those that the ledger needs.
 
 use std::time::Duration;
 
@@ -32,7 +32,7 @@ impl ScannerGatewayService for Gateway {
         let scanner = ledger.known_scanner(&id).map_err(|refusal| status::refused(&refusal))?;
         check_terminal(ledger, &asked, SUBMITTERS, &scanner.spec.terminal)?;
         if request.unread_files > 0 {
-            // File names can hold plates, so they stay out of the log.
+            // File names can contain licence plates, so they are omitted from the log.
             let detail =
                 format!("the folder of {id} has data files that are not screened; the gateway's log names them");
             let alarm = AlarmKey::Record(id.clone());

@@ -1,4 +1,4 @@
-//! Moves a scan to the container that an officer names.
+//! Reassigns a scan to the container that an officer specifies.
 //!
 //! This does not go through the scan's lane, which may have been removed since.
 
@@ -17,7 +17,7 @@ use crate::services::Asked;
 use crate::services::targeting::invalid;
 
 impl Scans {
-    /// Returns the inspection that has the scan from now on.
+    /// Reassigns the scan and returns the inspection that it now belongs to.
     pub(super) async fn identify(
         &self,
         asked: &Asked,
@@ -34,7 +34,8 @@ impl Scans {
         );
         check_terminal(ledger, asked, JUDGES, &from.terminal)?;
         let installed = from.scans.iter().filter(|one| one.scan.origin.scanner().is_some());
-        // A nearby alarm is assigned from the case that has its files.
+        // A nearby alarm only points to another case's record. It must be reassigned from that case, which has the
+        // files.
         let installed = installed.filter(|one| !one.scan.is_nearby_alarm());
         let chosen = installed.filter(|one| request.scan.is_empty() || one.scan.id.0 == *request.scan);
         let [recorded] = Vec::from_iter(chosen)[..] else {
@@ -55,7 +56,8 @@ impl Scans {
                     format!("the scan is already recorded with {equipment}"),
                 ));
             }
-            // A retry finds its work done. A different request must name the inspection that has the scan now.
+            // Succeed if this is a retry of a completed move. Any other request must specify the inspection that now
+            // has the scan.
             (ScanTarget::Visit(no, _), _) if recorded.detached || ledger.inspection(from.no).is_none() => {
                 let is_there = ledger.inspections_with_scan(scan.id).any(|known| known == no);
                 let why = format!("{} is closed, or no longer has this scan", from.no);
@@ -81,7 +83,7 @@ impl Scans {
             _ => {}
         }
         let _slot = self.slots.acquire().await;
-        let lost = || status::reading_missing("scan", "the files of this scan are on no node any more");
+        let lost = || status::reading_missing("scan", "the files of this scan are no longer on any node");
         let files = self
             .originals(scan, |kind| !kind.is_personal())
             .await?

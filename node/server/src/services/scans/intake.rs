@@ -1,6 +1,7 @@
 //! Authenticates a submitted record, and stores it with the visit of each container for its lane to interpret.
 //!
-//! A record takes several commands. Each is idempotent by its content, so a retry completes the rest.
+//! Submitting a record takes several commands. Each is deduplicated by content, so a retry applies only the remaining
+//! commands.
 
 use std::sync::Arc;
 
@@ -34,21 +35,21 @@ use crate::personal::Kind;
 use crate::services::targeting::invalid;
 use crate::services::{AGAIN_AFTER, Asked, absent};
 
-/// Opening a visit takes one attempt, and so does each document that overtakes the analysis.
+/// Opening a visit uses one attempt, as does each document that arrives during the analysis.
 const ATTEMPTS: usize = 5;
 pub(super) const QUORUM: i32 = pb::Consistency::Quorum as i32;
 
-/// A record on its way into the log.
+/// The state of one scanner record while it is being committed to the log.
 pub(super) struct Intake<'a> {
     pub(super) scans: &'a Scans,
     pub(super) asked: &'a Asked,
     pub(super) context: Context,
-    /// The files that are stored among the raw readings.
+    /// The files to store alongside the raw readings.
     pub(super) files: Vec<Original>,
     pub(super) route: Route,
 }
 
-/// Who submits a record.
+/// The kind of client that submits a record.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Sender {
     Gateway,
@@ -58,12 +59,13 @@ pub(super) enum Sender {
 
 /// Where a record is interpreted.
 pub(super) enum Route {
-    /// By its lane.
+    /// Queued in its lane's inbox and interpreted by the lane actor.
     Inbox {
         numbers: Vec<EquipmentId>,
         same_plate: Vec<Digest>,
     },
-    /// Here, from these decoded files: for an officer's assignment, and before cluster version 6.
+    /// Interpreted on this node from these decoded files. Used for an officer's reassignment, and before cluster
+    /// version 6.
     Direct(Originals),
 }
 
@@ -122,7 +124,7 @@ impl Scans {
             );
             // A failed repair must not delay a new revision, which may stop a container.
             let repair = if is_repeat { repair? } else { repair.unwrap_or_default() };
-            // A faulty personal data store has an alarm of its own.
+            // Ignore errors from the personal data store, which raises its own alarm.
             restored = repair.restored + records.unwrap_or(0);
             let parts = named
                 .iter()
@@ -180,7 +182,8 @@ impl Scans {
         Ok(response(&ledger, &scan, parts, restored))
     }
 
-    /// The scan of its first container, without its raw readings, and its records for the personal data store.
+    /// Builds the scan for the submission's first container, without raw readings, and the records for the personal
+    /// data store.
     fn scan_of(&self, submission: &Submission, signed: bool, signature: &[u8]) -> (Scan, Vec<Arc<Record>>) {
         let mut personal = Vec::new();
         let mut commit = |kind, salt, content: &[u8]| {
@@ -192,7 +195,8 @@ impl Scans {
         let files = Vec::from_iter(submission.files.iter().map(|file| {
             let content = file.content.as_ref().filter(|_| file.kind.is_personal());
             let stored = content.map(|(content, digest)| {
-                // Nobody can guess a photo, so its salt may follow from it. Updates of a record then store it only once.
+                // A photo cannot be guessed, so its salt can be derived from its content. This deduplicates the photo
+                // across revisions of a record.
                 let derived = Digest::of(&[submission.id.0, digest.0].concat()).0;
                 let salt = match file.kind {
                     FileKind::Photo => std::array::from_fn(|at| derived[at]),
@@ -235,7 +239,7 @@ impl Scans {
     }
 }
 
-/// Hides the inspections of terminals that the sender does not serve.
+/// Builds the response, hiding inspections at terminals that the sender does not serve.
 fn response(
     ledger: &Ledger,
     scan: &Scan,
@@ -258,8 +262,10 @@ fn response(
     }
 }
 
-/// A capture time on the port's clock. That of a demo starts on an earlier day and runs faster: a scan from before its start keeps its
-/// age, unless it is dated by the demo's own calendar.
+/// Converts a capture time to the port's clock.
+///
+/// A demo's clock starts on an earlier date and runs faster. A scan captured before the demo started retains its age,
+/// unless its timestamp is already in the demo's calendar.
 fn port_time(clock: PortClock, unix_ms: u64) -> Timestamp {
     let of_calendar = unix_ms < clock.origin.0.saturating_add(24 * 3600 * 1000);
     match clock.epoch_ms.checked_sub(unix_ms) {
@@ -269,7 +275,7 @@ fn port_time(clock: PortClock, unix_ms: u64) -> Timestamp {
     }
 }
 
-/// Returns whether the record is signed.
+/// Verifies the signature against the scanner's key, if it has one. Returns whether the record is signed.
 fn check_signature(spec: &ScannerSpec, submission: &Submission, signature: &[u8]) -> Result<bool, Status> {
     let Some(key) = &spec.public_key else {
         let why = format!(
@@ -307,7 +313,8 @@ impl Intake<'_> {
             .await
     }
 
-    /// Returns the ledger once a record whose parts are all committed is interpreted, or at the deadline.
+    /// Waits until the record is interpreted or the deadline passes, then returns the ledger. Call after all parts are
+    /// committed.
     async fn finish(&self, id: Digest, named: &[EquipmentId], deadline: Instant) -> Result<Arc<Ledger>, Status> {
         let core = &self.scans.core;
         let mut applied = core.consensus.applied();
@@ -322,7 +329,8 @@ impl Intake<'_> {
         drop(ledger);
         let interpreted =
             async { while core.consensus.peek(|ledger| ledger.is_in_inbox(id)) && applied.changed().await.is_ok() {} };
-        // A stored record is a success. After failures, a gateway would send it again with fewer files.
+        // A timeout is not an error, because the record is stored. Errors would make the gateway resend it with fewer
+        // files.
         let _ = timeout_at(deadline, core.stop.run_until_cancelled(interpreted)).await;
         Ok(Arc::clone(&core.consensus.view().ledger))
     }
@@ -341,7 +349,7 @@ impl Intake<'_> {
         self.write(command).await.map(drop)
     }
 
-    /// Records one container's part where `target` says, and opens that visit if need be.
+    /// Records one container's part of the scan with the visit that `target` selects, opening the visit if necessary.
     pub(super) async fn record(
         &self,
         scan: &Scan,
@@ -354,7 +362,7 @@ impl Intake<'_> {
             let ledger = &view.ledger;
             let unnamed = || placeholder(scan.id, scan.position);
             let open = |equipment: EquipmentId| match ledger.open_inspection(&equipment) {
-                // An exercise takes no real scan.
+                // Never attach a real scan to an exercise.
                 Some(case) if case.is_simulated() => ledger.open_inspection(&unnamed()).cloned().ok_or_else(unnamed),
                 case => case.cloned().ok_or(equipment),
             };
@@ -365,7 +373,8 @@ impl Intake<'_> {
                     Some(case) => Ok(Arc::clone(case)),
                     None => match core.closed(&view, no).await? {
                         Some((case, course)) if deletion(&course).is_none() => Ok(Arc::new(case)),
-                        // A visit whose readings were deleted cannot take new ones, so an officer gets the scan.
+                        // A visit whose readings were deleted cannot accept new ones, so use a placeholder visit for an
+                        // officer to resolve.
                         _ => open(unnamed()),
                     },
                 },

@@ -1,4 +1,4 @@
-//! The actors' store of raw readings, which can also interpret the records and scans that it has.
+//! Implements the actors' blob store, which stores raw readings and interprets stored records and scans.
 
 use std::sync::{Arc, PoisonError};
 
@@ -17,7 +17,7 @@ use crate::closed::deletion;
 use crate::services::Gateway;
 
 impl Gateway {
-    /// The store that this node's actors use.
+    /// Returns the blob store for this node's actors.
     pub(crate) fn blobs(&self) -> Arc<dyn Blobs> {
         self.scans.clone()
     }
@@ -47,7 +47,8 @@ impl Blobs for Scans {
 }
 
 impl Scans {
-    /// Fails if the files may be on a node that does not answer. If they are lost, the record has no evidence.
+    /// Interprets a stored record. Fails if its files may be on an unreachable node. If they are lost, returns no
+    /// evidence.
     async fn interpret_record(&self, task: RecordTask) -> Result<(Scan, Analysis), Status> {
         let (mut scan, _slot) = (task.scan, self.slots.acquire().await);
         let files = self.originals(&scan, |kind| !kind.is_personal()).await?;
@@ -59,7 +60,7 @@ impl Scans {
                 files,
             )
         });
-        // After the decoding, which takes long enough for the documents to change.
+        // Load the visit only now, because its documents may change during the slow decoding.
         let case = self.visit(task.inspection).await?;
         let (Some(case), Some((mut originals, files))) = (&case, decoded) else {
             let why = "its files were lost or deleted before they were interpreted; submit the record again";
@@ -91,7 +92,7 @@ impl Scans {
         Ok((scan, analysis))
     }
 
-    /// An open or ended visit; none if its readings were deleted, so that it cannot take new ones.
+    /// Returns an open or closed visit, or `None` if its readings were deleted and it cannot accept new ones.
     async fn visit(&self, no: InspectionNo) -> Result<Option<Arc<Inspection>>, Status> {
         let view = self.core.consensus.view();
         if let Some(case) = view.ledger.inspection(no) {

@@ -1,4 +1,5 @@
-//! Finds the nearby records of a lane that have the licence plate of a new one. The plates stay in the personal data store.
+//! Matches a new record to nearby records of the same lane by licence plate. The plates stay in the personal data
+//! store.
 
 use portcullis_domain::id::Digest;
 use portcullis_domain::ledger::Ledger;
@@ -9,11 +10,12 @@ use portcullis_wire::scan::Submission;
 use super::Scans;
 use crate::personal::{Kind, Lookup};
 
-/// A shorter text is a partial reading.
+/// Anything shorter is treated as a partially read plate.
 const CHARACTERS_MIN: usize = 4;
 
 impl Scans {
-    /// A plate that cannot be looked up matches nothing, so that its record is joined by time and order.
+    /// Returns the ids of nearby records with the same plate. A failed lookup counts as no match, so that record is
+    /// joined by time and order instead.
     pub(super) async fn records_with_same_plate(
         &self,
         ledger: &Ledger,
@@ -42,7 +44,8 @@ impl Scans {
     }
 }
 
-/// The letters and digits of a plate; none for a partial reading, or for a stand-in such as `NOREAD` or `XXX-0000`.
+/// Returns a plate's letters and digits in upper case, or `None` for a partial read or a placeholder such as `NOREAD`
+/// or `XXX-0000`.
 fn normalise(plate: &str) -> Option<Vec<char>> {
     let characters = Vec::from_iter(
         plate

@@ -1,6 +1,7 @@
-//! Compares stored scans with the documents that have come since. Selection and conclusion wait for that.
+//! Reanalyses stored scans against documents that arrived later. Selection and conclusion wait for the result.
 //!
-//! Fusion shards ask for it. Before cluster version 6 the leader does, because a shard may run on a node of 0.5.0.
+//! Fusion shards trigger the reanalysis. Before cluster version 6 the leader does, because a shard may be on a node
+//! that runs 0.5.0.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -69,7 +70,8 @@ impl Scans {
         }
     }
 
-    /// If the readings of the scan are lost, its suspicion stands, and it no longer counts as a look at the declared goods.
+    /// Reanalyses one scan. If its readings are lost, its earlier suspicion is retained, but it no longer counts as a
+    /// check of the declared goods.
     pub(super) async fn reanalyse_scan(&self, no: InspectionNo, id: Digest) -> anyhow::Result<Analysis> {
         let _slot = self.slots.acquire().await;
         let view = self.core.consensus.view();
@@ -112,7 +114,7 @@ impl Scans {
         case: &Inspection,
         recorded: &[&Evidence],
     ) -> anyhow::Result<Vec<Evidence>> {
-        // An external algorithm names the readings of its sensor once more.
+        // Skip an external algorithm's evidence if it references the same readings as its sensor.
         let is_custom = |one: &Evidence| matches!(one.modality, Modality::Custom(_));
         let mut stored = Vec::new();
         for &one in recorded {

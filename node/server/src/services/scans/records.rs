@@ -1,4 +1,4 @@
-//! The personal data and the original files of scans, for officers.
+//! Serves the personal data and original files of scans to officers.
 
 use portcullis_consensus::View;
 use portcullis_domain::manifest::PartyRole;

@@ -1,6 +1,6 @@
 //! Restores lost files and readings from a record that is submitted again.
 //!
-//! Only bytes with a digest that the log names are stored, so a repair cannot change what a decision rested on.
+//! Only bytes whose digest is in the log are stored, so a repair cannot change the evidence behind a decision.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,14 +23,14 @@ use crate::closed::{Course, course, deletion, logged_scans, replay};
 use crate::services::closed::unreadable;
 use crate::services::failed_read;
 
-/// The most visits of one container that are searched.
+/// Maximum number of visits searched per container.
 const VISITS_MAX: usize = 1_000;
 
 #[derive(Default)]
 pub(super) struct Repair {
     /// The number of restored blobs.
     pub(super) restored: usize,
-    /// For each number in the record, a visit to which the submission adds nothing.
+    /// Maps the record's container numbers to visits that already contain everything in the submission.
     pub(super) recorded: BTreeMap<EquipmentId, InspectionNo>,
 }
 
@@ -96,12 +96,13 @@ impl Scans {
                 continue;
             }
             for &digest in &named {
-                // While a node that may have it is down, nothing is known to be lost.
+                // A lookup error does not count as a loss, because the blob may be on a node that is down.
                 if checked.insert(digest) && matches!(consensus.reading(digest).await, Ok(None)) {
                     missing.insert(digest);
                 }
             }
-            // The ledger gives a rewritten record the time of its first revision, after its files were stored.
+            // Try both times: the ledger backdates a revised record to its first revision, but only after its files
+            // have been stored.
             for time in BTreeSet::from([scan.captured_at, captured_at]) {
                 if scan.readings().any(|digest| missing.contains(&digest)) {
                     let mut blobs = block_in_place(|| pack_originals(&scan, no, time, files));
@@ -111,7 +112,7 @@ impl Scans {
                 }
             }
             if named.iter().any(|digest| missing.contains(digest)) {
-                // The readings of an image depend on the size that was declared at that time.
+                // An image's readings depend on the container size declared at the time of the scan.
                 let case = replay(no, &events[..=at]).map_err(|error| unreadable(&error))?;
                 let mut blobs = self.derive_again(ledger, &case, &scan, captured_at, &missing).await?;
                 blobs.retain(|(digest, _)| missing.remove(digest));
@@ -125,7 +126,7 @@ impl Scans {
         Ok(restored)
     }
 
-    /// Those of the `missing` readings that the stored originals of a scan yield.
+    /// Recomputes those `missing` readings that can be derived from the scan's stored originals.
     async fn derive_again(
         &self,
         ledger: &Ledger,
@@ -172,7 +173,7 @@ impl Scans {
     }
 }
 
-/// Whether a logged scan has every finding and file of a submission, and its lane could read those files.
+/// Returns whether a logged scan has every finding and file of a submission, and its lane was able to read those files.
 fn covers(logged: &Scan, submitted: &Scan) -> bool {
     let is_loss = |one: &Finding| {
         one.code == FindingCode::ScanUnreadable && one.field == "files" && !submitted.findings.contains(one)
@@ -184,7 +185,7 @@ fn covers(logged: &Scan, submitted: &Scan) -> bool {
         && sizes(submitted).is_subset(&sizes(logged))
 }
 
-/// Whether each of these files is an original of the scan, byte for byte.
+/// Returns whether each of `files` is byte-identical to an original of the scan.
 fn has_files(scan: &Scan, no: InspectionNo, files: &[Original]) -> bool {
     let packed = block_in_place(|| pack_originals(scan, no, scan.captured_at, files));
     !packed.is_empty()
@@ -193,7 +194,8 @@ fn has_files(scan: &Scan, no: InspectionNo, files: &[Original]) -> bool {
             .all(|(digest, _)| scan.readings().any(|stored| stored == *digest))
 }
 
-/// Compares sizes and not record ids, because an upload of a gateway's files has an id of its own.
+/// Returns whether the scan has a file of the same size. Record ids cannot be compared, because a manual upload of a
+/// gateway's files gets a different id.
 fn may_have(scan: &Scan, (_, _, content): &Original) -> bool {
     scan.files.iter().any(|file| file.size == content.len() as u64)
 }

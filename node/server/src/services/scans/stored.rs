@@ -1,6 +1,7 @@
-//! Original files and derived readings in the store of raw readings.
+//! Stores original scan files and derived readings as blobs in the raw reading store.
 //!
-//! Each piece names its inspection. Containers that share a scan so have copies of their own, and each copy follows its own retention.
+//! Each blob includes its inspection number. Containers that share a scan therefore have separate copies with
+//! independent retention.
 
 mod derived;
 
@@ -19,10 +20,10 @@ use tonic::Status;
 use super::Scans;
 use crate::services::AGAIN_AFTER;
 
-/// It leaves room for the header of a reading.
+/// Leaves space for the reading header.
 const CHUNK_BYTES: usize = READING_BODY_MAX - 1024;
 
-/// Whose readings a piece holds.
+/// The device, inspection and capture time written into the headers of a blob's readings.
 pub(super) struct Owner<'a> {
     pub(super) device: &'a DeviceId,
     pub(super) inspection: InspectionNo,
@@ -33,7 +34,7 @@ pub(super) struct Owner<'a> {
 pub(super) type Original = (usize, FileKind, Bytes);
 
 impl Owner<'_> {
-    /// Readings as a lane stores them, but unsigned.
+    /// Encodes readings in the format that lanes store, but without signatures.
     pub(super) fn pack(&self, contents: &[ReadingContent]) -> (Digest, Bytes) {
         let reading = |(sequence, (sample, content)): (u64, (SampleNo, &ReadingContent))| {
             let header = ReadingHeader {
@@ -56,7 +57,7 @@ impl Owner<'_> {
         (Digest::of(&bytes), bytes.into())
     }
 
-    /// A file as opaque readings.
+    /// Encodes a file as a sequence of opaque readings.
     pub(super) fn pack_file(&self, content: &[u8]) -> (Digest, Bytes) {
         let chunks = content.chunks(CHUNK_BYTES);
         self.pack(&Vec::from_iter(
@@ -65,7 +66,8 @@ impl Owner<'_> {
     }
 }
 
-/// Makes a record name an inspection's own copies of its files. Returns the copies that it did not name yet, which have to be stored.
+/// Points `scan.files` at the inspection's own copies of the files. Returns the new copies, which the caller must
+/// store.
 pub(super) fn copy_files(scan: &mut Scan, inspection: InspectionNo, files: &[Original]) -> Vec<(Digest, Bytes)> {
     let Some(device) = scan.origin.scanner() else {
         return Vec::new();
@@ -104,13 +106,13 @@ impl Scans {
         stored.map_err(|error| status::not_applied("READING_AWAY", &error.to_string(), AGAIN_AFTER))
     }
 
-    /// An original file among the raw readings; none if no node has it.
+    /// Loads an original file from the raw reading store. Returns `None` if it is not found.
     pub(super) async fn original(&self, digest: Digest) -> Result<Option<Bytes>, Status> {
         let kept = self.readings.reading(digest).await?;
         kept.map(|kept| unpack_file(digest, &kept)).transpose()
     }
 
-    /// The wanted files of a scan that are among the raw readings; none if one of them is lost.
+    /// Loads the scan's stored files whose kind passes `include`. Returns `None` if any of them is lost.
     pub(super) async fn originals(
         &self,
         scan: &Scan,

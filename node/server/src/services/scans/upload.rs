@@ -1,4 +1,4 @@
-//! Turns the files that a person uploads into a record, and submits it like a gateway's.
+//! Builds a scan record from manually uploaded files and submits it through the same path as gateway records.
 
 use bytes::Bytes;
 use portcullis_actors::block_in_place;

@@ -1,4 +1,5 @@
-//! The editions that this node has computed, in memory only. Every node computes the same bytes.
+//! An in-memory cache of editions: the signed OPRF tags of a shared list's identifiers. Every node computes identical
+//! bytes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -21,15 +22,15 @@ use tonic::Status;
 use crate::selector::{ListState, Lists};
 use crate::services::AGAIN_AFTER;
 
-/// Identifiers between two points at which a computation can be cancelled.
+/// Number of identifiers processed between cancellation points.
 const CHUNK: usize = 1024;
 
-/// Tags and signature; none if the computation failed.
+/// Resolves to the tags and signature, or `None` if the computation failed.
 type Computation = Shared<BoxFuture<'static, Option<(Bytes, Bytes)>>>;
-/// By share, each with its OPRF public key.
+/// Maps each share to its OPRF public key and edition.
 type Latest = BTreeMap<ListName, ([u8; 32], Computation)>;
 
-/// The latest edition of each share. Clones share them.
+/// The latest edition of each share. Clones use the same cache.
 #[derive(Clone)]
 pub(in crate::services) struct Editions {
     latest: Arc<Mutex<Latest>>,
@@ -47,7 +48,8 @@ impl Default for Editions {
 }
 
 impl Editions {
-    /// The tags and the signature. A computation that outlasts `within` goes on for the next call.
+    /// Returns the edition's tags and signature. If `max_wait` elapses, the computation continues in the background for
+    /// the next call.
     pub(super) async fn get(
         &self,
         lists: &Lists,
@@ -82,7 +84,7 @@ impl Editions {
     }
 }
 
-/// The distinct identifiers that a share of this list covers: all but passport numbers.
+/// Returns the list's distinct shareable identifiers, which exclude passport numbers.
 pub(super) async fn identifiers(lists: &Lists, list: &ListVersion, within: Duration) -> Result<Vec<String>, Status> {
     let ListState::Ready(indexed) = lists.loaded(list, within).await else {
         return Err(not_ready());

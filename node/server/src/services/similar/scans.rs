@@ -1,4 +1,4 @@
-//! The containers whose X-ray image looks most like a given one.
+//! Finds the containers whose X-ray images are most similar to a given container's.
 
 use portcullis_detectors::radiography::{Signature, declared_heading};
 use portcullis_domain::id::{InspectionNo, Timestamp};
@@ -16,10 +16,10 @@ pub(super) struct SimilarScans {
     of_heading: Best<pb::SimilarScan>,
 }
 
-/// The few items with the highest rank.
+/// Retains the `limit` highest-ranked items.
 struct Best<T> {
     limit: usize,
-    /// The highest first.
+    /// Sorted by descending rank.
     items: Vec<((u32, InspectionNo), T)>,
 }
 
@@ -29,7 +29,7 @@ impl<T> Best<T> {
         Self { limit, items }
     }
 
-    /// The item is made only if it is among the best.
+    /// Inserts an item if its rank is high enough. Calls `make` only in that case.
     fn offer(&mut self, rank: (u32, InspectionNo), make: impl FnOnce() -> T) {
         let at = self.items.partition_point(|(known, _)| *known > rank);
         if at < self.limit {
@@ -43,7 +43,7 @@ impl<T> Best<T> {
     }
 }
 
-/// Of the last side view that has one.
+/// Returns the most recent image signature among the case's side views.
 fn signature(case: &Inspection) -> Option<Signature> {
     let latest_first = case.evidence.iter().rev();
     let noted = latest_first.flat_map(|recorded| &recorded.evidence.findings);

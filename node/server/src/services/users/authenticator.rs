@@ -25,7 +25,8 @@ use crate::personal::Kind;
 use crate::services::targeting::invalid;
 use crate::services::{Asked, Core};
 
-/// Every refusal takes this long, which hides the commit that follows a correct password.
+/// Every failed login takes at least this long, so that timing does not reveal the commit that follows a correct
+/// password.
 const REFUSAL_TIME: Duration = Duration::from_millis(750);
 
 pub(in crate::services) struct Authenticator {
@@ -35,7 +36,7 @@ pub(in crate::services) struct Authenticator {
     throttle: LoginThrottle,
 }
 
-/// The same for every cause.
+/// Returns the same error for every cause of a failed login.
 fn login_refused() -> Status {
     let why = "the name, password or code is wrong. Each code works once, so wait for the next one; after several wrong codes, \
                use your password with a recovery code";
@@ -105,7 +106,7 @@ impl Authenticator {
             .as_ref()
             .is_err_and(|status| status.code() == Code::Unauthenticated)
         {
-            // Without the name: people type their password into that field.
+            // Do not log the user name, because people sometimes type their password into that field.
             self.core
                 .access
                 .monitor()
@@ -124,7 +125,8 @@ impl Authenticator {
     ) -> Result<Name, Status> {
         let typed = parse_user_name(&request.name).map_err(|_| login_refused())?;
         let now = self.step();
-        // Checked first, so that a mistake in it neither spends a code nor reveals whether the factors are right.
+        // Validate the replacement credentials first, so that an error in them neither consumes a code nor reveals
+        // whether the factors are correct.
         let update = match &request.replacement {
             Some(new) => Some(CredentialUpdate::check(new, typed.id.as_str(), false, now)?),
             None => None,
@@ -142,12 +144,12 @@ impl Authenticator {
                     .is_some_and(|state| !state.spent_recovery_codes.contains(at))
             });
 
-        // New credentials get a new counter on every node.
+        // Key the throttle by credential record, so that new credentials start with a fresh counter on every node.
         let counter = state.as_ref().map_or_else(
             || name.to_string().to_ascii_lowercase(),
             |state| state.record.to_string(),
         );
-        // The owner of a recovery code has separate counters, which a stranger at the same address cannot raise.
+        // A valid recovery code uses separate counters, which an attacker at the same address cannot raise.
         let address = peer
             .address
             .filter(|_| recovery_code.is_none())
@@ -206,7 +208,7 @@ impl Authenticator {
             .map(drop)
     }
 
-    /// By real time, which is what phones have.
+    /// Returns the current TOTP step. Uses real time instead of the port's clock, as authenticator apps do.
     fn step(&self) -> u64 {
         totp::step_at(self.core.port_time.unix_ms())
     }
@@ -274,7 +276,7 @@ impl Authenticator {
         let label = |error: InvalidId| status::internal(&error.to_string());
         let command = ExternalCommand {
             source: SourceId::new(LOGIN_SOURCE).map_err(label)?,
-            // Random, because an attempt that is answered from the response cache would not be counted.
+            // Use a random id, because an attempt served from the response cache would not be counted.
             request: RequestId::new(format!("user-{:032x}", rand::random::<u128>())).map_err(label)?,
             principal: Principal::new(name.to_string()).map_err(label)?,
             body: ExternalBody::User(Box::new(body)),

@@ -25,7 +25,8 @@ pub(super) struct Credential {
 }
 
 impl Credential {
-    /// Matches nothing. Checked in place of an unknown account, so that both take the same work.
+    /// Returns a credential that matches nothing. Used for unknown accounts, so that they take as long to check as real
+    /// accounts.
     pub(super) fn random() -> Self {
         Self {
             password: PasswordHash::random(),
@@ -41,7 +42,7 @@ impl Credential {
     }
 }
 
-/// 80 random bits need no slow hash.
+/// A fast hash is sufficient, because a code has 80 random bits.
 fn hash_recovery_code(salt: &[u8], code: &[u8]) -> [u8; 32] {
     Digest::of(&[salt, code].concat()).0
 }
@@ -49,13 +50,14 @@ fn hash_recovery_code(salt: &[u8], code: &[u8]) -> [u8; 32] {
 /// New credentials that have passed all checks.
 pub(super) struct CredentialUpdate {
     password: Option<String>,
-    /// With the step of the code that proved it.
+    /// The new key and the TOTP step of the code that verified it.
     totp_key: Option<([u8; totp::KEY_BYTES], u64)>,
     recovery_codes: BTreeSet<RecoveryCode>,
 }
 
 impl CredentialUpdate {
-    /// `is_first` requires both a password and a key. `now` is the current TOTP step.
+    /// Validates new credentials. If `is_first` is set, both a password and a key are required. `now` is the current
+    /// TOTP step.
     pub(super) fn check(new: &pb::NewCredentials, user: &str, is_first: bool, now: u64) -> Result<Self, Status> {
         let invalid = |field: &str, why: &str| status::invalid(&InvalidField::new(field, why));
         let password = (is_first || !new.password.is_empty()).then(|| new.password.clone());

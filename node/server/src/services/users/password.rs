@@ -24,12 +24,12 @@ const PASSES: u32 = 2;
 const CONCURRENT_HASHES: usize = 2;
 const QUEUE_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Refused alone, repeated, or with digits and punctuation around them.
+/// Rejected on their own, when repeated, or when surrounded by digits and punctuation.
 const COMMON_WORDS: &str = "password passwort passw0rd p@ssw0rd p@ssword kennwort geheim secret welcome willkommen letmein changeme \
     iloveyou sunshine princess football fussball baseball superman starwars whatever trustno dragon monkey master computer internet \
     hello hallo test admin administrator qwerty qwertz abc abcd asdf summer sommer winter portcullis customs zoll zollamt officer \
     container scanner terminal hafen";
-/// Any part of these is refused.
+/// Any substring of these sequences is rejected.
 const SEQUENCES: &str = "012345678901234567890 09876543210 abcdefghijklmnopqrstuvwxyz qwertyuiopasdfghjklzxcvbnm \
     qwertzuiopasdfghjklyxcvbnm 1q2w3e4r5t6y 1qaz2wsx3edc q1w2e3r4t5y6";
 
@@ -56,7 +56,7 @@ pub(super) fn check_strength(password: &str, user: &str) -> Result<(), Status> {
     Err(status::denied(Code::InvalidArgument, "WEAK_PASSWORD", &why))
 }
 
-/// Includes its parameters, so that a later release can raise them.
+/// An Argon2id hash with its cost parameters, so that a later release can raise them.
 #[derive(Clone, Copy, Serialize, Deserialize)]
 pub(super) struct PasswordHash {
     memory_kib: u32,

@@ -1,5 +1,5 @@
-//! Growing delays after failed logins. Every counter belongs to one address, so a stranger delays nobody at another.
-//! Counters are in this node's memory, so a stranger cannot grow the log either.
+//! Exponential backoff after failed logins. Counters are per IP address, so an attacker cannot delay users at other
+//! addresses. They exist only in this node's memory, so an attacker cannot grow the log either.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -10,12 +10,12 @@ use tokio::time::Instant;
 
 const FREE_PER_ACCOUNT: u32 = 5;
 const FREE_PER_ADDRESS: u32 = 30;
-/// The delay starts at one second and doubles this often.
+/// The delay starts at one second and doubles at most this many times.
 const DOUBLINGS_MAX: u32 = 8;
 const COUNTER_TTL: Duration = Duration::from_secs(3600);
 const COUNTERS_MAX: usize = 10_000;
 
-/// An address with one account, or with all of them.
+/// An address and an account. Without an account, the key covers all attempts from that address.
 type Key = (Option<IpAddr>, Option<String>);
 
 /// The number of failures and the time of the last one, by key.

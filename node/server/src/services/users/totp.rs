@@ -21,7 +21,7 @@ fn hotp(key: &[u8], counter: u64) -> u32 {
     u32::from_be_bytes([mac[at] & 0x7f, mac[at + 1], mac[at + 2], mac[at + 3]])
 }
 
-/// Returns the step of a code that is at most one step from `now`.
+/// Verifies a code, allowing one time step of skew from `now`. Returns the matching step.
 pub(super) fn verify(key: &[u8], code: &str, now: u64) -> Option<u64> {
     let typed: String = code.split_whitespace().collect();
     (now.saturating_sub(1)..=now + 1).rfind(|step| {

@@ -1,4 +1,4 @@
-//! The hits of an inspection, and dismissing a false positive.
+//! Lists the watch-list hits of inspections and dismisses false positives.
 
 use std::sync::Arc;
 
@@ -21,7 +21,7 @@ use crate::personal::{Lookup, WITHHELD, not_applied};
 use crate::selector::{HitRecord, Listed};
 use crate::services::{Asked, Core, Viewed, absent};
 
-/// Inspections on a page of open hits.
+/// Number of inspections per page of open hits.
 const PAGE: usize = 20;
 
 pub(super) async fn list(
@@ -107,7 +107,7 @@ pub(super) async fn dismiss(
         let why = format!("{} has no hit {}; see `watchlist hits`", case.no, request.hit);
         return Err(invalid("hit", why));
     };
-    // The listed name is close to the party's, so it must not enter the log either.
+    // The watch-list entry's name resembles the party's name, so it must be redacted from the log too.
     let lost = core.personal.get(hit.record).await.map_err(not_applied)? == Lookup::Missing;
     let listed = read(core, hit).await.listed;
     let names = [
@@ -147,13 +147,13 @@ async fn inspection(core: &Core, view: &View, no: InspectionNo) -> Result<Arc<In
     })
 }
 
-/// Grounds are only ever appended, so a position in this list keeps its meaning.
+/// Returns the hits in the case's selection. Selection grounds are append-only, so positions in this list are stable.
 fn logged(case: &Inspection) -> Vec<ListHit> {
     let selection = case.targeting.selection.iter();
     selection.flat_map(|one| one.hits()).cloned().collect()
 }
 
-/// The record of a hit, or what the log says about it.
+/// Loads a hit's record from the personal data store, falling back to the data in the log.
 async fn read(core: &Core, hit: &ListHit) -> HitRecord {
     let without_names = |why: &str| HitRecord {
         declared: why.to_owned(),

@@ -1,4 +1,4 @@
-//! Importing a watch list. Nothing is stored before every file has been read and compared with the current version.
+//! Imports a watch list. Nothing is stored until every file has been parsed and compared with the current version.
 
 use portcullis_actors::block_in_place;
 use portcullis_domain::command::{ExternalBody, TargetingCommand};
@@ -24,7 +24,7 @@ use crate::selector::{Files, ListState};
 
 const DEFAULT_MAX_AGE_DAYS: u32 = 30;
 const FILE_NAME_MAX: usize = 255;
-/// Below this, ordinary names would be hits in large numbers.
+/// A lower threshold would produce many false hits on ordinary names.
 const THRESHOLD_MIN: u8 = 50;
 
 pub(super) async fn import(
@@ -95,7 +95,7 @@ pub(super) async fn import(
         None => Some(DEFAULT_THRESHOLD),
     };
     let threshold = wanted.or(previous).unwrap_or(DEFAULT_THRESHOLD);
-    // An older release would screen at the default whenever it leads.
+    // A node on an older release would ignore the threshold and use the default whenever it is leader.
     let has_thresholds = view.ledger.version() >= Version::V5.number();
     if !has_thresholds && threshold != DEFAULT_THRESHOLD {
         let why =
@@ -109,16 +109,16 @@ pub(super) async fn import(
     }
     if threshold > MAX_SCORE_IN_TEXT {
         warnings.push(format!(
-            "at threshold {threshold}, a name inside a sentence or a goods description is no hit; it scores {MAX_SCORE_IN_TEXT} at most"
+            "at threshold {threshold}, a name inside a sentence or a goods description is not a hit; it scores {MAX_SCORE_IN_TEXT} at most"
         ));
     }
     files.threshold = threshold.into();
     if same.is_none() || previous.is_some_and(|previous| previous != threshold) {
-        // The new entries and the old index are in memory now. Storing the files copies them twice.
+        // The new entries and the old index are already in memory. Storing the files makes two more copies.
         let needed = block_in_place(|| memory_to_index(&new)) + 2 * files.encoded_len() as u64;
         let needed = needed + lists.memory_promised(&view.ledger);
         memory::check(needed, IMPORT_RESERVE).map_err(too_large)?;
-        // The other nodes have yet to read the files.
+        // The other nodes also need memory to parse the files.
         let needed = needed + block_in_place(|| files.memory_to_read());
         for node in core.consensus.members().into_keys().map(NodeId) {
             if let Some(heard) = core.heartbeats.heard(node)
@@ -135,7 +135,8 @@ pub(super) async fn import(
     }
     block_in_place(|| drop(new));
 
-    // A renewal keeps the record, and with it the indexes, unless it has been lost or the threshold changes.
+    // Reimporting the same version reuses the record and its indexes, unless the record is lost or the threshold
+    // changes.
     let unchanged = same.filter(|_| previous == Some(threshold));
     let record = match unchanged {
         Some(old) if matches!(core.personal.get(old.record).await, Ok(Lookup::Found(_))) => old.record,
@@ -162,7 +163,7 @@ pub(super) async fn import(
     })
 }
 
-/// None if the list's record cannot be read.
+/// Returns the list's match threshold, or `None` if its record cannot be read.
 async fn stored_threshold(gateway: &Gateway, list: &ListVersion) -> Option<u8> {
     if let ListState::Ready(indexed) = gateway.lists.state(list) {
         return Some(indexed.threshold);

@@ -1,5 +1,7 @@
-//! The strips of an installed scanner's image take ten times the space of its file. From cluster version 6 a recipe is stored under
-//! their digest instead, and they are derived on demand. Clients get the same bytes either way.
+//! Derives image readings on demand from an installed scanner's original files.
+//!
+//! Decoded image strips take ten times the space of the file. From cluster version 6, a recipe for recomputing them is
+//! stored under their digest instead. Clients receive the same bytes either way.
 
 use bytes::Bytes;
 use portcullis_actors::block_in_place;
@@ -15,11 +17,12 @@ use tonic::Status;
 use super::{Owner, Scans, unpack_file};
 use crate::services::readings::Reach;
 
-/// How the image is read, the digests of its stored files, and the fields of its [`Owner`].
+/// The image decoding parameters, the digests of the stored files, and the fields of the [`Owner`].
 type Recipe = ((ImageRecipe, Vec<Digest>), (DeviceId, (InspectionNo, Timestamp)));
 
 impl Owner<'_> {
-    /// Returns the blob that stands in for the readings with this digest; none if a file that it needs is not stored.
+    /// Returns the recipe blob to store in place of the readings with this digest, or `None` if a required file is not
+    /// stored.
     pub(in crate::services::scans) fn pack_recipe(
         &self,
         digest: Digest,
@@ -38,7 +41,7 @@ impl Owner<'_> {
 }
 
 impl Scans {
-    /// Whether readings are stored, with every file that they are derived from. Decodes no image.
+    /// Returns whether the readings and all files that they derive from are stored. Does not decode any image.
     pub(in crate::services) async fn is_available(&self, digest: Digest) -> Result<bool, Status> {
         let Some(blob) = self.readings.reading(digest).await? else {
             return Ok(false);
@@ -57,7 +60,8 @@ impl Scans {
         Ok(true)
     }
 
-    /// Returns the readings that a stored blob holds or stands in for. May wait for a decoding slot, so the caller must not hold one.
+    /// Returns the readings in a blob, recomputing them if the blob is a recipe. May wait for a decoding slot, so the
+    /// caller must not hold one.
     ///
     /// Fails with `NOT_FOUND` if an original is gone, and with `INTERNAL` if the result does not have the recorded digest.
     pub(in crate::services) async fn expand(&self, blob: Bytes, reach: Reach) -> Result<Bytes, Status> {
