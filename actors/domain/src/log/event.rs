@@ -67,42 +67,42 @@ events! {
         1 => Founded as "founded" about [] {
             /// Its id.
             cluster: ClusterId,
-            /// Its first policy.
+            /// The initial policy.
             policy: Arc<Policy>,
         },
         /// A node's process started. The actors of its previous process lose their placements, and their passes are aborted.
         2 => NodeUp as "node_up" about [aborted] {
-            /// Which node.
+            /// The node.
             node: NodeId,
-            /// Which process.
+            /// The boot id of the node's process.
             boot: BootId,
             /// Relative capacity.
             capacity: u32,
-            /// Highest cluster version it speaks.
+            /// The highest cluster version that the node supports.
             version: u32,
-            /// Inspections that wait again.
+            /// The inspections that were returned to the queue.
             aborted: Vec<InspectionNo>,
         },
         /// A node's process stopped. Its actors lose their placements, and their passes are aborted.
         3 => NodeDown as "node_down" about [aborted] {
-            /// Which node.
+            /// The node.
             node: NodeId,
-            /// Which process.
+            /// The boot id of the node's process.
             boot: BootId,
-            /// Inspections that wait again.
+            /// The inspections that were returned to the queue.
             aborted: Vec<InspectionNo>,
         },
         /// An actor was placed on a node.
         4 => Placed as "placed" about [key, aborted] {
-            /// Which actor.
+            /// The actor.
             key: ActorKey,
             /// Its new epoch.
             epoch: Epoch,
-            /// On which node.
+            /// The node that runs the actor.
             node: NodeId,
-            /// In which process.
+            /// The boot id of the node's process.
             boot: BootId,
-            /// Inspections that wait again.
+            /// The inspections that were returned to the queue.
             aborted: Vec<InspectionNo>,
         },
         /// A cluster version was activated: its rules apply, and its commands are accepted.
@@ -112,35 +112,35 @@ events! {
         },
         /// A node id was bound to a data directory, or the address of the node changed.
         40 => NodeEnrolled as "node_enrolled" about [] {
-            /// Which node.
+            /// The node.
             node: NodeId,
-            /// Its folder.
+            /// The id of the node's data directory.
             incarnation: Incarnation,
-            /// Where it is reached, `host:port`.
+            /// Its address, `host:port`.
             address: String,
         },
-        /// A node joined as a standby, or a member became one.
+        /// A node joined as a standby, or an existing member became a standby.
         170 => StandbyEnrolled as "standby_enrolled" about [] {
-            /// Which node.
+            /// The node.
             node: NodeId,
-            /// Its data directory.
+            /// The id of the node's data directory.
             incarnation: Incarnation,
             /// Its address, `host:port`.
             address: String,
         },
         /// A node was drained: its actors move to other nodes, and it gets no new ones.
         41 => NodeDrained as "node_drained" about [] {
-            /// Which.
+            /// The node.
             node: NodeId,
         },
         /// A drained node may run actors again.
         42 => NodeUndrained as "node_undrained" about [] {
-            /// Which.
+            /// The node.
             node: NodeId,
         },
         /// A node was permanently removed from the cluster.
         43 => NodeRemoved as "node_removed" about [] {
-            /// Which.
+            /// The node.
             node: NodeId,
         },
         /// A new cluster was restored from a backup. Its membership starts empty.
@@ -149,16 +149,16 @@ events! {
             cluster: ClusterId,
             /// The cluster that was backed up.
             former: ClusterId,
-            /// How long its decision log was.
+            /// The number of entries in the restored decision log.
             size: u64,
-            /// The root over it.
+            /// The Merkle root of those entries.
             root: Digest,
         },
         /// The zone of a node was set.
         79 => NodeZoneSet as "node_zone_set" about [] {
             /// The node.
             node: NodeId,
-            /// Empty for none.
+            /// The zone name; empty if unset.
             zone: String,
         },
     }
@@ -166,31 +166,31 @@ events! {
     Lane {
         /// A lane was defined or changed.
         10 => LaneDefined as "lane_defined" about [spec] {
-            /// How it is configured.
+            /// The lane's configuration.
             spec: LaneSpec,
         },
         /// A lane was opened.
         11 => LaneOpened as "lane_opened" about [lane] {
-            /// Which.
+            /// The lane.
             lane: LaneId,
         },
         /// A lane was closed.
         12 => LaneClosed as "lane_closed" about [lane] {
-            /// Which.
+            /// The lane.
             lane: LaneId,
         },
         /// A lane was opened or closed with a reason.
         69 => LaneSwitched as { if *open { "lane_opened" } else { "lane_closed" } } about [lane] {
-            /// Which.
+            /// The lane.
             lane: LaneId,
-            /// It takes containers from now on.
+            /// Whether the lane now accepts containers.
             open: bool,
-            /// Why.
+            /// The stated reason.
             reason: String,
         },
         /// A lane and its devices were removed.
         62 => LaneRemoved as "lane_removed" about [lane] {
-            /// Which.
+            /// The lane.
             lane: LaneId,
         },
     }
@@ -198,26 +198,26 @@ events! {
     Policy {
         /// A policy was stored.
         13 => PolicyAdded as "policy_added" about [] {
-            /// All of it.
+            /// The full policy.
             policy: Arc<Policy>,
         },
         /// A trained model was stored. Its bytes are outside the log, because they do not fit into a leaf.
         16 => ModelAdded as "model_added" about [] {
-            /// What policies name it by.
+            /// The digest by which policies refer to the model.
             model: Digest,
-            /// How many bytes it has.
+            /// The size in bytes.
             size: u64,
         },
         /// A stored policy was activated.
         14 => PolicyActivated as "policy_activated" about [] {
-            /// Which.
+            /// The policy's digest.
             policy: Digest,
         },
-        /// A policy was stored, unless it already was, and activated.
+        /// A policy was activated, and stored if it was new.
         15 => PolicyAdopted as "policy_adopted" about [] {
-            /// All of it.
+            /// The full policy.
             policy: Arc<Policy>,
-            /// Why, for people; may be empty.
+            /// The stated reason; may be empty.
             reason: String,
         },
     }
@@ -225,72 +225,73 @@ events! {
     Visit {
         /// A container was announced.
         20 => Announced as "announced" about [inspection, announcement] personal [announcement] {
-            /// The inspection that this opened.
+            /// The newly opened inspection.
             inspection: InspectionNo,
-            /// What was said, personal fields sealed.
+            /// The announcement, with personal fields sealed.
             announcement: Announcement,
-            /// Everything that is odd: the source's findings and our own.
+            /// All findings, both the source's and our own.
             findings: Vec<Finding>,
         },
         /// A container with an open inspection was announced again, with new findings.
         21 => AnnouncedAgain as "announced_again" about [inspection, equipment] {
             /// The inspection.
             inspection: InspectionNo,
-            /// Which container.
+            /// The container.
             equipment: EquipmentId,
-            /// What it taught us.
+            /// The new findings.
             findings: Vec<Finding>,
         },
-        /// What is announced about an open container has changed.
+        /// The announcement of an open inspection was amended.
         32 => Amended as "amended" about [inspection, equipment] personal [declaration] {
             /// The inspection.
             inspection: InspectionNo,
-            /// Which container.
+            /// The container.
             equipment: EquipmentId,
-            /// What is announced otherwise from now on.
+            /// The changes to the announcement.
             amendment: Amendment,
-            /// A declaration that counts from now on, personal fields sealed.
+            /// A newly effective declaration, with personal fields sealed.
             declaration: Option<PackedManifest>,
-            /// The declaration that it replaces: its position among those of the inspection. Without one it counts besides them.
+            /// The index of the replaced declaration within the inspection, or `None` if the new declaration is an
+            /// addition.
             replaces: Option<u32>,
-            /// What is odd about it.
+            /// The findings about the amendment.
             findings: Vec<Finding>,
-            /// The container was released, and is under review or selected again because of it.
+            /// Whether the amendment sent a released container back to review or selection.
             reopened: bool,
         },
-        /// A released container was announced again with other goods, and is under review because of it. What it was announced with
-        /// first stays.
+        /// A released container was announced again with different goods, which puts it under review. The original
+        /// announcement remains in effect.
         34 => Disputed as "disputed" about [inspection, equipment] {
             /// The inspection.
             inspection: InspectionNo,
-            /// Which container.
+            /// The container.
             equipment: EquipmentId,
-            /// What differs.
+            /// The findings that describe the differences.
             findings: Vec<Finding>,
         },
-        /// An announcement was taken back: the container does not come.
+        /// An announcement was withdrawn because the container will not arrive.
         33 => Withdrawn as "withdrawn" about [inspection, equipment] {
             /// The inspection.
             inspection: InspectionNo,
-            /// Which container.
+            /// The container.
             equipment: EquipmentId,
-            /// Why.
+            /// The stated reason.
             reason: String,
         },
         /// A container left the port.
         31 => Departed as "departed" about [inspection, equipment] {
             /// The inspection.
             inspection: InspectionNo,
-            /// Which container.
+            /// The container.
             equipment: EquipmentId,
         },
-        /// A container went through a gate and was not free to leave.
+        /// A container left through a gate without clearance.
         35 => LeftUnreleased as "left_unreleased" about [inspection, equipment] {
             /// Its inspection, which stays open; none if it was never announced.
             inspection: Option<InspectionNo>,
-            /// Which container.
+            /// The container.
             equipment: EquipmentId,
-            /// Through which gate, if that was said.
+            /// The gate; empty if not reported.
             gate: String,
         },
         /// The original of a document was stored.
@@ -298,21 +299,22 @@ events! {
     }
 
     Movement {
-        /// A container arrived or was rolled, or more became known about its way.
+        /// A container arrived or was rolled to another vessel call, or its routing was updated.
         140 => Moved as { if arrived.is_some() { "arrived" } else { "routing_changed" } } about [inspection, equipment] {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
             equipment: EquipmentId,
-            /// Its terminal and ready time from now on, if they change.
+            /// The new terminal and ready time, if changed.
             amendment: Amendment,
-            /// The news about its direction, calls, ports and bills.
+            /// The update to its direction, vessel calls, ports and bills.
             routing: Option<Arc<Routing>>,
-            /// How it arrived, if it did.
+            /// The mode of arrival, if this is an arrival.
             arrived: Option<ArrivalMode>,
-            /// The gross mass in a plan or report that is not stored, in grams. Later manifests are compared with it.
+            /// The gross mass in grams, from a plan or report that is not itself stored. Later manifests are compared
+            /// with this mass.
             planned_mass_g: Option<u64>,
-            /// It is released, and stays so.
+            /// Whether the container is released and remains so.
             released: bool,
         },
         /// An officer issued a permit to move.
@@ -321,13 +323,13 @@ events! {
             inspection: InspectionNo,
             /// The container.
             equipment: EquipmentId,
-            /// Where to.
+            /// The destination.
             destination: TerminalId,
-            /// The transit time that is allowed, in milliseconds.
+            /// The allowed transit time, in milliseconds.
             within_ms: u64,
-            /// It also covers the way back.
+            /// Whether the permit also covers the return trip.
             returns: bool,
-            /// Why.
+            /// The stated reason.
             reason: String,
         },
         /// An officer cancelled a permit to move.
@@ -336,7 +338,7 @@ events! {
             inspection: InspectionNo,
             /// The container.
             equipment: EquipmentId,
-            /// Why.
+            /// The stated reason.
             reason: String,
         },
         /// A container left its terminal under a permit to move.
@@ -350,11 +352,11 @@ events! {
         },
         /// A gate reported who collected a container. The entry for the exit follows, unless that was reported before.
         144 => Collected as "collected" about [inspection, equipment] personal [collector] {
-            /// Its inspection, open or just closed; none if it has none at the gate's terminal.
+            /// The inspection, open or just closed. `None` if the container has no inspection at the gate's terminal.
             inspection: Option<InspectionNo>,
             /// The container.
             equipment: EquipmentId,
-            /// Who took it, personal fields sealed.
+            /// The collector, with personal fields sealed.
             collector: Arc<Collector>,
         },
         /// An officer ordered an NQR check, or reported the result for one package.
@@ -381,9 +383,9 @@ events! {
             inspection: InspectionNo,
             /// The container.
             equipment: EquipmentId,
-            /// Why.
+            /// The reason for closing the visit.
             closure: Closure,
-            /// It was free to leave, and counts as departed.
+            /// Whether the container was cleared to leave, and so counts as departed.
             cleared: bool,
         },
     }
@@ -396,11 +398,11 @@ events! {
             /// The commitment to the reason.
             note: Digest,
         },
-        /// A first person of an agency asked to lift its hold.
+        /// A member of an agency requested that its hold be lifted.
         147 => StopLiftRequested as "agency_hold_lift_requested" about [key] {
             /// Its target and agency.
             key: StopKey,
-            /// Why.
+            /// The stated reason.
             reason: String,
             /// When the request expires.
             ends: Timestamp,
@@ -409,7 +411,7 @@ events! {
         148 => StopLifted as "agency_hold_lifted" about [key] {
             /// Its target and agency.
             key: StopKey,
-            /// The person who asked.
+            /// The requester.
             first: Principal,
             /// The second person's reason.
             reason: String,
@@ -431,10 +433,10 @@ events! {
             equipment: EquipmentId,
             /// Its target and agency.
             key: StopKey,
-            /// Nothing else was open, so the container is released.
+            /// Whether this releases the container, because no other release condition is open.
             released: bool,
         },
-        /// A container was stopped because of a find in another one on its bill.
+        /// A container was stopped because of a find in another container on the same bill.
         151 => RelatedFindNoted as "related_find" about [inspection, equipment] {
             /// The inspection.
             inspection: InspectionNo,
@@ -452,12 +454,12 @@ events! {
         22 => Profiled as "profiled" about [inspection] {
             /// The inspection.
             inspection: InspectionNo,
-            /// What the manifest says.
+            /// The evidence derived from the manifest.
             evidence: Evidence,
-            /// It waits for a lane from now on.
+            /// Whether the container is now queued for a lane.
             queued: bool,
         },
-        /// A container became due.
+        /// A container became due and was queued for a lane.
         23 => Enqueued as "enqueued" about [inspection] {
             /// The inspection.
             inspection: InspectionNo,
@@ -466,18 +468,18 @@ events! {
         24 => Assigned as "assigned" about [inspection, lane] {
             /// The inspection.
             inspection: InspectionNo,
-            /// To which lane.
+            /// The lane.
             lane: LaneId,
-            /// The lane took it because it stood before it.
+            /// Whether the lane claimed a container that arrived without a call-up.
             claimed: bool,
         },
         /// Scanning started.
         25 => PassStarted as "pass_started" about [inspection, lane] {
             /// The inspection.
             inspection: InspectionNo,
-            /// On which lane.
+            /// The lane.
             lane: LaneId,
-            /// Which try.
+            /// The attempt number.
             pass: PassNo,
         },
         /// Evidence of a pass was recorded.
@@ -486,44 +488,44 @@ events! {
             inspection: InspectionNo,
             /// The pass.
             pass: PassNo,
-            /// What they say.
+            /// The new evidence.
             evidence: Vec<Evidence>,
-            /// Every source has said everything.
+            /// Whether all sources have now finished reporting.
             completes_pass: bool,
         },
         /// A call-up or pass was aborted.
         27 => Aborted as "aborted" about [inspection, lane] {
             /// The inspection.
             inspection: InspectionNo,
-            /// On which lane.
+            /// The lane.
             lane: LaneId,
-            /// Why.
+            /// The cause of the abort.
             cause: AbortCause,
         },
         /// A rescan was granted before the conclusion.
         70 => SecondLookGranted as "second_look_granted" about [inspection, equipment] {
-            /// Which inspection.
+            /// The inspection.
             inspection: InspectionNo,
             /// The container.
             equipment: EquipmentId,
-            /// With what.
+            /// The modality to rescan with.
             with: Modality,
-            /// What would have followed from the first look.
+            /// The verdict that the first scan alone would have produced.
             verdict: Verdict,
-            /// Until when it is waited for.
+            /// The deadline for the rescan.
             ends: Timestamp,
         },
-        /// The engine concluded.
+        /// The engine committed its verdict on an inspection.
         28 => Concluded as "concluded" about [inspection, equipment] {
             /// The inspection.
             inspection: InspectionNo,
-            /// Which container.
+            /// The container.
             equipment: EquipmentId,
-            /// By which policy.
+            /// The digest of the policy used.
             policy: Digest,
-            /// From which evidence, positions in the inspection.
+            /// The evidence used, as indices into the inspection's evidence.
             evidence: Vec<u32>,
-            /// What follows.
+            /// The verdict.
             verdict: Verdict,
         },
         /// A container was scanned on an observe-only lane. The verdict is a proposal, which neither releases nor holds it.
@@ -532,20 +534,21 @@ events! {
             inspection: InspectionNo,
             /// The container.
             equipment: EquipmentId,
-            /// The policy that judged it.
+            /// The digest of the policy used.
             policy: Digest,
             /// The evidence set.
             evidence: Vec<u32>,
             /// The proposal.
             verdict: Verdict,
         },
-        /// Evidence came too late; a released container that is still here is under review again.
+        /// Evidence arrived after the conclusion. A released container that is still in the port goes back under
+        /// review.
         29 => EvidenceAfterConclusion as "evidence_after_conclusion" about [inspection] {
             /// The inspection.
             inspection: InspectionNo,
-            /// What came.
+            /// The late evidence.
             evidence: Vec<Evidence>,
-            /// The container is under review because of it.
+            /// Whether the evidence put the container back under review.
             reopened: bool,
         },
     }
@@ -553,7 +556,7 @@ events! {
     Scanner {
         /// An installed scanner was registered or changed.
         153 => ScannerDefined as "scanner_defined" about [] {
-            /// How it is configured.
+            /// The scanner's configuration.
             spec: ScannerSpec,
         },
         /// An installed scanner was registered or changed, together with its lane and sensors.
@@ -569,7 +572,7 @@ events! {
         },
         /// An installed scanner was removed.
         154 => ScannerRemoved as "scanner_removed" about [] {
-            /// Which.
+            /// The scanner.
             scanner: DeviceId,
         },
         /// A scanner's record was stored for one of its containers, and waits for its lane to interpret it.
@@ -582,7 +585,7 @@ events! {
             scan: Arc<Scan>,
             /// All container numbers of the record, in order.
             numbers: Vec<EquipmentId>,
-            /// The ids of the lane's nearby records that have one of its licence plates.
+            /// The ids of nearby records on the lane that share a licence plate with this record.
             same_plate: Vec<Digest>,
         },
         /// A scan was recorded, revised, or analysed again against new documents.
@@ -593,9 +596,9 @@ events! {
             equipment: EquipmentId,
             /// The record.
             scan: Arc<Scan>,
-            /// What the interpreters make of it.
+            /// The interpreters' output.
             analysis: Analysis,
-            /// Its verdict, and what follows.
+            /// The scan's verdict and its effect on the inspection.
             result: ScanResult,
         },
         /// A scan turned out to show another container.
@@ -606,24 +609,24 @@ events! {
             equipment: EquipmentId,
             /// The id of the scan.
             scan: Digest,
-            /// The stage from now on; none if the visit has ended.
+            /// The new stage, or `None` if the visit has ended.
             stage: Option<Stage>,
-            /// The container could leave until now.
+            /// Whether this revokes the container's clearance.
             revokes: bool,
         },
     }
 
     LaneWork {
-        /// The scheduler advised a lane that has no call-ups, or withdrew its advice.
+        /// The scheduler recommended a lane that does not use call-ups, or withdrew that advice.
         202 => LaneAdvised as "lane_advised" about [inspection, equipment, lane] {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
             equipment: EquipmentId,
-            /// None withdraws the advice.
+            /// The advised lane, or `None` to withdraw the advice.
             lane: Option<LaneId>,
         },
-        /// An officer ordered another scan of a container that has its conclusion.
+        /// An officer ordered a rescan for an already concluded inspection.
         203 => RescanOrdered as "rescan_ordered" about [inspection, equipment] {
             /// The inspection.
             inspection: InspectionNo,
@@ -632,7 +635,7 @@ events! {
             /// The officer's reason.
             reason: String,
         },
-        /// Late records or an ordered rescan completed the evidence of a container that has its conclusion.
+        /// Late records or an ordered rescan completed the evidence of an already concluded inspection.
         204 => EvidenceCompleted as "evidence_completed" about [inspection, equipment] {
             /// The inspection.
             inspection: InspectionNo,
@@ -640,73 +643,73 @@ events! {
             equipment: EquipmentId,
             /// The policy that judged the evidence.
             policy: Digest,
-            /// The completed evidence set: positions in the inspection.
+            /// The completed evidence set, as indices into the inspection's evidence.
             evidence: Vec<u32>,
             /// The verdict on that set.
             verdict: Verdict,
-            /// Nothing else is open, so the container is released.
+            /// Whether this releases the container, because no other release condition is open.
             released: bool,
         },
     }
 
     Ruling {
-        /// A person decided.
+        /// An officer ruled on a case.
         30 => Adjudicated as "adjudicated" about [inspection, equipment] {
             /// The inspection.
             inspection: InspectionNo,
-            /// Which container.
+            /// The container.
             equipment: EquipmentId,
-            /// What.
+            /// The ruling.
             ruling: Ruling,
-            /// Why.
+            /// The stated reason.
             reason: String,
         },
-        /// An officer reserved a case. A reservation that expires at once ends the previous one.
+        /// An officer reserved a case. Ending a reservation is recorded as a reservation that expires immediately.
         36 => Reserved as "reserved" about [inspection, equipment] {
             /// The inspection.
             inspection: InspectionNo,
-            /// Which container.
+            /// The container.
             equipment: EquipmentId,
-            /// Until when.
+            /// When the reservation expires.
             ends: Timestamp,
         },
         /// The first of two officers has ruled. The ruling is hidden from the second.
         37 => RulingSealed as "ruling_sealed" about [inspection, equipment] {
             /// The inspection.
             inspection: InspectionNo,
-            /// Which container.
+            /// The container.
             equipment: EquipmentId,
             /// Salted hash of the ruling.
             seal: Digest,
-            /// When it counts for nothing any more.
+            /// When the sealed ruling expires.
             ends: Timestamp,
         },
         /// The second officer disagreed with the first, so a third one decides.
         38 => RulingsDiffer as "rulings_differ" about [inspection, equipment] {
             /// The inspection.
             inspection: InspectionNo,
-            /// Which container.
+            /// The container.
             equipment: EquipmentId,
-            /// What the first one has decided.
+            /// The first officer's ruling.
             first: FirstRuling,
-            /// What the second one has.
+            /// The second officer's ruling.
             ruling: Ruling,
-            /// Why.
+            /// The second officer's reason.
             reason: String,
-            /// When both count for nothing any more.
+            /// When both rulings expire.
             ends: Timestamp,
         },
         /// A ruling that needs four-eyes approval took effect: with two officers, or in an emergency with one.
         39 => Ruled as "ruled" about [inspection, equipment] {
             /// The inspection.
             inspection: InspectionNo,
-            /// Which container.
+            /// The container.
             equipment: EquipmentId,
-            /// What.
+            /// The ruling.
             ruling: Ruling,
-            /// Why.
+            /// The stated reason.
             reason: String,
-            /// The first officer's ruling; none if there was only one.
+            /// The first officer's ruling, or `None` if one officer ruled alone.
             first: Option<FirstRuling>,
         },
         /// A seized container may leave the port.
@@ -715,7 +718,7 @@ events! {
             inspection: InspectionNo,
             /// The container.
             equipment: EquipmentId,
-            /// The order that it leaves under.
+            /// The order that authorises the removal.
             reason: String,
         },
     }
@@ -723,44 +726,44 @@ events! {
     Alarm {
         /// A drift chart reached its limit. Follows the conclusion that raised it, under the same command number.
         50 => DriftAlarmed as "drift_alarmed" about [alarm] {
-            /// Which, and what it saw.
+            /// The chart and its observations.
             alarm: DriftAlarm,
         },
         /// A drift chart was reset, which clears its alarm.
         51 => ChartReset as "chart_reset" about [lane] {
-            /// Which.
+            /// The chart.
             chart: ChartKey,
-            /// The lane of a device.
+            /// The device's lane, if the chart monitors a device.
             lane: Option<LaneId>,
-            /// What was found.
+            /// The result of the investigation.
             reason: String,
         },
-        /// An alarm was raised for a condition that does not follow from the log.
+        /// An alarm was raised for a condition that cannot be derived from the log.
         52 => AlarmRaised as "alarm_raised" about [alarm] {
-            /// About what.
+            /// The alarm.
             alarm: AlarmKey,
-            /// What, for people.
+            /// A human-readable description.
             detail: String,
         },
         /// The cause of an alarm is gone.
         53 => AlarmCleared as "alarm_cleared" about [alarm] {
-            /// Which.
+            /// The alarm.
             alarm: AlarmKey,
         },
         /// An alarm was acknowledged.
         54 => AlarmAcknowledged as "alarm_acknowledged" about [alarm] {
-            /// Which.
+            /// The alarm.
             alarm: AlarmKey,
-            /// What was found.
+            /// The result of the investigation.
             reason: String,
         },
         /// An alarm was shelved: it is hidden until a given time.
         55 => AlarmShelved as "alarm_shelved" about [alarm] {
-            /// Which.
+            /// The alarm.
             alarm: AlarmKey,
-            /// Until when; in sight again if that is over.
+            /// When the alarm becomes visible again.
             until: Timestamp,
-            /// Why.
+            /// The stated reason.
             reason: String,
         },
     }
@@ -768,29 +771,29 @@ events! {
     Retention {
         /// The retention rules for raw readings were set.
         60 => RetentionSet as "retention_set" about [] {
-            /// All of them.
+            /// The complete new set of rules.
             rules: Retention,
-            /// Why.
+            /// The stated reason.
             reason: String,
         },
         /// The raw readings of closed inspections were deleted from the nodes' disks.
         61 => ReadingsDeleted as "readings_deleted" about [inspections] {
-            /// What became of their containers.
+            /// The final outcome of those inspections.
             fate: Fate,
-            /// Why.
+            /// The rule that triggered the deletion.
             rule: DeletionRule,
-            /// No inspection with this fate that was closed before this entry has readings any more.
+            /// Readings are now deleted for all inspections with this `fate` that closed before this entry.
             until: EntryNo,
-            /// Whose.
+            /// The affected inspections.
             inspections: Vec<InspectionNo>,
-            /// They are in the port's archive, from where they come back when asked for.
+            /// Whether the readings are in the port's archive, from which they are restored on demand.
             archived: bool,
         },
         /// The number of copies of raw readings was set.
         78 => CopiesSet as "copies_set" about [] {
-            /// On how many nodes each is kept.
+            /// The number of nodes that store each reading.
             copies: u8,
-            /// Why.
+            /// The stated reason.
             reason: String,
         },
     }
@@ -798,40 +801,40 @@ events! {
     Access {
         /// A role was granted.
         63 => RoleGranted as "role_granted" about [] {
-            /// Who, which, where.
+            /// The grantee, role and scope.
             grant: Grant,
-            /// Why.
+            /// The stated reason.
             reason: String,
         },
         /// A role was revoked.
         64 => RoleRevoked as "role_revoked" about [] {
-            /// Who, which, where; everywhere without a terminal.
+            /// The grantee, role and scope. Without a terminal, the role is revoked everywhere.
             grant: Grant,
-            /// Why.
+            /// The stated reason.
             reason: String,
         },
         /// A single-use login link was created.
         65 => LoginLinkMade as "login_link_made" about [] {
             /// Digest of the link's secret.
             link: Digest,
-            /// Who.
+            /// The person.
             name: Name,
-            /// Until when.
+            /// When the link expires.
             ends: Timestamp,
-            /// Why.
+            /// The stated reason.
             reason: String,
         },
         /// A person logged in.
         66 => SessionBegan as "session_began" about [] {
             /// Digest of the session's secret.
             session: Digest,
-            /// Who.
+            /// The person.
             name: Name,
-            /// With which link; through the port's identity provider without one.
+            /// The login link used, or `None` for other logins, such as through the port's identity provider.
             link: Option<Digest>,
-            /// When it ends in any case.
+            /// When the session expires, regardless of activity.
             ends: Timestamp,
-            /// It ends when it is not used for so long, milliseconds.
+            /// The idle timeout, in milliseconds.
             idle_ms: u64,
         },
         /// A session was used. Not every use is logged.
@@ -841,11 +844,11 @@ events! {
         },
         /// A person was logged out.
         68 => SessionsEnded as "sessions_ended" about [] {
-            /// Who.
+            /// The person.
             name: Name,
-            /// Only there; everywhere without it.
+            /// The session to end, or `None` for all of the person's sessions.
             session: Option<Digest>,
-            /// Why.
+            /// The stated reason.
             reason: String,
         },
         /// A local account was changed or used.
@@ -861,7 +864,7 @@ events! {
             name: Name,
             /// The account's id; none if it was unbound.
             account: Option<Digest>,
-            /// Why.
+            /// The stated reason.
             reason: String,
         },
     }
@@ -876,22 +879,22 @@ events! {
     Drill {
         /// A fault-injection drill began.
         71 => DrillBegan as "drill_began" about [] {
-            /// What the drill is called.
+            /// The drill's name.
             name: String,
-            /// What is going to happen: the text of its file.
+            /// The text of the drill's plan file.
             plan: String,
-            /// When it is over at the latest.
+            /// The drill's deadline.
             ends: Timestamp,
-            /// The second person, if there is one.
+            /// The approver, if any.
             approved_by: Option<Principal>,
         },
-        /// A drill is over.
+        /// A drill ended.
         72 => DrillEnded as "drill_ended" about [] {
-            /// Which.
+            /// The drill's name.
             name: String,
-            /// What it has shown.
+            /// The result.
             verdict: DrillVerdict,
-            /// In words.
+            /// A human-readable explanation of the result.
             reason: String,
         },
         /// A probe write of a drill, which checks that acknowledged writes survive.
@@ -899,39 +902,39 @@ events! {
             /// Its number within the drill.
             mark: u64,
         },
-        /// One run of a drill by another person was approved.
+        /// A person approved a single run of a drill, to be started by someone else.
         74 => DrillApproved as "drill_approved" about [] {
-            /// What it is called.
+            /// The drill's name.
             name: String,
-            /// Which plan exactly.
+            /// The digest of the approved plan.
             plan: Digest,
-            /// Until when.
+            /// When the approval expires.
             ends: Timestamp,
         },
         /// The approval rule for drills was set.
         75 => DrillRulesSet as "drill_rules_set" about [] {
-            /// Somebody else has to approve it.
+            /// Whether drills need a second person's approval.
             second_person: bool,
-            /// Why.
+            /// The stated reason.
             reason: String,
         },
     }
 
     LogKey {
-        /// The key that signs checkpoints from now on was published.
+        /// A new checkpoint signing key was published.
         132 => LogKeySet as "log_key_set" about [] personal [secret] {
             /// The Ed25519 public key.
             public: [u8; 32],
             /// The commitment to the record that has the secret key.
             secret: Digest,
-            /// The previous key's signature over it.
+            /// The previous key's signature over the new key.
             endorsement: Option<[u8; 64]>,
         },
-        /// The key that signs checkpoints is to be replaced.
+        /// The checkpoint signing key was marked for replacement.
         133 => LogKeyRetired as "log_key_retired" about [] {
-            /// Its successor needs no endorsement.
+            /// Whether the key was lost, in which case its successor needs no endorsement.
             lost: bool,
-            /// Why.
+            /// The stated reason.
             reason: String,
         },
     }
@@ -943,11 +946,11 @@ events! {
             inspection: InspectionNo,
             /// The container.
             equipment: EquipmentId,
-            /// Its selection from now on.
+            /// The new selection.
             selection: Arc<Selection>,
             /// The controls that this event requires.
             added: Controls,
-            /// Its stage from now on.
+            /// The new stage.
             stage: Stage,
             /// A hold that was placed before the container was announced.
             hold: Option<Arc<Hold>>,
@@ -965,7 +968,7 @@ events! {
         82 => RuleRetired as "rule_retired" about [] {
             /// The rule.
             rule: RuleNo,
-            /// Why.
+            /// The stated reason.
             reason: String,
         },
         /// A version of a watch list was imported.
@@ -977,7 +980,7 @@ events! {
         84 => ListRemoved as "list_removed" about [] {
             /// The list.
             name: ListName,
-            /// Why.
+            /// The stated reason.
             reason: String,
         },
         /// A container was put on hold.
@@ -989,7 +992,7 @@ events! {
             /// The commitment to the officer's note.
             note: Digest,
         },
-        /// An officer requested an action that takes two.
+        /// An officer requested an action that needs four-eyes approval.
         86 => ApprovalRequested as "approval_requested" about [inspection, equipment] {
             /// The inspection; none if the container is not announced.
             inspection: Option<InspectionNo>,
@@ -997,7 +1000,7 @@ events! {
             equipment: EquipmentId,
             /// The action.
             action: Action,
-            /// Why.
+            /// The stated reason.
             reason: String,
             /// When the request expires.
             ends: Timestamp,
@@ -1014,7 +1017,7 @@ events! {
             first: Principal,
             /// The second officer's reason.
             reason: String,
-            /// The stage of the inspection from now on, if it changes.
+            /// The inspection's new stage, if changed.
             stage: Option<Stage>,
         },
         /// The key of the random draw was published.
@@ -1035,11 +1038,11 @@ events! {
             equipment: EquipmentId,
             /// The result.
             examination: Examination,
-            /// Why it replaces the record before it.
+            /// The reason for replacing the previous record, if this is a correction.
             correction: Option<String>,
-            /// Whether the record before it found something; none if this is the first.
+            /// Whether the previous record had a find, or `None` if this is the first record.
             found_before: Option<bool>,
-            /// The rules whose results count it.
+            /// The rules whose statistics include this examination.
             rules: Vec<RuleNo>,
         },
         /// A photo was attached to an examination.
@@ -1062,7 +1065,7 @@ events! {
             equipment: EquipmentId,
             /// The commitment to the text.
             text: Option<Digest>,
-            /// The place that it is about.
+            /// The image location that the note refers to.
             mark: Option<ImageMark>,
         },
         /// The author of a note retracted it.
@@ -1080,22 +1083,22 @@ events! {
             inspection: InspectionNo,
             /// The container.
             equipment: EquipmentId,
-            /// The officer who has it now; none if it is back in the queue.
+            /// The new assignee, or `None` if the case returns to the queue.
             to: Option<Principal>,
             /// When the reservation expires.
             ends: Timestamp,
         },
         /// A request for four-eyes approval was rejected, or retracted by its author.
         186 => RequestRejected as "request_rejected" about [inspection, equipment] {
-            /// The inspection, if it is about one.
+            /// The inspection concerned, if any.
             inspection: Option<InspectionNo>,
-            /// The container, if it is about one.
+            /// The container concerned, if any.
             equipment: Option<EquipmentId>,
-            /// What was requested.
+            /// The request.
             request: RequestKey,
-            /// By whom.
+            /// The requester.
             first: Principal,
-            /// Why it is rejected.
+            /// The reason for the rejection.
             reason: String,
         },
         /// The radiation safety instruction was set.
@@ -1112,9 +1115,9 @@ events! {
             inspection: InspectionNo,
             /// The container.
             equipment: EquipmentId,
-            /// What is to be read, and why.
+            /// The images to review and the reason.
             task: Arc<ReviewTask>,
-            /// The container was released until now.
+            /// Whether this revokes the container's release.
             revokes: bool,
         },
         /// An analyst went on duty, or now serves other terminals.
@@ -1128,19 +1131,19 @@ events! {
         182 => DutyEnded as "duty_ended" about [] {
             /// The analyst.
             analyst: Principal,
-            /// Why.
+            /// The reason for going off duty.
             cause: DutyEnd,
-            /// The reviews that were taken back, the current one first.
+            /// The reviews that were unassigned, starting with the review in progress.
             returned: Vec<EntryNo>,
         },
-        /// A review was given to an analyst. The case does not show to whom.
+        /// A review was assigned to an analyst. The case does not reveal the analyst's name.
         183 => ImageAllocated as "image_allocated" about [] {
             /// The review.
             review: EntryNo,
             /// The analyst.
             analyst: Principal,
         },
-        /// Somebody read an image. That alone changes neither the stage nor the release gate.
+        /// A person submitted a verdict on an image. This alone changes neither the stage nor the release gate.
         184 => ImageRead as "image_read" about [inspection, equipment] personal [reading] {
             /// The inspection, open or closed.
             inspection: InspectionNo,
@@ -1150,7 +1153,7 @@ events! {
             review: EntryNo,
             /// The reading.
             reading: ImageReading,
-            /// The random number that decided on a second reading.
+            /// The random number that determined whether a second reading is required.
             lot: u32,
         },
         /// A review ended.
@@ -1173,7 +1176,7 @@ events! {
         91 => PersonalDataErased as "personal_data_erased" about [] {
             /// The records.
             records: Vec<Record>,
-            /// Why; empty if their retention period is over.
+            /// The stated reason; empty if the retention period expired.
             reason: String,
         },
         /// A legal hold on the personal data of an inspection began or ended.
@@ -1182,37 +1185,38 @@ events! {
             inspection: InspectionNo,
             /// Whether the data is protected from now on.
             held: bool,
-            /// Why.
+            /// The stated reason.
             reason: String,
         },
         /// The retention periods of personal data were set.
         93 => PrivacyRetentionSet as "privacy_retention_set" about [] {
             /// The periods.
             retention: PrivacyRetention,
-            /// Why.
+            /// The stated reason.
             reason: String,
         },
     }
 
     Sharing {
-        /// A share or a partner was changed.
+        /// A shared watch list or a sharing partner was changed.
         126 => SharingChanged as "sharing_changed" about [] personal [change] {
             /// The change.
             change: sharing::Change,
         },
         /// A partner queried a shared watch list.
         127 => ShareQueried as "share_queried" about [] {
-            /// The share.
+            /// The shared list.
             share: ListName,
             /// The partner.
             grantee: Principal,
-            /// The size of the query.
+            /// The number of identifiers queried.
             identifiers: u32,
         },
     }
 
     Pilot {
-        /// The result of the port's present process was recorded for a visit, open or ended. It decides nothing.
+        /// The result of the port's existing screening process was recorded for a visit, open or ended. It affects no
+        /// decision.
         240 => ReferenceResultRecorded as "reference_result_recorded" about [inspection, equipment] {
             /// The inspection.
             inspection: InspectionNo,
@@ -1235,9 +1239,9 @@ events! {
         94 => LaneModeSet as "lane_mode_set" about [lane] {
             /// The lane.
             lane: LaneId,
-            /// It records and proposes, and sends no barrier orders.
+            /// If true, the lane records and recommends but sends no barrier orders.
             observe_only: bool,
-            /// Why.
+            /// The stated reason.
             reason: String,
         },
         /// A policy became a candidate, or got another evaluation.
@@ -1251,30 +1255,30 @@ events! {
         97 => PolicyApproved as "policy_approved" about [] {
             /// Its digest.
             policy: Digest,
-            /// What was checked.
+            /// The approver's description of the checks made.
             reason: String,
         },
         /// A candidate began to run in shadow or as a canary.
         98 => RolloutStarted as "rollout_started" about [] {
             /// Its digest.
             policy: Digest,
-            /// None for a shadow run.
+            /// The canary settings, or `None` for a shadow run.
             canary: Option<Canary>,
-            /// Why; may be empty.
+            /// The stated reason; may be empty.
             reason: String,
         },
         /// A person ended the run, or the ledger ended a canary that assessed no containers.
         99 => RolloutStopped as "rollout_stopped" about [] {
             /// The candidate.
             policy: Digest,
-            /// Why.
+            /// The stated reason.
             reason: String,
         },
         /// The shadow policy judged containers that were already concluded.
         100 => ShadowCompared as "shadow_compared" about [] {
             /// The candidate.
             policy: Digest,
-            /// In the order of the conclusions.
+            /// The comparisons, in conclusion order.
             comparisons: Vec<Comparison>,
         },
         /// The canary judged a container that is about to be concluded.
@@ -1283,48 +1287,49 @@ events! {
             run: EntryNo,
             /// The candidate.
             policy: Digest,
-            /// The evidence that differs under its models.
+            /// The evidence that differs under the candidate's models.
             evidence: Vec<Evidence>,
             /// The container, and its tiers under both policies.
             comparison: Comparison,
         },
-        /// The hold rate of the canary left its band. This follows the assessment that showed it, under the same command number.
+        /// The canary's hold rate left its allowed range. Follows the triggering assessment, under the same command
+        /// number.
         102 => CanaryRolledBack as "canary_rolled_back" about [] {
             /// The candidate.
             policy: Digest,
-            /// On which side.
+            /// The bound that was crossed.
             side: Side,
-            /// The containers that it held.
+            /// The number of containers that the canary held.
             held: u64,
-            /// The containers that it judged.
+            /// The number of containers that the canary assessed.
             containers: u64,
         },
-        /// The holds of a candidate in shadow were compared between groups of containers.
+        /// A shadow candidate's hold rates were compared between groups of containers.
         138 => FairnessChecked as "fairness_checked" about [] {
             /// The candidate.
             policy: Digest,
             /// The result.
             check: FairnessCheck,
         },
-        /// The checkpoints for new policies were set.
+        /// The requirements for activating a policy were set.
         103 => RolloutRequirementsSet as "rollout_requirements_set" about [] {
-            /// All of them.
+            /// The complete new set of requirements.
             requirements: Requirements,
-            /// Why.
+            /// The stated reason.
             reason: String,
         },
     }
 
     Reconciliation {
-        /// A report that changes no declaration was kept.
+        /// A report that changes no declaration was stored.
         157 => Reported as "reported" about [inspection, equipment] personal [report] {
             /// Its visit, open or ended; none for a move outside any visit.
             inspection: Option<InspectionNo>,
             /// The container.
             equipment: EquipmentId,
-            /// What it says.
+            /// The report.
             report: Arc<Report>,
-            /// The container is scored and selected again, and must not leave until then.
+            /// Whether the container must be scored and selected again before it may leave.
             selects_again: bool,
         },
         /// A standing permit was issued or cancelled.
@@ -1335,36 +1340,36 @@ events! {
             to: TerminalId,
             /// The transit time in milliseconds; none if it was cancelled.
             within_ms: Option<u64>,
-            /// Why.
+            /// The stated reason.
             reason: String,
         },
-        /// An officer asked to withdraw a find or a watch list.
+        /// An officer requested the withdrawal of a find or a watch list.
         159 => WithdrawalRequested as "withdrawal_requested" about [] {
-            /// Which.
+            /// The find or watch list.
             cause: Cause,
-            /// Why.
+            /// The stated reason.
             reason: String,
             /// When the request expires.
             ends: Timestamp,
         },
-        /// A second officer agreed. A list is removed with this.
+        /// A second officer approved the withdrawal. A withdrawn watch list is also removed.
         160 => CauseWithdrawn as "cause_withdrawn" about [] {
-            /// Which.
+            /// The find or watch list.
             cause: Cause,
             /// The first officer.
             first: Principal,
-            /// The second one's reason.
+            /// The second officer's reason.
             reason: String,
         },
-        /// A withdrawn find or list was taken from a container that it stopped.
+        /// A withdrawn find or watch list no longer stops a container.
         161 => CauseRemoved as "cause_removed" about [inspection, equipment] {
             /// The inspection.
             inspection: InspectionNo,
             /// The container.
             equipment: EquipmentId,
-            /// Which.
+            /// The find or watch list.
             cause: Cause,
-            /// The controls that remain; none if they stay as they are.
+            /// The remaining controls, or `None` if unchanged.
             controls: Option<Controls>,
             /// Its new stage, if that changes.
             stage: Option<Stage>,
@@ -1373,7 +1378,7 @@ events! {
         162 => DeliveryConfirmed as "delivery_confirmed" about [] {
             /// The terminal.
             terminal: TerminalId,
-            /// They reflect this many entries of the log; none if the gateway was retired.
+            /// The number of log entries that the statuses reflect, or `None` if the gateway was retired.
             log_size: Option<u64>,
         },
     }
@@ -1381,16 +1386,16 @@ events! {
     Recovery {
         /// A restored cluster froze its releases.
         163 => RecoveryStarted as "recovery_started" about [] {
-            /// The cluster that it continues.
+            /// The cluster that was backed up.
             former: ClusterId,
             /// The number of restored entries.
             size: u64,
-            /// The time of the last one.
+            /// The time of the last restored entry.
             until: Timestamp,
         },
-        /// Somebody reported what the former cluster knew.
+        /// State of the former cluster that the restore lost was reported.
         164 => RecoveryReported as "recovery_reported" about [] {
-            /// What was not listed yet.
+            /// The lost items that were not already listed.
             lost: Vec<Lost>,
             /// The terminal whose report this completes.
             completes: Option<TerminalId>,
@@ -1402,14 +1407,14 @@ events! {
         },
         /// An officer confirmed that releases may resume.
         165 => RecoveryConfirmed as "recovery_confirmed" about [] {
-            /// What the officer checked.
+            /// The officer's description of the checks made.
             reason: String,
-            /// The numbers of the entries that were open, ascending.
+            /// The numbers of the lost items that were still unresolved, in ascending order.
             accepted: Vec<u16>,
-            /// The first officer, if this is the second one, who ends the freeze.
+            /// The first officer to confirm. Set only on the second confirmation, which ends the freeze.
             first: Option<Principal>,
         },
-        /// The freeze keeps a released or observed container.
+        /// The release freeze now blocks a released or observed container.
         166 => ReleaseSuspended as "release_suspended" about [inspection, equipment] {
             /// The inspection.
             inspection: InspectionNo,
@@ -1422,7 +1427,7 @@ events! {
             inspection: InspectionNo,
             /// The container.
             equipment: EquipmentId,
-            /// It is only observed, which is no release.
+            /// Whether the container is only observed, rather than released.
             observed: bool,
         },
     }
@@ -1432,12 +1437,12 @@ events! {
         120 => WebhookChanged as "webhook_changed" about [] personal [change] {
             /// Its name.
             name: WebhookName,
-            /// What happened.
+            /// The change.
             change: WebhookChange,
         },
         /// The cursors of webhooks were committed. No webhook delivers this event.
         121 => WebhooksAdvanced as "webhooks_advanced" about [] {
-            /// Those that have moved.
+            /// The cursors that advanced.
             cursors: Vec<(WebhookName, EntryNo)>,
         },
     }

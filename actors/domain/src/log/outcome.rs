@@ -1,4 +1,4 @@
-//! What applying a command results in.
+//! The results of applying a command.
 
 use crate::base::codec::canonical;
 use crate::base::finding::Finding;
@@ -10,16 +10,16 @@ pub use crate::base::refusal::{Refusal, RefusalReason};
 /// The result of a command, the same on every replica.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Outcome {
-    /// It took effect.
+    /// The command took effect.
     Applied(Applied),
-    /// It certainly had no effect.
+    /// The command was rejected and is guaranteed to have had no effect.
     Refused(Refusal),
 }
 
 canonical!(enum Outcome { 1 => Applied(applied), 2 => Refused(refusal) });
 
 impl Outcome {
-    /// The refusal, if it is one.
+    /// Returns the refusal, or `None` if the command was applied.
     pub fn refusal(&self) -> Option<&Refusal> {
         match self {
             Self::Applied(_) => None,
@@ -28,80 +28,80 @@ impl Outcome {
     }
 }
 
-/// An effect.
+/// The result of a successfully applied command.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Applied {
     /// The number of the command.
     pub number: CommandNo,
     /// The log entry, if anything changed.
     pub entry: Option<EntryNo>,
-    /// What the caller asked to know.
+    /// The response for the caller.
     pub answer: Answer,
 }
 
 canonical!(struct Applied { number, entry, answer });
 
-/// What a caller is told.
+/// The response to an applied command.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Answer {
-    /// It is done.
+    /// Success, with no data to return.
     Done,
-    /// This is the inspection.
+    /// The inspection that the command opened or found.
     Inspection {
         /// Its number.
         inspection: InspectionNo,
-        /// It was there before.
+        /// Whether the inspection already existed.
         known: bool,
     },
-    /// This is the placement.
+    /// An actor was placed.
     Placed {
         /// Its epoch.
         epoch: Epoch,
     },
-    /// This is the pass.
+    /// A pass was started.
     Pass {
         /// Its number.
         pass: PassNo,
     },
-    /// This is the node.
+    /// A node was enrolled.
     Node {
         /// Its id.
         node: NodeId,
     },
-    /// This is the inspection that an announcement opened or met, and there is something to say about it.
+    /// The inspection that an announcement opened or matched, with details for the sender.
     Announced {
         /// Its number.
         inspection: InspectionNo,
-        /// It was there before.
+        /// Whether the inspection already existed.
         known: bool,
-        /// Where it stands.
+        /// The current stage.
         stage: Stage,
-        /// What the port finds odd about this announcement.
+        /// The findings about this announcement.
         findings: Vec<Finding>,
-        /// What was announced otherwise before, and stays as it was.
+        /// The fields that differ from the earlier announcement and were not updated.
         unchanged: Vec<AnnouncedField>,
     },
-    /// This is what is known about a container that went through a gate.
+    /// The status of a container that left through a gate.
     Exit {
         /// Its inspection, if it had one.
         inspection: Option<InspectionNo>,
-        /// It was free to leave.
+        /// Whether the container was cleared to leave.
         free: bool,
     },
-    /// The ruling is kept, and takes effect once another officer has decided, too.
+    /// The ruling was stored, but needs another officer's ruling to take effect.
     AwaitsOfficer,
     /// A document added, replaced or removed a declaration of this inspection.
     Amended {
         /// Its number.
         inspection: InspectionNo,
-        /// Where it stands.
+        /// The current stage.
         stage: Stage,
-        /// What the port finds odd about the change.
+        /// The findings about the change.
         findings: Vec<Finding>,
-        /// What was announced otherwise before, and stays as it was.
+        /// The fields that differ from the earlier announcement and were not updated.
         unchanged: Vec<AnnouncedField>,
     },
-    /// The container went through a gate under a permit to move, and its visit goes on.
+    /// The container left through a gate under a permit to move. Its visit remains open.
     Moving {
         /// Its inspection.
         inspection: InspectionNo,
@@ -111,11 +111,11 @@ pub enum Answer {
         /// Its inspection.
         inspection: InspectionNo,
     },
-    /// It was applied to many containers.
+    /// The result of a command that applies to multiple containers.
     Containers {
-        /// Those that it changed.
+        /// The number of containers changed.
         changed: u64,
-        /// Those that it concerns and had to leave as they are.
+        /// The number of matching containers that could not be changed.
         unchanged: u64,
     },
 }
@@ -128,7 +128,7 @@ canonical!(enum Answer {
 });
 
 impl Answer {
-    /// The inspection that an announcement or a change to one is about, and whether it was there before.
+    /// Returns the announced or amended inspection, and whether it already existed.
     pub fn announced(&self) -> Option<(InspectionNo, bool)> {
         match self {
             Self::Inspection { inspection, known } | Self::Announced { inspection, known, .. } => {
@@ -143,22 +143,22 @@ impl Answer {
 /// A part of an announcement that may be changed later.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AnnouncedField {
-    /// Where.
+    /// The terminal.
     Terminal,
-    /// From when on it can be called up.
+    /// The earliest call-up time.
     ReadyAt,
-    /// When it must leave.
+    /// The departure deadline.
     DueAt,
-    /// How urgent it is.
+    /// The priority.
     Priority,
-    /// What is declared.
+    /// The declared goods.
     Manifest,
 }
 
 canonical!(enum AnnouncedField { 1 => Terminal, 2 => ReadyAt, 3 => DueAt, 4 => Priority, 5 => Manifest });
 
 impl AnnouncedField {
-    /// Its name in the contract.
+    /// Returns the field's name in the API.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Terminal => "terminal",

@@ -1,4 +1,4 @@
-//! Closed inspections: no longer in the ledger, but every event of theirs is in the decision log, and that is enough.
+//! Rebuilds closed inspections, which the ledger no longer stores, by replaying their events from the decision log.
 
 use thiserror::Error;
 
@@ -7,42 +7,43 @@ use crate::log::event::{Event, Leaf};
 use crate::log::transitions::Spot;
 use crate::screening::inspection::Inspection;
 
-/// Why leaves are not the course of an inspection.
+/// The given leaves are not a valid history of one inspection.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum RebuildError {
-    /// There is no leaf at all.
+    /// No leaves were given.
     #[error("there is no log entry about the inspection")]
     Nothing,
     /// The first leaf does not announce a container.
     #[error("entry {entry}, the first one about the inspection, is {kind}, not an announcement")]
     NotAnnounced {
-        /// Which entry.
+        /// The offending entry.
         entry: EntryNo,
-        /// What it is.
+        /// The entry's event kind.
         kind: &'static str,
     },
-    /// A leaf is not about the inspection that the first one opened.
+    /// A leaf does not belong to the inspection that the first leaf opened.
     #[error("entry {entry} ({kind}) is not about {no}")]
     NotAbout {
-        /// Which entry.
+        /// The offending entry.
         entry: EntryNo,
-        /// What it is.
+        /// The entry's event kind.
         kind: &'static str,
-        /// Which inspection was opened.
+        /// The inspection being rebuilt.
         no: InspectionNo,
     },
-    /// A leaf does not come after the one before it.
+    /// A leaf is out of order.
     #[error("entry {entry} is out of order")]
     Disorder {
-        /// Which entry.
+        /// The offending entry.
         entry: EntryNo,
     },
 }
 
-/// Rebuilds an inspection from all log entries about it, ascending: what the ledger held after the last of them.
+/// Rebuilds an inspection from all of its log entries, in ascending order. The result equals the ledger's state after
+/// the last entry.
 ///
 /// # Errors
-/// When the entries are not the course of one inspection. That one is left out in the middle does not show.
+/// Fails if the entries are not a valid history of one inspection. Missing intermediate entries are not detected.
 pub fn rebuild(leaves: impl IntoIterator<Item = (EntryNo, Leaf)>) -> Result<Inspection, RebuildError> {
     let mut leaves = leaves.into_iter();
     let (first, leaf) = leaves.next().ok_or(RebuildError::Nothing)?;
@@ -67,7 +68,7 @@ pub fn rebuild(leaves: impl IntoIterator<Item = (EntryNo, Leaf)>) -> Result<Insp
     Ok(case)
 }
 
-/// The inspection that a log entry opens; `None` unless the entry is an announcement.
+/// Creates an inspection from an announcement entry. Returns `None` for any other entry.
 pub fn open(entry: EntryNo, leaf: Leaf) -> Option<Inspection> {
     let spot = spot(entry, &leaf);
     let Event::Announced {

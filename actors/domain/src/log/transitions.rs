@@ -41,7 +41,7 @@ pub(crate) struct Spot {
 }
 
 impl Inspection {
-    /// The inspection that an announcement opens.
+    /// Creates an inspection from its announcement.
     pub(crate) fn opened(
         spot: Spot,
         no: InspectionNo,
@@ -109,7 +109,7 @@ impl Inspection {
         let facts = self.facts();
         self.version = spot.number;
         if self.apply_casework(spot, by, &event) {
-            // The facts are unchanged, so signatures on them stay valid.
+            // Casework does not change the facts of the case, so officers' signatures remain valid.
             self.attention.facts = Some(facts);
             return;
         }
@@ -133,7 +133,7 @@ impl Inspection {
             selects_again: false, ..
         } = event
         {
-            // What follows from it has entries of its own.
+            // Any consequences of the report are logged as separate entries.
             self.attention.facts = Some(facts);
             return self.follow_reports(spot, by, event);
         }
@@ -164,7 +164,7 @@ impl Inspection {
                     let relabelled = is_relabelled(self.each_declaration(), declaration.as_ref(), replaces);
                     self.declare(declaration, replaces);
                     if adopted || (!relabelled && (self.is_waiting() || self.is_on_documents())) {
-                        // The manifest has to be weighed again.
+                        // The manifest must be scored again.
                         self.stage = Stage::Announced;
                     }
                 }
@@ -295,7 +295,7 @@ impl Inspection {
     }
 
     fn note_unreleased_exit(&mut self, spot: Spot, gate: &str) {
-        // Only a freeze keeps a released container from leaving.
+        // A released container can only be reported here during a release freeze.
         if self.stage == Stage::Released {
             self.stage = Stage::UnderReview;
         }
@@ -307,7 +307,8 @@ impl Inspection {
             .push(Finding::new(FindingCode::LeftUnreleased, "gate", detail));
     }
 
-    /// From here on the inspection has the evidence that was judged, so that it explains and re-derives under its own policy.
+    /// Records the conclusion. If a canary policy decided, its evidence is adopted so that the verdict can be explained
+    /// and recomputed under that policy.
     fn conclude(&mut self, spot: Spot, policy: Digest, evidence: Vec<u32>, verdict: Verdict) {
         if let Some(assessed) = self.rollout.assessment.take().filter(|one| one.policy == policy) {
             *self = self.with_evidence(&assessed.evidence, assessed.entry, assessed.at);

@@ -1,4 +1,4 @@
-//! The vessel calls of the open inspections, and how far their containers are.
+//! Groups open inspections by vessel call and reports each container's clearance progress.
 
 use std::collections::BTreeMap;
 
@@ -7,23 +7,23 @@ use crate::freight::routing::{ArrivalMode, VesselCall, search_key};
 use crate::ledger::Ledger;
 use crate::screening::inspection::{Inspection, Stage};
 
-/// How far a container of a call is. Each has exactly one of these.
+/// The clearance progress of a container. The states are mutually exclusive.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Progress {
-    /// It waits for its goods to be declared.
+    /// Waiting for the goods to be declared.
     WithoutManifest,
-    /// Its documents are being screened.
+    /// The documents are being screened.
     Screening,
-    /// It waits for a lane or an analyst's verdict, or is in a lane.
+    /// Waiting for a lane or an analyst's verdict, or being scanned.
     Selected,
-    /// It is under review, held or seized.
+    /// Under review, held or seized.
     Held,
-    /// It may leave.
+    /// Cleared to leave.
     Released,
 }
 
 impl Progress {
-    /// The progress of an open inspection.
+    /// Returns the progress of an open inspection.
     pub fn of(ledger: &Ledger, case: &Inspection) -> Self {
         match ledger.shown_stage(case.stage) {
             Stage::Released | Stage::Observed => Self::Released,
@@ -36,36 +36,37 @@ impl Progress {
     }
 }
 
-/// A container that comes or leaves with a call.
+/// A container that arrives or departs on a vessel call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CallContainer {
     /// Its inspection.
     pub inspection: InspectionNo,
-    /// The vessel takes it away; otherwise the vessel brings it.
+    /// True if the container departs on the vessel, false if it arrives on it.
     pub outbound: bool,
-    /// No discharge or gate-in is reported, and no lane has seen it.
+    /// Whether the container is still expected: no discharge, gate-in or scan has been reported.
     pub expected: bool,
-    /// The vessel's discharge is reported without it.
+    /// Whether the container is missing from the vessel's discharge report.
     pub shortlanded: bool,
-    /// It was discharged, and no manifest or plan had announced it, or no manifest declares its goods.
+    /// Whether the container was discharged either unannounced by any manifest or plan, or without declared goods.
     pub overlanded: bool,
-    /// How far it is.
+    /// The clearance progress.
     pub progress: Progress,
 }
 
 /// A vessel call at one terminal, with its open inspections.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Call {
-    /// The vessel and voyage, from all documents.
+    /// The vessel and voyage, merged from all documents.
     pub call: VesselCall,
     /// The terminal.
     pub terminal: TerminalId,
-    /// By inspection number.
+    /// The containers, sorted by inspection number.
     pub containers: Vec<CallContainer>,
 }
 
 impl Call {
-    /// Whether a search text names this call: a part of the vessel's name, its id, its voyage, or name or id followed by the voyage.
+    /// Returns whether `text` matches part of the vessel's name, its id, its voyage, or the name or id followed by the
+    /// voyage.
     pub fn matches(&self, text: &str) -> bool {
         let wanted = search_key(text);
         let [id, name, voyage] =
@@ -80,7 +81,8 @@ fn is_overlanded(case: &Inspection) -> bool {
     discharged && (case.lacks_goods() || case.documents().all(|one| one.routing().arrived.is_some()))
 }
 
-/// The calls of the open inspections that `visible` accepts, earliest first. A transhipment counts for two calls.
+/// Returns the vessel calls of the open inspections that `visible` accepts, earliest first. A transhipment appears in
+/// two calls.
 pub fn calls(ledger: &Ledger, visible: impl Fn(&Inspection) -> bool) -> Vec<Call> {
     let mut by_voyage: BTreeMap<(String, TerminalId), Vec<Call>> = BTreeMap::new();
     for case in ledger

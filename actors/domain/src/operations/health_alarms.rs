@@ -56,9 +56,9 @@ pub fn causes(ledger: &Ledger, condition: impl Fn(NodeId) -> Condition) -> BTree
 /// The health of a node's storage of raw readings.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Storage {
-    /// Readings that it counts as lost. Each is counted by one node.
+    /// The number of readings that this node reports as lost. Only one node counts each reading.
     pub lost: u64,
-    /// Its last attempt to write to the archive failed.
+    /// Whether the node's last archive write failed.
     pub archive_fails: bool,
 }
 
@@ -97,7 +97,7 @@ pub fn store_causes(ledger: &Ledger, faults: impl Fn(NodeId) -> Vec<StoreFault>)
     causes
 }
 
-/// The commands that raise and clear the ledger's alarms. Debounced: two consecutive checks must agree.
+/// Returns the commands that raise and clear health alarms. Debounced: two consecutive checks must agree.
 pub fn changes(
     ledger: &Ledger,
     before: &BTreeMap<AlarmKey, String>,

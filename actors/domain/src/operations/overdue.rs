@@ -1,5 +1,5 @@
-//! Whatever has lasted too long: a missing manifest or house bill, a storage deadline, a move, a suspicious scan without an officer,
-//! a silent scanner, an undelivered hold, an unread image.
+//! Alarms for overdue work: missing manifests or house bills, storage deadlines, late transfers, unattended suspicious
+//! scans, silent scanners, undelivered holds and unread images.
 
 use std::collections::BTreeMap;
 
@@ -12,33 +12,34 @@ use crate::log::command::ClusterCommand;
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::Tier;
 
-/// The most unacknowledged alarms of one kind: a vessel without a manifest must not bury the others. Further ones follow as these are
-/// acknowledged or cleared.
+/// Limit on unacknowledged alarms per kind, so that one vessel without a manifest cannot flood the alarm list. More are
+/// raised as these are acknowledged or cleared.
 const UNACKNOWLEDGED_MAX: usize = 20;
-/// The most alarms of one kind, which leaves room for those about exits.
+/// Limit on all alarms per kind. Leaves capacity for exit alarms.
 const STANDING_MAX: usize = ALARMS_MAX / 4;
 
-/// The most unannounced visits, and the most waits for house bills, that one check ends.
+/// Limit on expiries per check. Applies separately to unannounced visits and to waits for house bills.
 const LAPSES_MAX: usize = 256;
 
-/// A record that has waited this long for its lane raises an alarm, in milliseconds.
+/// How long a record may wait in its lane's inbox before an alarm is raised.
 const INBOX_WAIT_MS: u64 = 2 * 60 * 1000;
 
-/// How long a visit may last, in milliseconds.
+/// Time limits for a visit, in milliseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Deadlines {
-    /// From a container's ready time until its goods are declared.
+    /// The time allowed between a container's ready time and the declaration of its goods.
     pub manifest_ms: u64,
-    /// From its announcement until it leaves.
+    /// The time allowed between announcement and departure.
     pub storage_ms: u64,
 }
 
-/// The commands that raise and clear the alarms about overdue visits at `now`, and end those that have lapsed.
+/// Returns the commands that raise and clear overdue alarms at `now`, and that expire unannounced visits and waits for
+/// house bills.
 pub fn alarm_changes(ledger: &Ledger, deadlines: Deadlines, now: Timestamp) -> Vec<ClusterCommand> {
     let causes = causes(ledger, deadlines, now);
     let over = ledger.alarms().iter().filter(|(key, _)| {
         use AlarmKey::{Backup, ImageReview, Manifest, Scan, Scanner, Storage, Transit, Undelivered};
-        // A member clears these itself.
+        // A node that is still a member clears its own backup alarms.
         if let Backup(BackupAlarm::Node(node) | BackupAlarm::Erasure(node)) = key
             && ledger.roster().any(|(id, enrolment)| id == *node && !enrolment.removed)
         {

@@ -23,8 +23,8 @@ pub const AWAY_MAX_MS: u64 = 10 * 60 * 1000;
 /// The version of the first binary that accepts replicas of readings.
 const REPLICATION_SINCE: Version = Version::V2;
 
-/// The nodes eligible for replicas, by id: cluster members that accept replicas and have not been down for long.
-/// A standby is not among them: it copies every reading asynchronously.
+/// Returns the nodes eligible for replicas, sorted by id: members that accept replicas and have not been down for long.
+/// Standbys are excluded because they copy every reading asynchronously.
 pub fn keepers(ledger: &Ledger, now: Timestamp) -> Vec<NodeId> {
     let is_eligible = |node: NodeId| {
         ledger.node(node).is_some_and(|record| {
@@ -64,7 +64,7 @@ impl Default for Layout {
 }
 
 impl Layout {
-    /// The layout of a cluster at a time.
+    /// Returns the cluster's layout at `now`.
     pub fn of(ledger: &Ledger, now: Timestamp) -> Self {
         let zoned = |node| (node, ledger.zone(node).to_owned());
         Self {
@@ -73,7 +73,7 @@ impl Layout {
         }
     }
 
-    /// These nodes with the default number of copies.
+    /// Creates a layout with no zones and the default replication factor.
     pub fn without_zones(nodes: Vec<NodeId>) -> Self {
         Self {
             nodes: nodes.into_iter().map(|node| (node, String::new())).collect(),
@@ -88,7 +88,7 @@ impl Layout {
         self
     }
 
-    /// Its nodes, by id.
+    /// Returns the nodes, sorted by id.
     pub fn nodes(&self) -> Vec<NodeId> {
         self.nodes.iter().map(|(node, _)| *node).collect()
     }
@@ -131,14 +131,14 @@ impl Layout {
         rounds.into_iter().map(|(_, node)| node).collect()
     }
 
-    /// Whether these nodes are enough, and span enough zones, to hold all replicas of a reading. If so, a reading may be
-    /// unavailable while all of them are down.
+    /// Returns whether `nodes` could hold all replicas of a reading, given their number and zones. If so, a reading may
+    /// be unavailable while all of them are down.
     pub fn can_hold_all_copies(&self, nodes: &[NodeId]) -> bool {
         nodes.len() >= self.copies() && self.zones_of(nodes) >= self.copies().min(self.zones_of(&self.nodes()))
     }
 }
 
-/// What an entry of the decision log says about readings.
+/// The effect of a log entry on raw readings.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Mention {
     /// The entry references these readings of an inspection.
@@ -147,17 +147,17 @@ pub enum Mention {
     Deleted {
         /// The inspections that they belong to.
         inspections: Vec<InspectionNo>,
-        /// They are in the port's archive.
+        /// Whether the readings are in the port's archive.
         archived: bool,
     },
     /// An inspection was closed at this time; from then on the port's retention rules apply to its readings.
     Closed(InspectionNo, Timestamp),
 }
 
-/// What a log entry says about readings, or `None`. Skips unrelated events without decoding them.
+/// Returns a log entry's effect on raw readings, if any. Skips unrelated events without decoding them.
 ///
 /// # Errors
-/// If the bytes are not a valid leaf.
+/// Fails if the bytes are not a valid leaf.
 pub fn mentioned(leaf: &[u8]) -> Result<Option<Mention>, CodecError> {
     let from = &mut Reader::new(leaf);
     u8::skip(from)?;
@@ -189,7 +189,7 @@ pub fn mentioned(leaf: &[u8]) -> Result<Option<Mention>, CodecError> {
 /// The readings that a log entry references, with their inspection; `None` if it references none.
 ///
 /// # Errors
-/// If the bytes are not a valid leaf.
+/// Fails if the bytes are not a valid leaf.
 pub fn readings_of(leaf: &[u8]) -> Result<Option<(InspectionNo, Vec<Digest>)>, CodecError> {
     Ok(match mentioned(leaf)? {
         Some(Mention::Recorded(inspection, digests)) => Some((inspection, digests)),

@@ -3,21 +3,22 @@
 use crate::base::codec::canonical;
 use crate::base::id::{Principal, Timestamp};
 
-/// What an officer decides about a container under review (release or hold), released (hold) or held (release or seize).
+/// An officer's decision. A container under review can be released or held, a released container can be held, and a
+/// held container can be released or seized.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Ruling {
-    /// Let it go.
+    /// Release the container.
     Release,
-    /// Keep it for an exam.
+    /// Hold the container for examination.
     Hold,
-    /// Take it.
+    /// Seize the container.
     Seize,
 }
 
 canonical!(enum Ruling { 1 => Release, 2 => Hold, 3 => Seize });
 
 impl Ruling {
-    /// The word in API and logs.
+    /// Returns the name used in the API and logs.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Release => "release",
@@ -27,16 +28,16 @@ impl Ruling {
     }
 }
 
-/// A person's decision.
+/// A recorded ruling with its author, reason and time.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Adjudication {
-    /// What was decided.
+    /// The ruling.
     pub ruling: Ruling,
-    /// By whom.
+    /// The officer who ruled.
     pub by: Principal,
-    /// Why, in the person's words.
+    /// The officer's stated reason.
     pub reason: String,
-    /// When.
+    /// The time of the ruling.
     pub at: Timestamp,
 }
 

@@ -1,4 +1,4 @@
-//! Container air: what is known about toxic gases before officers open the doors.
+//! Assesses a container's air for toxic gases before officers open the doors.
 
 mod cargo;
 mod declared;
@@ -15,9 +15,10 @@ use crate::sensing::gas::{Gas, GasReading};
 pub use cargo::CarbonDioxide;
 pub use declared::{gas_hazards_in, keep_gas_remarks};
 
-/// The most measurements that officers can record for one inspection.
+/// The maximum number of measurements that officers can record per inspection.
 pub const AIR_CHECKS_MAX: usize = 64;
-/// Cargo keeps emitting, so a reading within its limit expires. It does so sooner after venting, as the gas builds up again.
+/// How long a safe reading remains valid, given that cargo keeps emitting gas. Shorter after venting, as the gas builds
+/// up again.
 const VALID_MS: u64 = 24 * 3600 * 1000;
 const VALID_AFTER_VENTING_MS: u64 = 2 * 3600 * 1000;
 
@@ -26,9 +27,9 @@ const VALID_AFTER_VENTING_MS: u64 = 2 * 3600 * 1000;
 pub struct AirCheck {
     /// The readings.
     pub gases: Vec<GasReading>,
-    /// The container was vented before it.
+    /// Whether the container was vented before the measurement.
     pub vented: bool,
-    /// When it was taken; without it, when it was recorded.
+    /// The time of measurement. Defaults to the time of recording.
     pub measured_at: Option<Timestamp>,
 }
 
@@ -43,11 +44,11 @@ pub(crate) struct RecordedCheck {
 
 canonical!(struct RecordedCheck { check, by, at });
 
-/// The checks of a visit. Without any it has no bytes, so that released snapshots keep their encoding.
+/// A visit's air checks. An empty list encodes to zero bytes, for compatibility with existing snapshots.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct AirChecks(pub(crate) Vec<RecordedCheck>);
 
-/// The field that follows in a visit is an option, and begins with 0 or 1.
+/// Unambiguous because the visit's next field is an `Option`, whose encoding starts with 0 or 1.
 const CHECKED: u8 = 2;
 
 impl Canonical for AirChecks {
@@ -71,47 +72,48 @@ pub struct Measurement<'a> {
     pub at: Timestamp,
     /// When it was recorded.
     pub recorded_at: Timestamp,
-    /// The container was vented before it.
+    /// Whether the container was vented before the measurement.
     pub vented: bool,
-    /// The device reported a fault, or readings were lost. It can show a hazard, but rules none out.
+    /// Whether the device reported a fault or readings were lost. An unreliable measurement can show a hazard but
+    /// cannot rule it out.
     pub unreliable: bool,
 }
 
-/// How a gas compares with its exposure limit. Worse is greater.
+/// How a gas compares with its exposure limit, ordered from best to worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Exposure {
-    /// It is within the limit.
+    /// Within the limit.
     WithinLimit,
-    /// It was measured, but not assessed, because the policy has no limit for it.
+    /// Measured but not assessed, because the policy sets no limit.
     NoLimit,
-    /// It is required, and has no reading.
+    /// Required but not measured.
     NotMeasured,
-    /// It was within the limit, too long ago.
+    /// Within the limit, but the reading has expired.
     Expired,
-    /// The instrument cannot tell.
+    /// The measurement is inconclusive.
     NotRuledOut,
-    /// It is above the limit, or oxygen is outside its range.
+    /// Above the limit or, for oxygen, outside the safe range.
     Hazardous,
 }
 
-/// What is known about one gas.
+/// The assessment of one gas.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GasResult<'a> {
     /// The gas.
     pub gas: Gas,
     /// Its exposure limit in [its unit](Gas::unit).
     pub limit: Option<Score>,
-    /// How it compares.
+    /// The result of comparing the reading with the limit.
     pub exposure: Exposure,
-    /// The reading that counts, with its measurement.
+    /// The effective reading and the measurement that it came from.
     pub reading: Option<(GasReading, Measurement<'a>)>,
-    /// The family that it is a marker of.
+    /// The threat family that this gas indicates, if any.
     pub marker_of: Option<ThreatFamily>,
     /// The calibrated weight of that marker's highest reading in milli-decibans.
     pub weight: Option<i32>,
 }
 
-/// The air of a container, against a policy's limits.
+/// An assessment of a container's air against a policy's limits.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AirAssessment<'a> {
     /// The worst result of any gas.
@@ -122,7 +124,7 @@ pub struct AirAssessment<'a> {
     pub measurements: Vec<Measurement<'a>>,
     /// A document has UN 3359, or a goods description or remark mentions fumigation.
     pub fumigation_declared: bool,
-    /// The most telling measurement of carbon dioxide. Venting does not undo it.
+    /// The most significant carbon dioxide result. Unaffected by later venting.
     pub carbon_dioxide: CarbonDioxide,
 }
 
@@ -148,9 +150,11 @@ impl Exposure {
 }
 
 impl<'a> GasResult<'a> {
-    /// The latest reading counts, except that a hazard stands until a reading after venting is within the limit, and that an
-    /// instrument that sees nothing for lack of sensitivity does not overrule a better one. A detected gas without a limit
-    /// stands like a hazard, until it is no longer detected after venting.
+    /// Assesses one gas. The latest reading wins, with three exceptions:
+    ///
+    /// - A hazard persists until a reading after venting is within the limit.
+    /// - A non-detection by an insufficiently sensitive instrument does not override a more sensitive reading.
+    /// - A detected gas without a limit persists like a hazard, until it is no longer detected after venting.
     fn of(gas: Gas, measurements: &[Measurement<'a>], policy: &Policy, now: Timestamp) -> Self {
         let (limit, marker_of) = (policy.exposure_limit(gas), policy.marker_of(gas));
         let (mut exposure, mut counts) = (Exposure::NotMeasured, None::<(GasReading, Measurement<'a>)>);
@@ -162,7 +166,8 @@ impl<'a> GasResult<'a> {
                 continue;
             };
             let next = Exposure::of(reading, limit, measurement.unreliable);
-            // A mistyped time must not put a hazard behind a clean reading that was already known.
+            // Compare recording times, so that a mistyped measurement time cannot let an earlier clean reading clear a
+            // hazard.
             let may_clear =
                 vented_since && counts.is_some_and(|(_, hazard)| hazard.recorded_at <= measurement.recorded_at);
             let known = counts.and_then(|(known, _)| known.detected());
@@ -185,7 +190,7 @@ impl<'a> GasResult<'a> {
         if exposure == Exposure::WithinLimit && now > expires {
             exposure = Exposure::Expired;
         }
-        // Venting removes a marker, but not what it says about the load.
+        // Use the highest reading: a marker gas is evidence about the load even after it has been vented.
         let readings = measurements
             .iter()
             .flat_map(|one| one.gases)
@@ -203,7 +208,7 @@ impl<'a> GasResult<'a> {
         }
     }
 
-    /// A gas without a limit matters if it is present: nothing shows that it is harmless.
+    /// A detected gas is relevant even without a limit, because it is not known to be harmless.
     fn bears_on_safety(&self) -> bool {
         let present = self.reading.is_some_and(|(reading, _)| reading.detected().is_some());
         self.limit.is_some() || present
@@ -211,7 +216,7 @@ impl<'a> GasResult<'a> {
 }
 
 impl Inspection {
-    /// All measurements of its air, oldest first.
+    /// Returns all air measurements, oldest first.
     pub fn air_measurements(&self) -> Vec<Measurement<'_>> {
         let at_lanes = self.evidence.iter().filter(|one| !one.evidence.gases.is_empty());
         let at_lanes = at_lanes.map(|one| Measurement {
@@ -235,7 +240,7 @@ impl Inspection {
         all
     }
 
-    /// Its air at this time, against the limits of the active policy.
+    /// Assesses the container's air at `now` against the active policy's limits.
     pub fn air(&self, policy: &Policy, now: Timestamp) -> AirAssessment<'_> {
         let measurements = self.air_measurements();
         let measured = measurements.iter().flat_map(|one| one.gases).map(|one| one.gas);

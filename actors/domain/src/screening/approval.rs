@@ -1,4 +1,4 @@
-//! The requests that wait for four-eyes approval.
+//! Keys of pending four-eyes approval requests.
 
 use std::fmt;
 
@@ -6,12 +6,12 @@ use crate::base::codec::canonical;
 use crate::screening::targeting::Action;
 use crate::screening::visit::{Cause, StopKey};
 
-/// Names a request by what it asks for.
+/// Identifies an approval request by the requested action.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RequestKey {
     /// A waiver, the lifting of customs' hold, the reversal of a seizure or the dismissal of a hit.
     Action(Action),
-    /// The lifting of an agency's hold, or of one on a bill.
+    /// The lifting of an agency hold or of a hold on a bill of lading.
     LiftStop(StopKey),
     /// The withdrawal of a find or a watch list.
     Withdrawal(Cause),
@@ -22,7 +22,7 @@ pub enum RequestKey {
 canonical!(enum RequestKey { 1 => Action(action), 2 => LiftStop(key), 3 => Withdrawal(cause), 4 => Recovery });
 
 impl RequestKey {
-    /// The word in the API and in logs.
+    /// Returns the name used in the API and logs.
     pub fn kind(&self) -> &'static str {
         match self {
             Self::Action(action) => action.kind(),

@@ -5,9 +5,9 @@ use crate::base::id::{Digest, EntryNo, Principal, Timestamp};
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::sensing::evidence::Modality;
 
-/// The most notes of one inspection, including retracted ones.
+/// The maximum number of notes per inspection, including retracted notes.
 pub const NOTES_MAX: usize = 200;
-/// The longest note, and the longest safety instruction, in bytes.
+/// The maximum length of a note or safety instruction, in bytes.
 pub const NOTE_BYTES_MAX: usize = 4000;
 /// The width and the height of an image in the coordinates of a mark.
 pub const IMAGE_EXTENT: u32 = 10_000;
@@ -32,7 +32,7 @@ canonical!(struct ImageMark { view, left, top, right, bottom });
 /// An officer's note.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Note {
-    /// The log entry that added it, which identifies it.
+    /// The log entry that added the note. Serves as its id.
     pub entry: EntryNo,
     /// The author.
     pub by: Principal,
@@ -40,19 +40,19 @@ pub struct Note {
     pub at: Timestamp,
     /// The commitment to its text; none for a mark without text.
     pub text: Option<Digest>,
-    /// The place that it is about.
+    /// The image location that the note refers to.
     pub mark: Option<ImageMark>,
-    /// Its author has retracted it.
+    /// Whether the author has retracted the note.
     pub retracted: bool,
 }
 
 canonical!(struct Note { entry, by, at, text, mark, retracted });
 
 impl ImageMark {
-    /// Checks that it is a rectangle within an X-ray image.
+    /// Checks that the mark is a non-empty rectangle within an X-ray image.
     ///
     /// # Errors
-    /// Names the field that is out of range.
+    /// Fails with the name of the invalid field.
     pub fn check(&self) -> Result<(), Refusal> {
         let refuse = |field: &str, why: String| Err(Refusal::new(RefusalReason::InvalidArgument, field, why));
         if !matches!(self.view, Modality::Radiography | Modality::RadiographyAbove) {

@@ -1,4 +1,4 @@
-//! The key of a drift chart. Verdicts, alarms and commands name a chart by it.
+//! The key that identifies a drift chart in verdicts, alarms and commands.
 
 use std::fmt;
 use std::str::FromStr;
@@ -8,16 +8,16 @@ use crate::base::id::{DeviceId, InvalidId};
 use crate::screening::policy::Share;
 use crate::sensing::evidence::CustomName;
 
-/// What a chart watches.
+/// The quantity that a drift chart monitors.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ChartKey {
-    /// What the evidence of one device weighs.
+    /// The evidence weights of one device.
     Device(DeviceId),
-    /// What the declarations weigh, in the whole port.
+    /// The evidence weights of declarations, port-wide.
     Declarations,
-    /// How many containers go one way, in the whole port.
+    /// The share of containers with a given outcome, port-wide.
     Share(Share),
-    /// The weights of an external algorithm that reads X-ray images, in the whole port. Named by its sensor kind.
+    /// The evidence weights of an external X-ray image algorithm, port-wide. Identified by its sensor kind.
     Algorithm(CustomName),
 }
 

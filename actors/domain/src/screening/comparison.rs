@@ -1,7 +1,9 @@
-//! Compares a new document with what a visit knows. The [policy](crate::policy::Difference) says what follows from each difference.
+//! Compares a new document with a visit's existing documents. The [policy](crate::policy::Difference) determines the
+//! effect of each difference.
 //!
-//! A *conflict* is between documents in force, and is found whichever of them comes last (P19). A *change* is between a document and
-//! the [`Baseline`]. Each is reported once, so that a report which repeats what an officer has accepted stops nothing.
+//! A *conflict* is a difference between current documents, and is detected regardless of their arrival order (P19). A
+//! *change* is a difference between a document and the [`Baseline`]. Each is reported only once, so repeating a
+//! difference that an officer has accepted does not stop the container again.
 
 mod baseline;
 mod goods;
@@ -20,17 +22,17 @@ use crate::freight::routing::{Direction, search_key};
 use crate::screening::policy::Difference;
 use crate::screening::report::{RecordedReport, ReportKind};
 
-/// Two scales, or two guesses at a tare, differ by this much, in grams.
+/// The expected variation between two scales or two tare estimates, in grams.
 const SCALES_G: u64 = 2_000_000;
 
-/// One difference.
+/// A difference detected between documents.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Found {
     pub(crate) kind: Difference,
-    /// A plan or a terminal's report is one side of it.
+    /// Whether one of the compared documents is a plan or a terminal's report.
     pub(crate) observed: bool,
     pub(crate) detail: String,
-    /// For masses, the observed one minus the declared one, in grams.
+    /// For mass differences, observed minus declared mass, in grams.
     excess_g: Option<i128>,
 }
 
@@ -72,27 +74,28 @@ impl Found {
     }
 }
 
-/// What a visit knows.
+/// The existing documents and state of a visit, against which a new document is compared.
 #[derive(Default)]
 pub(crate) struct Known<'a> {
     pub(crate) declarations: &'a [PackedManifest],
     pub(crate) reports: &'a [RecordedReport],
-    /// Those that examiners have put on.
+    /// Seals applied by officers after an examination.
     pub(crate) customs_seals: Vec<&'a str>,
-    /// A lane or an officer has dealt with the container, or it has left, so its load cannot be selected again.
+    /// Whether selection is final, because a lane or an officer has handled the container or it has left.
     pub(crate) judged: bool,
-    /// The declared goods decide whether anybody looks at it.
+    /// Whether the declared goods determine if the container is checked at all.
     pub(crate) selective: bool,
-    /// None before cluster version 6, which compared with the current declarations.
+    /// `None` before cluster version 6: older versions compare with the current declarations.
     pub(crate) baseline: Option<&'a Baseline>,
 }
 
 impl Known<'_> {
-    /// The differences if a declaration is added, replaces the one at a position, or that one is removed.
+    /// Returns the differences caused by adding `new`, replacing the declaration at `index` with `new`, or removing the
+    /// declaration at `index`.
     pub(crate) fn revise(&self, new: Option<&PackedManifest>, at: Option<u32>) -> Vec<Found> {
         let after = revised(self.declarations, new.cloned(), at);
         let old = at.and_then(|at| self.declarations.get(at as usize));
-        // A displaced plan stays in force.
+        // A replaced plan still takes part in the comparison.
         let displaced =
             old.filter(|old| is_plan(old) && new.is_some_and(|new| !is_plan(new) || old.empty != new.empty));
         let mut found = self.new_conflicts(&after, displaced);
@@ -144,7 +147,7 @@ impl Known<'_> {
                     Wording::Same,
                     "an amendment declares",
                 )),
-                // To send other goods and then cancel the first document is to replace it.
+                // Declaring other goods and then cancelling the first document counts as a replacement.
                 None if has_goods(&after) && !has_goods(&self.declarations[..at.unwrap_or(0) as usize]) => {
                     let changed = goods::changed(&as_one_load(&after), old, Wording::Related);
                     found.extend(
@@ -160,7 +163,8 @@ impl Known<'_> {
         distinct(found)
     }
 
-    /// The differences in a document that changes no declaration. `version` is the declaration with its reference.
+    /// Returns the differences in a document that changes no declaration. `version` is the existing declaration with
+    /// the same reference, if any.
     pub(crate) fn report(&self, new: &PackedManifest, version: Option<&PackedManifest>, sender: &str) -> Vec<Found> {
         let mut found = match is_plan(new) {
             true => self.new_conflicts(self.declarations, Some(new)),
@@ -252,7 +256,8 @@ impl Known<'_> {
                 Found::observed(Difference::DangerousGoods, detail)
             }));
         }
-        // A list with parties and no goods only weighs the load. Its lots come one by one, so it may well be lighter.
+        // A list with parties but no goods only states masses. Its lots arrive one at a time, so a total below the
+        // declared mass is not a conflict.
         let is_tally = |one: &&PackedManifest| DocumentKind::of(one) == DocumentKind::List && one.goods.is_empty();
         if manifests.iter().any(is_tally) {
             let mass_of = |tally: bool| {
@@ -273,7 +278,8 @@ impl Known<'_> {
         found
     }
 
-    /// Seals and destinations that differ from all earlier ones.
+    /// Returns differences for seals, destinations and vessels that match no earlier document, and for a new "remains
+    /// on board" status.
     fn new_identifiers(&self, new: &PackedManifest) -> Vec<Found> {
         let reported = self.reported(|kind| kind != ReportKind::Elsewhere);
         let earlier = Vec::from_iter(self.declarations.iter().chain(reported));
@@ -324,8 +330,8 @@ impl Known<'_> {
     }
 }
 
-/// How a statement of the load differs from the released one. Its goods are also compared with the `previous` statement, which may
-/// have more precise codes.
+/// Returns the differences between `new` and the `released` load. Goods are also compared with the `previous` version,
+/// which may have more precise codes.
 fn changes_since(new: &Manifest, released: &Manifest, previous: &Manifest, wording: Wording, who: &str) -> Vec<Found> {
     let mut found = changes(new, released, wording, who);
     if released != previous {
@@ -335,7 +341,7 @@ fn changes_since(new: &Manifest, released: &Manifest, previous: &Manifest, wordi
     found
 }
 
-/// How one statement of the load differs from an earlier one.
+/// Returns the differences between two versions of a declared load.
 fn changes(new: &Manifest, old: &Manifest, wording: Wording, who: &str) -> Vec<Found> {
     let mut found = Vec::new();
     if new.empty && !old.empty {
@@ -384,7 +390,7 @@ fn mass_difference(mass: u64, stated: u64) -> Option<Difference> {
     }
 }
 
-/// The first of each kind. A load in an empty container explains its mass.
+/// Retains the first difference of each kind. An empty/full mismatch suppresses the mass differences that it explains.
 fn distinct(mut found: Vec<Found>) -> Vec<Found> {
     let mut seen = BTreeSet::new();
     if found.iter().any(|one| one.kind == Difference::Empty) {
@@ -406,7 +412,8 @@ fn is_laden(document: &Manifest) -> bool {
     !document.empty && (document.routing.full || !document.goods.is_empty() || is_heavy(document))
 }
 
-/// Whether its mass is more than any tare. The EDIFACT reader has subtracted that.
+/// Returns whether the declared mass is too high for an empty container. EDIFACT masses already have the tare
+/// subtracted.
 fn is_heavy(document: &Manifest) -> bool {
     let is_net = document
         .document
@@ -415,7 +422,7 @@ fn is_heavy(document: &Manifest) -> bool {
     document.declared_mass_g() > Some(if is_net && document.empty { SCALES_G } else { TARE_G })
 }
 
-/// Whether a document calls a container empty, and its mass agrees.
+/// Returns whether a document declares the container empty and states no mass that contradicts this.
 pub(crate) fn is_really_empty(document: &Manifest) -> bool {
     document.empty && !is_heavy(document)
 }

@@ -1,14 +1,16 @@
-//! Drift: whether what detectors and containers do is still what the policy was learned from. Needs no truth.
+//! Drift detection: checks whether detectors and cargo still match the policy's training data. Needs no ground truth.
 //!
-//! Each thing that is watched has a chart, Page's test: a sum of log-likelihood ratios of "shifted by what matters"
-//! against "as learned", never below 0, that alarms when it reaches the policy's limit. With x the deviation of a piece of
-//! evidence from the mean in standard deviations and s the shift that matters, the step is s x - ln E\[e^(s x)\]: the
-//! ratio of the exponentially tilted distribution to the learned one, whatever its shape. So the mean number of containers
-//! between false alarms is at least e^limit for independent containers (Page, Biometrika 41, 1954; Lorden, Annals of Mathematical Statistics 42, 1971), and no test
-//! with that rate has a smaller worst-case delay to first order.
+//! Each monitored quantity has a CUSUM chart (Page's test). The chart sums the log-likelihood ratios of "shifted"
+//! against "as trained", is clamped at 0, and raises an alarm at the policy's limit.
 //!
-//! Everything is an integer in micro-nats, rounded down, so that all who repeat it get the same sums. The ledger keeps
-//! the charts of a running cluster; an evaluation uses the same ones.
+//! Let x be an observation's distance from the mean in standard deviations, and s the shift to detect. The increment is
+//! s x - ln E\[e^(s x)\], the log ratio of the exponentially tilted distribution to the training distribution, whatever
+//! its shape. For independent containers, the mean run length between false alarms is therefore at least e^limit (Page,
+//! Biometrika 41, 1954; Lorden, Annals of Mathematical Statistics 42, 1971), and no test with that rate has a smaller
+//! worst-case delay to first order.
+//!
+//! All values are integers in micro-nats, rounded down, so the sums are deterministic. The ledger stores a running
+//! cluster's charts, and offline evaluation uses the same code.
 
 use std::fmt;
 
@@ -22,19 +24,19 @@ use crate::sensing::evidence::{Ability, Evidence, Modality, ThreatFamily, Weight
 
 pub use crate::screening::chart_key::ChartKey;
 
-/// Which way something went.
+/// The direction of a drift.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Trend {
-    /// Up: containers look more dangerous than was learned, or there are more of them.
+    /// Containers score as riskier than in training, or the monitored share has grown.
     Rises,
-    /// Down: containers look more innocent than was learned.
+    /// Containers score as less risky than in training.
     Falls,
 }
 
 canonical!(enum Trend { 1 => Rises, 2 => Falls });
 
 impl Trend {
-    /// The word in API and logs.
+    /// Returns the name used in the API and logs.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Rises => "rises",
@@ -49,14 +51,14 @@ impl fmt::Display for Trend {
     }
 }
 
-/// One of Page's sums.
+/// A one-sided CUSUM statistic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Sum {
-    /// How much speaks for a shift, micro-nats, from 0 to somewhat above the limit.
+    /// The accumulated evidence for a shift, in micro-nats. Ranges from 0 to slightly above the limit.
     pub nats: u64,
-    /// Containers since it was 0: if something has changed, most likely that many ago.
+    /// The number of containers since the sum was last 0, which estimates when the shift began.
     pub run: u64,
-    /// When the first of them was concluded.
+    /// The conclusion time of the first container in the run.
     pub since: Timestamp,
 }
 
@@ -72,18 +74,18 @@ impl Sum {
     }
 }
 
-/// The sums about one thing.
+/// The CUSUM chart of one monitored quantity.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Chart {
-    /// The lane of a device.
+    /// The device's lane, for a device chart.
     pub lane: Option<LaneId>,
-    /// How a device sees.
+    /// The modality, for a device or algorithm chart.
     pub modality: Option<Modality>,
-    /// Containers that it has counted since it began.
+    /// The number of containers observed since the last reset.
     pub seen: u64,
-    /// What speaks for a rise.
+    /// The statistic for an upward shift.
     pub rises: Sum,
-    /// What speaks for a fall; stays 0 for shares.
+    /// The statistic for a downward shift. Always 0 for shares.
     pub falls: Sum,
 }
 
@@ -92,27 +94,27 @@ canonical!(struct Chart { lane, modality, seen, rises, falls });
 /// A chart reached its limit.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DriftAlarm {
-    /// Which chart.
+    /// The chart.
     pub chart: ChartKey,
-    /// Which way it went.
+    /// The direction of the drift.
     pub trend: Trend,
-    /// The lane of a device.
+    /// The device's lane, for a device chart.
     pub lane: Option<LaneId>,
-    /// How a device sees.
+    /// The modality, for a device or algorithm chart.
     pub modality: Option<Modality>,
-    /// Containers that the chart had counted.
+    /// The number of containers that the chart had observed.
     pub after: u64,
-    /// Of those, the ones since the sum was 0: the change began about there.
+    /// The number of containers since the sum was last 0, which estimates when the shift began.
     pub run: u64,
-    /// When the first of those was concluded.
+    /// The conclusion time of the first container in the run.
     pub since: Timestamp,
-    /// The inspection whose conclusion raised it.
+    /// The inspection whose conclusion raised the alarm.
     pub inspection: InspectionNo,
 }
 
 canonical!(struct DriftAlarm { chart, trend, lane, modality, after, run, since, inspection });
 
-/// An alarm that nobody has dealt with.
+/// A drift alarm that has not been reset.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Standing {
     /// The alarm.
@@ -125,22 +127,22 @@ pub struct Standing {
 
 canonical!(struct Standing { alarm, entry, at });
 
-/// A conclusion, as the charts take it in.
+/// A conclusion, as input to the charts.
 #[derive(Debug, Clone, Copy)]
 pub struct Observed<'a> {
     /// The inspection.
     pub inspection: InspectionNo,
-    /// Where its pass was, if it had one.
+    /// The lane that scanned the container, if any.
     pub lane: Option<LaneId>,
-    /// When it is concluded.
+    /// The conclusion time.
     pub at: Timestamp,
     /// The evidence set.
     pub evidence: &'a [&'a Evidence],
-    /// The verdict on it.
+    /// The verdict on that evidence.
     pub verdict: &'a Verdict,
 }
 
-/// All charts, and the alarms that stand. Cloning is O(1).
+/// All drift charts and their active alarms. Cloning is O(1).
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct Charts {
     charts: OrdMap<ChartKey, Chart>,
@@ -150,9 +152,10 @@ pub struct Charts {
 canonical!(struct Charts { charts, standing });
 
 impl Charts {
-    /// Takes in a conclusion. Returns the alarms it raises, in the order of their charts; until [`Self::stand`] is told
-    /// of one, each further conclusion raises it again. A chart whose alarm stands counts nothing, and a conclusion that
-    /// rests on a device which is adrift counts for no share.
+    /// Updates the charts with a conclusion and returns the alarms raised, sorted by chart.
+    ///
+    /// An alarm is returned again for later conclusions until it is passed to [`Self::activate_alarm`]. Charts with an
+    /// active alarm are not updated. Share charts ignore conclusions that depend on a drifting device.
     pub fn observe(&mut self, watch: &Watch, observed: &Observed<'_>) -> Vec<DriftAlarm> {
         self.observe_with(watch, &[], observed)
     }
@@ -170,7 +173,7 @@ impl Charts {
             let (Some(reference), Some(sum)) = (watch.weight(evidence.modality), sum) else {
                 continue;
             };
-            // It shares its device with the imager, which has a chart of its own.
+            // An image algorithm gets its own chart, because the device's chart already tracks the imager.
             let on_images = kind.filter(|kind| kind.sensor() != kind.modality());
             let [rise, fall] = steps(watch, reference, sum);
             let (key, lane, modality) = match (on_images, &evidence.readings) {
@@ -184,7 +187,7 @@ impl Charts {
             };
             alarms.extend(self.count(watch, observed, key, (lane, modality), (rise, Some(fall))));
         }
-        // A verdict on what a device says that is adrift tells of the device, not of the port.
+        // A verdict based on a drifting device reflects that device's fault, not the port's traffic.
         let misled = observed.verdict.reasons.iter().any(|reason| {
             let Reason::Drifting { chart, .. } = reason else {
                 return false;
@@ -243,23 +246,23 @@ impl Charts {
         })
     }
 
-    /// An alarm stands from now on.
+    /// Marks an alarm as active.
     pub fn stand(&mut self, alarm: DriftAlarm, entry: EntryNo, at: Timestamp) {
         self.standing.insert(alarm.chart.clone(), Standing { alarm, entry, at });
     }
 
-    /// A chart begins anew, and its alarm no longer stands.
+    /// Resets a chart and clears its alarm.
     pub fn reset(&mut self, key: &ChartKey) {
         self.charts.remove(key);
         self.standing.remove(key);
     }
 
-    /// All charts begin anew, and no alarm stands.
+    /// Resets all charts and clears all alarms.
     pub fn reset_all(&mut self) {
         *self = Self::default();
     }
 
-    /// Forgets the charts of devices for which this is false.
+    /// Removes the charts of devices for which `keep` returns false.
     pub fn keep_devices(&mut self, mut keep: impl FnMut(&DeviceId) -> bool) {
         let gone: Vec<ChartKey> = self
             .charts
@@ -272,29 +275,29 @@ impl Charts {
         }
     }
 
-    /// What is adrift: every chart whose alarm stands, in order.
+    /// Returns the sorted keys of all charts with an active alarm.
     pub fn adrift(&self) -> Vec<ChartKey> {
         self.standing.keys().cloned().collect()
     }
 
-    /// The alarm of a chart, if it stands.
+    /// Returns a chart's active alarm, if any.
     pub fn standing(&self, key: &ChartKey) -> Option<&Standing> {
         self.standing.get(key)
     }
 
-    /// A chart; none if nothing was counted since it began.
+    /// Returns a chart, or `None` if it has no observations since the last reset.
     pub fn get(&self, key: &ChartKey) -> Option<&Chart> {
         self.charts.get(key)
     }
 
-    /// All charts that have counted something, in order.
+    /// Iterates over all charts that have observations, in key order.
     pub fn iter(&self) -> impl Iterator<Item = (&ChartKey, &Chart)> {
         self.charts.iter()
     }
 }
 
 impl Watch {
-    /// The least tier of a conclusion that is touched by this chart's alarm.
+    /// Returns the minimum tier for conclusions affected by this chart's alarm.
     pub fn tier(&self, chart: &ChartKey) -> Tier {
         match chart {
             ChartKey::Device(_) | ChartKey::Algorithm(_) => self.device_tier,
@@ -304,8 +307,8 @@ impl Watch {
 }
 
 impl Share {
-    /// Whether a container with this verdict on this evidence is counted. What drift itself added to the verdict does not
-    /// count: else one alarm would bring about the next.
+    /// Returns whether a container with this evidence and verdict counts towards the share. Reasons added by drift
+    /// alarms are ignored, so that one alarm cannot trigger another.
     pub fn counts(self, evidence: &[&Evidence], verdict: &Verdict) -> bool {
         let tier = verdict
             .reasons
@@ -323,7 +326,7 @@ impl Share {
     }
 }
 
-/// Whether the weights of what had seen something by the sample that was judged add up to more than nothing for some family.
+/// Returns whether the usable evidence at the verdict's sample has a positive total weight for any family.
 fn speaks_for_a_threat(evidence: &[&Evidence], verdict: &Verdict) -> bool {
     ThreatFamily::ALL.into_iter().any(|family| {
         let seen = evidence.iter().filter_map(|evidence| seen(evidence, verdict));
@@ -331,20 +334,21 @@ fn speaks_for_a_threat(evidence: &[&Evidence], verdict: &Verdict) -> bool {
     })
 }
 
-/// What a piece of evidence weighs for the charts, milli-decibans: the sum of its weights for all families at the sample
-/// that was judged. None if it had not spoken by then or could not see: that is no weight, and has a share of its own.
+/// Returns the value charted for `evidence`, in milli-decibans: its weights at the verdict's sample, summed over all
+/// families. Returns `None` if the source had not reported by then or was shielded. A separate share chart tracks those
+/// cases.
 pub fn weight(evidence: &Evidence, verdict: &Verdict) -> Option<i32> {
     let weights = seen(evidence, verdict)?;
     Some(weights.0.iter().fold(0_i32, |sum, weight| sum.saturating_add(*weight)))
 }
 
-/// What a piece of evidence weighed at the sample that was judged, if it had spoken by then and could see.
+/// Returns the weights at the verdict's sample, or `None` if the source had not reported by then or was shielded.
 fn seen(evidence: &Evidence, verdict: &Verdict) -> Option<Weights> {
     let step = evidence.at(verdict.at_sample)?;
     (step.ability != Ability::Shielded).then_some(step.weights)
 }
 
-/// What one container adds to the sums for a rise and for a fall, micro-nats.
+/// Returns one container's increments to the upward and downward sums, in micro-nats.
 fn steps(watch: &Watch, reference: &WeightReference, sum: i32) -> [i64; 2] {
     let counted = i64::from(sum.clamp(reference.low, reference.high));
     let above = (counted - i64::from(reference.mean)) * i64::from(watch.shift_permille) * 1000;

@@ -1,4 +1,4 @@
-//! Examination records: what was really inside a container.
+//! Records of physical examinations and their finds.
 
 use crate::base::codec::canonical;
 use crate::base::id::{Digest, EntryNo, Principal, Timestamp};
@@ -6,11 +6,11 @@ use crate::base::refusal::{Refusal, RefusalReason};
 use crate::freight::manifest::{Amount, TEXT_MAX};
 use crate::sensing::evidence::ThreatFamily;
 
-/// The most finds in one record.
+/// The maximum number of finds per record.
 pub const FINDS_MAX: usize = 20;
-/// The most records of one inspection, including corrections.
+/// The maximum number of records per inspection, including corrections.
 pub const RECORDS_MAX: usize = 32;
-/// The most photos of one inspection.
+/// The maximum number of photos per inspection.
 pub const PHOTOS_MAX: usize = 64;
 
 /// How a container was examined.
@@ -22,7 +22,7 @@ pub enum Method {
     Partial,
     /// All cargo was unloaded.
     Full,
-    /// A detection dog searched it.
+    /// A detection dog searched the container.
     Dog,
     /// Samples were taken for a laboratory.
     Sampling,
@@ -34,7 +34,7 @@ impl Method {
     /// All methods.
     pub const ALL: [Self; 5] = [Self::Tailgate, Self::Partial, Self::Full, Self::Dog, Self::Sampling];
 
-    /// The word in the API and on the command line.
+    /// Returns the name used in the API and on the command line.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Tailgate => "tailgate",
@@ -64,7 +64,7 @@ pub struct Find {
     pub family: ThreatFamily,
     /// The goods.
     pub goods: String,
-    /// How much.
+    /// The quantity found.
     pub quantity: Option<Quantity>,
     /// The estimated value.
     pub value: Option<Amount>,
@@ -79,11 +79,11 @@ canonical!(struct Find { family, goods, quantity, value, hiding_place });
 pub struct Examination {
     /// The method.
     pub method: Method,
-    /// When it took place; without it, when it was recorded.
+    /// The time of the examination. Defaults to the time of recording.
     pub examined_at: Option<Timestamp>,
-    /// How long it took.
+    /// The duration in minutes.
     pub minutes: Option<u32>,
-    /// What was found; empty if nothing was.
+    /// The finds; empty if nothing was found.
     pub finds: Vec<Find>,
     /// The number of the new seal; may be empty.
     pub new_seal: String,
@@ -94,10 +94,10 @@ pub struct Examination {
 canonical!(struct Examination { method, examined_at, minutes, finds, new_seal, notes });
 
 impl Examination {
-    /// Checks it against the limits.
+    /// Validates the fields and their size limits.
     ///
     /// # Errors
-    /// Names the first invalid field.
+    /// Fails with the name of the first invalid field.
     pub fn check(&self) -> Result<(), Refusal> {
         let bad = |field: String, why: &str| Err(Refusal::new(RefusalReason::InvalidArgument, field, why));
         let text = |field: String, text: &str, required: bool| match text.trim().is_empty() {
@@ -128,12 +128,12 @@ impl Examination {
     }
 }
 
-/// An examination as it stands in the log.
+/// An examination as recorded in the log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ExaminationRecord {
     /// The result.
     pub examination: Examination,
-    /// Why it replaces the record before it; none if it is a new examination.
+    /// The reason for correcting the previous record, or `None` for a new examination.
     pub correction: Option<String>,
     /// The officer.
     pub by: Principal,

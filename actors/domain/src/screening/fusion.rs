@@ -1,15 +1,16 @@
-//! Fusion: from a set of evidence to a verdict, in integers, so that everyone who repeats it gets the same bits.
+//! Evidence fusion: combines a set of evidence into a verdict. Uses integer arithmetic so that results are bit-for-bit
+//! reproducible.
 //!
-//! Score of a family = prior + sum over sources of floor(coefficient x weight / (1000 x n)), where n is how many sources
-//! share the modality: they share their errors too, so they are averaged, not added. Each summand is what the officer
-//! sees; they add up exactly because the score is defined as their sum.
+//! A threat family's score is prior + sum over sources of floor(coefficient x weight / (1000 x n)), where n is the
+//! number of sources with the same modality. Such sources have correlated errors, so they are averaged instead of
+//! added. Officers see the individual terms, which add up exactly to the score.
 //!
-//! [`FusionRule`] says when a pass may stop, and which of its samples are weighed.
+//! [`FusionRule`] determines when a pass may stop and which samples are scored.
 //!
 //! The weight of a custom sensor kind is its recorded score under the policy's calibration. Custom families have the same
 //! formula; [`Verdict::scores`] holds only the built-in ones, and [`family_scores`] gives all.
 //!
-//! Drift changes no score and does not stop a pass sooner or later. It adds a reason, and with it a least tier.
+//! Drift affects neither scores nor early stopping. It only adds a reason, which imposes a minimum tier.
 
 mod stopping;
 mod sweep;
@@ -24,45 +25,46 @@ use crate::screening::policy::{FamilyRule, FindingRule, Policy, Requirement, Sco
 use crate::sensing::evidence::{Ability, Evidence, Modality, Step, ThreatFamily, Weights};
 pub use stopping::{FusionRule, first_stop, judge};
 
-/// How far a device's clock may be ahead of log time, milliseconds of the port's clock.
+/// How far a device's clock may be ahead of log time, in milliseconds of the port's clock.
 pub const CLOCKS_APART_MS: u64 = 10 * 60 * 1000;
 
-/// Holds under every policy that has no rule of its own for this finding. Evidence has it from cluster version 3 on.
+/// Applies unless the policy has its own rule for this finding, which is emitted since cluster version 3.
 const UNEXPLAINED: FindingRule = FindingRule {
     code: FindingCode::GammaUnexplained,
     tier: Tier::Review,
 };
 
-/// Holds until the policy calibrates the gas analyser, or has a rule of its own. Evidence has it from cluster version 5 on.
+/// Applies unless the policy calibrates the gas analyser or has its own rule for this finding, which is emitted since
+/// cluster version 5.
 const BREATH: FindingRule = FindingRule {
     code: FindingCode::CarbonDioxideHigh,
     tier: Tier::Review,
 };
 
-/// One summand of a score: what one source adds.
+/// One source's contribution to the scores.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Contribution {
-    /// Which source.
+    /// The source's modality.
     pub modality: Modality,
     /// Position of the evidence in the set that was fused.
     pub index: u32,
-    /// How well it could see.
+    /// The measurement quality: clear, degraded or shielded.
     pub ability: Ability,
-    /// What it adds to each built-in family's score, milli-decibans.
+    /// The amount added to each built-in family's score, in milli-decibans.
     pub adds: Weights,
-    /// What a custom sensor kind adds to its custom families.
+    /// The amounts that a custom sensor kind adds to its custom families.
     pub adds_custom: Vec<(ThreatFamily, i32)>,
 }
 
 impl Contribution {
-    /// What it adds to the score of a built-in or custom family, milli-decibans.
+    /// Returns the amount added to a built-in or custom family's score, in milli-decibans.
     pub fn adds_to(&self, family: ThreatFamily) -> i32 {
         let custom = self.adds_custom.iter().find(|(own, _)| *own == family);
         custom.map_or(self.adds.of(family), |(_, adds)| *adds)
     }
 }
 
-/// Why the tier is what it is.
+/// A reason for a verdict's tier.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Reason {
     /// A family's score reached a threshold.
@@ -73,53 +75,53 @@ pub enum Reason {
         score: i32,
         /// The threshold it reached.
         threshold: i32,
-        /// The tier behind the threshold.
+        /// The resulting tier.
         tier: Tier,
     },
-    /// Required evidence is not there.
+    /// Required evidence is missing.
     Missing {
-        /// Of which modality.
+        /// The required modality.
         modality: Modality,
-        /// The tier that follows.
+        /// The resulting tier.
         tier: Tier,
     },
-    /// Required evidence could not see.
+    /// Required evidence is inconclusive, because the source was shielded or degraded.
     NotSeen {
-        /// Of which modality.
+        /// The required modality.
         modality: Modality,
-        /// How well it saw.
+        /// The best measurement quality available.
         ability: Ability,
-        /// The tier that follows.
+        /// The resulting tier.
         tier: Tier,
     },
     /// Required evidence is too old.
     Stale {
-        /// Of which modality.
+        /// The required modality.
         modality: Modality,
-        /// Its age, seconds.
+        /// The age in seconds.
         age_s: u32,
-        /// The tier that follows.
+        /// The resulting tier.
         tier: Tier,
     },
-    /// A finding leads to a tier by itself.
+    /// A finding imposes a tier regardless of the scores.
     Found {
         /// The finding.
         code: FindingCode,
-        /// The tier that follows.
+        /// The resulting tier.
         tier: Tier,
     },
-    /// Too many passes broke off.
+    /// Too many passes were aborted.
     PassesExhausted {
-        /// How many were tried.
+        /// The number of attempts.
         passes: u32,
     },
-    /// Nothing speaks against it.
+    /// There is no reason to hold the container.
     NothingAgainst,
-    /// What it rests on is adrift.
+    /// The verdict is affected by an active drift alarm.
     Drifting {
-        /// The chart whose alarm stands.
+        /// The chart that raised the alarm.
         chart: ChartKey,
-        /// The tier that follows.
+        /// The resulting tier.
         tier: Tier,
     },
 }
@@ -151,26 +153,26 @@ impl Reason {
     }
 }
 
-/// The result of fusing.
+/// The result of fusing an evidence set.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Verdict {
-    /// What follows.
+    /// The recommendation: release, review or examination.
     pub tier: Tier,
-    /// Fused score of each family, milli-decibans of posterior odds.
+    /// The fused score of each family, as posterior odds in milli-decibans.
     pub scores: Weights,
-    /// The sample after which it was judged.
+    /// The last sample included in the scores.
     pub at_sample: SampleNo,
-    /// The stopping rule held there: enough was known.
+    /// Whether the stopping rule was satisfied at that sample.
     pub stopped: bool,
-    /// Why, worst first; never empty.
+    /// The reasons, most severe first. Never empty.
     pub reasons: Vec<Reason>,
 }
 
 canonical!(struct Verdict { tier, scores, at_sample, stopped, reasons });
 
 impl Verdict {
-    /// Whether something required was missing, could not see, or was too old. A pass that is stopped early leaves sensors
-    /// unasked; that is no failure to see.
+    /// Returns whether required evidence was missing, inconclusive or stale. Always false for a pass that stopped
+    /// early, because it skips sensors on purpose.
     pub fn unseen(&self) -> bool {
         let not_seen = |reason: &Reason| {
             matches!(
@@ -181,8 +183,8 @@ impl Verdict {
         !self.stopped && self.reasons.iter().any(not_seen)
     }
 
-    /// Whether both say the same, but for the age of stale evidence: it grows between proposing and applying, and a
-    /// verdict must not be refused for that.
+    /// Compares two verdicts, ignoring the age of stale evidence. That age grows between proposing and applying a
+    /// verdict, which must not cause a refusal.
     pub fn agrees_with(&self, other: &Self) -> bool {
         let ageless = |verdict: &Self| {
             let mut verdict = verdict.clone();
@@ -197,25 +199,25 @@ impl Verdict {
     }
 }
 
-/// What a verdict is about.
+/// The inputs to fusion for one container.
 #[derive(Debug, Clone, Copy)]
 pub struct Case<'a> {
-    /// What is declared; requirements depend on it.
+    /// The declared goods, which determine the required evidence.
     pub manifest: &'a Manifest,
     /// The evidence set, in any order.
     pub evidence: &'a [&'a Evidence],
-    /// Passes that were started.
+    /// The number of passes started.
     pub passes: u32,
-    /// When it is judged, on the port's clock.
+    /// The evaluation time, on the port's clock.
     pub now: Timestamp,
-    /// What is adrift: the charts whose alarm stands. Without a watch in the policy it means nothing.
+    /// The charts with an active drift alarm. Ignored unless the policy enables drift monitoring.
     pub adrift: &'a [ChartKey],
-    /// What is odd about the inspection itself. Contradictory and late declarations keep a container from being released: what its
-    /// sensors saw was held against other goods.
+    /// The findings about the inspection itself. Contradictory or late declarations prevent a release, because the
+    /// readings were compared with different goods.
     pub findings: &'a [Finding],
 }
 
-/// How the policy looks again, if what is judged has such a second look.
+/// Returns the policy's rescan settings if the evidence includes a rescan.
 fn looked_again(policy: &Policy, case: &Case<'_>) -> Option<LookAgain> {
     policy.look_again.filter(|again| again.is_among(case.evidence))
 }
@@ -228,7 +230,7 @@ fn is_enough(requirement: &Requirement, ability: Ability) -> bool {
     }
 }
 
-/// What the policy requires of the container with this manifest.
+/// Returns the policy's evidence requirements that apply to this manifest.
 pub fn required_of<'a>(policy: &'a Policy, manifest: &'a Manifest) -> impl Iterator<Item = &'a Requirement> {
     policy.required.iter().filter(|requirement| match &requirement.scope {
         Scope::Every => true,
@@ -240,7 +242,7 @@ pub fn required_of<'a>(policy: &'a Policy, manifest: &'a Manifest) -> impl Itera
     })
 }
 
-/// What each source adds to the scores after `sample`; sources that had not spoken by then add nothing and are left out.
+/// Returns each source's contribution as of `sample`. Omits sources that had not reported by then.
 pub fn contributions(policy: &Policy, evidence: &[&Evidence], sample: SampleNo) -> Vec<Contribution> {
     evidence
         .iter()
@@ -292,13 +294,13 @@ fn summand(permille: i32, weight: i32, sharing: usize) -> i32 {
     i32::try_from(scaled).unwrap_or(if scaled < 0 { i32::MIN / 64 } else { i32::MAX / 64 })
 }
 
-/// What a source of these weights adds to each score, if so many share its modality: floor(permille x weight / (1000 x
-/// sharing)).
+/// Returns a source's contribution to each score, given `source_count` sources of its modality: floor(permille x weight
+/// / (1000 x `source_count`)).
 fn summands(permille: i32, weights: Weights, sharing: usize) -> Weights {
-    /// Up to these a product is at most [`SHIFT`], and 32 bits are enough.
+    /// Within these bounds, a product is at most [`SHIFT`] in magnitude and fits in 32 bits.
     const PERMILLE_NARROW: u32 = 2000;
     const WEIGHT_NARROW: u32 = 500_000;
-    /// A multiple of the divisor that makes every product positive, because a division that cuts is then one that floors.
+    /// A multiple of the divisor that makes every product non-negative, so that truncating division rounds down.
     const SHIFT: i32 = 1_000_000_000;
     let narrow = weights
         .0
@@ -306,8 +308,8 @@ fn summands(permille: i32, weights: Weights, sharing: usize) -> Weights {
         .fold(permille.unsigned_abs() <= PERMILLE_NARROW, |narrow, weight| {
             narrow & (weight.unsigned_abs() <= WEIGHT_NARROW)
         });
-    // Hardly any modality is shared, and valid weights are below the limit; a divisor that the compiler knows needs no
-    // division, and six narrow families are weighed side by side.
+    // Fast path for the common case: one source per modality and valid weights. The constant divisor avoids a division
+    // instruction, and the six 32-bit values vectorise.
     if narrow && sharing <= 1 {
         return Weights(weights.0.map(|weight| {
             let shifted = (permille * weight + SHIFT).unsigned_abs();
@@ -317,7 +319,7 @@ fn summands(permille: i32, weights: Weights, sharing: usize) -> Weights {
     Weights(weights.0.map(|weight| summand(permille, weight, sharing)))
 }
 
-/// The prior of each family: the first summand of each score.
+/// Returns each family's prior, the first term of its score.
 pub fn priors(policy: &Policy) -> Weights {
     policy
         .families
@@ -422,7 +424,8 @@ fn verdict_at(policy: &Policy, case: &Case<'_>, sample: SampleNo, stopped: bool)
     }
 }
 
-/// The reason that follows from an alarm: for what a device says if it has spoken, for the port's in any case.
+/// Returns the reason that a drift alarm adds, if any. Device and algorithm alarms apply only if that source has
+/// reported. Port-wide alarms always apply.
 fn drifting(policy: &Policy, case: &Case<'_>, chart: &ChartKey, sample: SampleNo) -> Option<Reason> {
     let tier = policy.watch.as_ref()?.tier(chart);
     let concerned = match chart {
@@ -445,7 +448,7 @@ fn unmet(policy: &Policy, case: &Case<'_>, requirement: &Requirement, sample: Sa
     let tier = requirement.otherwise;
     let limit_s = policy.maximum_age_s(modality).unwrap_or(u32::MAX);
     let age_s = |evidence: &Evidence| {
-        // A capture time in the future says nothing about the age, and what has no known age is too old.
+        // A capture time in the future makes the age unknown, so treat the evidence as stale.
         if evidence.captured_at.millis_since(case.now) > CLOCKS_APART_MS {
             return u32::MAX;
         }

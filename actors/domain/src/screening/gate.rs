@@ -1,4 +1,4 @@
-//! The release gate: what is still open before a container may leave, and who can close it (P19).
+//! The release gate: the conditions (blockers) that prevent a container from leaving, and who can resolve each (P19).
 //!
 //! A new kind of control adds a [`Blocker`] and its condition in `Inspection::is_blocked_by`.
 
@@ -13,29 +13,29 @@ use crate::screening::policy::Tier;
 use crate::screening::selection::{Ground, ListHit};
 use crate::screening::visit::NqrStatus;
 
-/// Who can close an entry of the gate.
+/// The party that can resolve a blocker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Closer {
     /// The carrier or declarant, by sending a document.
     Declarant,
-    /// The cluster, without anybody's help.
+    /// The cluster, automatically.
     System,
     /// A lane.
     Lane,
-    /// One officer, unless the policy's four-eyes rules ask for two.
+    /// One officer, unless the policy requires four-eyes approval.
     Officer,
     /// Two officers.
     TwoOfficers,
-    /// Two people of the agency that placed it.
+    /// Two members of the agency that placed the hold.
     Agency,
-    /// The terminal, by a report.
+    /// The terminal, by sending a report.
     Terminal,
-    /// An image analyst, by a verdict.
+    /// An image analyst, by submitting a verdict.
     ImageAnalyst,
 }
 
 impl Closer {
-    /// The word in the API.
+    /// Returns the name used in the API.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Declarant => "declarant",
@@ -50,22 +50,22 @@ impl Closer {
     }
 }
 
-/// What an officer's release does with an entry.
+/// How a blocker affects an officer's decision to release.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum OnRelease {
-    /// It closes the entry.
+    /// The release resolves the blocker.
     Closes,
-    /// It closes the entry if a second officer agrees, or in an emergency.
+    /// The release needs a second officer, except in an emergency.
     TakesTwo,
-    /// It is refused, except in an emergency.
+    /// The release is refused, except in an emergency.
     EmergencyOnly,
-    /// It is refused.
+    /// The release is always refused.
     Refused,
 }
 
 macro_rules! blockers {
     ($($variant:ident $name:literal $closer:ident $on_release:ident $description:literal $next_step:literal;)*) => {
-        /// An open entry of the release gate. The most important comes first.
+        /// A condition that prevents a release. Variants are ordered by decreasing importance.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Blocker {
             $(#[doc = $description] $variant,)*
@@ -75,22 +75,22 @@ macro_rules! blockers {
             /// Every kind, in order.
             pub const ALL: &'static [Self] = &[$(Self::$variant),*];
 
-            /// The word in the API and in alarms.
+            /// Returns the name used in the API and in alarms.
             pub fn as_str(self) -> &'static str {
                 match self { $(Self::$variant => $name,)* }
             }
 
-            /// What is open, in one sentence.
+            /// Returns a one-sentence description.
             pub fn description(self) -> &'static str {
                 match self { $(Self::$variant => $description,)* }
             }
 
-            /// How it is closed, in one sentence.
+            /// Returns a one-sentence instruction for resolving the blocker.
             pub fn next_step(self) -> &'static str {
                 match self { $(Self::$variant => $next_step,)* }
             }
 
-            /// Who can close it.
+            /// Returns the party that can resolve the blocker.
             pub fn closed_by(self) -> Closer {
                 match self { $(Self::$variant => Closer::$closer,)* }
             }
@@ -199,12 +199,14 @@ blockers! {
 }
 
 impl Blocker {
-    /// Whether one officer can override it in an emergency, which raises an alarm that names it.
+    /// Returns whether a single officer can override the blocker in an emergency. An override raises an alarm that
+    /// names the blocker.
     pub fn emergency_overrides(self) -> bool {
         matches!(self.on_release(), OnRelease::TakesTwo | OnRelease::EmergencyOnly)
     }
 
-    /// Whether it is a step that selections and conclusions route a container through. The others outlast those steps and a waiver.
+    /// Returns whether this is a workflow step that selections and conclusions route a container through. All other
+    /// blockers persist after those steps, and after a waiver.
     pub(crate) fn is_step(self) -> bool {
         use Blocker::{Decision, DocumentCheck, Examination, Hold, Scan, Screening, Unscreened};
         matches!(
@@ -214,20 +216,20 @@ impl Blocker {
     }
 }
 
-/// What the ledger is about to do with a container, which the inspection alone does not tell.
+/// Whether a container awaits selection. Supplied by the ledger, because the inspection alone does not determine this.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Pending {
-    /// Nothing.
+    /// No selection is pending.
     Nothing,
-    /// It selects it next.
+    /// Selection is the next step.
     Selection,
-    /// It selects it once its goods are declared.
+    /// Selection is waiting for the goods to be declared.
     Manifest,
-    /// It selects it at its gate-in.
+    /// Selection is waiting for the gate-in.
     Arrival,
 }
 
-/// Whether a finding says that documents contradict each other.
+/// Returns whether a finding reports contradictory documents.
 pub(crate) fn is_contradiction(finding: &Finding) -> bool {
     matches!(
         finding.code,
@@ -235,13 +237,13 @@ pub(crate) fn is_contradiction(finding: &Finding) -> bool {
     )
 }
 
-/// Whether a finding about a document keeps a container from a release without an officer.
+/// Returns whether a document finding prevents an automatic release.
 pub(crate) fn needs_review(finding: &Finding) -> bool {
     is_contradiction(finding) || finding.code == FindingCode::TextUnread
 }
 
-/// Whether the planted mistake hides this entry of the release gate. Holds, scans and missing manifests have theirs where they are
-/// decided.
+/// Returns whether the active mutant hides this blocker. The mutation points for holds, scans and missing manifests are
+/// in the code that evaluates those conditions.
 #[cfg(feature = "mutants")]
 fn is_overlooked(blocker: Blocker) -> bool {
     use crate::mutant::{Mutant, planted};
@@ -265,7 +267,7 @@ fn is_overlooked(blocker: Blocker) -> bool {
 }
 
 impl Verdict {
-    /// Whether it would be a release, but for an open entry of the gate.
+    /// Returns whether the verdict would be a release if there were no blocker.
     pub(crate) fn is_only_blocked(&self) -> bool {
         matches!(
             self.reasons[..],
@@ -278,8 +280,8 @@ impl Verdict {
 }
 
 impl Inspection {
-    /// The entries whose condition holds, whatever the stage, each with its number of causes. That number never falls while
-    /// the entry is open, so a release covers exactly the causes that it knew.
+    /// Returns the blockers whose condition is true, regardless of stage, each with its number of causes. The count
+    /// never decreases while the blocker is open, so a release covers exactly the causes known at the time.
     pub(crate) fn causes(&self) -> impl Iterator<Item = (Blocker, u64)> {
         let findings = |test: fn(&Finding) -> bool| self.findings.iter().filter(|one| test(one)).count();
         let open = Blocker::ALL
@@ -298,15 +300,16 @@ impl Inspection {
         })
     }
 
-    /// Whether it is seized, or its latest examination made a find.
+    /// Returns whether the container is seized or its latest examination made a find.
     pub(crate) fn has_find(&self) -> bool {
         self.stage == Stage::Seized || self.targeting.found() == Some(true)
     }
 
-    /// The open entries of a container that is not released. The ledger knows which ones a release has closed.
+    /// Returns the open blockers of an unreleased container. The ledger tracks which blockers a release has resolved.
     pub(crate) fn blockers(&self, pending: Pending) -> Vec<Blocker> {
         match self.stage {
-            // An observed container was never released: it leaves by the port's other process, unless something is found in it.
+            // An observed container is never released here. It leaves through the port's existing process, unless there
+            // is a find.
             Stage::Observed if self.is_blocked_by(Blocker::Find, pending) => vec![Blocker::Find],
             Stage::Released | Stage::Observed | Stage::Departed | Stage::Withdrawn | Stage::Closed => Vec::new(),
             Stage::Seized => mutant!(GateOverlooksSeizure, Vec::new(), vec![Blocker::Seizure]),
@@ -323,12 +326,13 @@ impl Inspection {
         }
     }
 
-    /// Whether an entry would stay open after all its steps, so that no selection, waiver or conclusion may release it.
+    /// Returns whether a blocker would remain after all workflow steps. If so, no selection, waiver or conclusion may
+    /// release the container.
     pub(crate) fn needs_officer(&self) -> bool {
         self.lasting_blockers().next().is_some()
     }
 
-    /// The same, apart from images that wait for an analyst.
+    /// Like `needs_officer`, but ignores pending image reviews.
     pub(crate) fn needs_more_than_analyst(&self) -> bool {
         self.lasting_blockers().any(|one| one != Blocker::ImageReview)
     }
@@ -338,7 +342,8 @@ impl Inspection {
         lasting.filter(|one| self.is_blocked_by(*one, Pending::Nothing))
     }
 
-    /// Turns a verdict for release into one for review if an entry is open. A conclusion re-derives with the gate as it was then.
+    /// Changes a release verdict to review if a blocker is open. For an existing conclusion, reproduces the gate's
+    /// original result.
     pub(crate) fn through_gate(&self, rule: FusionRule, mut verdict: Verdict) -> Verdict {
         let (code, tier) = (FindingCode::ReleaseBlocked, Tier::Review);
         let reason = Reason::Found { code, tier };
@@ -399,18 +404,19 @@ impl Inspection {
                 let mut grounds = targeting.selection.iter().flat_map(|one| &one.grounds);
                 targeting.review_due && grounds.any(|ground| *ground == Ground::Unscreened)
             }
-            // These follow from the stage or from the ledger.
+            // These blockers are derived from the stage or by the ledger.
             Blocker::Seizure | Blocker::Decision | Blocker::MissingEvidence | Blocker::Frozen => false,
         }
     }
 
-    /// Whether an analyst's verdict has been followed up, and only lacks an officer's decision.
+    /// Returns whether an adverse image verdict has been followed up and now only needs an officer's decision.
     fn has_answered_verdict(&self) -> bool {
         let mut adverse = self.image_reviews.iter().filter(|one| one.is_adverse());
         adverse.any(|one| one.outcome.is_some_and(|verdict| !self.has_unanswered(verdict)))
     }
 
-    /// Whether its last ruling, or else its evidence, is for a release, and no evidence has come after its conclusion.
+    /// Returns whether the last ruling (or, without one, the evidence) supports a release, and no evidence arrived
+    /// after the conclusion.
     pub(crate) fn is_approved(&self) -> bool {
         let approved = match (self.adjudications.last(), &self.conclusion) {
             (Some(last), _) => last.ruling == Ruling::Release,
@@ -429,7 +435,7 @@ impl Inspection {
             && !self.visit.lane_work.needs_ruling
     }
 
-    /// Whether it was concluded after its last ruling, on evidence against a release.
+    /// Returns whether a conclusion since the last ruling found evidence against a release.
     pub(crate) fn is_doubted_since_ruling(&self) -> bool {
         let both = self.adjudications.last().zip(self.conclusion.as_ref());
         both.is_some_and(|(ruled, concluded)| {
@@ -443,7 +449,8 @@ impl Inspection {
         hits.filter(|hit| !self.targeting.dismissed.contains(&hit.record))
     }
 
-    /// Whether it may be laden, and no manifest or declaration names its goods. An exercise has no carrier who could send one.
+    /// Returns whether the container may be laden but no manifest or declaration lists its goods. Always false for
+    /// exercises, which have no carrier.
     pub fn lacks_goods(&self) -> bool {
         mutant!(GateOverlooksManifest, return false);
         !self.manifest.empty && !self.is_simulated() && !self.each_declaration().iter().any(|one| declares_goods(one))

@@ -1,6 +1,7 @@
 //! Image review: analysts read X-ray images, and the release gate waits for their verdict (`docs/adr/image-review.md`).
 //!
-//! A *review* is the task for one container's images of one scan or lane pass. It takes one to three *image readings*.
+//! A *review* covers one container's images from one scan or lane pass. It consists of one to three *image readings*,
+//! each by one person.
 
 use std::sync::Arc;
 
@@ -11,26 +12,26 @@ use crate::sensing::evidence::Modality;
 
 pub use crate::screening::policy::image_review::ImageReviewPolicy;
 
-/// An analyst holds the image on the screen and the next one.
+/// The maximum number of reviews assigned to an analyst: the current review and the next.
 pub const HELD_MAX: usize = 2;
-/// The most marks of one reading.
+/// The maximum number of marks per reading.
 pub const MARKS_MAX: usize = 32;
 
-/// What a reader makes of an image, least serious first.
+/// A reader's verdict on an image, ordered by increasing severity.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ImageVerdict {
-    /// Nothing in it speaks against a release.
+    /// The image shows nothing suspicious.
     Clear,
-    /// It does not show the load well enough.
+    /// The image does not show the load well enough.
     Unreadable,
-    /// The marked places need a closer look.
+    /// The marked regions need further inspection.
     Suspicious,
 }
 
 canonical!(enum ImageVerdict { 1 => Clear, 2 => Suspicious, 3 => Unreadable });
 
 impl ImageVerdict {
-    /// The word in the API and in logs.
+    /// Returns the name used in the API and logs.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Clear => "clear",
@@ -40,21 +41,21 @@ impl ImageVerdict {
     }
 }
 
-/// The place of a reading in its review.
+/// The round of a review that a reading belongs to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Round {
-    /// The first analyst's.
+    /// The first analyst's reading.
     First,
-    /// Another analyst's, who does not know the first.
+    /// A blind second reading by another analyst.
     Second,
-    /// A senior officer's, after only one of the two has cleared the image.
+    /// A senior officer's reading, needed if exactly one of the two analysts cleared the image.
     Arbitration,
 }
 
 canonical!(enum Round { 1 => First, 2 => Second, 3 => Arbitration });
 
 impl Round {
-    /// The word in the API and in logs.
+    /// Returns the name used in the API and logs.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::First => "first",
@@ -75,24 +76,24 @@ pub enum ImageSource {
 
 canonical!(enum ImageSource { 1 => Pass(pass), 2 => Scan(id) });
 
-/// Why an image is read.
+/// The reason that an image needs a review.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ReviewGround {
-    /// The policy has every image read.
+    /// The policy requires a review of every image.
     All,
-    /// Its score.
+    /// The risk score reached the policy's threshold.
     Score,
     /// A targeting rule.
     Rule(RuleNo),
-    /// The random share.
+    /// The image was randomly sampled.
     Random,
-    /// It was cleared before its goods were declared.
+    /// The image was cleared before the goods were declared.
     Declared,
-    /// It was under review, or not cleared, with this inspection.
+    /// The image was moved from the given inspection, where it was under review or not cleared.
     Reassigned(InspectionNo),
-    /// It is suspicious for this inspection, and the record does not say which container is which.
+    /// The image is suspicious in the given inspection, and the scan record does not identify which container is which.
     Shared(InspectionNo),
-    /// The policy has it read, but its container was already released and does not wait. From cluster version 6.
+    /// The policy requires a review, but the container is already released and need not wait. From cluster version 6.
     DriveOn,
     /// An officer ordered this scan after an earlier image was read. From cluster version 6.
     Rescan,
@@ -104,7 +105,7 @@ canonical!(enum ReviewGround {
 });
 
 impl ReviewGround {
-    /// The word in the API and in logs.
+    /// Returns the name used in the API and logs.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::All => "all",
@@ -120,16 +121,16 @@ impl ReviewGround {
     }
 }
 
-/// What a reader submits.
+/// A reader's submitted assessment.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ImageReport {
     /// The verdict.
     pub verdict: ImageVerdict,
-    /// At least one if the verdict is suspicious, and none if it is clear.
+    /// The marked regions. Required for a suspicious verdict, and empty for a clear verdict.
     pub marks: Vec<ImageMark>,
     /// The commitment to the remark and the comments of the marks.
     pub note: Option<Digest>,
-    /// How long the image was on the screen, by the reader's client, in milliseconds; 0 if unknown.
+    /// The viewing time reported by the reader's client, in milliseconds; 0 if unknown.
     pub viewing_ms: u64,
 }
 
@@ -142,55 +143,57 @@ pub struct ImageReading {
     pub by: Principal,
     /// When it was recorded.
     pub at: Timestamp,
-    /// Its place in the review.
+    /// The review round.
     pub round: Round,
-    /// What the reader submitted.
+    /// The reader's assessment.
     pub report: ImageReport,
-    /// How long it was the analyst's current image, in milliseconds of log time; 0 for an arbitration or after a take-back.
+    /// How long this was the analyst's current image, in milliseconds of log time. 0 for an arbitration or if the
+    /// review had been unassigned.
     pub held_ms: u64,
-    /// The container's goods were not declared yet.
+    /// Whether the container's goods were still undeclared.
     pub undeclared: bool,
-    /// It is a first reading that was drawn for a second one.
+    /// Whether this is a first reading that was randomly selected for a second reading.
     pub second_due: bool,
 }
 
 canonical!(struct ImageReading { by, at, round, report, held_ms, undeclared, second_due });
 
-/// What is to be read, and why.
+/// The images to review and the reason for the review.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReviewTask {
-    /// Where the container was; none if that is not known any more.
+    /// The container's terminal, if still known.
     pub terminal: Option<TerminalId>,
     /// The scan or pass.
     pub source: ImageSource,
-    /// Identifies the picture and the container's place in it. Another analysis of the same picture keeps it.
+    /// Identifies the image and the container's position in it. Stable across reanalysis.
     pub image: Digest,
     /// Each X-ray view, with the digest of its raw readings.
     pub views: Vec<(Modality, Digest)>,
-    /// Why.
+    /// The reason for the review.
     pub ground: ReviewGround,
-    /// The readings that it takes over from the inspection that its ground names. Their notes stay there.
+    /// Readings inherited from the inspection named in `ground`. Their notes remain with that inspection.
     pub inherited: Vec<ImageReading>,
 }
 
 canonical!(struct ReviewTask { terminal, source, image, views, ground, inherited });
 
-/// The review of one container's images of one scan or pass.
+/// The review of one container's images from one scan or pass.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ImageReview {
-    /// The log entry that opened it, which identifies it.
+    /// The log entry that opened the review. Serves as its id.
     pub id: EntryNo,
     /// When it was opened.
     pub opened_at: Timestamp,
-    /// What is to be read.
+    /// The images to review.
     pub task: Arc<ReviewTask>,
-    /// Its own readings, in order. Analysts must not see them while it is open.
+    /// The readings made for this review, in order. Must be hidden from analysts while the review is open.
     pub readings: Vec<ImageReading>,
-    /// The entry that ended it, and when.
+    /// The log entry and time at which the review ended.
     pub settled: Option<(EntryNo, Timestamp)>,
-    /// The final verdict; none while it is open, and if it was cancelled.
+    /// The final verdict, or `None` if the review is open or was cancelled.
     pub outcome: Option<ImageVerdict>,
-    /// Officers have released the container since that verdict.
+    /// Whether the verdict no longer applies, because officers released the container or an unreadable image was
+    /// replaced.
     pub overruled: bool,
 }
 
@@ -209,23 +212,23 @@ impl ImageReview {
         }
     }
 
-    /// The inherited readings, then its own.
+    /// Returns the inherited readings, followed by this review's readings.
     pub fn all_readings(&self) -> impl Iterator<Item = &ImageReading> {
         self.task.inherited.iter().chain(&self.readings)
     }
 
-    /// The reading that it waits for; none once it is settled.
+    /// Returns the round that still needs a reading, or `None` if the review is settled.
     pub fn awaits(&self) -> Option<Round> {
         self.result().err().filter(|_| self.settled.is_none())
     }
 
-    /// Whether it ended suspicious or unreadable, and no officer has released the container since.
+    /// Returns whether the verdict is suspicious or unreadable and has not been overruled.
     pub fn is_adverse(&self) -> bool {
         self.outcome > Some(ImageVerdict::Clear) && !self.overruled
     }
 
-    /// The verdict that its readings give, or else the reading that is missing. Two readers who both stop the container need
-    /// no arbitration, in which one person could overrule them.
+    /// Returns the combined verdict, or the round that still needs a reading. Two adverse readings skip arbitration, so
+    /// that one person cannot overrule both.
     pub(crate) fn result(&self) -> Result<ImageVerdict, Round> {
         let is_clear = |one: &ImageReading| one.report.verdict == ImageVerdict::Clear;
         match Vec::from_iter(self.all_readings())[..] {
@@ -245,9 +248,9 @@ pub struct Duty {
     pub terminals: Vec<TerminalId>,
     /// When the duty began.
     pub since: Timestamp,
-    /// The current review, then the next one.
+    /// The assigned reviews, starting with the current review.
     pub held: Vec<EntryNo>,
-    /// When the first of them became the current one.
+    /// When the first review in `held` became current.
     pub current_since: Timestamp,
 }
 
@@ -256,18 +259,18 @@ canonical!(struct Duty { terminals, since, held, current_since });
 /// Why a duty ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DutyEnd {
-    /// The analyst or a supervisor ended it.
+    /// The analyst signed off, or was signed off by a supervisor.
     SignedOff,
-    /// The analyst left an image lying.
+    /// The analyst did not submit a verdict in time.
     TimedOut,
-    /// The analyst has lost the role.
+    /// The analyst's role was revoked.
     Revoked,
 }
 
 canonical!(enum DutyEnd { 1 => SignedOff, 2 => TimedOut, 3 => Revoked });
 
 impl DutyEnd {
-    /// The word in the API and in logs.
+    /// Returns the name used in the API and logs.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::SignedOff => "signed_off",

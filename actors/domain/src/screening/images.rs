@@ -1,4 +1,4 @@
-//! The X-ray images of a visit, and what their reviews mean for its release.
+//! A visit's X-ray images, and the effect of their reviews on its release.
 
 use crate::base::codec::to_bytes;
 use crate::base::finding::{Finding, FindingCode};
@@ -17,7 +17,7 @@ pub(crate) struct Image {
     /// See [`ReviewTask::image`](crate::image_review::ReviewTask::image).
     pub(crate) key: Digest,
     pub(crate) views: Vec<(Modality, Digest)>,
-    /// Those of a scan's own verdict. A pass has none.
+    /// The scores of the scan's verdict, or `None` for a lane pass.
     pub(crate) scores: Option<Weights>,
     /// The entry that recorded its evidence.
     pub(crate) entry: EntryNo,
@@ -29,7 +29,8 @@ fn is_view(evidence: &Evidence) -> bool {
     matches!(evidence.modality, Modality::Radiography | Modality::RadiographyAbove)
 }
 
-/// Whether it comes from an image file that could have failed to show a threat, such as a truncated or a pale one.
+/// Returns whether the evidence comes from an image file whose defect could hide a threat, such as truncation or low
+/// contrast.
 pub(crate) fn is_of_defective_file(evidence: &Evidence) -> bool {
     evidence
         .findings
@@ -37,7 +38,7 @@ pub(crate) fn is_of_defective_file(evidence: &Evidence) -> bool {
         .any(|noted| noted.finding.code == FindingCode::ImageUnusable && noted.finding.field == "file")
 }
 
-/// Whether an image shows nothing because of a fault of its file or its strips, rather than because of the load.
+/// Returns whether an image is unusable because of a faulty file or faulty strips, rather than because of the load.
 pub(crate) fn is_defective(evidence: &Evidence) -> bool {
     let has = |code: FindingCode| evidence.findings.iter().any(|noted| noted.finding.code == code);
     let is_blind = evidence.total().is_some_and(|step| step.ability == Ability::Shielded);
@@ -49,20 +50,21 @@ pub(crate) fn views_of<'a>(evidence: impl IntoIterator<Item = &'a Evidence>) -> 
     views.map(|one| (one.modality, one.digest)).collect()
 }
 
-/// The same for every inspection that a scan is recorded with, which the digests of its stored files are not.
+/// Returns an image id that, unlike the digests of the stored files, is the same in every inspection that records the
+/// scan.
 pub(crate) fn image_key(scan: &Scan) -> Digest {
     let files = scan.files.iter().filter(|file| file.kind == FileKind::Image);
     let picture = (Vec::from_iter(files.map(|file| file.size)), scan.fingerprint);
     let place = ((scan.position, scan.containers), scan.setup.order);
     let mut identity = to_bytes(&(scan.id, (picture, place)));
-    // A pale file can have the size and the fingerprint of the good one that replaces it.
+    // A low-contrast file can have the same size and fingerprint as its good replacement.
     let is_about_file = |one: &Finding| one.code == FindingCode::ScanUnreadable && one.field.starts_with("file ");
     identity.extend((scan.origin.lane().is_some() && scan.findings.iter().any(is_about_file)).then_some(1));
     Digest::of(&identity)
 }
 
 impl Inspection {
-    /// Whether analysts have cleared an image, and every other review is clear too, or cancelled.
+    /// Returns whether at least one review is clear and all others are clear or cancelled.
     pub fn is_read_as_clear(&self) -> bool {
         let worst = self.image_reviews.iter().filter_map(|one| one.outcome).max();
         worst == Some(ImageVerdict::Clear) && self.image_reviews.iter().all(|one| one.settled.is_some())
@@ -73,7 +75,7 @@ impl Inspection {
         self.image_reviews.iter().find(|one| one.id == id)
     }
 
-    /// The X-ray views that a review is about, in their latest analysis.
+    /// Returns the latest analysis of each X-ray view in a review.
     pub fn review_evidence(&self, review: &ImageReview) -> Vec<&RecordedEvidence> {
         let pass = match review.task.source {
             ImageSource::Pass(pass) => Some(pass),
@@ -88,7 +90,7 @@ impl Inspection {
         views.iter().filter_map(latest).collect()
     }
 
-    /// Whether these readings are of a defective image, which a good one can replace from cluster version 6.
+    /// Returns whether `readings` belong to a defective image that can be replaced (from cluster version 6).
     pub(crate) fn is_defective_image(&self, readings: Digest) -> bool {
         let is_replaceable = |pass| {
             self.scans
@@ -101,7 +103,7 @@ impl Inspection {
     }
 
     pub(crate) fn shows_defective_image(&self, review: &ImageReview) -> bool {
-        // Only such a record can replace it, so the reviews of earlier cluster versions stay as they were.
+        // Only a lane record can replace an image, so reviews from earlier cluster versions are unaffected.
         self.scans.iter().any(|one| one.scan.is_lane_record())
             && review
                 .task
@@ -110,7 +112,8 @@ impl Inspection {
                 .any(|(_, readings)| self.is_defective_image(*readings))
     }
 
-    /// Whether a review is of a defective file, and a later good image, which analysts read too, is weighed in its place.
+    /// Returns whether the reviewed file is defective and has been replaced in the evidence by a later, good image with
+    /// its own review.
     pub(crate) fn is_of_replaced_file(&self, review: &ImageReview) -> bool {
         let is_replacement = |later: &ImageReview| {
             let ImageSource::Scan(id) = later.task.source else {
@@ -123,7 +126,7 @@ impl Inspection {
         self.shows_defective_image(review) && self.image_reviews.iter().any(is_replacement)
     }
 
-    /// Whether its release waits for the verdict on one of its images.
+    /// Returns whether the release is waiting for an image verdict.
     pub fn awaits_analyst(&self) -> bool {
         self.awaited_reviews().next().is_some()
     }
@@ -134,8 +137,8 @@ impl Inspection {
             .filter(|one| one.settled.is_none() && self.waits_for(one))
     }
 
-    /// Whether a release depends on this review. One that let the truck drive on counts only if the container is selected afterwards,
-    /// because its image then satisfies the selection.
+    /// Returns whether the release depends on this review. A drive-on review matters only if the container is selected
+    /// afterwards, because its image then serves as the required scan.
     pub(crate) fn waits_for(&self, review: &ImageReview) -> bool {
         let is_selected = || self.targeting.selection.as_ref().is_some_and(|one| one.needs_lane());
         review.task.ground != ReviewGround::DriveOn
@@ -145,7 +148,8 @@ impl Inspection {
             }
     }
 
-    /// Whether it is under review only until its images are read: clear verdicts release it, and it is no officer's case.
+    /// Returns whether pending image reviews are the only blocker. If so, clear verdicts release the container without
+    /// an officer.
     pub fn awaits_only_analyst(&self) -> bool {
         self.awaits_analyst()
             && self.stage == Stage::UnderReview
@@ -155,8 +159,8 @@ impl Inspection {
             && self.causes().all(|(blocker, _)| blocker == Blocker::ImageReview)
     }
 
-    /// Whether an analyst's verdict of this kind still takes two officers to overrule. An examination answers it, and so does a
-    /// clear rescan if the image was unreadable.
+    /// Returns whether an adverse `verdict` has had no follow-up, so that overruling it needs two officers. An
+    /// examination counts as follow-up, as does a clear rescan of an unreadable image.
     pub(crate) fn has_unanswered(&self, verdict: ImageVerdict) -> bool {
         let is_answered = |review: &ImageReview| {
             let settled = review.settled.map(|(entry, _)| entry);
@@ -180,7 +184,7 @@ impl Inspection {
         adverse.any(|one| one.outcome == Some(verdict) && !is_answered(one))
     }
 
-    /// The images of its completed passes, and of the scans that show it.
+    /// Returns the images from completed passes and attached scans.
     pub(crate) fn images(&self) -> impl Iterator<Item = Image> {
         let first = self.second_look.as_ref().map(|look| look.after);
         let passes = first.into_iter().chain(self.pass_complete.then_some(self.passes));

@@ -1,4 +1,4 @@
-//! An inspection: the whole case of one visit of a container, from announcement to departure.
+//! An inspection: the complete record of one container visit, from announcement to departure.
 
 use std::fmt;
 use std::sync::Arc;
@@ -25,19 +25,19 @@ use crate::sensing::evidence::{Evidence, Modality};
 
 pub use crate::screening::adjudication::{Adjudication, Ruling};
 
-/// An officer should have decided so long after the conclusion, or after evidence that came later, milliseconds.
+/// The time that an officer has to decide after the conclusion or any later evidence.
 const AFTER_CONCLUSION_MS: u64 = 3600 * 1000;
-/// And so long before the container leaves.
+/// A decision is due at least this long before the container's departure.
 const BEFORE_LEAVING_MS: u64 = 2 * 3600 * 1000;
 
-/// Where an inspection stands.
+/// The lifecycle stage of an inspection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Stage {
-    /// A source told us.
+    /// Announced by a source system.
     Announced,
-    /// The manifest is weighed; the container is not due yet, or was called up and never came.
+    /// The manifest has been scored. The container is not due yet, or missed its call-up.
     Profiled,
-    /// Waits for a lane.
+    /// Waiting for a lane.
     Queued,
     /// Called up to a lane.
     Assigned {
@@ -51,19 +51,19 @@ pub enum Stage {
     },
     /// Free to leave.
     Released,
-    /// Concluded Review: an officer has to look at the evidence.
+    /// An officer must review the evidence.
     UnderReview,
-    /// Not to leave: concluded Exam, or held by an officer.
+    /// Held for examination by the conclusion, or held by an officer.
     Held,
-    /// Taken by customs.
+    /// Seized by customs.
     Seized,
-    /// Gone.
+    /// The container has left the port.
     Departed,
-    /// It never came: whoever announced it took the announcement back.
+    /// The container never arrived, and the sender withdrew its announcement.
     Withdrawn,
     /// Scanned on an observe-only lane. Its conclusion is a proposal, which neither releases nor holds it.
     Observed,
-    /// Its visit was closed without a release. Its next visit inherits its controls.
+    /// The visit was closed without a release. The container's next visit inherits the controls.
     Closed,
 }
 
@@ -74,7 +74,7 @@ canonical!(enum Stage {
 });
 
 impl Stage {
-    /// The word in API and logs.
+    /// Returns the name used in the API and logs.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Announced => "announced",
@@ -93,7 +93,7 @@ impl Stage {
         }
     }
 
-    /// The lane that has the container.
+    /// Returns the lane that the container is called up to or on, if any.
     pub fn lane(self) -> Option<LaneId> {
         match self {
             Self::Assigned { lane } | Self::InPass { lane } => Some(lane),
@@ -111,7 +111,7 @@ impl fmt::Display for Stage {
     }
 }
 
-/// Evidence as it stands in the log.
+/// Evidence as recorded in the log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RecordedEvidence {
     /// The log entry that recorded it. Several pieces may share one entry.
@@ -120,7 +120,7 @@ pub struct RecordedEvidence {
     pub pass: PassNo,
     /// When it was recorded.
     pub at: Timestamp,
-    /// What it says. Never changes, so it is shared between versions.
+    /// The evidence. Immutable, and shared between versions of the inspection.
     pub evidence: Arc<Evidence>,
 }
 
@@ -129,78 +129,79 @@ canonical!(struct RecordedEvidence { entry, pass, at, evidence });
 /// The engine's committed verdict.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Conclusion {
-    /// What was found.
+    /// The verdict.
     pub verdict: Verdict,
-    /// The policy it was judged by.
+    /// The digest of the policy used.
     pub policy: Digest,
     /// The evidence set: positions in [`Inspection::evidence`].
     pub evidence: Vec<u32>,
-    /// When.
+    /// The time of the conclusion.
     pub at: Timestamp,
-    /// The log entry that holds it.
+    /// The log entry that recorded the conclusion.
     pub entry: EntryNo,
 }
 
 canonical!(struct Conclusion { verdict, policy, evidence, at, entry });
 
-/// The case of one visit.
+/// The state of one container visit.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Inspection {
-    /// Its number: that of the command that announced it.
+    /// The inspection number, equal to the number of the announcing command.
     pub no: InspectionNo,
     /// The number of the last command that changed it.
     pub version: CommandNo,
-    /// Which container.
+    /// The container.
     pub equipment: EquipmentId,
-    /// Where.
+    /// The container's terminal.
     pub terminal: TerminalId,
-    /// Who announced it first.
+    /// The system that first announced the container.
     pub source: SourceId,
-    /// Who else did.
+    /// Other systems that also announced the container.
     pub other_sources: Vec<SourceId>,
     /// When it was announced.
     pub announced_at: Timestamp,
-    /// From when on it can be called up; later than announced once it did not come when it was called up.
+    /// The earliest call-up time. Postponed after a missed call-up.
     pub ready_at: Timestamp,
-    /// When it must leave.
+    /// The departure deadline.
     pub due_at: Option<Timestamp>,
-    /// 0 is ordinary; higher goes first.
+    /// The scheduling priority. 0 is normal; higher values go first.
     pub priority: u8,
-    /// What is declared, personal fields sealed. Never changes, so it is shared between versions.
+    /// The declared cargo, with personal fields sealed. Immutable, and shared between versions of the inspection.
     pub manifest: PackedManifest,
-    /// What was odd about id, document and course of events.
+    /// Findings about the container number, the documents and the visit's history.
     pub findings: Vec<Finding>,
-    /// Where it stands.
+    /// The current stage.
     pub stage: Stage,
-    /// Passes that were started.
+    /// The number of passes started.
     pub passes: PassNo,
-    /// Under which placement the lane runs the pass under way: another owner of the lane did not start it.
+    /// The placement epoch of the lane actor that started the current pass. Distinguishes that actor from a later owner
+    /// of the lane.
     pub pass_epoch: Epoch,
-    /// Every source of the running pass has said everything.
+    /// Whether all sources have finished reporting for the current pass.
     pub pass_complete: bool,
     /// All evidence, in order of recording.
     pub evidence: Vec<RecordedEvidence>,
-    /// The one conclusion.
+    /// The conclusion. An inspection has at most one.
     pub conclusion: Option<Arc<Conclusion>>,
-    /// What people decided.
+    /// The officers' rulings, in order.
     pub adjudications: Vec<Adjudication>,
-    /// When it left.
+    /// The departure time.
     pub departed_at: Option<Timestamp>,
-    /// The single declarations, if there are several; `manifest` says what they declare together.
+    /// The individual declarations if there are several, otherwise empty. `manifest` holds their combination.
     pub declarations: Vec<PackedManifest>,
-    /// How officers stand to it.
+    /// The officers' reservation and any pending four-eyes ruling.
     pub attention: Attention,
-    /// The second look that was granted, if any.
+    /// The rescan granted before the conclusion, if any.
     pub second_look: Option<SecondLook>,
     /// Its selection, hold and examinations.
     pub targeting: Targeting,
-    /// What an observe-only lane or a canary made of it.
+    /// The observe-only status and any canary assessment.
     pub rollout: CaseRollout,
     /// Its arrival, permit, stops and collectors.
     pub visit: Visit,
     /// The scans of installed scanners and repeat passes, in order of recording.
     pub scans: Vec<RecordedScan>,
-    /// What was reported besides its declarations, in order of recording.
+    /// Reports other than declarations, in order of recording.
     pub reports: Vec<RecordedReport>,
     /// The analysts' reviews of its images, in order of opening.
     pub image_reviews: Vec<ImageReview>,
@@ -212,8 +213,8 @@ canonical!(struct Inspection {
 } besides { declarations, attention, second_look, rollout, targeting, visit, scans, reports, image_reviews });
 
 impl Inspection {
-    /// Positions of the evidence that counts for a conclusion: the manifest's, as it was weighed last, that of the pass that
-    /// completed, and that of the one before a second look. Its usable scans supply the other sensors, and those that they measured more clearly.
+    /// Returns the indices of the evidence used for a conclusion: the latest manifest evidence, the completed pass, and
+    /// the pass before a rescan. Usable scans fill in missing modalities and replace evidence of lower quality.
     pub fn evidence_set(&self) -> Vec<u32> {
         let manifest = self.weighed_manifest();
         if let Some(set) = self.evidence_set_of_scans(manifest) {
@@ -234,7 +235,7 @@ impl Inspection {
             return set;
         }
         let Some(conclusion) = &self.conclusion else {
-            // Scans from before cluster version 6 have no lane, and never counted beside a pass.
+            // Scans from before cluster version 6 have no lane and were never combined with a pass.
             let scans = || self.usable_scans().filter(|one| one.scan.origin.lane().is_some());
             for offered in self.evidence_at(&self.best_evidence(scans())) {
                 let mut rivals = self
@@ -258,7 +259,7 @@ impl Inspection {
         set
     }
 
-    /// Whether `set` has a scan's evidence in place of this evidence of a completed pass.
+    /// Returns whether `set` replaces the completed-pass evidence at `position` with evidence from a scan.
     fn is_superseded(&self, position: u32, set: &[u32]) -> bool {
         let own = &self.evidence[position as usize];
         let first = self.second_look.as_ref().map(|look| look.after);
@@ -294,12 +295,13 @@ impl Inspection {
             .collect()
     }
 
-    /// [`Self::judged_by`] the rule of cluster versions 1 and 2.
+    /// Calls [`Self::judged_by`] with the rule of cluster versions 1 and 2.
     pub fn judged(&self, policy: &Policy, evidence: &[u32], now: Timestamp, adrift: &[ChartKey]) -> Verdict {
         self.judged_by(FusionRule::UpToFirstStop, policy, evidence, now, adrift)
     }
 
-    /// What a policy makes of the evidence at the given positions. `adrift`: the charts whose alarm stands.
+    /// Computes a policy's verdict on the evidence at the given indices. `drifting` lists the charts with an active
+    /// alarm.
     pub fn judged_by(
         &self,
         rule: FusionRule,
@@ -310,7 +312,7 @@ impl Inspection {
     ) -> Verdict {
         let weighed = self.evidence_at(evidence);
         let mut verdict = rule.judge(&self.policy_for(policy), &self.as_case(&weighed, now, adrift));
-        // The findings of a superseded pass still count, as those of a scan do through its own verdict.
+        // Findings from a superseded pass still apply, just as a scan's findings apply through its own verdict.
         let superseded = (0..)
             .zip(&self.evidence)
             .filter(|(at, _)| self.is_superseded(*at, evidence));
@@ -323,7 +325,7 @@ impl Inspection {
         }
         let verdict = self.through_gate(rule, self.with_outstanding(verdict));
         match &self.conclusion {
-            // A release from before cluster version 6 re-derives without these findings.
+            // Recomputing a release from before cluster version 6 must not add these findings.
             Some(conclusion) if conclusion.verdict.tier > Tier::Release => self.with_mandatory_findings(verdict),
             _ => verdict,
         }
@@ -352,7 +354,8 @@ impl Inspection {
             .without_outstanding()
     }
 
-    /// What a lane has to measure for its next pass: what the policy requires, or what looks again. In order, each once.
+    /// Returns the modalities that the next pass must measure, sorted and deduplicated: the rescan's modality if one
+    /// was granted, otherwise those that the policy requires.
     pub fn needs(&self, policy: &Policy) -> Vec<Modality> {
         if let Some(look) = &self.second_look {
             return vec![look.with];
@@ -366,7 +369,7 @@ impl Inspection {
         needs
     }
 
-    /// What a verdict on this evidence is about.
+    /// Builds the fusion input for this evidence.
     pub fn as_case<'a>(&'a self, evidence: &'a [&'a Evidence], now: Timestamp, adrift: &'a [ChartKey]) -> Case<'a> {
         Case {
             manifest: &self.manifest,
@@ -378,22 +381,23 @@ impl Inspection {
         }
     }
 
-    /// Has not left the port.
+    /// Returns whether the visit has not ended yet.
     pub fn is_open(&self) -> bool {
         !matches!(self.stage, Stage::Departed | Stage::Withdrawn | Stage::Closed)
     }
 
-    /// Waits to be called up to a lane.
+    /// Returns whether the container is waiting for a call-up.
     pub fn is_waiting(&self) -> bool {
         matches!(self.stage, Stage::Announced | Stage::Profiled | Stage::Queued)
     }
 
-    /// Is an exercise: there is no such container, so no barrier moves for it, and no statistic counts it.
+    /// Returns whether this is an exercise. Exercises have no real container, never move a barrier and are excluded
+    /// from statistics.
     pub fn is_simulated(&self) -> bool {
         is_exercise(&self.findings)
     }
 
-    /// Officers may still have to decide about it, and none has.
+    /// Returns whether the case may still need a ruling and has none yet.
     pub fn is_undecided(&self) -> bool {
         let over = matches!(
             self.stage,
@@ -402,24 +406,25 @@ impl Inspection {
         !over && self.adjudications.is_empty()
     }
 
-    /// Whether people may know that it is an exercise: one that is not marked is to be judged like any other case, unless
-    /// it would start a real radiation response.
+    /// Returns whether this is an exercise that may be shown as such. An unmarked exercise looks like a real case until
+    /// it is decided, unless it would trigger a real radiation response.
     pub fn is_known_exercise(&self) -> bool {
         Exercise::of(&self.findings)
             .is_some_and(|exercise| !(exercise.unmarked && self.is_undecided()) || self.radiation_alarm().is_some())
     }
 
-    /// Where the evidence of the manifest stands, as it was weighed last.
+    /// Returns the index of the latest manifest evidence.
     fn weighed_manifest(&self) -> Option<usize> {
         self.evidence.iter().rposition(|recorded| recorded.pass == PassNo(0))
     }
 
-    /// What the manifest says, as it was weighed last.
+    /// Returns the latest manifest evidence.
     pub fn manifest_evidence(&self) -> Option<&Evidence> {
         Some(&self.evidence.get(self.weighed_manifest()?)?.evidence)
     }
 
-    /// What the evidence of the manifest is known by: the document's digest, or that of everything that several ones declare.
+    /// Returns the digest that identifies the manifest evidence: that of the document if there is exactly one,
+    /// otherwise that of the combined manifest.
     pub fn manifest_digest(&self) -> Digest {
         match (&self.manifest.document, self.declarations.as_slice()) {
             (Some(document), []) => document.digest,
@@ -427,7 +432,7 @@ impl Inspection {
         }
     }
 
-    /// Each declaration by itself.
+    /// Returns the individual declarations.
     pub fn each_declaration(&self) -> &[PackedManifest] {
         match self.declarations.as_slice() {
             [] => std::slice::from_ref(&self.manifest),
@@ -437,17 +442,18 @@ impl Inspection {
 }
 
 impl Inspection {
-    /// The number of the last command that changed what a ruling rests on.
+    /// Returns the number of the last command that changed facts relevant to a ruling.
     pub fn facts(&self) -> CommandNo {
         self.attention.facts.unwrap_or(self.version)
     }
 
-    /// Who works on it at this time.
+    /// Returns the officer's reservation, unless it has expired by `now`.
     pub fn reserved(&self, now: Timestamp) -> Option<&Reservation> {
         self.attention.reservation.as_ref().filter(|one| now < one.ends)
     }
 
-    /// The deadline for an officer's ruling. None from an officer's hold or referral until the examination is recorded.
+    /// Returns the deadline for an officer's ruling. There is no deadline between an officer's hold or referral and the
+    /// examination record.
     pub fn decide_by(&self) -> Option<Timestamp> {
         let targeting = &self.targeting;
         let referral = Ground::Referral(Channel::Examination);
@@ -464,7 +470,7 @@ impl Inspection {
         if (self.stage == Stage::Held && awaits_examination) || self.awaits_only_analyst() {
             return None;
         }
-        // What came in later gives officers something new to look at.
+        // New evidence or image verdicts restart the decision window.
         let read = self.image_reviews.iter().filter_map(|one| Some(one.settled?.1));
         let told = self.evidence.iter().map(|one| one.at).chain(read);
         let selected = self.targeting.selected.map(|(_, at)| at);
@@ -488,7 +494,7 @@ impl Inspection {
         Some(before.map_or(after, |before| before.min(after)))
     }
 
-    /// Whom it waits for at this time.
+    /// Returns the four-eyes ruling that awaits another officer, unless it has expired by `now`.
     pub fn awaited(&self, now: Timestamp) -> Option<&Awaited> {
         self.attention.awaited.as_ref().filter(|one| now < one.ends())
     }

@@ -3,17 +3,17 @@
 
 use crate::base::id::LaneId;
 
-/// Where a container has to go next. It gives no reason, so terminals may know it.
+/// The next step for a container. Contains no reason, so it is safe to share with terminals.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Instruction {
-    /// Bring it to this lane, or to any lane with the required sensors.
+    /// Bring the container to the given lane or, with `None`, to any lane with the required sensors.
     GoToLane(Option<LaneId>),
-    /// Keep it where it is.
+    /// Leave the container where it is.
     Wait,
-    /// Bring it back to this lane, or to any lane with the required sensors.
+    /// Rescan the container on the given lane or, with `None`, on any lane with the required sensors.
     ScanAgain(Option<LaneId>),
-    /// Bring it to the examination site.
+    /// Bring the container to the examination site.
     GoToExamination,
-    /// Customs has released it.
+    /// Customs has released the container.
     Leave,
 }

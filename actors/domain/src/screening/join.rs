@@ -1,11 +1,11 @@
-//! Decides which vehicle each of a device's records belongs to, from licence plates, or else from capture times and their order.
+//! Matches a device's records to vehicles, by licence plate or else by capture time and order.
 //!
 //! The result depends only on the records and sightings, not on when they arrived. Any record may be lost, and a device may report one
 //! vehicle twice, so a record is assigned only if no other assignment is possible.
 
 use crate::base::id::{DeviceId, Digest, InspectionNo, Timestamp};
 
-/// A container that a record or a live pass shows on a lane.
+/// An observation of a container on a lane, from a scanner record or a live pass.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Sighting<'a> {
     pub(crate) at: Timestamp,
@@ -18,27 +18,27 @@ pub(crate) struct Sighting<'a> {
 #[derive(Debug, Clone)]
 pub(crate) struct Vehicle<'a>(pub(crate) Vec<Sighting<'a>>);
 
-/// The vehicle of a record, by its position.
+/// The vehicle that a record belongs to, as an index into the vehicle list.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Owner {
     /// There is no candidate, or more than one.
     Unknown,
-    /// Every possible assignment gives it this vehicle.
+    /// All possible assignments match the record to this vehicle.
     Certain(usize),
     /// This is the only candidate, but the device has recorded more vehicles than were sighted.
     Contested(usize),
 }
 
-/// How far a device's capture times can be trusted.
+/// The timing tolerances of a device.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Tolerance {
-    /// A record is at most this far from a sighting of its vehicle.
+    /// The maximum time between a record and a sighting of its vehicle.
     pub(crate) window_ms: u64,
-    /// Records that are less than this far apart may be of one vehicle.
+    /// Records less than this far apart may be duplicates for the same vehicle.
     pub(crate) repeat_ms: u64,
 }
 
-/// A record with the positions of its first and last candidate.
+/// A record with the indices of its first and last candidate vehicles.
 #[derive(Debug, Clone, Copy)]
 struct Candidates {
     record: usize,
@@ -76,10 +76,11 @@ pub(crate) fn vehicles(mut sightings: Vec<Sighting<'_>>, window_ms: u64) -> Vec<
     vehicles
 }
 
-/// Returns the owner of a record according to the sightings that have its plate; none if the plate does not decide it.
+/// Matches a record to a vehicle by licence plate. Returns `None` unless exactly one vehicle has the plate.
 ///
-/// A plate doubles the window. Beyond that, the truck may have come back with another container, so the record has no owner. Different
-/// plates prove nothing: cameras misread them, and a tractor and its trailer have their own.
+/// A matching plate doubles the time window. Outside that window the truck may have returned with another container, so
+/// the owner is unknown. A mismatch proves nothing: cameras misread plates, and tractor and trailer have different
+/// ones.
 pub(crate) fn owner_by_plate(
     at: Timestamp,
     vehicles: &[Vehicle<'_>],

@@ -1,4 +1,5 @@
-//! The measurements that a visit is still owed from cluster version 6: its advised lane, an ordered rescan, and late evidence.
+//! Tracks a visit's outstanding scanning work (from cluster version 6): the advised lane, an ordered rescan and late
+//! evidence.
 
 use std::sync::Arc;
 
@@ -9,28 +10,30 @@ use crate::screening::inspection::Inspection;
 use crate::screening::policy::{Policy, Tier};
 use crate::sensing::evidence::Modality;
 
-/// Empty before cluster version 6.
+/// A visit's outstanding scanning work. Empty before cluster version 6.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct LaneWork {
-    /// The lane that the scheduler has advised, and when. A record from that lane ends it, and so does a call-up.
+    /// The lane that the scheduler advised, and when. Cleared by a record from that lane or by a call-up.
     pub(crate) advice: Option<(LaneId, Timestamp)>,
-    /// The entry and time of an officer's order, until the rescan is complete or officers release the container.
+    /// The log entry and time of an officer's rescan order. Cleared when the rescan completes or officers release or
+    /// seize the container.
     pub(crate) rescan: Option<(EntryNo, Timestamp)>,
     pub(crate) completion: Option<Arc<Completion>>,
-    /// A record has discarded a pending ruling, so only another ruling can release the container (P15).
+    /// Set when a new scan record invalidates a pending ruling. Only another ruling can then release the container
+    /// (P15).
     pub(crate) needs_ruling: bool,
 }
 
 canonical!(struct LaneWork { advice, rescan, completion, needs_ruling });
 
-/// The result of weighing late evidence or a rescan. The conclusion stays as it was (P2).
+/// The result of scoring late evidence or a rescan. The original conclusion is unchanged (P2).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Completion {
     /// Positions in [`Inspection::evidence`].
     pub(crate) evidence: Vec<u32>,
     /// The worst tier of the completions since the last ruling, so that further rescans cannot lower it.
     pub(crate) tier: Tier,
-    /// The number of rulings before it.
+    /// The number of rulings made before this completion.
     pub(crate) rulings: u32,
 }
 
@@ -42,7 +45,7 @@ impl Inspection {
         self.visit.lane_work.rescan.is_some()
     }
 
-    /// The sensors of an ordered rescan: those of a full scan, even if its selection needed fewer.
+    /// Returns the sensors for an ordered rescan. Always a full scan, even if the selection required fewer sensors.
     pub(crate) fn rescan_sensors(&self, policy: &Policy) -> Vec<Modality> {
         let own = self.policy_for(policy);
         let required = required_of(policy, &self.manifest).chain(required_of(&own, &self.manifest));
@@ -53,13 +56,13 @@ impl Inspection {
         sensors
     }
 
-    /// The tier of the evidence that was completed since the last ruling.
+    /// Returns the tier from late evidence or rescans completed since the last ruling.
     pub(crate) fn completed_tier(&self) -> Option<Tier> {
         let completion = self.visit.lane_work.completion.as_ref()?;
         (completion.rulings as usize == self.adjudications.len()).then_some(completion.tier)
     }
 
-    /// Whether its conclusion has nothing against it but missing evidence, or a defective image file.
+    /// Returns whether the conclusion's only reasons are missing evidence or defective image files.
     pub(crate) fn lacked_only_evidence(&self) -> bool {
         self.conclusion.as_ref().is_some_and(|conclusion| {
             let reasons = conclusion.verdict.without_outstanding().reasons;
@@ -73,7 +76,7 @@ impl Inspection {
         })
     }
 
-    /// Whether a late record could still settle its case without an officer.
+    /// Returns whether a late record could still resolve the case without an officer.
     pub(crate) fn awaits_late_evidence(&self) -> bool {
         self.is_undecided() && self.visit.lane_work.completion.is_none() && self.lacked_only_evidence()
     }

@@ -1,4 +1,5 @@
-//! The policy: everything about fusing and deciding that a port may choose, as integers, by digest.
+//! The policy: a port's settings for evidence fusion and decisions. All numbers are integers, and a policy is
+//! identified by its digest.
 
 mod check;
 mod differences;
@@ -30,21 +31,21 @@ pub use gases::GasRule;
 pub use selection::{CERTAIN_PPM, History, SelectionPolicy};
 pub use sensor_kind::{Algorithm, CUSTOM_FAMILIES_MAX, SCORE_POINTS_MAX, SENSOR_KINDS_MAX, ScorePoint, SensorKind};
 
-/// The engine's verdict, worse is greater.
+/// The engine's recommendation, ordered by increasing severity.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Tier {
-    /// Let it go.
+    /// Release the container.
     Release,
-    /// An officer looks at the evidence.
+    /// Have an officer review the evidence.
     Review,
-    /// Open it.
+    /// Open and examine the container.
     Exam,
 }
 
 canonical!(enum Tier { 1 => Release, 2 => Review, 3 => Exam });
 
 impl Tier {
-    /// The word in API and logs.
+    /// Returns the name used in the API and logs.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Release => "release",
@@ -60,99 +61,100 @@ impl fmt::Display for Tier {
     }
 }
 
-/// How much of a modality's weight counts, to allow for what it shares with the others.
+/// A scaling factor for a modality's weight, which compensates for its correlation with other modalities.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Coefficient {
     /// The modality.
     pub modality: Modality,
-    /// Thousandths of its weight that count; 1000 is all of it.
+    /// The factor in thousandths; 1000 applies the full weight.
     pub permille: i32,
 }
 
 canonical!(struct Coefficient { modality, permille });
 
-/// What must be known about a family before a tier is left behind, in milli-decibans of posterior odds.
+/// The prior and tier thresholds of a threat family, as odds in milli-decibans.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FamilyRule {
     /// The family.
     pub family: ThreatFamily,
     /// Prior odds: 10,000 log10(p / (1 - p)).
     pub prior: i32,
-    /// At or above: at least Review.
+    /// The posterior score at or above which the tier is at least Review.
     pub review: i32,
-    /// At or above: Exam.
+    /// The posterior score at or above which the tier is Exam.
     pub exam: i32,
 }
 
 canonical!(struct FamilyRule { family, prior, review, exam });
 
-/// For which containers something is required.
+/// The containers that a requirement applies to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Scope {
-    /// All of them.
+    /// All containers.
     Every,
-    /// Those not declared empty.
+    /// Containers that are not declared empty.
     Laden,
-    /// Those with goods whose commodity code starts so.
+    /// Containers with goods whose commodity code has this prefix.
     Commodity(String),
 }
 
 canonical!(enum Scope { 1 => Every, 2 => Laden, 3 => Commodity(prefix) });
 
-/// Evidence that must be there, clear enough, fresh and authentic, or the container is not released.
+/// Evidence that is required for a release. It must be present, of sufficient quality, recent and authentic.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Requirement {
-    /// What is required.
+    /// The required modality.
     pub modality: Modality,
-    /// Of which containers.
+    /// The containers that the requirement applies to.
     pub scope: Scope,
-    /// The worst ability that still counts as having looked; true accepts Degraded.
+    /// Whether a degraded measurement satisfies the requirement.
     pub degraded_is_enough: bool,
-    /// The tier if it is not there.
+    /// The minimum tier if the requirement is not met.
     pub otherwise: Tier,
 }
 
 canonical!(struct Requirement { modality, scope, degraded_is_enough, otherwise });
 
-/// A finding that by itself leads to a tier.
+/// A finding that imposes a minimum tier regardless of the scores.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FindingRule {
     /// The finding.
     pub code: FindingCode,
-    /// The least tier then.
+    /// The minimum tier.
     pub tier: Tier,
 }
 
 canonical!(struct FindingRule { code, tier });
 
-/// How old evidence may be.
+/// The maximum age of a modality's evidence.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct MaximumAge {
-    /// Of which modality.
+    /// The modality.
     pub modality: Modality,
-    /// Seconds of the port's clock between capture and conclusion.
+    /// The maximum time from capture to conclusion, in seconds of the port's clock.
     pub seconds: u32,
 }
 
 canonical!(struct MaximumAge { modality, seconds });
 
-/// When a pass may stop early: once every family is settled, one way or the other.
+/// Early stopping settings. A pass may stop once every family is settled, meaning that its score is clearly low or
+/// clearly high.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Stopping {
-    /// Never before this sample.
+    /// The earliest sample at which a pass may stop.
     pub least_samples: u32,
-    /// A family is settled when it lies at least this far below its review threshold, in milli-decibans.
+    /// A family is settled when its score is at least this far below the review threshold, in milli-decibans.
     pub release_margin: i32,
-    /// It is also settled when it lies at least this far above its exam threshold, in milli-decibans.
+    /// A family is also settled when its score is at least this far above the exam threshold, in milli-decibans.
     pub exam_margin: i32,
 }
 
 canonical!(struct Stopping { least_samples, release_margin, exam_margin });
 
-/// One point of the calibration table: what a score is worth as probability.
+/// One point of the table that maps scores to probabilities.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CalibrationPoint {
-    /// Fused score, milli-decibans.
+    /// The fused score, in milli-decibans.
     pub score: i32,
     /// Probability in millionths.
     pub ppm: u32,
@@ -160,7 +162,7 @@ pub struct CalibrationPoint {
 
 canonical!(struct CalibrationPoint { score, ppm });
 
-/// The calibration that takes a score as the odds that it stands for.
+/// Returns the table that treats scores as exact log odds.
 fn plain_odds() -> [CalibrationPoint; 13] {
     [
         (-50_000, 10),
@@ -180,80 +182,81 @@ fn plain_odds() -> [CalibrationPoint; 13] {
     .map(|(score, ppm)| CalibrationPoint { score, ppm })
 }
 
-/// Which learned model weighs the manifest for a family, in place of rules.
+/// A trained model that scores manifests for one family, instead of the built-in rules.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ManifestModel {
-    /// The family that its weight is for.
+    /// The family that the model scores.
     pub family: ThreatFamily,
-    /// The model, by the digest of its bytes. The ledger has it before the policy takes effect.
+    /// The model's digest. The model must be in the ledger before the policy takes effect.
     pub model: Digest,
 }
 
 canonical!(struct ManifestModel { family, model });
 
-/// How evidence becomes a conclusion. Immutable; known by the digest of its canonical bytes.
+/// The settings that turn evidence into a conclusion. Immutable, and identified by the digest of its canonical
+/// encoding.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Policy {
-    /// For people.
+    /// A display name.
     pub name: String,
-    /// Version of the fusion algorithm that reads it.
+    /// The version of the fusion algorithm that the policy is for.
     pub algorithm: u16,
-    /// One for each modality that counts; others count nothing.
+    /// The coefficient of each modality. Unlisted modalities have no weight.
     pub coefficients: Vec<Coefficient>,
-    /// One for each built-in family.
+    /// The prior and thresholds of each built-in family.
     pub families: Vec<FamilyRule>,
-    /// What must have been seen.
+    /// The evidence required for a release.
     pub required: Vec<Requirement>,
-    /// What leads to a tier by itself.
+    /// The findings that impose a minimum tier.
     pub findings: Vec<FindingRule>,
-    /// How old evidence may be; modalities not named may be of any age.
+    /// The age limits for evidence. Unlisted modalities have no limit.
     pub maximum_ages: Vec<MaximumAge>,
-    /// When enough is known.
+    /// The early stopping settings.
     pub stopping: Stopping,
-    /// After so many passes that broke off, the container goes to Exam without another try.
+    /// The number of aborted passes after which the container goes straight to examination.
     pub passes_max: u32,
-    /// Ascending in both columns; for people, decides nothing.
+    /// Maps scores to probabilities, ascending in both. For display only.
     pub calibration: Vec<CalibrationPoint>,
-    /// What is watched for drift; without it nothing is.
+    /// The drift monitoring settings. `None` disables monitoring.
     pub watch: Option<Watch>,
-    /// At most one for each family; families not named are weighed by rules.
+    /// The manifest models, at most one per family. Other families are scored by rules.
     pub manifest_models: Vec<ManifestModel>,
-    /// What takes two officers.
+    /// The rulings that need four-eyes approval.
     pub two_officers: Vec<TwoOfficers>,
-    /// The learned model that weighs X-ray images, by the digest of its bytes; without one, rules weigh them.
+    /// The digest of the trained model that scores X-ray images. With `None`, rules score them.
     pub image_model: Option<Digest>,
-    /// When containers are looked at again before an officer has to; without it, one look decides.
+    /// The settings for automatic rescans before a case goes to an officer. With `None`, the first scan decides.
     pub look_again: Option<LookAgain>,
-    /// Converts declared prices into the currency of a manifest model; without it, prices in other currencies are not weighed.
+    /// Converts declared prices into a manifest model's currency. With `None`, prices in other currencies are ignored.
     pub exchange_rates: Option<ExchangeRates>,
-    /// Which containers are scanned; without it, all are.
+    /// Selects the containers to scan. With `None`, all are scanned.
     pub selection: Option<SelectionPolicy>,
     /// The sensor kinds and external algorithms that the port defines.
     pub sensor_kinds: Vec<SensorKind>,
     /// The threat families that the port defines, each a [`ThreatFamily::Custom`].
     pub custom_families: Vec<FamilyRule>,
-    /// Its rows of the table of differences, in order of their kinds. The other kinds have their default.
+    /// Overrides the default responses to document differences. Sorted by kind.
     pub differences: Vec<(Difference, Response)>,
-    /// Which images an analyst has to read; without it, none.
+    /// Selects the images that an analyst must read. `None` disables image review.
     pub image_review: Option<ImageReviewPolicy>,
-    /// Its exposure limits and marker vapours. Other gases have their defaults.
+    /// Overrides for exposure limits and marker vapours. Unlisted gases use the defaults.
     pub gases: Vec<GasRule>,
 }
 
-/// The fusion algorithm of this version: see [`crate::fusion`].
+/// The fusion algorithm version that this binary implements: see [`crate::fusion`].
 pub const ALGORITHM: u16 = 1;
 
-/// No prior or threshold may lie further from even odds, in milli-decibans: far beyond any sensible value, and far from
-/// where a sum of weights would overflow.
+/// The maximum magnitude of a prior or threshold, in milli-decibans. Far above any sensible value, but low enough that
+/// sums of weights cannot overflow.
 pub const ODDS_LIMIT: u32 = 1_000_000;
 
 impl Policy {
-    /// What the ledger knows it by.
+    /// Returns the digest that identifies the policy in the ledger.
     pub fn digest(&self) -> Digest {
         Digest::of(&to_bytes(self))
     }
 
-    /// The first cluster version whose programs can read it.
+    /// Returns the minimum cluster version that supports this policy.
     pub fn since(&self) -> Version {
         if self.differences.iter().any(|(kind, _)| *kind == Difference::Reloaded) {
             return Version::V6;
@@ -275,7 +278,7 @@ impl Policy {
         }
     }
 
-    /// Thousandths of a modality's weight that count.
+    /// Returns a modality's coefficient in thousandths, or 0 if it is unlisted.
     pub fn permille(&self, modality: Modality) -> i32 {
         self.coefficients
             .iter()
@@ -283,7 +286,7 @@ impl Policy {
             .map_or(0, |c| c.permille)
     }
 
-    /// The least tier that follows from a finding, if it says so.
+    /// Returns the minimum tier for a finding, if the policy has a rule for it.
     pub fn tier_of(&self, code: FindingCode) -> Option<Tier> {
         self.findings
             .iter()
@@ -299,8 +302,8 @@ impl Policy {
             .map(|age| age.seconds)
     }
 
-    /// Probability in millionths that a score stands for: linear between the points, flat beyond them.
-    /// Without a calibration, the score is taken as odds.
+    /// Converts a score to a probability in millionths, interpolating linearly between calibration points and clamping
+    /// outside them. Without a calibration table, treats the score as exact log odds.
     pub fn probability_ppm(&self, score: i32) -> u32 {
         let odds = plain_odds();
         let points: &[CalibrationPoint] = if self.calibration.is_empty() {
@@ -323,8 +326,8 @@ impl Policy {
         }
     }
 
-    /// The same policy with what belongs to modalities and families in their order, so that it has one digest, however
-    /// somebody listed them.
+    /// Sorts the lists keyed by modality, family and the like, so that the digest does not depend on the order in which
+    /// they were written.
     #[must_use]
     pub fn in_order(mut self) -> Self {
         self.coefficients.sort_by_key(|one| one.modality);
@@ -350,9 +353,11 @@ impl Policy {
         self
     }
 
-    /// The policy a new cluster starts with: priors of the order published for sea ports, thresholds set so that one
-    /// strong source is enough for Review, and radiation, weighing and number reading required of every container. It
-    /// watches nothing: its values were not learned from any port, so there is nothing to compare with.
+    /// Returns a new cluster's initial policy.
+    ///
+    /// The priors are of the order of magnitude published for sea ports, and one strong source is enough for Review.
+    /// Radiation and OCR are required for every container, and weighing for laden ones. Drift monitoring is off,
+    /// because the policy is untrained and has no baseline.
     pub fn first() -> Self {
         let family = |family, prior, review, exam| FamilyRule {
             family,
@@ -403,7 +408,7 @@ impl Policy {
                     code: FindingCode::OcrMismatch,
                     tier: Tier::Review,
                 },
-                // No officer would let these go unseen, however rare the threat is.
+                // These findings always need an officer's review, however rare the threat is.
                 FindingRule {
                     code: FindingCode::SubstanceFound,
                     tier: Tier::Review,
@@ -412,7 +417,7 @@ impl Policy {
                     code: FindingCode::LoadInEmpty,
                     tier: Tier::Review,
                 },
-                // Somebody may be tampering with the sensor or its line.
+                // The sensor or its connection may have been tampered with.
                 FindingRule {
                     code: FindingCode::ReadingRefused,
                     tier: Tier::Review,
@@ -426,8 +431,8 @@ impl Policy {
                 .to_vec(),
             stopping: Stopping {
                 least_samples: 5,
-                // More than the distance between prior and threshold of nuclear and undeclared: nothing is released early
-                // before radiation, scale and camera have spoken for it.
+                // Exceeds the gap between prior and review threshold for the nuclear and undeclared families, so an
+                // early release needs favourable evidence from the radiation portal, weighbridge and camera.
                 release_margin: 14_000,
                 exam_margin: 6_000,
             },

@@ -3,7 +3,7 @@
 use crate::base::codec::canonical;
 use crate::base::id::{Digest, InspectionNo};
 
-/// The most records that one command erases.
+/// The maximum number of records that one command may erase.
 pub const ERASED_MAX: usize = 1000;
 /// The longest retention period, in days.
 pub const RETENTION_DAYS_MAX: u32 = 36_500;

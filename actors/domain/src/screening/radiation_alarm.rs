@@ -1,4 +1,4 @@
-//! Which cases need a radiation response. A dense object on an X-ray image alone does not.
+//! Determines which cases need a radiation response. A dense object on an X-ray image is not sufficient by itself.
 
 use std::fmt;
 
@@ -7,7 +7,7 @@ use crate::screening::fusion::Reason;
 use crate::screening::inspection::Inspection;
 use crate::sensing::evidence::{Modality, ThreatFamily};
 
-/// What the radiation portal has detected.
+/// A detection by the radiation portal.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RadiationAlarm {
     /// The identified nuclides, such as `Cs-137`.
@@ -17,7 +17,8 @@ pub struct RadiationAlarm {
 }
 
 impl Inspection {
-    /// Some if the portal detected neutrons, unexplained gamma rays, or gamma rays with a nuclear score above its threshold.
+    /// Returns an alarm if the portal detected neutrons, unexplained gamma rays, or gamma rays with a nuclear score
+    /// above its threshold.
     pub fn radiation_alarm(&self) -> Option<RadiationAlarm> {
         if self.conclusion.is_none() && self.scans.is_empty() {
             return None;
@@ -55,7 +56,8 @@ impl Inspection {
     }
 }
 
-/// The nuclides that findings name, as in `Cs137 5120 counts, K40 310 counts`: each once, and with a hyphen.
+/// Parses nuclide names from finding details such as `Cs137 5120 counts, K40 310 counts`. Returns them deduplicated and
+/// hyphenated.
 pub(crate) fn nuclides<'a>(findings: impl Iterator<Item = &'a Finding>) -> Vec<String> {
     let found = findings.filter(|one| one.code == FindingCode::NuclideFound);
     let parts = found.flat_map(|one| one.detail.split(", "));

@@ -1,4 +1,4 @@
-//! What the port reports about a container besides its declarations, and the facts that accumulate from both (P22).
+//! Reports about a container other than its declarations, and queries over all of a visit's documents (P22).
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -10,26 +10,26 @@ use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::routing::{ArrivalMode, BillNo, references_in};
 use crate::screening::inspection::Inspection;
 
-/// What a report says has happened.
+/// The kind of event that a report describes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ReportKind {
     /// A plan, order, manifest or declaration that changes no declaration.
     Document,
-    /// A document that another one has displaced, and that its sender has not revised.
+    /// A document that was replaced by a different document, rather than revised by its sender.
     Displaced,
-    /// It was discharged.
+    /// The container was discharged from a vessel.
     Discharge,
-    /// It came in by road or rail.
+    /// The container arrived by road or rail.
     GateIn,
-    /// It left by road or rail.
+    /// The container left by road or rail.
     GateOut,
-    /// It was loaded.
+    /// The container was loaded onto a vessel.
     Loading,
-    /// It was not on board.
+    /// The container was not on board.
     Shortlanded,
-    /// It moved in another port.
+    /// The container was moved in another port.
     Elsewhere,
-    /// A document that names it was refused.
+    /// A document that names the container was refused.
     Refused,
 }
 
@@ -39,7 +39,7 @@ canonical!(enum ReportKind {
 });
 
 impl ReportKind {
-    /// The word in the API.
+    /// Returns the name used in the API.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Document => "document",
@@ -54,7 +54,7 @@ impl ReportKind {
         }
     }
 
-    /// The kind of a document that was announced.
+    /// Returns the report kind for the document in an announcement.
     pub fn of(document: &PackedManifest) -> Self {
         match document.routing().arrived {
             Some(ArrivalMode::Discharge) => Self::Discharge,
@@ -63,7 +63,7 @@ impl ReportKind {
         }
     }
 
-    /// Whether it is about this port, and was not refused.
+    /// Returns whether the report concerns this port and was not refused.
     pub(crate) fn is_accepted(self) -> bool {
         !matches!(self, Self::Elsewhere | Self::Refused)
     }
@@ -74,16 +74,16 @@ impl ReportKind {
     }
 }
 
-/// One document's word on one container. It needs cluster version 5.
+/// One document's data about one container. Needs cluster version 5.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Report {
-    /// What has happened.
+    /// The reported event.
     pub kind: ReportKind,
-    /// The terminal that it was sent for.
+    /// The terminal that the report was submitted for.
     pub terminal: TerminalId,
-    /// What it says, with the time of the move among the routing's details. The log holds its parties sealed.
+    /// The reported data. The time of the move is in the routing details. Parties are sealed in the log.
     pub content: PackedManifest,
-    /// The gate or vessel of an exit, the other port, or the reason code of a refusal. It names no person.
+    /// The gate or vessel of an exit, the other port, or the reason code of a refusal. Contains no personal data.
     pub remark: String,
 }
 
@@ -99,13 +99,13 @@ impl Report {
         }
     }
 
-    /// The time of its move, if it states one.
+    /// Returns the time of the reported move, if given.
     pub fn moved_at(&self) -> Option<Timestamp> {
         self.content.routing.details.moved_at
     }
 }
 
-/// A report as its visit keeps it.
+/// A report as stored in an inspection.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RecordedReport {
     /// The report.
@@ -126,7 +126,7 @@ pub(crate) fn accepted(reports: &[RecordedReport]) -> impl Iterator<Item = &Pack
         .map(|one| &one.report.content)
 }
 
-/// Every value in a document that may be the number of a bill, whatever field it stands in.
+/// Returns every value in a document that could be a bill of lading number, in any field.
 pub(crate) fn possible_bills(document: &PackedManifest) -> impl Iterator<Item = BillNo> {
     let routing = &document.routing;
     let descriptions = document.goods.iter().map(|item| &item.description);
@@ -139,7 +139,8 @@ pub(crate) fn possible_bills(document: &PackedManifest) -> impl Iterator<Item = 
 }
 
 impl Inspection {
-    /// Its declarations, then the contents of its reports. Holds, watch lists and rules test all of them.
+    /// Returns the declarations, followed by the contents of the reports. Holds, watch lists and rules are checked
+    /// against all of them.
     pub fn documents(&self) -> impl Iterator<Item = &PackedManifest> {
         self.each_declaration().iter().chain(self.reported())
     }
@@ -152,12 +153,12 @@ impl Inspection {
         here.map(|one| &one.report.content)
     }
 
-    /// Its documents without the refused ones.
+    /// Returns all documents that were not refused.
     pub(crate) fn accepted_documents(&self) -> impl Iterator<Item = &PackedManifest> {
         self.each_declaration().iter().chain(accepted(&self.reports))
     }
 
-    /// Whether a document reports a move that is no later than the last one known.
+    /// Returns whether a known move is at least as recent as the move that `document` reports.
     pub(crate) fn has_moved_since(&self, document: &PackedManifest) -> bool {
         let mut times = self.accepted_documents().filter_map(|one| one.routing.details.moved_at);
         document
@@ -167,19 +168,20 @@ impl Inspection {
             .is_some_and(|moved_at| times.any(|known| moved_at <= known))
     }
 
-    /// The documents that only cluster version 5 can have recorded, so that earlier selections re-derive without them.
+    /// Returns the documents that can exist only from cluster version 5. Recomputing an older selection therefore never
+    /// includes them.
     pub(crate) fn detailed_documents(&self) -> impl Iterator<Item = &PackedManifest> {
         let declarations = self.each_declaration().iter().filter(|one| one.has_details());
         declarations.chain(self.reported())
     }
 
-    /// Every value in its documents that may be the number of a bill, whatever field it stands in.
+    /// Returns every value in the inspection's documents that could be a bill of lading number, in any field.
     pub fn possible_bills(&self) -> BTreeSet<BillNo> {
         let bills = self.routing().bills.into_iter().map(|bill| bill.number);
         bills.chain(self.documents().flat_map(possible_bills)).collect()
     }
 
-    /// Whether a document about it was refused, and none of that format has been accepted since.
+    /// Returns the latest refusal that has not been followed by an accepted document of the same format.
     pub(crate) fn open_refusal(&self) -> Option<&Report> {
         let format = |report: &Report| report.content.document.as_ref().map(|one| one.format.clone());
         let mut accepted = BTreeSet::new();

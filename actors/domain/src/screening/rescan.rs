@@ -31,8 +31,8 @@ pub struct SecondLook {
 
 canonical!(struct SecondLook { with, after, verdict, at, ends, entry });
 
-/// The rescan to run before the verdict on the first scan becomes a conclusion; `None` if it would be uninformative or not worth
-/// the time. Another view cannot resolve mismatched documents, a wrong number or a drifting detector.
+/// Returns the rescan to run before concluding, or `None` if it would be uninformative or not worth the time. Another
+/// view cannot resolve mismatched documents, a wrong number or a drifting detector.
 pub fn worth_another(policy: &Policy, case: &Case<'_>, verdict: &Verdict) -> Option<LookAgain> {
     let rescan = policy.look_again?;
     let scanned = case
@@ -40,7 +40,7 @@ pub fn worth_another(policy: &Policy, case: &Case<'_>, verdict: &Verdict) -> Opt
         .iter()
         .any(|evidence| evidence.modality != Modality::Manifest);
     let rescan_helps = |reason: &Reason| match reason {
-        // A rescan uses a built-in sensor, which says nothing about a custom family.
+        // A rescan uses a built-in sensor, which provides no evidence for a custom family.
         Reason::Score { family, tier, .. } => *tier == Tier::Review && family.custom().is_none(),
         Reason::Missing { modality, .. } | Reason::NotSeen { modality, .. } => *modality == rescan.makes_up_for,
         Reason::NothingAgainst => true,

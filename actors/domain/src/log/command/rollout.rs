@@ -1,4 +1,4 @@
-//! Commands about observe-only lanes, candidate policies and their checkpoints.
+//! Commands for observe-only lanes, candidate policies and rollout requirements.
 
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ use crate::screening::rollout::{Canary, Evaluation, ReferenceResult, Requirement
 /// A command about a rollout. All need at least cluster version 3.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RolloutCommand {
-    /// Stores a candidate.
+    /// Stores a candidate policy.
     Propose {
         /// The policy.
         policy: Arc<Policy>,
@@ -19,42 +19,42 @@ pub enum RolloutCommand {
     },
     /// Approves a candidate.
     Approve {
-        /// Its digest.
+        /// The candidate's digest.
         policy: Digest,
-        /// What was checked.
+        /// The approver's description of the checks made.
         reason: String,
     },
-    /// Runs a candidate.
+    /// Starts a shadow or canary run of a candidate.
     Start {
-        /// Its digest.
+        /// The candidate's digest.
         policy: Digest,
-        /// None for a shadow run.
+        /// The canary settings, or `None` for a shadow run.
         canary: Option<Canary>,
-        /// Why; may be empty.
+        /// The stated reason; may be empty.
         reason: String,
     },
-    /// Ends the run.
+    /// Stops the current run.
     Stop {
-        /// Why.
+        /// The stated reason.
         reason: String,
     },
-    /// Sets the checkpoints.
+    /// Sets the requirements for activating a policy.
     Require {
-        /// All of them.
+        /// The complete new set of requirements.
         requirements: Requirements,
-        /// Why.
+        /// The stated reason.
         reason: String,
     },
     /// Makes a lane observe-only, or enforcing.
     SetLaneMode {
         /// The lane.
         lane: LaneId,
-        /// It records and proposes, and sends no barrier orders.
+        /// If true, the lane records and recommends but sends no barrier orders.
         observe_only: bool,
-        /// Why.
+        /// The stated reason.
         reason: String,
     },
-    /// Records results of the present process: all, or none. Needs cluster version 6.
+    /// Atomically records results from the port's existing screening process. Needs cluster version 6.
     RecordResults(Vec<ReferenceResult>),
 }
 

@@ -8,33 +8,34 @@ use crate::freight::equipment::EquipmentId;
 use crate::sensing::evidence::Modality;
 use crate::sensing::scan::{Analysis, Scan, ScannerSpec};
 
-/// A command about a scanner or a scan. All need at least cluster version 5, and all are idempotent by their content.
+/// A command about a scanner or a scan. All need at least cluster version 5. Repeating an identical command has no
+/// effect.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ScanCommand {
     /// Registers a scanner, or changes it.
     Define(ScannerSpec),
-    /// Removes a scanner. Its scans stay.
+    /// Removes a scanner but retains its scans.
     Remove(DeviceId),
-    /// Opens a visit for a container that a scanner has seen, unless it has one.
+    /// Opens a visit for a scanned container, unless a visit is already open.
     OpenVisit {
         /// The scanner.
         scanner: DeviceId,
         /// The container, or a placeholder.
         equipment: EquipmentId,
     },
-    /// Records one container's part in a scan that the caller has interpreted: one that an officer assigns, or any before cluster
-    /// version 6.
+    /// Records an already interpreted scan for one container. Used for scans that an officer assigns, and for all scans
+    /// before cluster version 6.
     Record {
         /// The visit, open or ended.
         inspection: InspectionNo,
         /// Its container.
         equipment: EquipmentId,
-        /// The record.
+        /// The scan record.
         scan: Arc<Scan>,
-        /// What the interpreters make of it.
+        /// The interpreters' output.
         analysis: Analysis,
     },
-    /// Takes a scan from a visit, once it is recorded with the right one.
+    /// Detaches a scan from the wrong visit after it has been recorded for the correct visit.
     Detach {
         /// The visit, open or ended.
         inspection: InspectionNo,
@@ -47,16 +48,18 @@ pub enum ScanCommand {
     Install {
         /// The scanner.
         spec: ScannerSpec,
-        /// Its lane, which is created if it does not exist. None keeps the current one, or gives a new scanner its own.
+        /// The scanner's lane, created if missing. With `None`, an existing scanner stays on its lane and a new scanner
+        /// gets its own.
         lane: Option<LaneId>,
-        /// Its sensors. Empty keeps the current ones.
+        /// The scanner's sensors. An empty list leaves them unchanged.
         sensors: Vec<Modality>,
         /// The new [`offset_ms`](crate::scan::PassTiming::offset_ms). None keeps the current one.
         offset_ms: Option<i64>,
         /// The new [`window_ms`](crate::scan::PassTiming::window_ms). None keeps the current one.
         window_ms: Option<u64>,
     },
-    /// Puts one container's part in a record, or in a new revision of it, into the inbox of its lane. Needs cluster version 6.
+    /// Adds a new or revised scan record to its lane's inbox, for one of the record's containers. Needs cluster
+    /// version 6.
     Receive {
         /// The visit, open or ended.
         inspection: InspectionNo,
@@ -66,7 +69,7 @@ pub enum ScanCommand {
         scan: Arc<Scan>,
         /// All container numbers of the record, in order.
         numbers: Vec<EquipmentId>,
-        /// The ids of the lane's nearby records that have one of its licence plates.
+        /// The ids of nearby records on the lane that share a licence plate with this record.
         same_plate: Vec<Digest>,
     },
 }

@@ -17,22 +17,22 @@ use crate::screening::targeting::{Action, ListVersion, RuleSpec};
 /// A command about targeting. All need cluster version 3.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum TargetingCommand {
-    /// Adds a rule. Its number is that of this command.
+    /// Adds a rule. The command number becomes the rule number.
     AddRule(Arc<RuleSpec>),
-    /// Ends a rule. Its selections stay.
+    /// Retires a rule. Existing selections remain in force.
     RetireRule {
         /// The rule.
         rule: RuleNo,
-        /// Why.
+        /// The stated reason.
         reason: String,
     },
     /// Adds a watch list or replaces its version.
     ImportList(ListVersion),
-    /// Removes a watch list. Its hits stay.
+    /// Removes a watch list. Existing hits remain in force.
     RemoveList {
         /// The list.
         name: ListName,
-        /// Why.
+        /// The stated reason.
         reason: String,
     },
     /// Puts a container on hold, announced or not.
@@ -46,18 +46,18 @@ pub enum TargetingCommand {
     Refer {
         /// The inspection.
         inspection: InspectionNo,
-        /// The control.
+        /// The required control.
         channel: Channel,
-        /// Why.
+        /// The stated reason.
         reason: String,
     },
-    /// Requests an action that takes two officers, or approves another officer's request for it.
+    /// Requests an action that needs four-eyes approval, or approves another officer's request for it.
     Approve {
         /// The action.
         action: Action,
-        /// Why.
+        /// The stated reason.
         reason: String,
-        /// The inspection, if it is closed.
+        /// A summary of the inspection, if it is closed.
         closed: Option<Summary>,
     },
     /// Records an examination, or corrects the last record.
@@ -66,9 +66,9 @@ pub enum TargetingCommand {
         inspection: InspectionNo,
         /// The result.
         examination: Examination,
-        /// Why the last record is corrected; none for a new examination.
+        /// The reason for correcting the last record, or `None` for a new examination.
         correction: Option<String>,
-        /// The inspection, if it is closed.
+        /// A summary of the inspection, if it is closed.
         closed: Option<Summary>,
     },
     /// Attaches a photo to the examination.
@@ -77,30 +77,30 @@ pub enum TargetingCommand {
         inspection: InspectionNo,
         /// The commitment to the photo.
         photo: Digest,
-        /// The inspection, if it is closed.
+        /// A summary of the inspection, if it is closed.
         closed: Option<Summary>,
     },
     /// Erases records of the personal data store on every node.
     Erase {
         /// The records.
         records: Vec<Record>,
-        /// Why.
+        /// The stated reason.
         reason: String,
     },
-    /// Protects the personal data of an inspection from erasure, or ends that.
+    /// Places or lifts a legal hold, which protects an inspection's personal data from erasure.
     SetLegalHold {
         /// The inspection, open or closed.
         inspection: InspectionNo,
-        /// Whether it is protected.
+        /// Whether the legal hold applies.
         held: bool,
-        /// Why.
+        /// The stated reason.
         reason: String,
     },
     /// Sets the retention periods of personal data.
     SetPrivacyRetention {
         /// The periods.
         retention: PrivacyRetention,
-        /// Why.
+        /// The stated reason.
         reason: String,
     },
     /// Adds a note to an open inspection.
@@ -109,10 +109,10 @@ pub enum TargetingCommand {
         inspection: InspectionNo,
         /// The commitment to the text.
         text: Option<Digest>,
-        /// The place that it is about.
+        /// The image location that the note refers to.
         mark: Option<ImageMark>,
     },
-    /// Retracts a note of the caller.
+    /// Retracts one of the caller's own notes.
     RetractNote {
         /// The inspection.
         inspection: InspectionNo,
@@ -128,13 +128,13 @@ pub enum TargetingCommand {
     },
     /// Sets the instruction that officers see with a radiation alarm.
     SetSafetyInstruction(String),
-    /// Changes a share or a partner.
+    /// Changes a shared watch list or a sharing partner.
     Sharing(crate::screening::sharing::Change),
     /// Rejects a request for four-eyes approval. Needs cluster version 5.
     Reject {
         /// The request.
         request: RequestKey,
-        /// Why.
+        /// The stated reason.
         reason: String,
     },
 }
@@ -161,7 +161,8 @@ canonical!(enum TargetingCommand {
 });
 
 impl TargetingCommand {
-    /// Writes it without what differs between two attempts at one request: salted commitments, and what the node looked up.
+    /// Encodes the command without the fields that can differ between retries: salted commitments and values that the
+    /// node looked up.
     pub(crate) fn put_comparable(&self, out: &mut Vec<u8>) {
         let (mut same, blank) = (self.clone(), Digest([0; 32]));
         match &mut same {
@@ -192,13 +193,14 @@ impl TargetingCommand {
     }
 }
 
-/// What the ledger needs to know of an inspection to change its outcome. The ledger has no closed inspections, so the node
-/// that takes the request rebuilds the inspection from the log and sends this along.
+/// The inspection state that the ledger needs in order to change an outcome. The ledger does not store closed
+/// inspections, so the node that receives the request rebuilds the inspection from the log and attaches this summary to
+/// the command.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Summary {
     /// The container.
     pub equipment: EquipmentId,
-    /// The rules whose results count it.
+    /// The rules whose statistics include this inspection.
     pub rules: Vec<RuleNo>,
     /// Its watch-list hits that are not dismissed.
     pub hits: Vec<Digest>,
@@ -208,16 +210,16 @@ pub struct Summary {
     pub records: u32,
     /// The number of photos.
     pub photos: u32,
-    /// It is seized.
+    /// Whether the container is seized.
     pub seized: bool,
-    /// Its announcement was withdrawn.
+    /// Whether the announcement was withdrawn.
     pub withdrawn: bool,
 }
 
 canonical!(struct Summary { equipment, rules, hits, found, records, photos, seized, withdrawn });
 
 impl Summary {
-    /// The summary of an inspection.
+    /// Summarises an inspection.
     pub fn of(case: &Inspection) -> Self {
         let (targeting, disposition) = (&case.targeting, Disposition::of(case));
         let count = |len: usize| u32::try_from(len).unwrap_or(u32::MAX);

@@ -21,7 +21,7 @@ pub struct UserCommand {
 canonical!(struct UserCommand { name, change, roles, session });
 
 impl UserCommand {
-    /// A change without roles or a session.
+    /// Creates a command that grants no roles and starts no session.
     pub fn new(name: Name, change: UserChange) -> Self {
         Self {
             name,

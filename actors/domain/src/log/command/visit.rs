@@ -16,41 +16,41 @@ pub enum VisitCommand {
     RecordArrival {
         /// The container.
         equipment: EquipmentId,
-        /// Where.
+        /// The place of arrival.
         terminal: TerminalId,
-        /// How.
+        /// The mode of arrival.
         mode: ArrivalMode,
     },
-    /// An exit, with who collected the container.
+    /// Records a gate exit and the container's collector.
     RecordExit {
         /// The container.
         equipment: EquipmentId,
         /// The gate; may be empty.
         gate: String,
-        /// Who took it.
+        /// The haulier, driver and vehicle.
         collector: Collector,
     },
     /// Lets a container move to another terminal or a scanner site without a release.
     PermitMove {
         /// The inspection.
         inspection: InspectionNo,
-        /// Where to.
+        /// The destination.
         destination: TerminalId,
-        /// The transit time that is allowed, in milliseconds.
+        /// The allowed transit time, in milliseconds.
         within_ms: u64,
-        /// It also covers the way back.
+        /// Whether the permit also covers the return trip.
         returns: bool,
-        /// Why.
+        /// The stated reason.
         reason: String,
     },
     /// Cancels a permit that has not been used.
     CancelPermit {
         /// The inspection.
         inspection: InspectionNo,
-        /// Why.
+        /// The stated reason.
         reason: String,
     },
-    /// Places a stop.
+    /// Places a stop: another agency's hold, or a hold on a bill of lading.
     PlaceStop {
         /// Its target and agency.
         key: StopKey,
@@ -61,24 +61,25 @@ pub enum VisitCommand {
     LiftStop {
         /// Its target and agency.
         key: StopKey,
-        /// Why.
+        /// The stated reason.
         reason: String,
     },
-    /// Ends a visit whose departure will not be reported. It releases nothing.
+    /// Closes a visit whose departure will not be reported. Does not release the container.
     Close {
         /// The inspection.
         inspection: InspectionNo,
-        /// Why.
+        /// The stated reason.
         reason: String,
     },
-    /// Orders an NQR check, or reports the result for one package. An order and an alarm also refer for an examination.
+    /// Orders an NQR check, or reports the result for one package. An order or an alarm also refers the container for
+    /// examination.
     ReportNqr {
         /// The inspection.
         inspection: InspectionNo,
         /// The order or the result.
         status: NqrStatus,
     },
-    /// Moves or cancels a vessel call. It needs cluster version 5, as do the following.
+    /// Moves or cancels a vessel call. This and all later variants need cluster version 5.
     ChangeCall(CallChange),
     /// Issues or cancels a standing permit.
     SetStandingPermit {
@@ -86,26 +87,27 @@ pub enum VisitCommand {
         from: TerminalId,
         /// The destination.
         to: TerminalId,
-        /// The transit time that is allowed, in milliseconds; none to cancel it.
+        /// The allowed transit time in milliseconds, or `None` to cancel the permit.
         within_ms: Option<u64>,
-        /// Why.
+        /// The stated reason.
         reason: String,
     },
     /// Requests that a wrong find or watch list be withdrawn, or approves a colleague's request.
     WithdrawCause {
-        /// Which.
+        /// The find or watch list to withdraw.
         cause: Cause,
-        /// Why.
+        /// The stated reason.
         reason: String,
     },
     /// A gateway has sent a terminal the statuses of its containers.
     ConfirmDelivery {
         /// The terminal.
         terminal: TerminalId,
-        /// They reflect this many entries of the log; none to retire the gateway.
+        /// The number of log entries that the statuses reflect, or `None` to retire the gateway.
         log_size: Option<u64>,
     },
-    /// Records an officer's measurement of the air. Carbon dioxide that suggests people also refers for an examination.
+    /// Records an officer's air measurement. A carbon dioxide level that suggests people inside also refers the
+    /// container for examination.
     RecordAir {
         /// The inspection.
         inspection: InspectionNo,
@@ -119,11 +121,11 @@ pub enum VisitCommand {
 pub struct CallChange {
     /// The vessel and voyage.
     pub call: VesselCall,
-    /// Where it was expected.
+    /// The terminal at which the vessel was expected.
     pub terminal: TerminalId,
-    /// Where it calls instead; none if it omits the port.
+    /// The new terminal, or `None` if the vessel skips the port.
     pub to: Option<TerminalId>,
-    /// Why.
+    /// The stated reason.
     pub reason: String,
 }
 
@@ -138,7 +140,8 @@ canonical!(enum VisitCommand {
 });
 
 impl VisitCommand {
-    /// Writes it without what differs between two attempts at one request: salted commitments, and what the node looked up.
+    /// Encodes the command without the fields that can differ between retries: salted commitments and values that the
+    /// node looked up.
     pub(crate) fn put_comparable(&self, out: &mut Vec<u8>) {
         let mut same = self.clone();
         match &mut same {

@@ -7,27 +7,27 @@ use crate::base::id::{Digest, EntryNo};
 /// A command about one webhook. All need cluster version 3.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum WebhookCommand {
-    /// Adds it.
+    /// Adds the webhook.
     Add {
-        /// Where it delivers, and what.
+        /// The destination and the events to deliver.
         target: Target,
-        /// The commitment to the record that has its secret.
+        /// The commitment to the record that stores the signing secret.
         secret: Digest,
-        /// Its first entry; by default the one after this command's.
+        /// The first entry to deliver. Defaults to the entry after this command's.
         from: Option<EntryNo>,
     },
-    /// Removes it.
+    /// Removes the webhook.
     Remove,
-    /// Moves its cursor back, and ends a suspension.
+    /// Rewinds the delivery cursor and ends any suspension.
     Replay {
-        /// By default its cursor.
+        /// The entry to resume from. Defaults to the current cursor.
         from: Option<EntryNo>,
     },
-    /// Replaces its secret.
+    /// Replaces the signing secret.
     RotateSecret {
         /// The commitment to the new secret.
         secret: Digest,
-        /// For how long the replaced one also signs.
+        /// How long deliveries are also signed with the old secret, in milliseconds.
         overlap_ms: u64,
     },
 }

@@ -7,7 +7,7 @@ use crate::screening::policy::Tier;
 use crate::screening::visit::Closure;
 
 impl Event {
-    /// Whether it tells a terminal in any way that a container may go through a gate.
+    /// Returns whether the event gives a terminal any kind of permission to let a container through a gate.
     pub fn permits_exit(&self) -> bool {
         self.clearance() == Some(true)
             || matches!(
@@ -24,8 +24,8 @@ impl Event {
             )
     }
 
-    /// Whether the event's container may leave from now on; none if the event does not change that. A seized container is never
-    /// cleared, and a clearance ends with the visit.
+    /// Returns whether the container may leave after this event, or `None` if its clearance is unchanged. A seized
+    /// container is never cleared, and a clearance ends with the visit.
     pub fn clearance(&self) -> Option<bool> {
         match self {
             Self::Concluded { verdict, .. } => Some(verdict.tier == Tier::Release),
@@ -39,7 +39,7 @@ impl Event {
                 found_before: Some(false),
                 ..
             } if !examination.finds.is_empty() => Some(false),
-            // The new terminal has not been told.
+            // After a terminal change, repeat the clearance for the new terminal.
             Self::Moved {
                 amendment, released, ..
             } => amendment.terminal.as_ref().map(|_| *released),

@@ -1,4 +1,4 @@
-//! What events of several kinds have in common.
+//! Accessors for data that several kinds of event contain.
 
 use std::sync::Arc;
 
@@ -14,10 +14,10 @@ use crate::sensing::evidence::Evidence;
 const CONFIGURATION: [u8; 14] = [1, 5, 10, 13, 14, 15, 81, 82, 90, 96, 153, 163, 165, 201];
 
 impl Event {
-    /// The tags of the events that say something about readings: see [`mentioned`](crate::replica_placement::mentioned).
+    /// The tags of the events that affect raw readings: see [`mentioned`](crate::replica_placement::mentioned).
     pub(crate) const MENTION_READINGS: [u8; 8] = [26, 29, 31, 33, 61, 145, 155, 215];
 
-    /// The inspection that it closes, if any.
+    /// Returns the inspection that this event closes, if any.
     pub fn closes(&self) -> Option<InspectionNo> {
         match self {
             Self::Departed { inspection, .. }
@@ -27,7 +27,7 @@ impl Event {
         }
     }
 
-    /// The policy that it holds in full.
+    /// Returns the full policy embedded in this event, if any.
     pub fn policy(&self) -> Option<&Arc<Policy>> {
         match self {
             Self::Founded { policy, .. }
@@ -38,7 +38,7 @@ impl Event {
         }
     }
 
-    /// The evidence that it holds.
+    /// Returns the evidence in this event.
     pub fn evidence(&self) -> &[Evidence] {
         match self {
             Self::Profiled { evidence, .. } => std::slice::from_ref(evidence),
@@ -50,7 +50,7 @@ impl Event {
         }
     }
 
-    /// The raw readings that it records.
+    /// Returns the digests of the raw readings that this event records.
     pub fn readings(&self) -> Vec<Digest> {
         let originals = match self {
             Self::EvidenceRecorded { .. } | Self::EvidenceAfterConclusion { .. } => None,
@@ -64,10 +64,11 @@ impl Event {
             .collect()
     }
 
-    /// Whether a leaf sets a version, a policy, a lane, a scanner, a targeting rule, the freeze or the key of the draw. The event is not decoded.
+    /// Returns whether an encoded leaf configures a cluster version, policy, lane, scanner, targeting rule, release
+    /// freeze or random draw key. Does not decode the event.
     ///
     /// # Errors
-    /// When the bytes do not begin like a leaf.
+    /// Fails if the bytes do not start with a valid leaf header.
     pub fn is_configuration(leaf: &[u8]) -> Result<bool, CodecError> {
         let from = &mut Reader::new(leaf);
         u8::skip(from)?;

@@ -8,19 +8,19 @@ use crate::base::version::{Version, unreadable};
 
 /// The version byte that leaves start with.
 pub const LEAF_VERSION: u8 = 1;
-/// The longest leaf that may be written: the limit of C2SP entry bundles.
+/// The maximum leaf size in bytes, imposed by C2SP entry bundles.
 pub const LEAF_MAX: usize = 65_535;
 
 /// One leaf of the decision log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Leaf {
-    /// The command that made it.
+    /// The command that produced this leaf.
     pub number: CommandNo,
-    /// When, on the port's clock, never earlier than the leaf before.
+    /// The time on the port's clock. Never earlier than the previous leaf's.
     pub at: Timestamp,
-    /// Who.
+    /// The issuer of the command.
     pub actor: Actor,
-    /// What.
+    /// The event.
     pub event: Event,
 }
 
@@ -50,7 +50,7 @@ impl Canonical for Leaf {
             event: Canonical::take(from)?,
         };
         match leaf.event {
-            // What follows in the log came about by rules that this program does not have.
+            // Later entries were produced under rules that this binary does not implement.
             Event::VersionActivated { version } if version > Version::NEWEST.number() => Err(unreadable(format!(
                 "{version} is newer than this program, which knows versions up to {}; install the newest portcullis",
                 Version::NEWEST.number()
@@ -61,7 +61,7 @@ impl Canonical for Leaf {
 }
 
 impl Leaf {
-    /// The bytes that are hashed and kept.
+    /// Returns the canonical encoding, which is hashed and stored.
     pub fn bytes(&self) -> Vec<u8> {
         to_bytes(self)
     }

@@ -22,7 +22,7 @@ use crate::sensing::scan::Scan;
 
 /// The type of a field that the event table lists under `personal`.
 pub(super) trait PersonalRecords {
-    /// `inspection` is the one that the event is about, if any.
+    /// Appends this field's records. `inspection` is the event's inspection, if any.
     fn add_records(&self, inspection: Option<InspectionNo>, records: &mut Vec<Record>);
 }
 
@@ -140,7 +140,7 @@ impl PersonalRecords for sharing::Change {
     }
 }
 
-/// A document lists its own inspections, and has its records under each of them.
+/// A document ignores the event's inspection: its records are stored under each inspection that it lists.
 impl PersonalRecords for StoredDocument {
     fn add_records(&self, _: Option<InspectionNo>, records: &mut Vec<Record>) {
         let inspections = self.inspections.iter().map(|(no, _)| Some(*no));

@@ -10,7 +10,7 @@ use crate::screening::rollout::Comparison;
 use crate::screening::visit::{StopKey, StopTarget};
 use crate::sensing::lane::LaneSpec;
 
-/// What an event is about, for indexes and filters.
+/// The entities that an event refers to, used by indexes and filters.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Subjects {
     /// Inspections.

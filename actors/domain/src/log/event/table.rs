@@ -31,7 +31,7 @@ macro_rules! events {
 
         #[allow(unused_variables, reason = "every arm binds all fields of its variant")]
         impl Event {
-            /// The event's name, as in API and logs.
+            /// Returns the event's name as used in the API and logs.
             pub fn kind(&self) -> &'static str {
                 match self {
                     $($(Self::$variant $({ $($field),* })? $(($inner))? => $name,)+)+
@@ -49,8 +49,8 @@ macro_rules! events {
                 subjects
             }
 
-            /// The records that this event commits to. A record can appear in several events. Before cluster version 3, parties
-            /// have commitments and no records.
+            /// Returns the personal data records that this event commits to. A record can appear in several events.
+            /// Before cluster version 3, parties have commitments but no records.
             pub fn personal_records(&self) -> Vec<Record> {
                 let mut records = Vec::new();
                 match self {

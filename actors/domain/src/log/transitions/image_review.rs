@@ -5,7 +5,7 @@ use crate::log::event::Event;
 use crate::screening::image_review::{ImageReview, ImageVerdict};
 use crate::screening::inspection::{Inspection, Stage};
 
-/// Whether an event gives officers nothing new to weigh, so that a pending ruling stays.
+/// Returns whether `event` adds nothing for officers to consider, so that a pending ruling remains valid.
 pub(super) fn is_routine(event: &Event) -> bool {
     match event {
         Event::ImageReviewOpened { .. } | Event::ImageRead { .. } => true,
@@ -15,7 +15,7 @@ pub(super) fn is_routine(event: &Event) -> bool {
 }
 
 impl Inspection {
-    /// Other events change nothing.
+    /// Applies an image review event. Ignores other events.
     pub(super) fn follow_image_review(&mut self, spot: Spot, event: Event) {
         match event {
             Event::ImageReviewOpened { task, revokes, .. } => {

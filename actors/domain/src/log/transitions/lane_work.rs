@@ -1,4 +1,4 @@
-//! The effect of advice, ordered rescans and late evidence on an inspection.
+//! The effect of lane advice, ordered rescans and late evidence on an inspection.
 
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ use crate::screening::lane_work::Completion;
 use crate::screening::policy::Tier;
 
 impl Inspection {
-    /// Other events change nothing.
+    /// Applies a lane advice, rescan or late evidence event. Ignores other events.
     pub(super) fn follow_lane_work(&mut self, spot: Spot, event: Event) {
         match event {
             Event::LaneAdvised { lane, .. } => self.visit.lane_work.advice = lane.map(|lane| (lane, spot.at)),
@@ -36,13 +36,16 @@ impl Inspection {
         }
     }
 
-    /// Keeps a rescan or a late record from deciding a case that officers had begun to decide. Neither exists before cluster version 6.
+    /// Called when `event` discards a pending ruling. Prevents a rescan or late record from automatically deciding a
+    /// case that officers had started to rule on. Ordered rescans and late records do not exist before cluster
+    /// version 6.
     pub(super) fn note_discarded_ruling(&mut self, by: &Event) {
         let is_record = matches!(by, Event::ScanRecorded { scan, .. } if scan.is_lane_record());
         self.visit.lane_work.needs_ruling |= self.awaits_rescan() || (is_record && self.awaits_late_evidence());
     }
 
-    /// The verdict "unreadable" on a defective file needs no officer once a good image has taken its place.
+    /// Overrules "unreadable" verdicts on defective files that a good image has since replaced, so that they need no
+    /// officer.
     pub(super) fn overrule_replaced_files(&mut self) {
         for at in 0..self.image_reviews.len() {
             let review = &self.image_reviews[at];
@@ -52,7 +55,8 @@ impl Inspection {
         }
     }
 
-    /// Ends the wait for late evidence or a rescan. An image of the rescan that analysts have to read replaces the unreadable ones.
+    /// Ends the wait for late evidence or a rescan. If a rescan image has its own review, earlier "unreadable" verdicts
+    /// are overruled.
     pub(crate) fn complete_evidence(&mut self, evidence: Vec<u32>, tier: Tier) {
         self.visit.lane_work.completion = Some(Arc::new(Completion {
             evidence,

@@ -1,4 +1,4 @@
-//! The effect of reports and of withdrawn causes on an inspection.
+//! The effect of reports, and of withdrawn finds, scans and watch lists, on an inspection.
 
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ use crate::screening::selection::Controls;
 use crate::screening::visit::Cause;
 
 impl Inspection {
-    /// Other events change nothing.
+    /// Applies `Reported` and `CauseRemoved`. Ignores other events.
     pub(super) fn follow_reports(&mut self, spot: Spot, by: &Actor, event: Event) {
         match (event, by) {
             (

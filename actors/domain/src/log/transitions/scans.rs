@@ -14,11 +14,13 @@ use crate::screening::scans::{RecordedScan, ScanResult};
 use crate::screening::selection::{Channel, Ground};
 use crate::sensing::scan::{Analysis, Scan};
 
-/// A rescan may be dated this long before its order. A larger margin would let late records of the first pass count as the rescan.
+/// Clock skew allowance: a rescan's timestamp may precede its order by this much. A larger margin would let late
+/// records of the first pass count as the rescan.
 const RESCAN_CLOCK_MARGIN_MS: u64 = 30_000;
 
 impl Inspection {
-    /// Whether an event only revises a scan's record, so that a pending ruling stays.
+    /// Returns whether `event` revises a scan without changing its analysis or suspicion, so that a pending ruling
+    /// remains valid.
     pub(super) fn is_routine_revision(&self, event: &Event) -> bool {
         let Event::ScanRecorded {
             scan, analysis, result, ..
@@ -39,7 +41,7 @@ impl Inspection {
         self.scan_evidence(known).into_iter().eq(&analysis.evidence)
     }
 
-    /// Other events change nothing.
+    /// Applies `ScanRecorded` and `ScanDetached`. Ignores other events.
     pub(super) fn follow_scans(&mut self, spot: Spot, event: Event) {
         match event {
             Event::ScanRecorded {
@@ -68,7 +70,8 @@ impl Inspection {
                 self.record(spot, pass, analysis.evidence);
             }
         }
-        // The latest selection is no earlier than the referral, so a scan that arrives late may be doubted in vain. That raises an alarm.
+        // The latest selection's time is used as an upper bound for the referral's. A late scan may therefore be
+        // wrongly treated as predating the referral, which raises an alarm.
         let referred = self
             .targeting
             .selected
@@ -125,10 +128,12 @@ impl Inspection {
         self.stage = stage.unwrap_or(self.stage);
     }
 
-    /// The first document about a container that a scan found makes it an announced one. Returns whether it has to be profiled.
+    /// Applies the first declaration for a visit that a scan opened, which marks the container as announced. Returns
+    /// whether it must be profiled.
     pub(super) fn adopt(&mut self, by: &Actor, declaration: &PackedManifest) -> bool {
         let changeable = self.is_waiting() || self.is_on_documents();
-        // One that officers have dealt with is not selected any more, so it waits for its goods here.
+        // A case that officers have already handled is not selected again, so it stays unannounced until its goods are
+        // declared.
         if changeable || declaration.empty || crate::freight::declarations::declares_goods(declaration) {
             self.findings.retain(|one| one.code != FindingCode::Unannounced);
         }

@@ -11,7 +11,7 @@ use crate::screening::selection::{Controls, Ground, Hold};
 use crate::screening::targeting::Action;
 
 impl Inspection {
-    /// Other events change nothing.
+    /// Applies a targeting or examination event. Ignores other events.
     pub(super) fn follow_targeting(&mut self, spot: Spot, by: &Actor, event: Event) {
         let was_referred = self.is_referred_for_scan();
         let targeting = &mut self.targeting;

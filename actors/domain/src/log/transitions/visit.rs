@@ -9,7 +9,7 @@ use crate::screening::air::RecordedCheck;
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::visit::{Arrival, NqrStatus, Permit, RelatedFind};
 
-/// Whether an event changes nothing that a ruling rests on, so that a pending one stays.
+/// Returns whether `event` changes no fact that a ruling depends on, so that a pending ruling remains valid.
 pub(super) fn is_routine(event: &Event) -> bool {
     match event {
         Event::Moved { routing, .. } => routing
@@ -28,7 +28,7 @@ pub(super) fn is_routine(event: &Event) -> bool {
 }
 
 impl Inspection {
-    /// Other events change nothing.
+    /// Applies a movement or agency hold event. Ignores other events.
     pub(super) fn follow_visit(&mut self, spot: Spot, by: &Actor, event: Event) {
         let cleared = matches!(self.stage, Stage::Released | Stage::Observed);
         match (event, by) {
@@ -75,7 +75,7 @@ impl Inspection {
             (Event::PermitCancelled { .. }, _) => self.visit.permit = None,
             (Event::MoveStarted { .. }, _) => {
                 let permit = self.visit.permit.as_mut().map(Arc::make_mut);
-                // The lanes of the terminal that it has left must not call it up.
+                // Postpone the ready time so that lanes at the origin terminal do not call the container up.
                 let ready_at = permit.and_then(|permit| {
                     permit.left_at = Some(spot.at);
                     permit.due_at()
@@ -133,12 +133,13 @@ impl Inspection {
         }
     }
 
-    /// The officer who issued it did not know of the new reason to keep the container.
+    /// Cancels an unused permit to move, because it was issued before the new reason to hold the container was known.
     pub(super) fn cancel_unused_permit(&mut self) {
         self.visit.permit.take_if(|permit| permit.left_at.is_none());
     }
 
-    /// An arrival uses the permit up, or turns it into one for the way back. One that precedes the move leaves it as it is.
+    /// Consumes the permit on arrival, or converts it into a permit for the return trip. An arrival before the move
+    /// starts leaves the permit unchanged.
     fn end_transit(&mut self, spot: Spot, at_destination: bool) {
         let used = self.visit.permit.take_if(|one| at_destination || one.left_at.is_some());
         if used.is_some() && at_destination {

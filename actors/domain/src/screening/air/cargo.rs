@@ -1,4 +1,4 @@
-//! Whether the declared goods explain the carbon dioxide in a container.
+//! Checks whether the declared goods explain the carbon dioxide in a container.
 
 use crate::freight::manifest::{GoodsItem, Manifest};
 use crate::sensing::evidence::Score;
@@ -6,31 +6,32 @@ use crate::sensing::gas::{GasReading, PPM};
 
 /// Carbon dioxide in outdoor air.
 const AMBIENT: i64 = 450 * PPM;
-/// The excess that suggests people. A person at rest, exhaling 15 l an hour, adds it to a tight 33 m³ container in 3.3 hours.
+/// The excess that suggests people inside. One person at rest, exhaling 15 l per hour, reaches it in 3.3 hours in an
+/// airtight 33 m³ container.
 const PEOPLE_FROM: Score = Score(1_500 * PPM);
 
 /// Harmonised System prefixes of goods that respire, ferment, oxidise or are packed in carbon dioxide: animals, plants and
 /// fresh food, cocoa, yeast, drinks, feed, tobacco, coal and peat, manure, natural rubber, raw hides, wood, waste paper, raw fibres.
 const EMITTING_CODES: &str = "01 02 03 04 05 06 07 08 09 10 11 12 14 1801 1802 2102 2201 2202 2203 2204 2206 23 2401 \
     2701 2702 2703 2704 281121 3101 4001 4101 4102 4103 44 4501 46 4707 5101 5201 53";
-/// The same in words, for an item without a commodity code.
+/// Description keywords for the same goods, used for items without a commodity code.
 const EMITTING_WORDS: &str = "fresh fruit vegetable produce banana plantain apple pear grape citrus orange lemon lime mandarin \
     mango avocado pineapple melon kiwi berries blueberries cherries potato tomato onion garlic ginger carrot flower seed grain wheat \
     maize corn rice barley malt bean soybean lentil pea peanut cashew almond coffee cocoa tobacco hay alfalfa fishmeal cheese meat \
     yeast beer wine timber lumber log wood plywood firewood charcoal coal peat livestock";
-/// A few cartons of such goods explain nothing.
+/// The minimum mass of emitting goods, in grams. A few cartons cannot explain a raised level.
 const EMITTING_MIN_G: u64 = 200_000;
 /// UN numbers of carbon dioxide: compressed, dry ice and liquid.
 const EMITTING_UN: [u16; 3] = [1013, 1845, 2187];
 
-/// What carbon dioxide says about people in a container.
+/// A carbon dioxide reading, interpreted as evidence of people in the container.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CarbonDioxide {
-    /// It was not measured, or the instrument's range cannot tell.
+    /// Not measured, or inconclusive given the instrument's range.
     Unknown,
-    /// It is raised, and the declared goods emit it. That speaks neither for nor against people.
+    /// The level is raised, but the declared goods emit carbon dioxide. Evidence neither for nor against people.
     Explained,
-    /// The ppm above outdoor air that nothing declared explains.
+    /// The unexplained excess over outdoor air, in ppm.
     Excess(Score),
 }
 
@@ -59,7 +60,7 @@ impl CarbonDioxide {
         }
     }
 
-    /// Whether somebody has to look for people.
+    /// Returns whether the container must be searched for people.
     pub fn suggests_people(self) -> bool {
         self.excess() >= Some(PEOPLE_FROM)
     }

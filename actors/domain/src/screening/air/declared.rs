@@ -24,7 +24,7 @@ const GAS_EMITTING: [&[u16]; 6] = [
     &[1040, 1051, 1062, 1580, 1581, 1605, 2191, 2199],
     // Dry ice and refrigerated argon, nitrogen and carbon dioxide displace oxygen.
     &[1845, 1951, 1977, 2187],
-    // Charcoal, fish meal and seed cake consume it.
+    // Charcoal, fish meal and seed cake consume oxygen.
     &[1361, 1374, 1386, 2216, 2217],
 ];
 
@@ -43,7 +43,7 @@ const FUMIGANTS: [&str; 9] = [
 /// Names that are common in ordinary goods descriptions. They count only in a text that mentions a treatment.
 const AMBIGUOUS_NAMES: [&str; 4] = ["edb", "edc", "eto", "formaldehyde"];
 const TREATMENT_STEMS: [&str; 6] = ["treat", "steril", "disinfe", "residu", "behandel", "applied"];
-/// Beginnings of words that declare a fumigation, or name a fumigant in another language or by a trade name.
+/// Word prefixes that indicate fumigation, including foreign and trade names of fumigants.
 const FUMIGATION_STEMS: [&str; 25] = [
     "fumig",
     "fümig",
@@ -78,7 +78,8 @@ const FUMIGATION_PHRASES: [&str; 4] = [
     "bromure_de_méthyle",
 ];
 const NEGATIONS: &str = "no non not without nicht keine ohne niet sans sin sem não без";
-/// "Fumigation" in Chinese, Japanese and Korean, where it is part of a longer run of letters, and so are its negations.
+/// "Fumigation" in Chinese, Japanese and Korean. These terms and their negations are not space-delimited, so they are
+/// matched as substrings.
 const CJK_TERMS: [&str; 5] = ["熏蒸", "燻蒸", "薰蒸", "くん蒸", "훈증"];
 const CJK_NEGATIONS_BEFORE: [&str; 7] = ["免", "未", "非", "无需", "無需", "未经", "미"];
 const CJK_NEGATIONS_AFTER: [&str; 3] = ["不要", "なし", "無し"];
@@ -136,7 +137,8 @@ fn mentions_fumigation(clause: &str, names: &[&str]) -> bool {
     })
 }
 
-/// Returns the words after `name`, if the text begins with it. Its parts may be written as one word.
+/// Returns the words after `name` if `text` starts with it. The underscore-separated parts of `name` may be run
+/// together in `text`.
 fn strip_name<'a>(text: &'a [&'a str], name: &str) -> Option<&'a [&'a str]> {
     let (mut word, mut rest) = ("", text);
     for part in name.split('_') {
@@ -148,10 +150,10 @@ fn strip_name<'a>(text: &'a [&'a str], name: &str) -> Option<&'a [&'a str]> {
     word.is_empty().then_some(rest)
 }
 
-/// Adds the gas hazards in a document's remarks, and the `further` ones, to its references, as in `UN3359`.
+/// Adds the gas hazards from a document's remarks, plus `additional`, to its references in the form `UN3359`.
 ///
-/// Remarks travel as parties, which the ledger holds only sealed. Call this before sealing, so that the warning depends neither on
-/// the personal data store nor on an erasure.
+/// Remarks are stored as parties, which the ledger holds only in sealed form. Call this before sealing, so that the
+/// warning is independent of the personal data store and survives erasure.
 pub fn keep_gas_remarks(document: &mut PackedManifest, further: impl IntoIterator<Item = u16>) {
     let mut numbers = BTreeSet::from_iter(further);
     for party in &document.parties {
@@ -192,7 +194,7 @@ impl Inspection {
         self.declared_gas_hazards().any(|number| number == FUMIGATED_UNIT)
     }
 
-    /// The UN numbers of its declared goods that can make the air flammable, toxic or unbreathable.
+    /// Returns the UN numbers of declared goods that can make the air flammable, toxic or unbreathable.
     pub fn gas_emitting_goods(&self) -> BTreeSet<u16> {
         self.declared_gas_hazards()
             .filter(|number| *number != FUMIGATED_UNIT)

@@ -1,4 +1,5 @@
-//! The facts on which a release rests. Comparing with them, and not with the previous document, keeps small changes from adding up.
+//! The cargo data that a release was based on. New documents are compared with this baseline instead of the previous
+//! document, so that small changes cannot accumulate unnoticed.
 
 use std::collections::BTreeSet;
 
@@ -15,16 +16,18 @@ use crate::screening::report::ReportKind;
 /// A weighed load is its gross mass minus a tare that is often estimated. For a light load, that error exceeds 10 %.
 const TARE_ERROR_G: u64 = 1_000_000;
 
-/// The load as it was at the conclusion or at the last release by an officer, or else as it was first declared.
+/// The load at the time of the conclusion or of the last release by an officer. Before either, the load as first
+/// declared.
 ///
-/// It holds only what the current declarations do not show, so most visits have the default.
+/// Stores only data that cannot be derived from the current declarations, so most visits have the default value.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(crate) struct Baseline {
-    /// Each current declaration with its cargo as it was then. Empty if none has changed.
+    /// Each current declaration with its baseline cargo. Empty if none has changed.
     originals: Vec<PackedManifest>,
-    /// The mass of the whole load, once a further declaration can no longer lead to a new selection.
+    /// The total mass, recorded once new declarations can no longer trigger reselection.
     judged_mass_g: Option<u64>,
-    /// The seals of the plans, reports and examinations that the conclusion or the officer knew, as search keys.
+    /// Search keys of the seals in the plans, reports and examinations available at the time of the conclusion or
+    /// ruling.
     accepted_seals: Vec<String>,
     /// The masses in those plans and reports.
     accepted_masses_g: Vec<u64>,
@@ -51,7 +54,7 @@ impl Baseline {
 }
 
 impl Known<'_> {
-    /// The baseline after a decision that knew all documents so far.
+    /// Returns the baseline for a decision that took all current documents into account.
     pub(crate) fn accept_all(&self) -> Baseline {
         let seals = self.observations().flat_map(seal_keys);
         let seals = BTreeSet::from_iter(seals.chain(self.customs_seals.iter().map(|seal| search_key(seal))));
@@ -63,12 +66,12 @@ impl Known<'_> {
         }
     }
 
-    /// The baseline after the change that [`Self::revise`] compares.
+    /// Returns the baseline after a revision. The arguments are those of [`Self::compare_revision`].
     pub(crate) fn baseline_after(&self, new: Option<&PackedManifest>, at: Option<u32>) -> Option<Baseline> {
         let mut next = self.baseline?.clone();
         next.judged_mass_g = self.judged.then(|| self.released_load().declared_mass_g()).flatten();
         next.originals.clear();
-        // Otherwise every container is scanned, and the scan is compared with the latest declarations.
+        // Originals are not needed otherwise: every container is scanned and compared with the latest declarations.
         if self.judged || self.selective {
             let originals = revised(self.originals(), new.map(|new| self.original_of(new, at)), at);
             if originals != revised(self.declarations, new.cloned(), at) {
@@ -78,7 +81,8 @@ impl Known<'_> {
         Some(next)
     }
 
-    /// A new declaration with the cargo of its first version. A mass or seal that was missing so far counts from now on.
+    /// Returns `new` with the cargo of its first version. A mass or seal that the first version lacked is taken from
+    /// `new`.
     fn original_of(&self, new: &PackedManifest, at: Option<u32>) -> PackedManifest {
         let mut original = new.clone();
         if is_plan(new) {
@@ -129,7 +133,8 @@ impl Known<'_> {
         load
     }
 
-    /// The difference if a plan or report has another load than the released one, however close it is to the previous report.
+    /// Returns a difference if the mass in a plan or report indicates a load other than the released load, even if it
+    /// is close to the previous report.
     pub(super) fn other_load(&self, new: &PackedManifest) -> Option<Found> {
         let accepted = &self.baseline?.accepted_masses_g;
         let mass = self.whole_mass_g(new).filter(|_| is_plan(new))?;
@@ -138,9 +143,10 @@ impl Known<'_> {
         (found.kind == Difference::Load && !is_accepted).then_some(found)
     }
 
-    /// The difference if there is a new seal, and the declared or the last reported mass is not the released one.
+    /// Returns a difference if there is a new seal and the declared or last reported mass differs from the released
+    /// mass.
     ///
-    /// The seal and the mass may come in different documents. `further` is a report that is not among the known ones yet.
+    /// The seal and the mass may come from different documents. `incoming` is a report that has not been recorded yet.
     pub(super) fn reloaded(&self, further: Option<&PackedManifest>) -> Option<Found> {
         let baseline = self.baseline?;
         let seal = self.new_seal(baseline, further)?;
@@ -167,7 +173,8 @@ impl Known<'_> {
         })
     }
 
-    /// [`Self::reloaded`] after a change of the declarations. A further consignment adds to the load, unless it `brings_seal`.
+    /// Runs [`Self::detect_reload`] on the revised declarations. An additional consignment adds to the baseline load,
+    /// unless `has_new_seal` is set.
     pub(super) fn reloaded_by(
         &self,
         new: Option<&PackedManifest>,
@@ -187,7 +194,7 @@ impl Known<'_> {
         after.reloaded(None)
     }
 
-    /// None for an empty container, and while there are only plans.
+    /// Returns the baseline mass, or `None` if the container is empty or has only plans so far.
     fn released_mass_g(&self) -> Option<u64> {
         let load = self.released_load();
         let is_stated = self.judged || self.declarations.iter().any(|one| declares_goods(one));
@@ -230,7 +237,7 @@ impl Known<'_> {
             .chain(later)
     }
 
-    /// The mass in a document, unless it may be that of one consignment among several.
+    /// Returns the document's mass, or `None` if it may cover only one of several consignments.
     fn whole_mass_g(&self, document: &PackedManifest) -> Option<u64> {
         let is_whole = is_plan(document) || self.declarations.iter().filter(|one| !is_plan(one)).count() <= 1;
         document.declared_mass_g().filter(|_| is_whole && !document.empty)

@@ -1,4 +1,4 @@
-//! Whether goods are others than those that were known, or only corrected.
+//! Distinguishes a real change of declared goods from a minor correction.
 
 use std::collections::BTreeSet;
 
@@ -13,23 +13,23 @@ use crate::screening::policy::Difference;
 
 /// Tobacco, chemicals, medicines, explosives and arms. In these HS chapters, two senders have to agree on the heading.
 const SENSITIVE_CHAPTERS: [&str; 6] = ["24", "28", "29", "30", "36", "93"];
-/// Shorter words differ by one letter, or are shared, by chance.
+/// Shorter words often match, or differ by one letter, by chance.
 const SIGNIFICANT_LETTERS: usize = 5;
-/// More new words than this are no slips, which also bounds the work.
+/// At most this many new words are treated as typos. Also bounds the running time.
 const RESPELLED_MAX: usize = 8;
 
-/// How closely goods have to agree. Descriptions count where there are no codes.
+/// How closely goods must match. Descriptions are compared when commodity codes are missing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Wording {
-    /// Every word has to be known: a sender revises its own text.
+    /// Every word must match. Used when a sender revises its own text.
     Same,
-    /// One word, or the HS chapter, has to be known: the texts are by different senders.
+    /// One word or the HS chapter must match. Used for texts from different senders.
     Related,
-    /// Not at all: a scan will see the goods anyway.
+    /// Descriptions are not compared, because the goods will be scanned anyway.
     Any,
 }
 
-/// The gravest difference between the goods of a new document and known ones.
+/// Returns the most severe difference between the goods in `new` and in `known`, with a description.
 pub(super) fn changed(new: &Manifest, known: &Manifest, wording: Wording) -> Option<(Difference, String)> {
     let codes = BTreeSet::from_iter(codes(known));
     let vocabulary = BTreeSet::from_iter(known.goods.iter().flat_map(words));
@@ -80,7 +80,8 @@ pub(super) fn changed(new: &Manifest, known: &Manifest, wording: Wording) -> Opt
         true => format!("{:?}, which it did not before", first.description.as_str()),
         false => format!("goods of code {}", Vec::from_iter(new_codes).join(", ")),
     };
-    // The text has to differ whenever the goods do, or an officer's release of the first would cover all.
+    // The detail text must be unique to these goods. Otherwise an officer's acceptance of one change would also cover
+    // later, different changes.
     let all = Vec::from_iter(
         found
             .iter()
@@ -104,7 +105,7 @@ fn codes(manifest: &Manifest) -> impl Iterator<Item = &str> {
     all.filter(|code| !code.is_empty())
 }
 
-/// Whether a word is a known one that was cut off, or has one letter added, dropped or changed.
+/// Returns whether `word` is a prefix of `known`, or differs from it by one inserted, deleted or changed letter.
 fn is_spelling_of(word: &str, known: &str) -> bool {
     let (long, short) = (word.len().max(known.len()), word.len().min(known.len()));
     let front = word.bytes().zip(known.bytes()).take_while(|(a, b)| a == b).count();
@@ -117,9 +118,10 @@ fn is_spelling_of(word: &str, known: &str) -> bool {
     known.starts_with(word) || (long >= SIGNIFICANT_LETTERS && (front + back).min(short) + 1 >= long)
 }
 
-/// What each declaration and each manifest of the way out says against the carrier's manifests, in words.
+/// Describes each disagreement of a declaration or outbound manifest with the carrier's manifests.
 ///
-/// Carriers often code only the main goods, and loosely, so one shared HS chapter is agreement. Goods without a code may be any.
+/// Carriers often code only the main goods, and imprecisely, so one shared HS chapter counts as agreement. Goods
+/// without a code match anything.
 pub(super) fn disagreements(all: &[PackedManifest]) -> impl Iterator<Item = String> {
     all.iter().filter_map(|own| {
         let is_declaration = match DocumentKind::of(own) {
@@ -153,7 +155,8 @@ pub(super) fn disagreements(all: &[PackedManifest]) -> impl Iterator<Item = Stri
     })
 }
 
-/// The chapters of the goods, or their headings in a sensitive chapter; none unless there are goods and all have a code.
+/// Returns the goods' HS chapters, or headings for sensitive chapters. Returns `None` if there are no goods or any item
+/// lacks a code.
 fn classes<'a>(documents: impl Iterator<Item = &'a PackedManifest>) -> Option<BTreeSet<&'a str>> {
     let class = |item: &'a GoodsItem| {
         let code = item.commodity_code.as_str();
@@ -165,7 +168,7 @@ fn classes<'a>(documents: impl Iterator<Item = &'a PackedManifest>) -> Option<BT
         )
     };
     let goods = documents.filter(|one| declares_goods(one)).flat_map(|one| &one.goods);
-    // An item that only carries a further UN number describes no goods of its own.
+    // Skip items that only carry an additional UN number.
     let named = goods.filter(|item| !item.commodity_code.is_empty() || !item.description.is_empty());
     named
         .map(class)

@@ -6,7 +6,8 @@ use crate::sensing::evidence::{ReadingRange, Step, Weights};
 const AT: Timestamp = Timestamp(1_767_225_600_000);
 const LIMIT: u32 = 14_000_000;
 
-/// Integers that look normal, with mean 0 and deviation 1,000: the sum of twelve even ones (Irwin and Hall).
+/// Generates approximately normal integers with mean 0 and standard deviation 1,000, by summing twelve uniform samples
+/// (Irwin-Hall).
 struct Noise(u64);
 
 impl Noise {
@@ -36,7 +37,7 @@ fn watch() -> Watch {
                 high: 0,
                 mean: -3_000,
                 deviation: 1_000,
-                // Of a normal distribution: half the square of the shift.
+                // For a normal distribution, the allowance is half the squared shift.
                 rise_toll: 31_250,
                 fall_toll: 31_250,
             })
@@ -110,7 +111,7 @@ fn observe(charts: &mut Charts, evidence: &[&Evidence], verdict: &Verdict) -> Ve
     charts.observe(&watch(), &observed)
 }
 
-/// The first alarm of a device whose mean lies so many thousandths of a deviation from the learned one.
+/// Returns the first alarm for a device whose mean is offset by `shift` thousandths of a standard deviation.
 fn alarm_of(shift: i32, containers: u64, seed: u64) -> Option<DriftAlarm> {
     let mut noise = Noise(seed);
     let mut charts = Charts::default();
@@ -129,7 +130,8 @@ fn a_steady_device_does_not_alarm_in_20_000_containers() {
 
 #[test]
 fn a_device_that_shifts_alarms_by_its_direction_and_the_sooner_the_more_it_shifts() {
-    // Step on average: 0.25 x shift - 0.03125 nats; limit 14 nats: after 14 / 0.21875 = 64 for one deviation.
+    // The mean increment is 0.25 x shift - 0.03125 nats and the limit is 14 nats. A shift of one standard deviation
+    // therefore alarms after about 14 / 0.21875 = 64 containers.
     for seed in 0..20 {
         for (shift, least, most, trend) in [
             (1_000, 35, 130, Trend::Rises),
@@ -172,7 +174,7 @@ fn what_lies_beyond_the_bounds_counts_as_the_bound() {
     let one = evidence(Some("portal"), 70_000, Ability::Clear);
     observe(&mut charts, &[&one], &verdict(Tier::Release));
     let chart = charts.get(&"device:portal".parse().unwrap()).unwrap();
-    // Three deviations of 0.25 each, less the toll.
+    // Three standard deviations at 0.25 nats each, minus the allowance.
     assert_eq!(chart.rises.nats, 750_000 - 31_250);
     assert_eq!((chart.falls.nats, chart.falls.run), (0, 0));
 }
@@ -199,7 +201,7 @@ fn twice_as_many_exams_are_noticed_and_those_that_drift_itself_caused_are_none()
     });
     let alarm = alarm.unwrap();
     assert_eq!((&alarm.chart, alarm.trend), (&key, Trend::Rises));
-    // Step on average: 0.04 x 0.405 - 0.96 x 0.0103 = 0.0064 nats, so 2,190.
+    // The mean increment is 0.04 x 0.405 - 0.96 x 0.0103 = 0.0064 nats, so the alarm takes about 2,190 containers.
     assert!((1_500..3_000).contains(&alarm.after), "{alarm:?}");
 
     let mut fallen_back = verdict(Tier::Exam);
@@ -209,7 +211,7 @@ fn twice_as_many_exams_are_noticed_and_those_that_drift_itself_caused_are_none()
     }];
     assert!(Share::ALL.iter().all(|share| !share.counts(&[], &fallen_back)));
 
-    // Nor is what a device brings about that is adrift itself.
+    // Verdicts based on a drifting device are ignored too.
     let mut charts = Charts::default();
     let mut misled = verdict(Tier::Exam);
     misled.reasons.push(Reason::Drifting {
@@ -244,15 +246,15 @@ fn hiding_is_what_could_not_be_seen_while_the_rest_speaks_for_a_threat() {
     assert!(counts(&[&manifest, &device], &unseen));
     assert!(
         !counts(&[&weighing(2_500, 0), &device], &unseen),
-        "2,500 - 2,500 is nothing"
+        "2,500 - 2,500 is not positive"
     );
-    assert!(!counts(&[&manifest, &device], &verdict(Tier::Exam)), "all was seen");
+    assert!(!counts(&[&manifest, &device], &verdict(Tier::Exam)), "no evidence is inconclusive");
     assert!(!counts(&[], &unseen));
     let mut blind = weighing(4_000, 4_000);
     blind.steps[0].ability = Ability::Shielded;
-    assert!(!counts(&[&blind], &unseen), "what could not see weighs nothing");
+    assert!(!counts(&[&blind], &unseen), "shielded evidence has no weight");
     unseen.stopped = true;
-    assert!(!counts(&[&manifest, &device], &unseen), "enough was known without it");
+    assert!(!counts(&[&manifest, &device], &unseen), "the pass was stopped early");
 }
 
 #[test]

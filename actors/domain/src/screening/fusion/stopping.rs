@@ -1,4 +1,4 @@
-//! When a pass may stop early, and which of its samples are weighed.
+//! Early stopping: decides when a pass may end and which samples are scored.
 
 use super::sweep::Sweep;
 use super::{Case, Verdict, is_enough, looked_again, required_of, verdict_at};
@@ -7,13 +7,14 @@ use crate::base::version::Rule;
 use crate::screening::policy::{Policy, Stopping};
 use crate::sensing::evidence::{Evidence, Weights};
 
-/// How a pass is stopped and judged. A conclusion re-derives under the rule of the cluster version that it was made in.
+/// The rule for stopping and scoring a pass. A conclusion is always recomputed under the rule of its original cluster
+/// version.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FusionRule {
-    /// Cluster versions 1 and 2: one suspicion stops the pass, and samples after the stop are not weighed.
+    /// Cluster versions 1 and 2: a single suspicious family stops the pass, and later samples are ignored.
     UpToFirstStop,
-    /// From cluster version 3: a pass stops only when radiation and imaging are complete and every family is settled.
-    /// Everything recorded is weighed, including samples that arrived after the stop.
+    /// From cluster version 3: a pass stops only when radiation and imaging are complete and every family's score is
+    /// decisive. All recorded samples are scored, including those that arrived after the stop.
     AllEvidence,
     /// From cluster version 4: as [`Self::AllEvidence`], and an inspection is released only through the release gate.
     Gated,
@@ -24,7 +25,7 @@ pub fn judge(policy: &Policy, case: &Case<'_>) -> Verdict {
     FusionRule::UpToFirstStop.judge(policy, case)
 }
 
-/// Where a pass stops under [`FusionRule::UpToFirstStop`], the rule of cluster versions 1 and 2.
+/// Returns the sample at which a pass stops under [`FusionRule::UpToFirstStop`], the rule of cluster versions 1 and 2.
 pub fn first_stop(policy: &Policy, case: &Case<'_>, through: SampleNo) -> Option<SampleNo> {
     FusionRule::UpToFirstStop.first_stop(policy, case, through)
 }
@@ -45,13 +46,15 @@ impl FusionRule {
     /// Judges a finished pass.
     pub fn judge(self, policy: &Policy, case: &Case<'_>) -> Verdict {
         let end = self.end(case.evidence.iter().copied());
-        // Samples of two passes do not follow each other, and a rescan runs to its end.
+        // Early stopping does not apply: the two passes number their samples independently, and a rescan always runs to
+        // completion.
         if looked_again(policy, case).is_some() {
             return verdict_at(policy, case, end, false);
         }
         match self {
             Self::UpToFirstStop => {
-                // Only changes are recorded, so a pass that was stopped at the least sample may have its last step before it.
+                // Only changes are recorded, so a pass that stopped at the minimum sample count may have its last step
+                // earlier than that.
                 let through = match end {
                     SampleNo(0) => end,
                     end => end.max(SampleNo(policy.stopping.least_samples)),
@@ -70,7 +73,8 @@ impl FusionRule {
         }
     }
 
-    /// The verdict of a lane that stops without delay, given the evidence of an uninterrupted pass. For training and evaluation.
+    /// Returns the verdict that a lane with no stopping latency would reach, given the evidence of a full pass. Used
+    /// for training and evaluation.
     pub fn simulate(self, policy: &Policy, case: &Case<'_>) -> Verdict {
         let end = self.end(case.evidence.iter().copied());
         let stop = match looked_again(policy, case) {
@@ -80,8 +84,9 @@ impl FusionRule {
         verdict_at(policy, case, stop.unwrap_or(end), stop.is_some())
     }
 
-    /// The first sample, up to `through`, at which enough is known. The caller ensures that every source has reported up to
-    /// `through`, and that those which [scan the length](crate::evidence::Modality::scans_the_length) have ended.
+    /// Returns the first sample, up to `through`, at which the pass may stop. The caller must ensure that every source
+    /// has reported up to `through`, and that sources which [scan the container's
+    /// length](crate::evidence::Modality::scans_the_length) have finished.
     pub fn first_stop(self, policy: &Policy, case: &Case<'_>, through: SampleNo) -> Option<SampleNo> {
         let least = self.earliest(policy, case);
         let limits = Limits::of(policy);
@@ -102,7 +107,7 @@ impl FusionRule {
         None
     }
 
-    /// The last sample that told anything new.
+    /// Returns the last sample that added information.
     fn end<'a>(self, evidence: impl Iterator<Item = &'a Evidence>) -> SampleNo {
         let ends = evidence.filter_map(|one| {
             let step = one.total().map(|step| step.sample);
@@ -114,7 +119,7 @@ impl FusionRule {
         ends.max().unwrap_or(SampleNo(0))
     }
 
-    /// No pass stops before this sample.
+    /// Returns the earliest sample at which the pass may stop.
     fn earliest(self, policy: &Policy, case: &Case<'_>) -> SampleNo {
         let least = SampleNo(policy.stopping.least_samples);
         let scanning = case
@@ -133,7 +138,7 @@ impl FusionRule {
         if any_examined && self == Self::UpToFirstStop {
             return true;
         }
-        // Age is judged at the end; here it is enough that every required source has seen.
+        // Staleness is checked in the final verdict. Here each required source only needs a usable measurement.
         all_settled
             && required_of(policy, case.manifest).all(|requirement| {
                 sweep
@@ -144,11 +149,11 @@ impl FusionRule {
     }
 }
 
-/// The scores at which a pass may end, each family's by its position: worked out once for all samples.
+/// The score thresholds for stopping, indexed by family. Computed once per pass.
 struct Limits {
-    /// At this score or above the container is examined, whatever else comes.
+    /// At or above this score, the container is examined regardless of later samples.
     exam: [i64; 6],
-    /// At this score or below, further samples hardly change anything.
+    /// At or below this score, later samples are unlikely to change the result.
     release: [i64; 6],
 }
 
@@ -167,7 +172,7 @@ impl Limits {
             let exam = &mut limits.exam[rule.family.index()];
             *exam = (i64::from(rule.exam) + i64::from(exam_margin)).min(*exam);
             let release = &mut limits.release[rule.family.index()];
-            // What may need a second look is not let go early.
+            // Do not release early at a score that may call for a rescan.
             let doubtful = policy
                 .look_again
                 .map_or(rule.review, |again| again.from.min(rule.review));
@@ -176,10 +181,11 @@ impl Limits {
         limits
     }
 
-    /// Whether any score is at its exam limit, and whether each is at one of its two limits.
+    /// Returns whether any score has reached its exam threshold, and whether every score has reached one of its two
+    /// thresholds.
     fn reached(&self, scores: Weights) -> (bool, bool) {
         let limits = self.exam.iter().zip(self.release);
-        // Without branches: which family is the first to say no cannot be foretold.
+        // Branchless, because an early exit would be unpredictable.
         scores
             .0
             .iter()

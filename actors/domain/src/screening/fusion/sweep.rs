@@ -1,54 +1,54 @@
-//! Scores after one sample after the other: what is asked all through a pass, and again when it is judged.
+//! Incremental, sample-by-sample scoring. Used throughout a pass and again for its verdict.
 //!
-//! Each source is looked at from where it stood at the sample before. Only sources that have said something new, and those
-//! that share a modality with one that speaks for the first time, are weighed again, and the sums are moved by what that
-//! changed. The scores are those of [`super::contributions`], to the bit.
+//! Each source has a cursor into its steps. A source is rescored only when it has a new step, or when another source of
+//! its modality reports for the first time. The sums are then adjusted by the difference. The scores are bit-identical
+//! to those of [`super::contributions`].
 
 use super::{calibrated, summands};
 use crate::base::id::SampleNo;
 use crate::screening::policy::Policy;
 use crate::sensing::evidence::{Evidence, Step, Weights};
 
-/// One source on its way through its steps.
+/// A cursor over one source's steps.
 struct Course<'a> {
     evidence: &'a Evidence,
     permille: i32,
     /// The weights of a custom sensor kind, which replace those of its steps.
     calibrated: Option<Weights>,
-    /// How many steps are behind.
+    /// The number of steps consumed.
     spoken: usize,
-    /// How many sources of its modality have spoken.
+    /// The number of sources with this modality that have reported.
     sharing: usize,
     adds: Weights,
 }
 
-/// All sources after the same sample.
+/// The cursors of all sources, advanced to the same sample.
 pub(super) struct Sweep<'a> {
     priors: Weights,
     courses: Vec<Course<'a>>,
-    /// For each course the [`turn`] of its next step: side by side, because they are compared at each sample.
+    /// The [`step_key`] of each cursor's next step. Stored contiguously because they are scanned at every sample.
     turns: Vec<u64>,
-    /// The least of them.
+    /// The minimum of `next_keys`.
     earliest: u64,
-    /// Prior and summands of each family, added up without saturation; the scores as long as `bounded` holds.
+    /// Each family's prior plus contributions, with wrapping arithmetic. Equal to the scores while `bounded` is true.
     sums: Weights,
-    /// The most that a prior or a summand may be so that no order of adding them leaves 32 bits.
+    /// The largest magnitude of a prior or contribution that cannot overflow 32 bits in any summation order.
     bound: u32,
-    /// Nothing was ever beyond `bound`.
+    /// Whether all terms so far have been within `bound`.
     bounded: bool,
 }
 
-/// After every turn: nothing is left to say.
+/// The key of an exhausted cursor. Sorts after all other keys.
 const DONE: u64 = u64::MAX;
 
-/// Sample above, position of the course below: the least of several says at once which course it is, without branches
-/// that nothing could foretell.
+/// Packs the sample into the high 32 bits and the cursor index into the low 32 bits. The minimum key then identifies
+/// the next cursor without unpredictable branches.
 fn turn(sample: SampleNo, at: usize) -> u64 {
     (u64::from(sample.0) << 32) | u64::from(u32::try_from(at).unwrap_or(u32::MAX))
 }
 
 impl<'a> Sweep<'a> {
-    /// Before any sample.
+    /// Creates a sweep positioned before the first sample.
     pub(super) fn new(policy: &Policy, evidence: &[&'a Evidence]) -> Self {
         let course = |evidence: &&'a Evidence| Course {
             evidence,
@@ -74,14 +74,14 @@ impl<'a> Sweep<'a> {
         }
     }
 
-    /// Goes on to a sample, which is not before the one it stands at.
+    /// Advances to `sample`, which must not precede the current position.
     pub(super) fn go_to(&mut self, sample: SampleNo) {
         while let Some(next) = self.next_sample().filter(|next| *next <= sample) {
             let at = (self.earliest & u64::from(u32::MAX)) as usize;
             let Some(course) = self.courses.get_mut(at) else { return };
             let first = course.spoken == 0;
             course.spoken += 1;
-            // Of what is said before the sample that is asked about, only the last holds.
+            // Only the last step up to `sample` matters, so skip the others.
             while next < sample && course.coming().is_some_and(|coming| coming <= sample) {
                 course.spoken += 1;
             }
@@ -97,7 +97,7 @@ impl<'a> Sweep<'a> {
         }
     }
 
-    /// One source speaks for the first time: all of its modality are averaged anew.
+    /// Recomputes the average over a modality after the source at `index` reports for the first time.
     fn share(&mut self, at: usize) {
         let Some(modality) = self.courses.get(at).map(|course| course.evidence.modality) else {
             return;
@@ -110,7 +110,7 @@ impl<'a> Sweep<'a> {
         }
     }
 
-    /// The next sample at which any source says something.
+    /// Returns the next sample at which any source has a step.
     pub(super) fn next_sample(&self) -> Option<SampleNo> {
         let sample = u32::try_from(self.earliest >> 32).ok().map(SampleNo);
         sample.filter(|_| self.earliest != DONE)
@@ -121,7 +121,7 @@ impl<'a> Sweep<'a> {
         if self.bounded {
             return self.sums;
         }
-        // Beyond 32 bits the order in which saturating sums are made matters.
+        // The sums may overflow 32 bits, so recompute them in source order: saturating addition is not associative.
         let mut scores = self.priors;
         for course in self.courses.iter().filter(|course| course.spoken > 0) {
             for (score, adds) in scores.0.iter_mut().zip(course.adds.0) {
@@ -131,7 +131,7 @@ impl<'a> Sweep<'a> {
         scores
     }
 
-    /// The sources that have spoken, with the last thing that each has said.
+    /// Returns each source that has reported, with its latest step.
     pub(super) fn spoken(&self) -> impl Iterator<Item = (&'a Evidence, &'a Step)> {
         self.courses
             .iter()
@@ -140,12 +140,12 @@ impl<'a> Sweep<'a> {
 }
 
 impl<'a> Course<'a> {
-    /// The sample of the step that comes next.
+    /// Returns the sample of the next step.
     fn coming(&self) -> Option<SampleNo> {
         self.evidence.steps.get(self.spoken).map(|step| step.sample)
     }
 
-    /// When this course, the one at this position, speaks next.
+    /// Returns the key of the next step, given this cursor's `index`.
     fn turn(&self, at: usize) -> u64 {
         self.coming().map_or(DONE, |sample| turn(sample, at))
     }
@@ -156,12 +156,12 @@ impl<'a> Course<'a> {
             .and_then(|last| self.evidence.steps.get(last))
     }
 
-    /// Weighs the last step and moves the sums by the difference. Says whether each summand is within the bound.
+    /// Scores the latest step and adjusts `sums` by the difference. Returns whether all terms are within `bound`.
     fn weigh(&mut self, sums: &mut Weights, bound: u32) -> bool {
         let Some(step) = self.last() else { return true };
         let adds = summands(self.permille, self.calibrated.unwrap_or(step.weights), self.sharing);
         for ((sum, new), old) in sums.0.iter_mut().zip(adds.0).zip(self.adds.0) {
-            // Sums that leave 32 bits are not read again.
+            // Wrapping is harmless: `sums` is not read once it could exceed 32 bits.
             *sum = sum.wrapping_add(new).wrapping_sub(old);
         }
         self.adds = adds;

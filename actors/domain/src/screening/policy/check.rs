@@ -1,4 +1,4 @@
-//! What a policy must be before the ledger takes it, each rule with the name of the field that breaks it.
+//! Validates a policy before the ledger accepts it. Each error names the offending field.
 
 use thiserror::Error;
 
@@ -6,26 +6,26 @@ use super::{ALGORITHM, CERTAIN_PPM, FamilyRule, ODDS_LIMIT, Policy, Scope, Tier,
 use crate::freight::exchange::{DAY_MAX, RATES_MAX};
 use crate::sensing::evidence::ThreatFamily;
 
-/// The longest name of a policy, bytes.
+/// The maximum length of a policy name, in bytes.
 pub const NAME_MAX: usize = 128;
-/// The most requirements, and the most rules about findings, that a policy may have.
+/// The maximum number of requirements, and of finding rules, in a policy.
 pub const RULES_MAX: usize = 64;
-/// The most points of a calibration table.
+/// The maximum number of points in a calibration table.
 pub const POINTS_MAX: usize = 1024;
-/// The longest prefix of a commodity code: the longest code of the Harmonised System with national digits.
+/// The length of the longest Harmonised System code, including national digits.
 const PREFIX_MAX: usize = 12;
-/// The most thousandths of a modality's weight that may count.
+/// The maximum coefficient of a modality, in thousandths.
 const PERMILLE_MAX: i32 = 2000;
-/// The longest that a container may wait for a second look: a day.
+/// One day.
 const WAIT_MAX_S: u32 = 86_400;
 
-/// Why a policy is none.
+/// A policy validation error.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[error("{field}: {why}")]
 pub struct InvalidPolicy {
-    /// The field, as a path from the policy: `families.nuclear.review`, `required[2].otherwise`.
+    /// The path of the invalid field, such as `families.nuclear.review` or `required[2].otherwise`.
     pub field: String,
-    /// What is wrong with it, for a person.
+    /// A human-readable description of the problem.
     pub why: String,
 }
 
@@ -39,10 +39,10 @@ pub(super) fn bad(field: impl Into<String>, why: impl Into<String>) -> Checked {
 }
 
 impl Policy {
-    /// Refuses a policy that contradicts itself, that this version cannot read, or that is too large.
+    /// Checks that the policy is consistent, supported by this binary and within the size limits.
     ///
     /// # Errors
-    /// Names the first field that cannot be.
+    /// Fails with the first invalid field.
     pub fn check(&self) -> Result<(), InvalidPolicy> {
         self.check_name()?;
         if self.algorithm != ALGORITHM {

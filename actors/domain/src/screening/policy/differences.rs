@@ -1,4 +1,4 @@
-//! The table of differences: what a port does when a report differs from what it knew.
+//! The policy section that sets the response when a new report differs from earlier documents.
 
 use std::str::FromStr;
 
@@ -7,12 +7,14 @@ use crate::base::codec::canonical;
 use crate::base::finding::FindingCode;
 use crate::base::id::InvalidId;
 
-/// What follows from a difference. Holds, watch lists and rules test the new facts in any case.
+/// The response to a difference. Holds, watch lists and rules are always checked against the new data, whatever the
+/// response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Response {
-    /// A finding.
+    /// Only record a finding.
     Note,
-    /// A finding, and the container is scored and selected again unless a lane or an officer has dealt with it.
+    /// Record a finding, and repeat scoring and selection unless a lane or an officer has already handled the
+    /// container.
     SelectAgain,
     /// An officer has to release the container. If it has left, an alarm is raised.
     Stop,
@@ -21,7 +23,7 @@ pub enum Response {
 canonical!(enum Response { 1 => Note, 2 => SelectAgain, 3 => Stop });
 
 impl Response {
-    /// The word in policy files and the API.
+    /// Returns the name used in policy files and the API.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Note => "note",
@@ -43,7 +45,7 @@ impl FromStr for Response {
 
 macro_rules! differences {
     ($($tag:literal $variant:ident $name:literal $default:ident $code:ident $doc:literal;)*) => {
-        /// A kind of difference between a report and what was known.
+        /// A kind of difference between a report and earlier documents.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Difference {
             $(#[doc = $doc] $variant,)*
@@ -60,12 +62,12 @@ macro_rules! differences {
                 match self { $(Self::$variant => $name,)* }
             }
 
-            /// The response of a policy that names none.
+            /// Returns the response used unless the policy overrides it.
             pub fn default_response(self) -> Response {
                 match self { $(Self::$variant => Response::$default,)* }
             }
 
-            /// The finding that notes it.
+            /// Returns the code of the finding that records this difference.
             pub(crate) fn code(self) -> FindingCode {
                 match self { $(Self::$variant => FindingCode::$code,)* }
             }
@@ -78,15 +80,15 @@ differences! {
     2 Mass "mass" Note MassChanged "A mass that differs by more than 10 %.";
     3 Correction "correction" Note GoodsCorrected "Another subheading of the same HS heading, or another spelling.";
     4 Route "route" Note RouteChanged "Another destination or outbound vessel, or an export that leaves by land.";
-    5 Undischarged "undischarged" Note RouteChanged "It leaves, and the discharge report of its call did not list it.";
-    6 Refused "refused" Note DocumentRefused "A document that names it was refused.";
+    5 Undischarged "undischarged" Note RouteChanged "A departing container that is missing from its discharge report.";
+    6 Refused "refused" Note DocumentRefused "A document that names the container was refused.";
     7 Load "load" Stop MassChanged "A mass that differs by more than 10 % and 5 t.";
-    8 Empty "empty" Stop ManifestDiffers "It is called empty, and is full or heavy in some document.";
+    8 Empty "empty" Stop ManifestDiffers "Declared empty, but full or heavy according to some document.";
     9 Goods "goods" Stop ManifestDiffers "Goods of another HS heading or description.";
     10 DangerousGoods "dangerous_goods" Stop ManifestDiffers "A UN number that was not declared.";
     11 Diversion "diversion" Stop RouteChanged "A transhipment that leaves by land.";
     12 Visit "visit" Stop RouteChanged "A move or voyage that does not fit this visit.";
-    13 MissingGateIn "missing_gate_in" Stop RouteChanged "A manifested export has no gate-in yet. It waits for one, not for an officer.";
+    13 MissingGateIn "missing_gate_in" Stop RouteChanged "A manifested export has no gate-in yet. The gate-in resolves this, not an officer.";
     14 Reloaded "reloaded" Stop MassChanged "A new seal, and a mass that differs by more than 10 %. It needs cluster version 6.";
 }
 
@@ -106,7 +108,7 @@ impl FromStr for Difference {
 }
 
 impl Policy {
-    /// What follows from a kind of difference.
+    /// Returns the response to a kind of difference.
     pub fn response_to(&self, difference: Difference) -> Response {
         let own = self.differences.iter().find(|(kind, _)| *kind == difference);
         own.map_or(difference.default_response(), |(_, response)| *response)

@@ -28,24 +28,24 @@ const ALL_PPM: u32 = 1_000_000;
 pub struct Watch {
     /// The shift of the mean weight to detect, in thousandths of its standard deviation.
     pub shift_permille: u32,
-    /// A chart alarms when its sum reaches this, micro-nats. Its mean number of containers between false alarms is then
+    /// The sum at which a chart raises an alarm, in micro-nats. The mean number of containers between false alarms is
     /// at least e^(limit / 1,000,000).
     pub limit: u32,
     /// The baseline weight of each modality; unlisted modalities are not monitored.
     pub weights: Vec<WeightReference>,
     /// The baseline of each share of the containers; unlisted shares are not monitored.
     pub shares: Vec<ShareReference>,
-    /// The minimum tier of a conclusion that rests on a drifting device; never Release.
+    /// The minimum tier of a conclusion that uses a drifting device. Must not be Release.
     pub device_tier: Tier,
-    /// The minimum tier of every conclusion while the declarations or a share are drifting; with Release, there is only the
-    /// alarm.
+    /// The minimum tier of every conclusion while the declarations or a share are drifting. Release means that only an
+    /// alarm is raised.
     pub port_tier: Tier,
 }
 
 canonical!(struct Watch { shift_permille, limit, weights, shares, device_tier, port_tier });
 
-/// The baseline of a modality's evidence: the sum of its weights for all families, in milli-decibans, over the containers in
-/// which it was able to see.
+/// The baseline distribution of a modality's evidence weight, summed over all families, in milli-decibans. Excludes
+/// shielded measurements.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct WeightReference {
     /// The modality.
@@ -67,23 +67,23 @@ pub struct WeightReference {
 
 canonical!(struct WeightReference { modality, low, high, mean, deviation, rise_toll, fall_toll });
 
-/// A share of the containers.
+/// A category of containers whose share of the traffic is monitored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Share {
-    /// Those not released although everything that is required could be seen.
+    /// Containers that were not released although all required evidence was usable.
     Held,
-    /// Those sent to Exam.
+    /// Containers sent to examination.
     Examined,
-    /// Those of which something required was missing, could not see, or was too old, though the pass was not cut short.
+    /// Containers whose required evidence was missing, inconclusive or stale, although the pass did not stop early.
     Unseen,
-    /// The unseen ones whose remaining evidence indicates a threat: the pattern of a shielded threat.
+    /// `Unseen` containers whose other evidence indicates a threat, which suggests deliberate shielding.
     Hiding,
 }
 
 canonical!(enum Share { 1 => Held, 2 => Examined, 3 => Unseen, 4 => Hiding });
 
 impl Share {
-    /// All of them.
+    /// All shares.
     pub const ALL: [Self; 4] = [Self::Held, Self::Examined, Self::Unseen, Self::Hiding];
 
     /// The name in configuration, API and logs.
@@ -234,7 +234,7 @@ mod tests {
     use super::*;
     use crate::screening::policy::Policy;
 
-    /// Sums with mean 0 and deviation 1,000, and the shares of a quiet port.
+    /// Returns a baseline with mean 0, standard deviation 1,000 and a low examination rate.
     fn watch() -> Watch {
         let weight = |modality| WeightReference {
             modality,

@@ -1,11 +1,12 @@
-//! The canonical bytes of a policy: fixed fields, three optional fields of cluster version 2, then tagged sections.
+//! The canonical encoding of a policy: fixed fields, three optional fields added in cluster version 2, then tagged
+//! sections.
 //!
-//! A new part of a policy is a new section. A policy that does not use it keeps its bytes, and so its digest.
+//! Add new settings as a new section. Policies that do not use the section then retain their encoding and digest.
 
 use super::Policy;
 use crate::base::codec::{Canonical, CodecError, Reader, from_bytes, to_bytes};
 
-// Flags beside the algorithm number, for the parts that follow the fixed fields.
+// Flags in the high byte of the algorithm number. Each marks an optional part as present.
 const TWO_OFFICERS: u16 = 1 << 8;
 const IMAGE_MODEL: u16 = 1 << 9;
 const LOOK_AGAIN: u16 = 1 << 10;
@@ -19,14 +20,14 @@ const CUSTOM_FAMILIES: u16 = 4;
 const DIFFERENCES: u16 = 5;
 const GASES: u16 = 6;
 const IMAGE_REVIEW: u16 = 7;
-/// Has no content, and sets a flag of the image review section.
+/// An empty section whose presence sets `drive_on` in the image review section.
 const DRIVE_ON: u16 = 8;
 
 /// A tag and the canonical bytes of its content.
 type Section = (u16, Vec<u8>);
 
 impl Policy {
-    /// Its tagged sections, by ascending tag.
+    /// Returns the encoded sections, sorted by tag.
     pub(super) fn sections(&self) -> Vec<Section> {
         let all = [
             (EXCHANGE_RATES, self.exchange_rates.as_ref().map(to_bytes)),
@@ -49,7 +50,7 @@ impl Policy {
 
     fn read_sections(&mut self, sections: Vec<Section>) -> Result<(), CodecError> {
         let invalid = |why: String| Err(CodecError::Invalid { what: "policy", why });
-        // A policy has one encoding, because its digest names it.
+        // The encoding must be unique, because its digest identifies the policy.
         if sections.is_empty() || !sections.is_sorted_by(|a, b| a.0 < b.0) {
             return invalid("its sections are missing, repeated or out of order".to_owned());
         }
@@ -70,7 +71,7 @@ impl Policy {
                         ));
                     }
                 },
-                // Skipping it would make this node decide differently from the others.
+                // Skipping an unknown section would make this node diverge from the others.
                 _ => return invalid(format!("section {tag} is unknown; install a newer portcullis")),
             }
         }
@@ -78,7 +79,7 @@ impl Policy {
     }
 }
 
-/// An empty list has no section.
+/// Encodes a list section, or returns `None` to omit an empty list.
 fn list_bytes<T: Canonical>(list: &Vec<T>) -> Option<Vec<u8>> {
     (!list.is_empty()).then(|| to_bytes(list))
 }

@@ -1,4 +1,4 @@
-//! The policy section that says which rulings need four-eyes approval.
+//! The policy section that lists the rulings that need four-eyes approval.
 
 use super::Tier;
 use crate::base::codec::canonical;
@@ -7,16 +7,16 @@ use crate::screening::adjudication::Ruling;
 /// A ruling that two officers have to agree on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TwoOfficers {
-    /// What the engine had concluded.
+    /// The tier of the engine's conclusion.
     pub concluded: Tier,
-    /// What is ruled.
+    /// The officer's ruling.
     pub ruling: Ruling,
 }
 
 canonical!(struct TwoOfficers { concluded, ruling });
 
 impl TwoOfficers {
-    /// Letting go what the engine wanted opened.
+    /// Releasing a container that the engine recommended for examination.
     pub const LETTING_GO: Self = Self {
         concluded: Tier::Exam,
         ruling: Ruling::Release,

@@ -28,13 +28,13 @@ const DEFAULT_LIMITS: [(&str, i64, bool); 18] = [
     ("dibromoethane", 45, false),
     ("acetic_acid", 10_000, false),
 ];
-/// Nodes before cluster version 6 have no default for these, and refuse a rule that relies on one.
+/// Before cluster version 6 these gases had no default limit, so older nodes reject a rule that relies on it.
 const DEFAULTS_SINCE_V6: [&str; 3] = [FLAMMABILITY, "dibromoethane", "acetic_acid"];
 
 /// Vapours of cocaine, heroin, MDMA and cannabis. Ordinary goods emit them too.
 const MARKERS: [&str; 4] = ["methyl_benzoate", "acetic_acid", "piperonal", "limonene"];
 
-/// A policy's settings for one gas. What it leaves out has its default.
+/// A policy's settings for one gas. Unset fields use the defaults.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GasRule {
     /// The gas.
@@ -43,9 +43,9 @@ pub struct GasRule {
     pub limit: Option<Score>,
     /// Whether it must be measured before an examination.
     pub required: Option<bool>,
-    /// The built-in family that it is a marker of.
+    /// The built-in threat family that this gas indicates.
     pub marker_of: Option<ThreatFamily>,
-    /// From a marker's concentration in ppm to its weight. Without it, the marker has no weight.
+    /// Maps a marker's concentration in ppm to its weight. If empty, the marker has no weight.
     pub calibration: Vec<ScorePoint>,
 }
 

@@ -1,4 +1,4 @@
-//! The policy section that says which X-ray images an analyst has to read.
+//! The policy section that selects X-ray images for review by an analyst.
 
 use super::check::{Checked, bad};
 use super::{CERTAIN_PPM, ODDS_LIMIT, RULES_MAX};
@@ -8,28 +8,28 @@ use crate::base::id::RuleName;
 /// The longest timeout, in seconds: a week.
 const TIME_MAX_S: u32 = 7 * 24 * 3600;
 
-/// Which images need an analyst's verdict before a release. One reason is enough.
+/// Selects the images that need an analyst's verdict before a release. An image is selected if any criterion matches.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ImageReviewPolicy {
     /// The random share of all images, in millionths; 1,000,000 for every image.
     pub share_ppm: u32,
-    /// Images with which the fused score of a built-in family reaches this, in milli-decibans.
+    /// Selects an image if the fused score of any built-in family reaches this threshold, in milli-decibans.
     pub score_from: Option<i32>,
-    /// Images of containers that a targeting rule of one of these names has selected. Sorted, each once.
+    /// Selects the images of containers matched by these targeting rules. Sorted and unique.
     pub rules: Vec<RuleName>,
     /// The share of verdicts that get a blind second reading, in millionths.
     pub second_read_ppm: u32,
-    /// An analyst who has an image for this long without a verdict loses it and goes off duty, in seconds.
+    /// The time allowed for a verdict, in seconds. On timeout, the image is unassigned and the analyst goes off duty.
     pub timeout_s: u32,
-    /// An image that waits for this long raises an alarm, in seconds.
+    /// How long an image may wait before an alarm is raised, in seconds.
     pub overdue_s: u32,
-    /// A container that is already released keeps its release while a further image of it is read. Needs cluster version 6.
+    /// Whether a released container stays released while a new image of it is reviewed. Needs cluster version 6.
     pub drive_on: bool,
 }
 
 canonical!(struct ImageReviewPolicy { share_ppm, score_from, rules, second_read_ppm, timeout_s, overdue_s } besides { drive_on });
 
-/// No image is read. These terms also apply to the reviews that are left when a policy drops the section.
+/// Selects no images. These defaults also apply to reviews that are still open when a policy drops the section.
 impl Default for ImageReviewPolicy {
     fn default() -> Self {
         Self {
@@ -80,7 +80,7 @@ impl ImageReviewPolicy {
         Ok(())
     }
 
-    /// Whether an image that `old` has read, or read twice, may go without that.
+    /// Returns whether this policy could skip a first or second reading that `old` requires.
     pub(crate) fn reads_less_than(&self, old: &Self) -> bool {
         let by_score = old
             .score_from

@@ -1,27 +1,28 @@
-//! The policy section that says when a container is rescanned, and with which modality.
+//! The policy section for automatic rescans.
 
 use crate::base::codec::canonical;
 use crate::sensing::evidence::{Evidence, Modality};
 
-/// When a container is looked at again before anybody has to decide, and with what.
+/// The conditions and modality for rescanning a container before the conclusion.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LookAgain {
-    /// What looks.
+    /// The modality used for the rescan.
     pub with: Modality,
-    /// Posterior odds of any family from which on it is worth its minutes, milli-decibans.
+    /// A rescan is worthwhile once any family's posterior odds reach this threshold, in milli-decibans.
     pub from: i32,
-    /// By how much the thresholds of Review are lower afterwards, milli-decibans: second looks clear others, whose place is free.
+    /// The reduction of the review thresholds after a rescan, in milli-decibans. Rescans clear some containers, which
+    /// frees review capacity for others.
     pub lowers: i32,
-    /// What it makes up for, where the policy requires that and it could not see.
+    /// The required modality that the rescan can replace if that evidence is missing or inconclusive.
     pub makes_up_for: Modality,
-    /// What has waited for so long is judged by what is known, seconds of log time.
+    /// The rescan timeout, in seconds of log time. Afterwards, the existing evidence decides.
     pub wait_s: u32,
 }
 
 canonical!(struct LookAgain { with, from, lowers, makes_up_for, wait_s });
 
 impl LookAgain {
-    /// Whether it is part of what is judged.
+    /// Returns whether `evidence` includes a measurement with the rescan modality.
     pub fn is_among(&self, evidence: &[&Evidence]) -> bool {
         let mut evidence = evidence.iter();
         evidence.any(|one| one.modality == self.with && one.total().is_some())

@@ -1,4 +1,4 @@
-//! The policy section that says which containers are scanned.
+//! The policy section that selects containers for scanning.
 
 use super::ODDS_LIMIT;
 use super::check::{Checked, bad};
@@ -7,7 +7,7 @@ use crate::sensing::evidence::Modality;
 
 /// A probability of 1, in millionths.
 pub const CERTAIN_PPM: u32 = 1_000_000;
-/// The base rate counts as this many examinations of a trader.
+/// The weight of the base rate in a trader's estimated find rate, as a number of examinations.
 const PRIOR_EXAMINATIONS: u64 = 4;
 /// The largest weight of a trader's history, in milli-decibans.
 const HISTORY_LIMIT: i64 = 15_000;
@@ -17,21 +17,21 @@ const HISTORY_LIMIT: i64 = 15_000;
 pub struct SelectionPolicy {
     /// The share that is scanned, including both random samples. Mandatory selections come on top.
     pub budget_ppm: u32,
-    /// The share that is drawn for a scan.
+    /// The share randomly sampled for a scan.
     pub random_scan_ppm: u32,
-    /// The further share that is drawn for a scan and an examination.
+    /// The additional share randomly sampled for both a scan and an examination.
     pub random_examination_ppm: u32,
-    /// Sensors that every container passes, selected or not, such as a radiation portal. Ascending.
+    /// Sensors that measure every container regardless of selection, such as a radiation portal. Sorted.
     pub passive: Vec<Modality>,
-    /// From this risk on, a document check is mandatory.
+    /// The risk at or above which a document check is mandatory.
     pub check_from: Option<i32>,
-    /// From this risk on, a scan is mandatory.
+    /// The risk at or above which a scan is mandatory.
     pub scan_from: Option<i32>,
-    /// From this risk on, an examination is mandatory.
+    /// The risk at or above which an examination is mandatory.
     pub examine_from: Option<i32>,
     /// The share of examinations that find something, against which a trader's record is compared.
     pub find_rate_ppm: u32,
-    /// Thousandths of the weight of a trader's history that count; 0 ignores it.
+    /// The coefficient for a trader's history, in thousandths; 0 ignores the history.
     pub history_permille: u32,
 }
 
@@ -43,18 +43,18 @@ canonical!(struct SelectionPolicy {
 /// The earlier visits of a trader.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct History {
-    /// All of them.
+    /// The total number of visits.
     pub visits: u32,
-    /// Those with an examination record.
+    /// The number of visits with an examination record.
     pub examined: u32,
-    /// Those in which the examination found something.
+    /// The number of visits with a find.
     pub found: u32,
 }
 
 canonical!(struct History { visits, examined, found });
 
 impl SelectionPolicy {
-    /// A section with this budget, of which a tenth is drawn for a scan and another tenth for an examination.
+    /// Creates a section that spends a tenth of the budget on random scans and another tenth on random examinations.
     pub fn with_budget(budget_ppm: u32) -> Self {
         Self {
             budget_ppm,
@@ -74,7 +74,7 @@ impl SelectionPolicy {
         self.random_scan_ppm.saturating_add(self.random_examination_ppm)
     }
 
-    /// What a trader's history adds to the risk: the log odds ratio of a beta-binomial estimate to the base rate.
+    /// Returns the risk added by a trader's history: the log odds ratio of a beta-binomial estimate to the base rate.
     pub fn history_weight(&self, history: History) -> i32 {
         let certain = u64::from(CERTAIN_PPM);
         let rate = u64::from(self.find_rate_ppm).clamp(1, certain - 1);

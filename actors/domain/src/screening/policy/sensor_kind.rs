@@ -6,13 +6,13 @@ use crate::base::codec::canonical;
 use crate::sensing::evidence::{Ability, CustomName, Evidence, Modality, Score, ThreatFamily, WEIGHT_LIMIT};
 use crate::sensing::reading::SCORE_INTERPRETER;
 
-/// The most custom sensor kinds of a policy.
+/// The maximum number of custom sensor kinds per policy.
 pub const SENSOR_KINDS_MAX: usize = 16;
-/// The most custom threat families of a policy.
+/// The maximum number of custom threat families per policy.
 pub const CUSTOM_FAMILIES_MAX: usize = 8;
-/// The most points of a sensor kind's calibration.
+/// The maximum number of calibration points per sensor kind.
 pub const SCORE_POINTS_MAX: usize = 64;
-/// With a slash, both fit the 64 bytes of an interpreter's name.
+/// Chosen so that `model/version` fits the 64-byte limit on interpreter names.
 const MODEL_MAX: usize = 47;
 const VERSION_MAX: usize = 16;
 
@@ -25,7 +25,7 @@ pub struct SensorKind {
     pub algorithm: Option<Algorithm>,
     /// The families, built-in or custom, that each receive its weight.
     pub families: Vec<ThreatFamily>,
-    /// From score to weight: scores strictly ascend, and weights do not descend.
+    /// Maps scores to weights. Scores must be strictly increasing and weights non-decreasing.
     pub calibration: Vec<ScorePoint>,
 }
 
@@ -38,7 +38,7 @@ pub struct Algorithm {
     pub model: String,
     /// Its version.
     pub version: String,
-    /// What it reads: an X-ray modality, or the kind itself for the opaque readings of its own devices.
+    /// The model's input: an X-ray modality, or the sensor kind itself for opaque readings from its own devices.
     pub input: Modality,
 }
 
@@ -49,14 +49,14 @@ canonical!(struct Algorithm { model, version, input });
 pub struct ScorePoint {
     /// The raw score.
     pub score: Score,
-    /// Its log-likelihood ratio, milli-decibans.
+    /// The log-likelihood ratio, in milli-decibans.
     pub weight: i32,
 }
 
 canonical!(struct ScorePoint { score, weight });
 
 impl Algorithm {
-    /// The interpreter that its evidence names: `model/version`.
+    /// Returns the interpreter name recorded in the evidence: `model/version`.
     pub fn interpreter(&self) -> String {
         format!("{}/{}", self.model, self.version)
     }
@@ -68,7 +68,7 @@ impl SensorKind {
         Modality::Custom(self.name)
     }
 
-    /// The sensor that a lane needs to provide it.
+    /// Returns the sensor that a lane must have to produce this kind of evidence.
     pub fn sensor(&self) -> Modality {
         self.algorithm.as_ref().map_or(self.modality(), |one| one.input)
     }
@@ -78,17 +78,18 @@ impl SensorKind {
         interpolate(&self.calibration, score)
     }
 
-    /// The weight of its evidence. A source that could not see may incriminate a container, but never clears it.
+    /// Returns the calibrated weight of `evidence`. Inconclusive evidence can raise the risk but never lower it.
     pub fn weight_of(&self, evidence: &Evidence) -> i32 {
         let weight = evidence.score.map_or(0, |score| self.weight(score));
         if is_blind(evidence) { weight.max(0) } else { weight }
     }
 
-    /// Whether the evidence comes from the source that this kind is calibrated for. Another model version does not.
+    /// Returns whether the evidence comes from the source that this kind is calibrated for. The model version must
+    /// match too.
     pub fn accepts(&self, evidence: &Evidence) -> bool {
         let same_source = match &self.algorithm {
             Some(one) => evidence.interpreter.split_once('/') == Some((&one.model, &one.version)),
-            // Without a score if the goods explain the carbon dioxide, or it was not measured.
+            // Gas evidence has no score if carbon dioxide was not measured or is explained by the goods.
             None if !evidence.gases.is_empty() => return evidence.modality == self.modality(),
             None => evidence.interpreter == SCORE_INTERPRETER,
         };
@@ -182,7 +183,7 @@ impl Policy {
         self.sensor_kinds.iter().find(|kind| kind.name == name)
     }
 
-    /// The built-in modalities, then its custom ones.
+    /// Returns the built-in modalities, followed by the policy's custom modalities.
     pub fn modalities(&self) -> impl Iterator<Item = Modality> {
         let custom = self.sensor_kinds.iter().map(SensorKind::modality);
         Modality::ALL.into_iter().chain(custom)
@@ -198,13 +199,15 @@ impl Policy {
         self.sensor_kind(modality).map_or(modality, SensorKind::sensor)
     }
 
-    /// Whether evidence counts. Evidence of a custom kind that the policy does not define is recorded, but never weighed.
+    /// Returns whether `evidence` is used in scoring. Evidence of a custom kind that the policy does not define is
+    /// recorded but never scored.
     pub fn accepts(&self, evidence: &Evidence) -> bool {
         let kind = || self.sensor_kind(evidence.modality);
         evidence.modality.custom().is_none() || kind().is_some_and(|kind| kind.accepts(evidence))
     }
 
-    /// What the marker vapours of some evidence add to a family. They share a source, so the greatest weight counts.
+    /// Returns the weight that the marker vapours in `evidence` add to `family`. Markers share a source, so only the
+    /// largest weight is used.
     pub(crate) fn weight_of_markers(&self, evidence: &Evidence, family: ThreatFamily) -> i32 {
         let markers = evidence
             .gases
@@ -224,8 +227,8 @@ impl Policy {
         self.family_rules().find(|rule| rule.family == family)
     }
 
-    /// The policy with the custom kinds and families of `other`, and its rules about them, in place of its own. Training fits
-    /// only built-in modalities, and carries the rest over with this.
+    /// Replaces this policy's custom sensor kinds, custom families and related rules with those of `other`. Training
+    /// fits only built-in modalities, and uses this method to preserve the rest.
     #[must_use]
     pub fn with_custom_of(mut self, other: &Self) -> Self {
         fn replace<T: Clone>(own: &mut Vec<T>, other: &[T], modality: fn(&T) -> Modality) {
@@ -299,7 +302,8 @@ impl Policy {
         Ok(())
     }
 
-    /// Each modality that it weighs, requires, ages or watches, with the field that names it.
+    /// Returns each modality that has a coefficient, requirement, age limit or drift baseline, with the name of that
+    /// field.
     pub(super) fn named_modalities(&self) -> impl Iterator<Item = (&'static str, Modality)> {
         let watched = self.watch.iter().flat_map(|watch| &watch.weights);
         let weighed = self.coefficients.iter().map(|one| ("coefficients", one.modality));
