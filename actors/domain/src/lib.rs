@@ -1,14 +1,14 @@
-//! What the port decides: the pure rules of Portcullis.
+//! The deterministic core of Portcullis: domain types, screening rules and the replicated state machine.
 //!
-//! No I/O, no clock, no randomness, no async, no serde, and in replicated state no float. Everything here is a function
-//! of its arguments, so that every node, and every auditor, gets the same result from the same log.
+//! This crate uses no I/O, clock, randomness, async or serde, and replicated state contains no floats. Results depend
+//! only on the inputs, so every node and every auditor derives the same state from the same log.
 //!
-//! Start with [`ledger`]: commands go in, outcomes and leaves of the decision log come out. [`fusion`] turns evidence
-//! into a verdict under a [`policy`]; [`placement`] and [`schedule`] are the two planners, which propose what the ledger
-//! then grants or refuses.
+//! Start reading at [`ledger`], the state machine, which applies commands and produces outcomes and decision log
+//! records (leaves). [`fusion`] turns evidence into a verdict under a [`policy`]. Two planners propose commands for the
+//! ledger to accept or refuse: [`placement`] assigns actors to nodes, and [`schedule`] assigns containers to lanes.
 //!
-//! The sources are grouped in directories. A group imports only from the groups listed before it. Public modules are
-//! re-exported here, so a public path has no group in it.
+//! Each source directory imports only from those listed above it. Public modules are re-exported at the crate root, so
+//! public paths omit the directory.
 //!
 //! | Directory | Subject | Public modules |
 //! |---|---|---|

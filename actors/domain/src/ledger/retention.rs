@@ -1,4 +1,4 @@
-//! How long readings are kept, and which are deleted.
+//! Retention rules for raw readings, and validation of the commands that delete them.
 
 use super::validation::check_reason;
 use super::{Activation, Decision, Ledger};
@@ -8,13 +8,14 @@ use crate::log::outcome::{Answer, Refusal, RefusalReason};
 use crate::screening::retention::{DELETED_MAX, DeletionRule, Fate, Retention};
 
 impl Ledger {
-    /// How long readings are kept, and who said so; by default for good.
+    /// Returns the retention rules and the record of who set them. By default, readings are never deleted.
     pub fn retention(&self) -> (Retention, Option<&Activation>) {
         let set = self.retention.as_ref();
         (set.map(|(rules, _)| *rules).unwrap_or_default(), set.map(|(_, by)| by))
     }
 
-    /// Inspections with this fate that were closed before this entry have no readings any more.
+    /// Returns the deletion cursor for `fate`. Inspections with this fate that were closed before this entry have had
+    /// their readings deleted.
     pub fn swept(&self, fate: Fate) -> EntryNo {
         self.swept.get(&fate).copied().unwrap_or(EntryNo(0))
     }

@@ -1,4 +1,4 @@
-//! The ledger's state for a phased rollout, and how it is read.
+//! State, queries and command dispatch for phased policy rollouts.
 
 mod canary;
 mod evolve;
@@ -20,35 +20,36 @@ use crate::screening::rollout::{BandTest, Canary, Evaluation, FairnessCheck, Req
 pub use promotion_criteria::Checkpoint;
 pub use runs::COMPARISONS_MAX;
 
-/// Observe-only lanes, candidates, checkpoints and the latest run. It is empty before cluster version 3.
+/// Rollout state: observe-only lanes, candidate policies, promotion criteria and the latest run. Empty before cluster
+/// version 3.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct Rollout {
-    /// The checkpoints.
+    /// The promotion criteria that candidates must meet.
     pub requirements: Requirements,
     /// Policies that were proposed and not activated since.
     pub candidates: OrdMap<Digest, Candidate>,
     /// The current or latest run.
     pub run: Option<Run>,
-    /// The observe-only lanes, with the entry that made each so.
+    /// The observe-only lanes, each with the log entry that set the mode.
     pub observing: OrdMap<LaneId, EntryNo>,
 }
 
 canonical!(struct Rollout { requirements, candidates, run, observing });
 
-/// A proposed policy's progress through the checkpoints.
+/// A proposed policy's progress towards the promotion criteria.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Candidate {
-    /// The entry of its latest proposal.
+    /// The log entry of the latest proposal.
     pub entry: EntryNo,
-    /// Its latest evaluation.
+    /// The latest evaluation.
     pub evaluation: Option<Evaluation>,
-    /// The time of its shadow runs that have ended, milliseconds; see [`Rollout::shadow_ms`].
+    /// Total duration of finished shadow runs, in milliseconds; see [`Rollout::shadow_ms`].
     shadow_ms: u64,
-    /// Containers compared in shadow.
+    /// The number of containers compared in shadow runs.
     pub shadow_containers: u64,
-    /// Each approval, with everybody who can have acted under the approver's name.
+    /// Each approval, with all identities that could have acted under the approver's name.
     pub approvals: Vec<(Activation, Vec<String>)>,
-    /// Its latest fairness check.
+    /// The latest fairness check.
     pub fairness: Option<FairnessCheck>,
 }
 
@@ -57,13 +58,13 @@ canonical!(struct Candidate { entry, evaluation, shadow_ms, shadow_containers, a
 /// How a run ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Ending {
-    /// A person stopped it, or the ledger did because it assessed no containers.
+    /// Stopped by a user, or by the ledger because the canary failed to assess containers.
     Stopped,
-    /// Its hold rate left the band.
+    /// The canary's hold rate left the allowed band.
     RolledBack(Side),
     /// The candidate was activated.
     Activated,
-    /// Another policy was.
+    /// A different policy was activated.
     Superseded,
 }
 
@@ -72,32 +73,32 @@ canonical!(enum Ending { 1 => Stopped, 2 => RolledBack(side), 3 => Activated, 4 
 /// A shadow or canary run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Run {
-    /// The candidate.
+    /// The digest of the candidate policy.
     pub policy: Digest,
-    /// None for a shadow run.
+    /// The canary settings, or `None` for a shadow run.
     pub canary: Option<Canary>,
-    /// Who started it. The entry identifies the run.
+    /// Who started the run, and when. The log entry serves as the run's id.
     pub started: Activation,
-    /// None while it runs.
+    /// How and when the run ended, or `None` while it is active.
     pub ended: Option<(Ending, Activation)>,
-    /// A shadow run has compared the conclusions before this entry.
+    /// The progress of a shadow run: conclusions before this entry have been compared.
     pub cursor: EntryNo,
-    /// Its comparisons.
+    /// Aggregated comparison results.
     pub tally: Tally,
     test: BandTest,
-    /// How many of a canary's latest containers were all concluded without an assessment.
+    /// The number of consecutive canary containers, up to the latest, that were concluded without an assessment.
     unassessed: u32,
 }
 
 canonical!(struct Run { policy, canary, started, ended, cursor, tally, test, unassessed });
 
 impl Rollout {
-    /// The run that is under way.
+    /// Returns the active run, if any.
     pub fn running(&self) -> Option<&Run> {
         self.run.as_ref().filter(|run| run.ended.is_none())
     }
 
-    /// How long a candidate has been in shadow by `now`, milliseconds.
+    /// Returns a candidate's total time in shadow runs as of `now`, in milliseconds.
     pub fn shadow_ms(&self, policy: &Digest, now: Timestamp) -> u64 {
         let running = self
             .running()
@@ -108,7 +109,7 @@ impl Rollout {
 }
 
 impl Ledger {
-    /// The state of the rollout.
+    /// Returns the rollout state.
     pub fn rollout(&self) -> &Rollout {
         &self.rollout
     }
@@ -129,7 +130,7 @@ impl Ledger {
         }
     }
 
-    /// The events about single inspections that are logged before a command's own event. Empty if the command will be refused.
+    /// Returns the per-inspection events to log before the command's own event. Empty if the command will be refused.
     pub(super) fn events_before_rollout(&self, command: &RolloutCommand) -> Vec<Event> {
         match command {
             RolloutCommand::RecordResults(results) if self.record_results(results).is_ok() => {

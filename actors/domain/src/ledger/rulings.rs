@@ -1,4 +1,4 @@
-//! What officers decide, alone or together.
+//! Validates officers' rulings, including four-eyes approval, and case reservations.
 
 use super::validation::check_reason;
 use super::{Decision, Ledger};
@@ -11,15 +11,14 @@ use crate::screening::policy::Tier;
 use crate::screening::ruling::{Awaited, FirstRuling, RESERVED_MAX_MS, TwoOfficers, WAITS_MS};
 use crate::screening::selection::Channel;
 
-/// What an officer decides, and how.
 pub(super) struct Asked {
     pub(super) ruling: Ruling,
     pub(super) reason: String,
-    /// The facts that the officer has seen; 0 if that was not said.
+    /// The version of the case's facts that the officer reviewed, or 0 if unspecified.
     pub(super) seen: CommandNo,
-    /// Without the second officer that the policy wants.
+    /// Emergency override: skips the second officer that the policy requires.
     pub(super) alone: bool,
-    /// None from programs that know nothing of second officers.
+    /// Salt for sealing a first ruling. `None` from binaries that predate four-eyes approval.
     pub(super) salt: Option<[u8; 16]>,
 }
 
@@ -47,7 +46,8 @@ impl Ledger {
         let equipment = inspection.equipment.clone();
         let awaited = inspection.awaited(self.now);
         let takes_two = guarded || self.takes_two(inspection, ruling);
-        // Whoever decided first can still think better of it, and decide alone in an emergency.
+        // The first officer may still replace their ruling with one that needs no second officer, or decide alone in an
+        // emergency.
         let replaces =
             matches!(awaited, Some(Awaited::Second { by: first, .. }) if first == by) && (asked.alone || !takes_two);
         let concedes =
@@ -143,7 +143,7 @@ impl Ledger {
         Err(Refusal::new(RefusalReason::WrongStage, "inspection", why))
     }
 
-    /// Whether one officer could not release a container without an alarm.
+    /// Whether a release needs two officers, so that one officer acting alone would raise an alarm.
     pub(super) fn release_needs_two(&self, inspection: &Inspection) -> bool {
         self.takes_two(inspection, Ruling::Release)
             || !self.overridable(inspection).is_empty()
@@ -151,10 +151,11 @@ impl Ledger {
             || inspection.targeting.examination_due
     }
 
-    /// Whether the active policy wants a second officer.
+    /// Whether the active policy requires a second officer for `ruling`.
     fn takes_two(&self, inspection: &Inspection, ruling: Ruling) -> bool {
         let concluded = inspection.conclusion.as_ref().map(|conclusion| conclusion.verdict.tier);
-        // A selection for an examination counts as that conclusion. So does any channel without a lane pass.
+        // Selection for examination always counts as the `Exam` tier. The other channels map to a tier only if there is
+        // no conclusion.
         let selected = inspection.targeting.channel().and_then(|channel| match channel {
             Channel::Examination => Some(Tier::Exam),
             _ if concluded.is_some() => None,
@@ -204,7 +205,8 @@ impl Ledger {
         })
     }
 
-    /// What the first officer has decided lives beside the log until the second one has. Only what was just sealed comes here.
+    /// Stores the first officer's ruling outside the log until the second officer decides. The ruling is stored only if
+    /// it matches the case's current seal.
     pub(super) fn keep_ruling(&mut self, first: Option<(InspectionNo, FirstRuling)>, outcome: &Outcome) {
         let (Some((no, first)), Outcome::Applied(_)) = (first, outcome) else {
             return;
@@ -244,7 +246,7 @@ mod tests {
 
     const HOUR: u64 = 3_600_000;
 
-    /// A port whose policy wants two officers to release what the engine wanted opened, with such a container.
+    /// A ledger with one container held for examination, and a policy that requires two officers to release it.
     struct Port {
         ledger: Ledger,
         no: InspectionNo,
@@ -364,7 +366,7 @@ mod tests {
             (Stage::Released, vec!["ana".to_owned(), "ben".to_owned()])
         );
         assert!(port.ledger.sealed.is_empty() && port.case().awaited(Timestamp(0)).is_none());
-        // What lets nothing go takes one.
+        // Holding and seizing need only one officer.
         assert_eq!(port.decide("ben", 3, Ruling::Hold), Ok(Answer::Done));
         assert_eq!(port.decide("ben", 3, Ruling::Seize), Ok(Answer::Done));
     }
@@ -391,7 +393,7 @@ mod tests {
             ("eva", Ruling::Release),
         ];
         assert_eq!(decided, all.map(|(by, ruling)| (by.to_owned(), ruling)));
-        assert_eq!(Fate::of(port.case()), Fate::Held, "nobody has seized it");
+        assert_eq!(Fate::of(port.case()), Fate::Held, "the seizure was overruled");
     }
 
     #[test]
@@ -476,7 +478,7 @@ mod tests {
         port.ask("eva", 2, seen).unwrap();
         assert!(
             port.ledger.alarms().get(&alarm).is_none(),
-            "nothing is left to wait for"
+            "acknowledging should close the alarm"
         );
     }
 
@@ -488,7 +490,7 @@ mod tests {
     }
 
     impl Port {
-        /// Logs an officer in by a link, and out again.
+        /// Logs `officer` in with a login link created by `issuer`, then logs them out.
         fn link(&mut self, maker: &str, officer: &str) {
             let (name, reason): (Name, String) = (officer.parse().unwrap(), "shift".to_owned());
             let link = Digest::of(&self.ledger.number().0.to_le_bytes());
@@ -638,7 +640,7 @@ mod tests {
         port.reserve("ben", 1, HOUR).unwrap();
         port.reserve("ana", 2, HOUR).unwrap();
         port.decide("ana", 2, Ruling::Release).unwrap();
-        // It is for the second one now.
+        // The first ruling ends the reservation, so the second officer can decide.
         port.decide("ben", 2, Ruling::Release).unwrap();
         assert_eq!(port.reserve("ana", 2, 2 * HOUR), Err(RefusalReason::InvalidArgument));
     }
@@ -669,7 +671,7 @@ mod tests {
         assert_eq!(port.case().decide_by(), Some(Timestamp(5)));
         port.ask("ana", 1, port.ruling(Ruling::Release, 0, true)).unwrap();
         port.decide("ben", 1, Ruling::Hold).unwrap();
-        assert_eq!(port.case().decide_by(), None, "an exam takes as long as it takes");
+        assert_eq!(port.case().decide_by(), None, "an examination has no deadline");
     }
 
     #[test]

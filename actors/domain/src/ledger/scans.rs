@@ -1,4 +1,5 @@
-//! Scans as records of their own (P22): the visit that each belongs to, its verdict, and its effect on the release.
+//! Handles scans as standalone records (P22): assigns each to a visit, computes its verdict, and determines its effect
+//! on the container's release.
 
 mod candidates;
 mod completion;
@@ -46,9 +47,10 @@ use crate::screening::visit::Closure;
 use crate::sensing::evidence::Evidence;
 use crate::sensing::scan::{Analysis, FILES_MAX, FINDINGS_MAX, NAMES_MAX, Origin, PassTiming, Scan, Setup};
 
-/// The most scans of one visit.
+/// The maximum number of scans per visit.
 const SCANS_MAX: usize = 32;
-/// Scans leave the rest of an inspection's evidence to its manifest and its lane.
+/// Scans may grow an inspection's evidence to this many items. The remaining capacity is reserved for the manifest and
+/// lane passes.
 const EVIDENCE_MAX: usize = 160;
 
 impl Ledger {
@@ -126,7 +128,8 @@ impl Ledger {
         self.submitted_scan_event(no, equipment, self.with_lane(scan), analysis)
     }
 
-    /// Like [`Self::scan_event`], after a comparison with the record's earlier revisions and with other records' images.
+    /// Like [`Self::scan_event`], but first merges the record's earlier revisions and checks whether its image
+    /// duplicates another record's.
     fn submitted_scan_event(
         &self,
         no: InspectionNo,
@@ -134,7 +137,7 @@ impl Ledger {
         scan: Arc<Scan>,
         analysis: Analysis,
     ) -> Result<Decision, Refusal> {
-        // An image that was submitted before its record came is no other scan.
+        // An image submitted ahead of its record is the same scan, not a duplicate.
         let is_same_scan = |other: &Inspection| {
             let is_bare = |first: &Scan| first.files.len() == 1 && scan.files.len() > 1;
             let mut scans = other.scans.iter().map(|one| &*one.scan);
@@ -148,7 +151,8 @@ impl Ledger {
         self.scan_event(no, equipment, scan, analysis, copy_of)
     }
 
-    /// Rewriting a record neither makes its image newer nor takes its vendor's alarm back, even if it then names another container.
+    /// Carries the vendor's alarm and, for an unchanged image, the earliest capture time over from earlier revisions.
+    /// Rewriting a record thus cannot withdraw the alarm or make the image newer, even if it names another container.
     fn merge_revisions(&self, mut scan: Arc<Scan>) -> Arc<Scan> {
         let id = scan.id;
         let is_alarm = |one: &Finding| one.code == FindingCode::RecognitionAlarm;
@@ -170,7 +174,8 @@ impl Ledger {
         scan
     }
 
-    /// The open inspection, or none for a visit that has ended recently.
+    /// Returns the open inspection, or `None` if the visit ended recently. Fails if `no` is neither an open nor a
+    /// recent visit of `equipment`.
     fn visit_of(&self, no: InspectionNo, equipment: &EquipmentId) -> Result<Option<&Inspection>, Refusal> {
         match self.cases.get(no) {
             Some(case) if case.equipment == *equipment && !case.is_simulated() => Ok(Some(case)),
@@ -183,7 +188,7 @@ impl Ledger {
         }
     }
 
-    /// Judges a scan again, against the documents that have come since.
+    /// Re-evaluates a scan against documents that arrived after it.
     pub(super) fn reanalyse_scan(&self, no: InspectionNo, id: Digest, analysis: Analysis) -> Result<Decision, Refusal> {
         let case = self.known_inspection(no)?;
         let Some(known) = case.scan_to_reanalyse().filter(|known| known.scan.id == id) else {
@@ -193,7 +198,7 @@ impl Ledger {
                 format!("{no} has no such scan to analyse again"),
             );
         };
-        // The signatures of a live pass are checked once, so a reanalysis must not bring other readings.
+        // A live pass's signatures are verified only once, so a reanalysis must not introduce new readings.
         let recorded = case.scan_evidence(known);
         let is_known = |new: &Evidence| {
             recorded
@@ -223,7 +228,7 @@ impl Ledger {
         )
     }
 
-    /// Whether a lane scans a container that stands before it, although it is decided already, or has no documents yet.
+    /// Whether a lane should scan an arriving container that is already decided or has no documents yet.
     pub fn takes_repeat_pass(&self, case: &Inspection) -> bool {
         let is_decided = matches!(
             case.stage,
@@ -234,7 +239,8 @@ impl Ledger {
         self.holds(Rule::ScansAreRecorded) && (is_decided || is_undeclared) && has_room && !case.is_simulated()
     }
 
-    /// Records a lane's repeat pass as a scan, also if the container's exit was reported meanwhile. It has no evidence if it was aborted.
+    /// Records a lane's repeat pass as a scan, even if the container's exit has since been reported. `evidence` is
+    /// empty if the pass was aborted.
     pub(super) fn record_repeat_pass(
         &self,
         lane: LaneId,
@@ -277,12 +283,12 @@ impl Ledger {
         self.scan_event(no, equipment.clone(), Arc::new(scan), analysis, None)
     }
 
-    /// The pass number under which a scan's event is decided again.
+    /// Returns the pass number to use when replaying the decision for a scan event.
     pub(super) fn scan_pass_of(&self, no: InspectionNo) -> PassNo {
         self.cases.get(no).map_or(FIRST_SCAN_PASS, |case| case.next_scan_pass())
     }
 
-    /// The event that records a scan with its verdict.
+    /// Evaluates a scan and builds the event that records it with its verdict.
     pub(super) fn scan_event(
         &self,
         inspection: InspectionNo,
@@ -308,8 +314,8 @@ impl Ledger {
         }
         let (digest, policy) = self.policy_in_force()?;
         let documents = case.and_then(|case| case.current_manifest_evidence());
-        // A live pass is compared with the documents of its start. If others have come since, the container waits again, and the
-        // fusion shard has to compare the pass with those.
+        // A live pass is compared with the documents that were current when it started. If newer ones have arrived, the
+        // container is waiting again, and the fusion shard must repeat the comparison.
         let may_be_outdated = scan.origin.scanner().is_none()
             && scan.can_satisfy_selection()
             && case.is_some_and(|case| case.is_before_pass() && case.scan(scan.id).is_none());
@@ -336,7 +342,8 @@ impl Ledger {
                     case.suspicion_beyond_examination(&analysis.evidence, &verdict)
                 }),
         };
-        // A damaged record may have lost an alarm. A container that still waits for a scan goes on waiting instead.
+        // A damaged record may have lost an alarm, so a decided container goes under review. An undecided one keeps
+        // waiting for a scan.
         let is_decided =
             |case: &Inspection| case.conclusion.is_some() || (case.is_on_documents() && !case.is_unannounced());
         let may_hide_alarm =
@@ -354,7 +361,8 @@ impl Ledger {
                 stage_under(case, suspicion)
             }
         });
-        // Its terminal was told nothing when the visit opened.
+        // The terminal was not notified when the visit opened, so holding a waiting container also counts as a
+        // revocation.
         let stops = |case: &Inspection| case.is_waiting() && !case.is_unidentified();
         let result = ScanResult {
             policy: digest,
@@ -388,18 +396,19 @@ impl Ledger {
             let answer = Answer::Done;
             return Ok(Decision { event, answer });
         };
-        // Only officers' release takes a nearby alarm from a container.
+        // Only a release by officers removes a nearby alarm from a container.
         let Some(scan) = case.scan(id).filter(|one| !one.detached && !one.scan.is_nearby_alarm()) else {
             return Decision::nothing_new(Answer::Done);
         };
-        // A suspicious image stays with an officer if the record was rewritten with another one.
+        // If the record was rewritten with a different image, the suspicious original still needs an officer's review
+        // here.
         let mut others = self
             .scans
             .slots_of(id)
             .filter(|(_, slot)| slot.inspection != inspection);
         let has_moved = scan.suspicion == Tier::Release
             || others.any(|(_, slot)| slot.tier >= scan.suspicion || slot.shows(&scan.scan));
-        // So does an analyst's verdict, unless another visit has taken it over.
+        // The same applies to an analyst's adverse verdict, unless another visit has inherited the review.
         let is_taken_over = |image: Digest| {
             let mut others = self.inspections_with_scan(id).filter(|other| *other != inspection);
             others.any(|other| {
@@ -433,8 +442,10 @@ impl Ledger {
         })
     }
 
-    /// Whether a container is concluded on its scans instead of a lane pass: they have every sensor that it needs, or some of
-    /// them, and no lane or other scanner will bring the rest. One that is to be examined anyway does not wait for the rest.
+    /// Whether a container can be concluded from its scans without a lane pass.
+    ///
+    /// The scans must cover all required sensors, or some of them if no lane or other scanner can supply the rest. A
+    /// container that will be examined anyway does not wait for the rest.
     pub fn is_satisfied_by_scans(&self, case: &Inspection) -> bool {
         let waits = case.is_before_pass();
         if let Some(look) = &case.second_look {
@@ -506,8 +517,8 @@ fn has_room(case: &Inspection, id: Digest, analysis: &Analysis) -> bool {
     }
 }
 
-/// The stage of a container with a scan of this suspicion. One that is still to be selected or scanned keeps waiting: the release
-/// gate stops it afterwards.
+/// Returns a container's stage after a scan with the given suspicion. A container that still awaits selection or a scan
+/// keeps its stage, because the release gate will block it later.
 pub(super) fn stage_under(case: &Inspection, suspicion: Tier) -> Stage {
     let is_decided = matches!(case.stage, Stage::Released | Stage::Observed | Stage::UnderReview);
     let only_scanned = case.is_unannounced() && case.is_waiting() && case.targeting.selection.is_none();

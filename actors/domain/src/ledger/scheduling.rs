@@ -1,7 +1,8 @@
-//! Plans the lanes of a terminal with [`plan`], and grants advice.
+//! Assigns waiting containers to a terminal's lanes using [`plan`], and validates lane advice.
 //!
-//! A lane with live sensors calls up one container at a time. A lane whose sensors all deliver files takes no orders, so from cluster
-//! version 6 it has a queue of advised containers instead. Advice binds nobody: a pass on any able lane counts.
+//! A lane with live sensors calls up one container at a time. A lane whose sensors all deliver files cannot issue
+//! call-ups, so from cluster version 6 the scheduler *advises* containers to queue there instead. Advice is not
+//! binding: a pass on any suitably equipped lane counts.
 
 use super::validation::refuse;
 use super::{Decision, Ledger, NO_SHOW_AGAIN_MS, ScannerState};
@@ -16,29 +17,30 @@ use crate::screening::schedule::{Candidate, PlanRules, Waiting, plan};
 use crate::sensing::evidence::Modality;
 use crate::sensing::lane::Lane;
 
-/// A lane's queue holds this much work, and older advice no longer counts towards it. Trucks that never come thus cost no capacity.
+/// The amount of work that an advisory lane's queue holds. Advice older than this no longer counts towards the queue,
+/// so no-shows consume no capacity.
 const QUEUE_MS: u64 = NO_SHOW_AGAIN_MS;
 
 /// The kinds of waiting containers, in the order in which they are planned.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum ScanKind {
-    /// A rescan that the policy requires. It needs an enforcing lane.
+    /// A rescan required by the policy. Needs an enforcing lane.
     SecondLook,
     ExerciseSecondLook,
-    /// A rescan that an officer has ordered. Live lanes take it without a call-up.
+    /// A rescan ordered by an officer. Live lanes accept it without a call-up.
     Ordered,
-    /// An exercise has no truck that could follow advice.
+    /// An exercise. Needs a live lane, because there is no truck to follow advice.
     Exercise,
     First,
 }
 
 impl Ledger {
-    /// Whether the scheduler plans for a lane by advice.
+    /// Whether the scheduler uses advice instead of call-ups for this lane.
     pub fn takes_advice(&self, lane: &Lane) -> bool {
         lane.spec.scheduled && self.scanners_of(lane.spec.id).next().is_some() && lane.spec.modalities().is_empty()
     }
 
-    /// Whether a container has to be brought to a lane, rather than wait for the result of a pass that it has made.
+    /// Whether a container must be sent to a lane, as opposed to waiting for the result of a completed pass.
     pub(super) fn needs_lane(&self, case: &Inspection, now: Timestamp) -> bool {
         let is_scanned = || {
             self.awaits_records(case, now)
@@ -52,10 +54,11 @@ impl Ledger {
             && !self.has_record_in_inbox(case.no)
     }
 
-    /// The commands that a terminal's scheduler should propose: at most one new container for each lane, and the withdrawal of advice for
-    /// lanes that cannot take their containers any more.
+    /// Returns the commands that a terminal's scheduler should propose. They give each lane at most one new container,
+    /// and withdraw advice where a lane can no longer scan the container.
     ///
-    /// `cases` are its queued containers and ordered rescans. `live` are its lanes that can call a container up, with their live sensors.
+    /// `cases` are the terminal's queued containers and ordered rescans. `live` are the lanes that can issue a call-up,
+    /// with their live sensors.
     pub fn plan_lanes(
         &self,
         terminal: &TerminalId,
@@ -104,7 +107,7 @@ impl Ledger {
             }
         }
 
-        // If every lane can take a second look, it competes with the other containers by its deadline.
+        // If every lane can perform rescans, they compete with other containers by deadline.
         let has_advisory = lanes.iter().any(|lane| is_advisory(lane.lane));
         let are_alike = lanes.iter().all(|lane| !self.is_observe_only(lane.lane));
         let kind_of = |case: &Inspection| match case.awaits_rescan() {
@@ -161,11 +164,11 @@ impl Ledger {
         commands
     }
 
-    /// The sensors that a container's next lane must have.
+    /// Returns the sensors that a container's next lane must have.
     pub(super) fn sensors_to_plan(&self, case: &Inspection, policy: &Policy) -> Vec<Modality> {
         match case.awaits_rescan() {
             true => case.rescan_sensors(policy),
-            // One complete pass is preferred, because an earlier scan may grow too old meanwhile.
+            // Prefer one complete pass, because an earlier scan may expire in the meantime.
             false if case.scans.is_empty() || self.has_lane_with(case, &case.needs(policy)) => case.needs(policy),
             false => self.sensors_to_finish(case, policy),
         }
@@ -177,7 +180,7 @@ impl Ledger {
         let queued = advice
             .filter(|(advised, at)| *advised == id && now.millis_since(*at) < QUEUE_MS)
             .count() as u64;
-        // A scanner without recent scans may be broken, or may only have had no traffic. One truck shows which.
+        // A scanner without recent scans may be broken or merely idle. Send one truck to find out.
         let is_quiet = self.scanners_of(id).all(|scanner| scanner.is_quiet(now));
         Candidate {
             lane: id,

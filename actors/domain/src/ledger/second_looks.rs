@@ -1,4 +1,4 @@
-//! Second looks: which ones are due, and until when a container waits for its own.
+//! Decides when the policy requires a rescan ("second look"), and how long a container waits for it.
 
 use super::{Decision, Ledger};
 use crate::base::id::Timestamp;
@@ -12,10 +12,13 @@ use crate::screening::rescan::{LookAgain, worth_another};
 use crate::sensing::evidence::Modality;
 
 impl Ledger {
-    /// With what a container whose pass is complete has to be looked at again before this verdict may become its conclusion; none if
-    /// it was looked at again, if the policy wants none, or if no open lane of its terminal has what it takes.
+    /// Returns the rescan that a container needs after its pass, before `verdict` can become its conclusion.
+    ///
+    /// Returns `None` if the container was already rescanned, the policy requires no rescan, or no open lane at its
+    /// terminal has the required sensor.
     pub fn second_look_due(&self, case: &Inspection, policy: &Policy, verdict: &Verdict) -> Option<LookAgain> {
-        // A canary assesses a container after its last pass, and an observe-only lane sends it nowhere.
+        // No rescan follows a canary assessment, which comes after the last pass, or a pass on an observe-only lane,
+        // which cannot redirect containers.
         let last_pass = case.rollout.assessment.is_some() || self.only_observes(case);
         let has_passed = || matches!(case.stage, Stage::InPass { .. }) || self.may_look_again_after_scans(case);
         if last_pass || case.second_look.is_some() || !has_passed() {
@@ -23,7 +26,7 @@ impl Ledger {
         }
         let evidence = case.evidence_at(&case.evidence_set());
         let adrift = self.charts.adrift();
-        // The wait for an analyst takes no rescan away.
+        // A pending image review must not suppress the rescan.
         let only_unread = verdict.is_only_blocked() && !case.needs_more_than_analyst();
         let unblocked = only_unread.then(|| verdict.without_outstanding());
         let verdict = unblocked.as_ref().unwrap_or(verdict);
@@ -31,7 +34,8 @@ impl Ledger {
         self.can_look_again(case, again.with).then_some(again)
     }
 
-    /// Whether a container's scans have replaced its first pass. A suspicious scan needs an officer whatever a second look shows.
+    /// Whether a container is eligible for a rescan because its scans replaced its first pass. Suspicious scans are
+    /// excluded: they need an officer whatever a rescan shows.
     pub(super) fn may_look_again_after_scans(&self, case: &Inspection) -> bool {
         self.holds(Rule::AllPassesCount)
             && case.suspicion() == Tier::Release
@@ -40,8 +44,8 @@ impl Ledger {
             && case.weighed_scans().all(|one| one.scan.origin.lane().is_some())
     }
 
-    /// Whether a container waits for a second look that will not come any more: for too long by this time, or with no lane left that
-    /// could take it.
+    /// Whether a container's pending rescan should be abandoned, because it has timed out by `now` or no lane can
+    /// perform it.
     pub fn gave_up_second_look(&self, case: &Inspection, now: Timestamp) -> bool {
         let waits = matches!(case.stage, Stage::Queued | Stage::Profiled);
         case.second_look

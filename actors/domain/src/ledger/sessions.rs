@@ -1,4 +1,4 @@
-//! Logging in and out.
+//! Validates the commands that create login links and begin, refresh and end sessions.
 
 use super::validation::check_reason;
 use super::{Decision, Ledger};
@@ -9,16 +9,16 @@ use crate::base::version::Rule;
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
 
-/// Sessions and links that there may be at once: a large port has some hundred people.
+/// The maximum number of sessions and login links combined. A large port has a few hundred users.
 const SESSIONS_MAX: usize = 10_000;
 
 impl Ledger {
-    /// Who is logged in.
+    /// Returns the login sessions and links.
     pub fn sessions(&self) -> &Sessions {
         &self.sessions
     }
 
-    /// The session with this digest, if it still counts at a time, by the clock of whoever asks or by the log's.
+    /// Returns the session with this digest if it is valid at `now` or at log time, whichever is later.
     pub fn session(&self, session: &Digest, now: Timestamp) -> Option<&Session> {
         let now = self.now.max(now);
         self.sessions.get(session).filter(|session| session.holds(now))
@@ -102,7 +102,7 @@ impl Ledger {
     pub(super) fn use_session(&self, session: Digest) -> Result<Decision, Refusal> {
         match self.session(&session, self.now) {
             Some(_) => Decision::event(Event::SessionUsed { session }),
-            // It has ended meanwhile.
+            // The session has already ended.
             None => Decision::nothing_new(Answer::Done),
         }
     }
@@ -172,7 +172,7 @@ mod tests {
         }
     }
 
-    /// A cluster in which Ana and Ben have accounts.
+    /// Returns a ledger in which Ana and Ben have bound accounts.
     fn founded() -> Ledger {
         let mut ledger = crate::ledger::testing::founded();
         ask(&mut ledger, 0, bind("person/ana", Some(0xA))).unwrap();
@@ -197,7 +197,7 @@ mod tests {
         assert_eq!(again, Err(RefusalReason::UnknownAccount));
     }
 
-    /// Asks at a minute of the log.
+    /// Applies a command at the given minute of log time.
     fn ask(ledger: &mut Ledger, minute: u64, body: ExternalBody) -> Result<(), RefusalReason> {
         let command = ExternalCommand {
             source: SourceId::new("ops").unwrap(),
@@ -267,11 +267,11 @@ mod tests {
             ask(&mut ledger, minute, ExternalBody::UseSession { session: digest(1) }).unwrap();
         }
         assert!(holds(&ledger, 1, 609) && !holds(&ledger, 1, 610));
-        // Using it does not bring it back.
+        // Using an expired session does not revive it.
         ask(&mut ledger, 700, ExternalBody::UseSession { session: digest(1) }).unwrap();
         assert!(!holds(&ledger, 1, 700));
         ask(&mut ledger, 701, begin(2, Login::Account(digest(0xA)))).unwrap();
-        assert_eq!(ledger.sessions().len(), 1, "what is over is forgotten");
+        assert_eq!(ledger.sessions().len(), 1, "expired sessions should be pruned");
     }
 
     #[test]

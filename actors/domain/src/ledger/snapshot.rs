@@ -1,5 +1,5 @@
-//! The ledger as bytes, for snapshots. Their format follows the active cluster version: as long as the first one is active, every
-//! program reads them.
+//! Encodes and decodes ledger snapshots. The format depends on the active cluster version, so every binary can read
+//! snapshots while version 1 is active.
 
 use std::sync::Arc;
 
@@ -24,10 +24,10 @@ use crate::cluster::drill::Drills;
 use crate::cluster::job::Jobs;
 use crate::screening::retention::Swept;
 
-/// The format at cluster version 1, and before a cluster is founded.
+/// The format tag at cluster version 1 and before bootstrap.
 const FIRST: u8 = 6;
-/// The format from version 2 on. The version comes first, so that a program that does not know it can say so and reads no further;
-/// what a later version adds comes last.
+/// The format tag from cluster version 2. The cluster version is encoded first, so that a binary that does not support
+/// it can fail early. Later versions append their fields at the end.
 const VERSIONED: u8 = 7;
 
 impl Canonical for Ledger {

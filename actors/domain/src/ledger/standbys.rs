@@ -12,7 +12,7 @@ impl Ledger {
         self.standbys.contains_key(&node)
     }
 
-    /// The members that vote or will vote.
+    /// Returns the members that vote or will vote.
     pub(crate) fn main_members(&self) -> impl Iterator<Item = (NodeId, &Enrolment)> {
         self.roster()
             .filter(|(node, enrolment)| !enrolment.removed && !self.is_standby(*node))

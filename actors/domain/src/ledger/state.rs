@@ -1,4 +1,4 @@
-//! What the ledger holds, and how it is read.
+//! The `Ledger` struct and its read-only accessors.
 
 use std::sync::Arc;
 
@@ -37,7 +37,7 @@ use crate::sensing::device_mark::DeviceMark;
 use crate::sensing::lane::Lane;
 use crate::sensing::model::Model;
 
-/// The state of the cluster. Cloning is O(1).
+/// The cluster's replicated state. Cloning is O(1).
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct Ledger {
     pub(super) cluster: Option<ClusterId>,
@@ -49,9 +49,9 @@ pub struct Ledger {
     pub(super) policies: OrdMap<Digest, Arc<Policy>>,
     pub(super) policy: Option<Digest>,
     pub(super) models: OrdMap<Digest, Model>,
-    // Of each policy that was ever active, the last one.
+    // The latest activation of each policy that was ever active.
     pub(super) activations: OrdMap<Digest, Activation>,
-    // Open ones; closed ones are counted, and found in the decision log.
+    // Open inspections only. Closed ones are counted in `closed` and stored in the decision log.
     pub(super) cases: Cases,
     pub(super) closed: u64,
     pub(super) personal: OrdMap<InspectionNo, Vec<Party>>,
@@ -61,56 +61,58 @@ pub struct Ledger {
     pub(super) sequences: OrdMap<ActorKey, SequenceWindow>,
     pub(super) devices: OrdMap<DeviceId, DeviceMark>,
     pub(super) answers: ResponseCache,
-    // In the order in which they are forgotten, each with the time from which it is kept.
+    // Idempotency keys in expiry order, each with the start of its retention period.
     pub(super) expiring: Vector<(Timestamp, IdempotencyKey)>,
     pub(super) spent: Tombstones,
     pub(super) roster: OrdMap<NodeId, Enrolment>,
-    /// The cluster that this one goes on from, until it has said so.
+    /// The cluster that this ledger is being restored from. Cleared once the restore is logged.
     pub(super) former: Option<ClusterId>,
     pub(super) charts: Charts,
-    /// Since when `version` is active. Only if that is on record, see [`Rule::VersionOnRecord`](crate::version::Rule).
+    /// When `version` was activated, if recorded; see [`Rule::VersionOnRecord`](crate::version::Rule).
     pub(super) version_active: Option<Activation>,
-    /// Only from the version on that has [`Rule::AlarmsStand`](crate::version::Rule).
+    /// Empty until [`Rule::AlarmsStand`](crate::version::Rule) is active.
     pub(super) alarms: Alarms,
     pub(super) departures: Departures,
-    /// Only from the version on that has [`Rule::ReadingsHaveRules`](crate::version::Rule), and once a port has set some.
+    /// `None` until configured. Requires [`Rule::ReadingsHaveRules`](crate::version::Rule).
     pub(super) retention: Option<(Retention, Activation)>,
     pub(super) swept: Swept,
-    /// Only from the version on that has [`Rule::AccessIsGranted`](crate::version::Rule).
+    /// Empty until [`Rule::AccessIsGranted`](crate::version::Rule) is active.
     pub(super) grants: OrdMap<Grant, Activation>,
-    /// Only from the version on that has [`Rule::PeopleLogIn`](crate::version::Rule).
+    /// Empty until [`Rule::PeopleLogIn`](crate::version::Rule) is active.
     pub(super) sessions: Sessions,
-    /// What first officers have decided, until the second ones have. Only from the version on that has
-    /// [`Rule::OfficersConfirm`](crate::version::Rule).
+    /// First rulings that await a second officer. Empty until [`Rule::OfficersConfirm`](crate::version::Rule) is
+    /// active.
     pub(super) sealed: OrdMap<InspectionNo, FirstRuling>,
-    /// Where the log says why a lane is open or closed. Only from the version on that has [`Rule::LanesChange`](crate::version::Rule).
+    /// The log entry with the reason each lane was last opened or closed. Empty until
+    /// [`Rule::LanesChange`](crate::version::Rule) is active.
     pub(super) switched: OrdMap<LaneId, EntryNo>,
-    /// Only from the version on that has [`Rule::PortsPractise`](crate::version::Rule).
+    /// Empty until [`Rule::PortsPractise`](crate::version::Rule) is active.
     pub(super) drills: Drills,
-    /// The rest only from cluster version 3 on. The account that each person logs in with.
+    /// The identity provider account bound to each person. This and all following fields are empty before cluster
+    /// version 3.
     pub(super) accounts: OrdMap<Name, Digest>,
     pub(super) origins: Origins,
-    /// From cluster version 6 on.
+    /// Empty before cluster version 6.
     pub(super) users: super::users::Users,
-    /// Seized containers that may leave, with the entry that says so.
+    /// Seized containers that are authorized to leave, each with the authorizing entry.
     pub(super) removals: OrdMap<InspectionNo, EntryNo>,
     pub(super) zones: OrdMap<NodeId, String>,
-    /// The standbys, removed ones included, each with the entry that made it one.
+    /// Standby nodes, including removed ones, each with the entry that enrolled it as a standby.
     pub(super) standbys: OrdMap<NodeId, EntryNo>,
-    /// None until a port has set it.
+    /// The replication factor for readings. `None` until configured.
     pub(super) copies: Option<u8>,
     pub(super) targets: Targets,
-    /// Shown to officers with a radiation alarm; empty until a port has set it.
+    /// Shown to officers with a radiation alarm. Empty until configured.
     pub(super) safety_instruction: String,
     pub(super) sharing: Sharing,
     pub(super) rollout: Rollout,
     pub(super) log_keys: Vector<LogKey>,
     pub(super) jobs: Jobs,
     pub(super) webhooks: Webhooks,
-    /// Only from cluster version 4 on.
+    /// Empty before cluster version 4.
     pub(super) stops: AgencyHolds,
     pub(super) history: History,
-    /// Only from cluster version 5 on.
+    /// Empty before cluster version 5.
     pub(super) scans: super::scans::Registry,
     pub(super) room: super::image_review::ReadingRoom,
     pub(super) reconciliation: super::reports::Reconciliation,
@@ -120,23 +122,26 @@ pub struct Ledger {
 }
 
 impl Ledger {
-    /// An empty ledger, before the cluster is founded.
+    /// Creates an empty ledger for a cluster that is not yet bootstrapped.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// The cluster, once founded.
+    /// Returns the cluster id, or `None` before bootstrap.
     pub fn cluster(&self) -> Option<ClusterId> {
         self.cluster
     }
 
-    /// The cluster that this ledger was backed up from, until the new one has taken over.
+    /// Returns the cluster that this ledger was backed up from, until the restore completes.
     pub fn former(&self) -> Option<ClusterId> {
         self.former
     }
 
-    /// The ledger as a new cluster starts from it: of no cluster, until [`Event::Restored`](crate::event::Event::Restored)
-    /// says which. Until then it takes no other command. Node ids are bound to no data folder.
+    /// Returns a copy of the ledger for restoring into a new cluster.
+    ///
+    /// The copy has no cluster id, and accepts no other command, until
+    /// [`Event::Restored`](crate::event::Event::Restored) assigns one. Node ids are no longer bound to data
+    /// directories.
     pub fn detached(&self) -> Self {
         Self {
             former: self.cluster.or(self.former),
@@ -147,127 +152,129 @@ impl Ledger {
         }
     }
 
-    /// Number of the active cluster version, 0 before the cluster is founded. What depends on it asks
-    /// [`holds`](Self::holds).
+    /// Returns the active cluster version, or 0 before bootstrap. Use [`holds`](Self::holds) to gate version-dependent
+    /// behaviour.
     pub fn version(&self) -> u32 {
         self.version
     }
 
-    /// Number of the last applied command.
+    /// Returns the number of the last applied command.
     pub fn number(&self) -> CommandNo {
         self.number
     }
 
-    /// Log time: the latest time that any command carried.
+    /// Returns the log time: the latest timestamp of any applied command.
     pub fn now(&self) -> Timestamp {
         self.now
     }
 
-    /// Size and root of the decision log.
+    /// Returns the decision log's frontier, which gives its size and root hash.
     pub fn log(&self) -> &Frontier {
         &self.log
     }
 
-    /// How many commands of actors that had lost their placement were refused.
+    /// Returns the number of commands refused because their actor had lost its placement.
     pub fn fenced(&self) -> u64 {
         self.fenced
     }
 
-    /// Every policy that was ever added, by digest.
+    /// Returns every policy ever added, sorted by digest.
     pub fn policies(&self) -> impl Iterator<Item = (&Digest, &Arc<Policy>)> {
         self.policies.iter()
     }
 
-    /// A policy by digest.
+    /// Returns the policy with this digest.
     pub fn policy_of(&self, digest: &Digest) -> Option<&Arc<Policy>> {
         self.policies.get(digest)
     }
 
-    /// The active policy and its digest, once the cluster is founded.
+    /// Returns the active policy and its digest, or `None` before bootstrap.
     pub fn policy(&self) -> Option<(Digest, &Arc<Policy>)> {
         let digest = self.policy?;
         Some((digest, self.policies.get(&digest)?))
     }
 
-    /// Every learned model that was ever added, by digest.
+    /// Returns every trained model ever added, sorted by digest.
     pub fn models(&self) -> impl Iterator<Item = (&Digest, &Model)> {
         self.models.iter()
     }
 
-    /// A learned model by digest.
+    /// Returns the trained model with this digest.
     pub fn model(&self, digest: &Digest) -> Option<&Model> {
         self.models.get(digest)
     }
 
-    /// The drift charts, and what is adrift.
+    /// Returns the drift charts.
     pub fn charts(&self) -> &Charts {
         &self.charts
     }
 
-    /// What is abnormal and wants an answer.
+    /// Returns the alarms.
     pub fn alarms(&self) -> &Alarms {
         &self.alarms
     }
 
-    /// An open inspection. Closed ones are in the decision log, see [`crate::rebuilding`].
+    /// Returns an open inspection. Closed inspections are rebuilt from the decision log; see [`crate::rebuilding`].
     pub fn inspection(&self, no: InspectionNo) -> Option<&Arc<Inspection>> {
         self.cases.get(no)
     }
 
-    /// All open inspections from `first` on, by number.
+    /// Returns the open inspections numbered `first` or higher, in order.
     pub fn inspections_from(&self, first: InspectionNo) -> impl Iterator<Item = &Arc<Inspection>> {
         self.cases.from(first)
     }
 
-    /// How many inspections are open.
+    /// Returns the number of open inspections.
     pub fn inspection_count(&self) -> usize {
         self.cases.len()
     }
 
-    /// How many inspections are closed.
+    /// Returns the number of closed inspections.
     pub fn closed_count(&self) -> u64 {
         self.closed
     }
 
-    /// Of how many requests it is known that they were answered: with their answer, and without it since that was so long
-    /// ago.
+    /// Returns the size of the idempotency state: the number of cached responses, and of tombstones for requests whose
+    /// response has expired.
     pub fn answered_count(&self) -> (usize, usize) {
         (self.answers.len(), self.spent.len())
     }
 
-    /// The inspection of a container that has not left.
+    /// Returns the open inspection of a container.
     pub fn open_inspection(&self, equipment: &EquipmentId) -> Option<&Arc<Inspection>> {
         self.cases.of(equipment)
     }
 
-    /// Open inspections whose last change was made by a command after `cursor`, in the order of these commands. Reading
-    /// with the ledger's [`number`](Self::number) as the next cursor misses nothing but closings: what a reader holds and
-    /// [`inspection`](Self::inspection) does not is closed, and never comes back.
+    /// Returns the open inspections last changed by a command after `cursor`, in command order.
+    ///
+    /// Polling with [`number`](Self::number) as the next cursor yields every change except closures. If
+    /// [`inspection`](Self::inspection) no longer returns a previously seen inspection, it is closed permanently.
     pub fn changed_since(&self, cursor: CommandNo) -> impl Iterator<Item = &Arc<Inspection>> {
         self.cases.changed_since(cursor)
     }
 
-    /// The parties of an open inspection that was announced before cluster version 3. Later ones are in the personal data store.
+    /// Returns the parties of an open inspection announced before cluster version 3. Later inspections use the personal
+    /// data store.
     pub fn personal(&self, no: InspectionNo) -> &[Party] {
         self.personal.get(&no).map_or(&[], Vec::as_slice)
     }
 
-    /// All lanes, by id.
+    /// Returns all lanes, sorted by id.
     pub fn lanes(&self) -> impl Iterator<Item = (LaneId, &Lane)> {
         self.lanes.iter().map(|(id, lane)| (*id, lane))
     }
 
-    /// A lane.
+    /// Returns the lane with this id.
     pub fn lane(&self, id: LaneId) -> Option<&Lane> {
         self.lanes.get(&id)
     }
 
-    /// The entry of the log that says why a lane is open or closed, if anybody said so.
+    /// Returns the log entry with the reason a lane was opened or closed, if one was given.
     pub fn lane_switched(&self, id: LaneId) -> Option<EntryNo> {
         self.switched.get(&id).copied()
     }
 
-    /// The terminals that have lanes, each once, in order.
+    /// Returns the terminals that have lanes, sorted and deduplicated.
     pub fn terminals(&self) -> Vec<TerminalId> {
         let mut terminals: Vec<_> = self.lanes.values().map(|lane| lane.spec.terminal.clone()).collect();
         terminals.sort_unstable();
@@ -275,27 +282,27 @@ impl Ledger {
         terminals
     }
 
-    /// All nodes that ever came up, by id.
+    /// Returns all nodes that were ever up, sorted by id.
     pub fn nodes(&self) -> impl Iterator<Item = (NodeId, &NodeRecord)> {
         self.nodes.iter().map(|(id, node)| (*id, node))
     }
 
-    /// A node.
+    /// Returns the node with this id.
     pub fn node(&self, id: NodeId) -> Option<&NodeRecord> {
         self.nodes.get(&id)
     }
 
-    /// All placements, by key.
+    /// Returns all actor placements, sorted by key.
     pub fn placements(&self) -> impl Iterator<Item = (&ActorKey, &Placement)> {
         self.placements.iter()
     }
 
-    /// Where an actor runs.
+    /// Returns an actor's placement.
     pub fn placement(&self, key: &ActorKey) -> Option<&Placement> {
         self.placements.get(key)
     }
 
-    /// How far the readings of a device have been used.
+    /// Returns the position up to which a device's readings have been consumed.
     pub fn device_mark(&self, device: &DeviceId) -> Option<DeviceMark> {
         self.devices.get(device).copied()
     }

@@ -1,4 +1,4 @@
-//! The ledger's state for targeting, and how it is read.
+//! State, queries and command dispatch for targeting: selecting which containers to control.
 
 mod approvals;
 mod evolve;
@@ -26,12 +26,13 @@ use crate::screening::visit::Agency;
 
 pub(super) use sharing::Sharing;
 
-/// A withdrawn container keeps its draw and its controls for this long, in milliseconds: 90 days.
+/// How long a withdrawn container's random draw and controls carry over to its next announcement, in milliseconds: 90
+/// days.
 pub const CARRIED_MS: u64 = 90 * 24 * 3600 * 1000;
-/// The most holds, and the most legal holds.
+/// The maximum number of holds. Applies separately to legal holds.
 pub const HOLDS_MAX: usize = 100_000;
 
-/// Empty before cluster version 3. Cloning is O(1).
+/// The targeting state. Empty before cluster version 3. Cloning is O(1).
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(super) struct Targets {
     rules: OrdMap<RuleNo, RuleRecord>,
@@ -66,27 +67,27 @@ struct Carried {
 canonical!(struct Carried { inspection, selection, at });
 
 impl Ledger {
-    /// The targeting rules, oldest first. Only the newest of those that have ended are kept.
+    /// Returns the targeting rules, oldest first. Of the ended rules, only the most recent are retained.
     pub fn rules(&self) -> impl Iterator<Item = (RuleNo, &RuleRecord)> {
         self.targets.rules.iter().map(|(no, rule)| (*no, rule))
     }
 
-    /// A targeting rule.
+    /// Returns the targeting rule with this number.
     pub fn rule(&self, no: RuleNo) -> Option<&RuleRecord> {
         self.targets.rules.get(&no)
     }
 
-    /// The watch lists, by name.
+    /// Returns the watch lists, sorted by name.
     pub fn watch_lists(&self) -> impl Iterator<Item = &WatchList> {
         self.targets.lists.values()
     }
 
-    /// The holds, by container.
+    /// Returns the holds, sorted by container number.
     pub fn container_holds(&self) -> impl Iterator<Item = (&EquipmentId, &Arc<Hold>)> {
         self.targets.holds.iter()
     }
 
-    /// The hold on a container.
+    /// Returns the hold on a container, if any.
     pub fn hold_on(&self, equipment: &EquipmentId) -> Option<&Arc<Hold>> {
         self.targets.holds.get(equipment)
     }
@@ -96,17 +97,18 @@ impl Ledger {
         self.targets.carried.contains_key(equipment)
     }
 
-    /// The key of the random draw.
+    /// Returns the key used for random sampling.
     pub fn draw_key(&self) -> Option<&DrawKey> {
         self.targets.key.as_ref()
     }
 
-    /// The last two days with selections under a selective policy, newest first. A day without any starts at 0.
+    /// Returns the statistics of the last two days that had selections under a selective policy, newest first. An
+    /// unused slot has a start time of 0.
     pub fn selection_days(&self) -> [Day; 2] {
         [self.targets.today, self.targets.earlier_day]
     }
 
-    /// The inspections under a legal hold, each with the entry that says so.
+    /// Returns the inspections under a legal hold, each with the entry that placed the hold.
     pub fn legal_holds(&self) -> impl Iterator<Item = (InspectionNo, EntryNo)> {
         self.targets.legal_holds.iter().map(|(no, entry)| (*no, *entry))
     }
@@ -116,7 +118,7 @@ impl Ledger {
         self.targets.legal_holds.contains_key(&no)
     }
 
-    /// The retention periods of personal data.
+    /// Returns the retention periods for personal data.
     pub fn privacy_retention(&self) -> PrivacyRetention {
         self.targets.retention
     }
@@ -168,7 +170,7 @@ impl Ledger {
         }
     }
 
-    /// The summary of an open inspection, or the one that came with the command for a closed one.
+    /// Returns an inspection's summary. For a closed inspection, uses the `closed` summary supplied with the command.
     fn summary(&self, no: InspectionNo, closed: Option<Summary>) -> Result<Summary, Refusal> {
         match closed.filter(|_| no.0 < self.number.0 && self.cases.get(no).is_none()) {
             Some(summary) => Ok(summary),

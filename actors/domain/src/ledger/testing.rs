@@ -1,4 +1,4 @@
-//! A ledger to begin tests with.
+//! Helpers for the ledger's unit tests.
 
 use super::Ledger;
 use crate::base::id::{ClusterId, Timestamp};
@@ -7,7 +7,7 @@ use crate::log::command::{ClusterCommand, Command, CommandBody};
 use crate::log::outcome::Outcome;
 use crate::screening::policy::Policy;
 
-/// Of a new cluster, by the newest rules.
+/// Returns the ledger of a newly bootstrapped cluster at the newest cluster version.
 pub(super) fn founded() -> Ledger {
     let mut ledger = Ledger::new();
     let founding = ClusterCommand::Found {

@@ -1,4 +1,5 @@
-//! From one cluster version to the next: which rules hold, who stands in the way of newer ones, and when they begin.
+//! Cluster version upgrades: gates rules and commands by the active version, finds the members that block an upgrade,
+//! and activates new versions.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -12,19 +13,19 @@ use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
 use crate::screening::fusion::FusionRule;
 
-/// A member that keeps its cluster from going to a version.
+/// A member that blocks the upgrade to a cluster version.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Behind {
-    /// Which.
+    /// The member's node id.
     pub node: NodeId,
-    /// The newest version that its program knows; none if it never came up, so that nobody knows its program.
+    /// The newest cluster version that the member's binary supports, or `None` if the node has never been up.
     pub knows: Option<u32>,
-    /// The version that it does not know, or may not know.
+    /// The target version of the upgrade.
     pub version: Version,
 }
 
 impl Behind {
-    /// Why the upgrade cannot be finished.
+    /// Returns the refusal that explains why the upgrade cannot finish.
     pub fn refusal(&self) -> Refusal {
         Refusal::new(RefusalReason::VersionNotActive, "version", self.to_string())
     }
@@ -49,24 +50,28 @@ impl fmt::Display for Behind {
 }
 
 impl Ledger {
-    /// Whether a rule holds. Follows from what was applied before and from nothing else, so that every replica, every repetition
-    /// and every auditor gets the same answer at the same place of the log.
+    /// Whether `rule` is active at the current cluster version.
+    ///
+    /// The result depends only on previously applied commands, so all replicas, replays and auditors agree at any given
+    /// log position.
     pub fn holds(&self, rule: Rule) -> bool {
         self.version >= rule.since().number()
     }
 
-    /// The rule by which passes are judged under the active cluster version.
+    /// Returns the fusion rule of the active cluster version.
     pub fn fusion_rule(&self) -> FusionRule {
         FusionRule::of_version(self.version)
     }
 
-    /// Since when the active cluster version is active, and through whom. None for version 1.
+    /// Returns when and by whom the active cluster version was activated, or `None` for version 1.
     pub fn version_activation(&self) -> Option<&Activation> {
         self.version_active.as_ref()
     }
 
-    /// The members that do not know a version, or may not know it, by id: those that are enrolled or up, and `others`, whom
-    /// only the Raft group counts as members yet. Whether they are up does not matter: they will come back.
+    /// Returns the members not known to support `version`, sorted by id.
+    ///
+    /// Checks the nodes that are enrolled or up, plus `others`, which so far are members only of the Raft group.
+    /// Enrolled nodes count even while down, because they will return.
     pub fn behind(&self, version: Version, others: impl IntoIterator<Item = NodeId>) -> Vec<Behind> {
         let enrolled = self.roster().filter(|(_, enrolment)| !enrolment.removed);
         let enrolled = enrolled.map(|(node, _)| node);
@@ -83,11 +88,11 @@ impl Ledger {
             .collect()
     }
 
-    /// Whether every member can read a command, so that it may be written. Asked before it goes to the log, where it would stop
-    /// those who cannot, and once more when it is applied.
+    /// Checks that every member can decode `command`. Called before the command is appended to the log, where it would
+    /// halt members that cannot decode it, and again when it is applied.
     ///
     /// # Errors
-    /// The refusal, when programs have to be upgraded or the upgrade has to be finished first.
+    /// Fails if binaries must be upgraded, or the upgrade must be finished, first.
     pub fn admits(&self, command: &CommandBody) -> Result<(), Refusal> {
         let finishes = matches!(
             command,
@@ -99,16 +104,17 @@ impl Ledger {
         self.admits_what_needs(command.needs(), finishes)
     }
 
-    /// The same for content that the ledger does not read, such as a model.
+    /// Like `admits`, for content that is opaque to the ledger, such as a model.
     ///
     /// # Errors
-    /// The refusal, when the upgrade to this version has to be finished first.
+    /// Fails if the upgrade to `version` has not been finished.
     pub fn admits_version(&self, version: Version) -> Result<(), Refusal> {
         self.admits_what_needs(version, false)
     }
 
     fn admits_what_needs(&self, version: Version, finishes: bool) -> Result<(), Refusal> {
-        // Before it is founded, the ledger says so itself.
+        // Before bootstrap (version 0), let version 1 commands through: the ledger checks for bootstrap when applying
+        // them.
         if version.number() <= self.version.max(1) {
             return Ok(());
         }
@@ -116,7 +122,8 @@ impl Ledger {
             let behind = self.behind(version, []);
             return behind.first().map_or(Ok(()), |member| Err(member.refusal()));
         }
-        // That all know the version today is not enough: until it is active, anybody may go back to the program before.
+        // Support by all members is not enough: until the version is active, any node may roll back to the previous
+        // binary.
         let detail = format!(
             "this needs cluster version {}, and {} is active; see `cluster upgrade status`",
             version.number(),
@@ -125,10 +132,10 @@ impl Ledger {
         Err(Refusal::new(RefusalReason::VersionNotActive, "", detail))
     }
 
-    /// That every member knows the version was seen when the command was admitted.
+    /// Activates `version`. `admits` has already checked that every member supports it.
     pub(super) fn finish_upgrade(&self, version: Version) -> Result<Decision, Refusal> {
         match version.number() {
-            // A version is never left again.
+            // The cluster version never decreases.
             number if number <= self.version => Decision::nothing_new(Answer::Done),
             version => Decision::event(Event::VersionActivated { version }),
         }

@@ -22,21 +22,23 @@ use crate::log::event::{Actor, Event};
 use crate::log::outcome::{Answer, Applied, Outcome, Refusal, RefusalReason};
 use crate::log::transitions::Spot;
 
-/// Includes removed accounts.
+/// The maximum number of accounts, including removed ones.
 const USERS_MAX: usize = 10_000;
-/// Consecutive TOTP attempts without a delay.
+/// The number of consecutive TOTP attempts allowed before backoff starts.
 const FREE_ATTEMPTS: u32 = 5;
-/// The delay starts at one step and doubles this often, to 64 minutes.
+/// The backoff starts at one TOTP time step and doubles at most this many times, to 64 minutes.
 const DOUBLINGS_MAX: u32 = 7;
-/// Consecutive attempts that disable an authenticator (NIST SP 800-63B, 3.2.2). Password and recovery code still work.
+/// This many consecutive attempts disable an authenticator (NIST SP 800-63B, 3.2.2). Logging in with the password and a
+/// recovery code still works.
 const ATTEMPTS_MAX: u32 = 100;
 
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(super) struct Users {
     by_name: OrdMap<Name, User>,
-    /// The officers who needed no confirmation. Never shrinks.
+    /// The first officers, who were exempt from confirmation. Never shrinks.
     first_officers: Vec<Name>,
-    /// Whether the port has had an officer without a local account, which ends that exemption.
+    /// Whether the port has ever had an officer without a local account. If so, no further officer is exempt from
+    /// confirmation.
     had_other_officers: bool,
     /// Whether anybody was ever invited.
     in_use: bool,
@@ -45,7 +47,7 @@ pub(super) struct Users {
 canonical!(struct Users { by_name, first_officers, had_other_officers, in_use });
 
 impl Ledger {
-    /// The accounts, without removed ones.
+    /// Returns all accounts except removed ones.
     pub fn users(&self) -> impl Iterator<Item = (&Name, &User)> {
         self.users
             .by_name
@@ -57,7 +59,7 @@ impl Ledger {
         user.invitation.is_some() || self.is_enrolled(name) || self.grants.keys().any(|grant| grant.name == *name)
     }
 
-    /// The account with this name, ignoring case.
+    /// Returns the account with this name, ignoring case.
     pub fn find_user(&self, name: &Name) -> Option<(&Name, &User)> {
         let mut all = self.users.by_name.iter();
         all.find(|(known, user)| {
@@ -70,13 +72,13 @@ impl Ledger {
         self.credential_of(name).is_some() || self.accounts.contains_key(name)
     }
 
-    /// The number of a person's unused recovery codes; none without local credentials.
+    /// Returns the number of unused recovery codes, or `None` if the person has no local credentials.
     pub fn recovery_codes_left(&self, name: &Name) -> Option<u32> {
         let spent = self.credential_of(name)?.spent_recovery_codes.len();
         u32::try_from(RECOVERY_CODES.saturating_sub(spent)).ok()
     }
 
-    /// The credential records that are in force.
+    /// Returns the digests of all current credential records.
     pub fn credential_records(&self) -> impl Iterator<Item = Digest> {
         self.users
             .by_name
@@ -84,10 +86,10 @@ impl Ledger {
             .filter_map(|user| user.credential.as_ref().map(|state| state.record))
     }
 
-    /// The person that an invitation is for.
+    /// Returns the person that an invitation is for.
     ///
     /// # Errors
-    /// If it is unknown, used or expired.
+    /// Fails if the invitation is unknown, used or expired.
     pub fn invited_by(&self, invitation: Digest, now: Timestamp) -> Result<&Name, Refusal> {
         let is_valid = |(id, ends): (Digest, Timestamp)| id == invitation && self.now.max(now) < ends;
         match self
@@ -211,7 +213,7 @@ impl Ledger {
         }
     }
 
-    /// Applies a command with its grants, revocations and session, or nothing.
+    /// Atomically applies a command together with its role grants, revocations and session.
     pub(super) fn apply_user(&mut self, request: &mut Request<'_>, command: UserCommand) -> Outcome {
         let (before, next) = (self.clone(), request.leaves.next());
         match self.apply_user_steps(request, command) {
@@ -356,7 +358,7 @@ impl Ledger {
         }
     }
 
-    /// The freeze's entries for local accounts.
+    /// Returns a checklist item for each local account, to be reviewed during the freeze after a restore.
     pub(super) fn users_to_review(&self) -> Vec<Lost> {
         let enrolled = self.users().filter(|(_, user)| user.credential.is_some());
         let entry = |name: &Name| {

@@ -16,7 +16,7 @@ pub(super) fn check_reason(reason: &str) -> Result<(), Refusal> {
     }
 }
 
-/// The refusal of a field with an invalid value.
+/// Builds the refusal for a field with an invalid value.
 pub(super) fn invalid(field: &str, error: &InvalidId) -> Refusal {
     Refusal::new(
         RefusalReason::InvalidArgument,

@@ -1,7 +1,8 @@
-//! Visits: where one ends and the next begins, and what happens to a container in between.
+//! Handles the lifecycle of container visits: arrivals, movements, exits, and the boundary between one visit and the
+//! next.
 //!
-//! One request can lead to several events here, such as the end of an earlier visit and the announcement of the next. Each takes a
-//! command number of its own, because an inspection's entries have ascending numbers.
+//! One request can produce several events here, such as closing an earlier visit and announcing the next. Each event
+//! gets its own command number, because an inspection's entries must have ascending numbers.
 
 mod agency_holds;
 mod air;
@@ -65,12 +66,12 @@ impl Ledger {
             } => self.set_standing_permit(from, to, within_ms, reason),
             VisitCommand::WithdrawCause { cause, reason } => self.withdraw_cause(by, cause, reason),
             VisitCommand::ConfirmDelivery { terminal, log_size } => self.confirm_delivery(terminal, log_size),
-            // It leads to several events; see `apply_request`.
+            // Produces several events, so `apply_request` handles it.
             VisitCommand::ChangeCall(_) => Decision::nothing_new(Answer::Done),
         }
     }
 
-    /// Applies a request together with what it implies for the container's visit: all of it, or nothing.
+    /// Atomically applies a request together with its side effects on the container's visit.
     pub(super) fn apply_to_visit(
         &mut self,
         by: Actor,
@@ -116,7 +117,7 @@ impl Ledger {
         self.number = CommandNo(self.number.0 + 1);
     }
 
-    /// The event that precedes the request's own.
+    /// Returns the event to log before the request's own event, if any.
     fn first_event(&self, by: &Principal, body: &mut ExternalBody) -> Option<Event> {
         match body {
             ExternalBody::Announce(announcement)
@@ -156,7 +157,7 @@ impl Ledger {
             return Some(self.superseded(open));
         }
         let detail = "no loading or gate-out was reported for its previous visit, which is now closed";
-        // A list that is too long stays so, and is refused.
+        // Make room only in an exactly full list. An oversized list must stay oversized, so that it is refused.
         if announcement.findings.len() == FINDINGS_MAX {
             announcement.findings.pop();
         }
@@ -165,7 +166,8 @@ impl Ledger {
         Some(self.superseded(open))
     }
 
-    /// The alarm about a visit that another terminal's document ends: the container may still be where it was.
+    /// Returns the alarm to raise when another terminal's document ends a visit, because the container may still be at
+    /// the original terminal.
     fn foreign_closure(&self, first: &Event, report: Option<&Report>, by: &Principal) -> Option<Event> {
         let case = self.cases.get(first.closes()?)?;
         let (equipment, no, from) = (&case.equipment, case.no, &case.terminal);
@@ -178,7 +180,7 @@ impl Ledger {
         })
     }
 
-    /// What a request says about the container's way, whether or not its declaration is stored.
+    /// Extracts the routing information from a request, whether or not its declaration will be stored.
     fn report(&self, body: &ExternalBody) -> Option<Report> {
         let (manifest, announcement) = match body {
             ExternalBody::Announce(announcement)
@@ -202,7 +204,7 @@ impl Ledger {
         })
     }
 
-    /// Records what is new in a report, and corrects the response to the announcement that brought it.
+    /// Logs any new information in `report`, and updates the announcement's response to match.
     fn follow_report(&mut self, mut applied: Applied, report: &Report, by: &Actor, leaves: &mut Leaves) -> Outcome {
         let case = applied.answer.announced().and_then(|(no, _)| self.cases.get(no));
         let Some(event) = case.and_then(|case| self.moved(case, report)) else {

@@ -1,4 +1,4 @@
-//! Webhooks: subscriptions, and cursors that never pass an entry that was not delivered.
+//! Manages webhook subscriptions and their delivery cursors. A cursor never advances past an undelivered entry.
 
 use super::{Decision, Ledger};
 use crate::auth::access::NameKind;
@@ -18,15 +18,15 @@ fn invalid<T>(field: &str, why: impl Into<String>) -> Result<T, Refusal> {
 }
 
 impl Ledger {
-    /// The webhooks.
+    /// Returns all webhooks.
     pub fn webhooks(&self) -> &Webhooks {
         &self.webhooks
     }
 
-    /// A webhook.
+    /// Returns the webhook with this name.
     ///
     /// # Errors
-    /// When there is none of this name.
+    /// Fails if there is no such webhook.
     pub fn known_webhook(&self, name: &WebhookName) -> Result<&Webhook, Refusal> {
         self.webhooks.get(name).ok_or_else(|| {
             let why = format!("there is no webhook {name}; see `webhook ls`");
@@ -34,7 +34,8 @@ impl Ledger {
         })
     }
 
-    /// Whether an event of this log is a release that no longer holds: its container was stopped again, or its visit has ended.
+    /// Whether a logged event is a release that no longer applies, because the container was blocked again or its visit
+    /// has ended.
     pub fn is_superseded_release(&self, event: &Event) -> bool {
         let released = |no| self.inspection(no).is_some_and(|case| self.may_leave(case));
         event.clearance() == Some(true) && !event.subjects().inspections.into_iter().any(released)
@@ -53,7 +54,8 @@ impl Ledger {
             WebhookCommand::Replay { from } => {
                 let webhook = self.known_webhook(&name)?;
                 let from = from.map_or(webhook.cursor, |from| from.min(webhook.cursor));
-                // The receiver has never seen the id of such an event, and would act on it after later ones.
+                // The receiver could not deduplicate events from before the subscription, and would act on them out of
+                // order.
                 if from < webhook.first {
                     let why = format!(
                         "webhook {name} began at entry {}; for earlier events, add a webhook with `--from`",
@@ -89,7 +91,7 @@ impl Ledger {
         if target.url.len() > URL_MAX {
             return invalid("target.url", format!("it has more than {URL_MAX} bytes"));
         }
-        // Two cursors would interleave at one receiver.
+        // Two webhooks with the same URL would interleave their deliveries.
         if let Some((other, _)) = self.webhooks.iter().find(|(_, one)| one.target.url == target.url) {
             return invalid("target.url", format!("webhook {other} already delivers there"));
         }
@@ -104,7 +106,7 @@ impl Ledger {
         Ok(())
     }
 
-    /// Progress of a run that has ended, or behind the cursor, is left out.
+    /// Advances the delivery cursors. Ignores progress that is from an earlier delivery run or not ahead of the cursor.
     pub(super) fn advance_webhooks(&self, progress: &[Progress]) -> Result<Decision, Refusal> {
         let moved = |(name, webhook): (&WebhookName, &Webhook)| {
             let own = progress
@@ -155,7 +157,7 @@ impl Ledger {
             WebhookChange::Replayed { from } => {
                 if let Some(webhook) = webhooks.get_mut(&name) {
                     (webhook.cursor, webhook.run) = (from, spot.entry);
-                    // The replay is the response that this alarm asked for.
+                    // A replay resolves the suspension alarm.
                     if webhook.suspended.take().is_some() {
                         self.alarms.forget(&AlarmKey::Webhook(name));
                     }
@@ -179,7 +181,7 @@ impl Ledger {
         }
     }
 
-    /// The cluster continues from a backup of `former`.
+    /// Records a restore from a backup of cluster `former`, and suspends all webhooks.
     pub(super) fn restore_webhooks(&mut self, spot: Spot, former: ClusterId) {
         if !self.holds(Rule::WebhooksAreDelivered) {
             return;

@@ -1,4 +1,5 @@
-//! What may be asked of the ledger: three kinds of commands, each with its own guard against repetition and staleness.
+//! The commands that the ledger applies. External, actor and cluster commands each have their own protection against
+//! duplicate and stale submissions.
 
 mod actor;
 mod cluster;
@@ -30,38 +31,38 @@ pub use user::{NewSession, UserCommand};
 pub use visit::{CallChange, VisitCommand};
 pub use webhook::WebhookCommand;
 
-/// One command, stamped by the leader.
+/// A ledger command, timestamped by the leader.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Command {
-    /// The leader's reading of the port's clock.
+    /// The leader's timestamp, from the port's clock.
     pub at: Timestamp,
-    /// W3C trace context of whoever asked, empty if none. Carried, never interpreted.
+    /// The caller's W3C trace context, or empty. Propagated but never interpreted.
     pub traceparent: String,
-    /// What is asked.
+    /// The requested operation.
     pub body: CommandBody,
 }
 
 canonical!(struct Command { at, traceparent, body });
 
 impl Command {
-    /// Writes the leader's time into the canonical bytes of a command, where it stands first.
+    /// Overwrites the timestamp, which is the first field, in a canonically encoded command.
     ///
     /// # Panics
-    /// When the bytes are too few for a command.
+    /// Panics if `bytes` is too short to contain the timestamp.
     pub fn stamp(bytes: &mut [u8], at: Timestamp) {
         let at = at.0.to_be_bytes();
         bytes[..at.len()].copy_from_slice(&at);
     }
 }
 
-/// What is asked.
+/// A command's payload, by type of sender.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum CommandBody {
-    /// By somebody outside.
+    /// From a client outside the cluster.
     External(ExternalCommand),
-    /// By an actor that holds a placement.
+    /// From an actor that holds a placement.
     Actor(ActorCommand),
-    /// By the cluster about itself.
+    /// From the cluster itself.
     Cluster(ClusterCommand),
 }
 

@@ -1,8 +1,9 @@
-//! Which containers a canary decides, and when it is rolled back.
+//! Selects the containers that a canary policy decides, and determines when to roll the canary back.
 //!
-//! Lanes measure and interpret under the active policy. A container of the canary is then *assessed*: its readings are
-//! interpreted again with the candidate's models. The ledger so has both verdicts, and leaves a container to the active policy
-//! if that holds it as nuclear or lacks evidence (P7). A container that is not assessed is concluded under the active policy, too.
+//! Lanes measure and interpret under the active policy. A container selected for the canary is then *assessed*: its
+//! readings are reinterpreted with the candidate's models, which gives the ledger both verdicts. The active policy
+//! still decides if it holds the container as a nuclear threat or finds evidence missing (P7). It also decides if the
+//! container was not assessed.
 
 use crate::base::id::{Digest, EntryNo, InspectionNo, LaneId, PassNo};
 use crate::base::refusal::{Refusal, RefusalReason};
@@ -15,7 +16,8 @@ use crate::screening::policy::Policy;
 use crate::screening::rollout::Comparison;
 use crate::sensing::evidence::Evidence;
 
-/// A canary is stopped when so many of its containers in a row were not assessed: each has blocked its lane until the timeout.
+/// A canary is stopped after this many consecutive unassessed containers, because each blocks its lane until the
+/// timeout.
 const UNASSESSED_MAX: u32 = 5;
 
 impl Ledger {
@@ -34,7 +36,8 @@ impl Ledger {
                 .is_none()
     }
 
-    /// The lanes that measured a container that is ready for its conclusion; empty if it is not ready, or cannot be assessed.
+    /// Returns the lanes that measured a container. Empty if the container is not ready for its conclusion or cannot be
+    /// assessed.
     fn lanes_to_conclude_on(&self, case: &Inspection) -> Vec<LaneId> {
         if case.pass_complete && !self.is_satisfied_by_scans(case) {
             Vec::from_iter(case.stage.lane())
@@ -49,7 +52,8 @@ impl Ledger {
         }
     }
 
-    /// The policy that concludes about a container now. It judges [`Inspection::as_judged_by`] its digest.
+    /// Returns the policy that would decide `case` now, with its digest. Pass the digest to
+    /// [`Inspection::as_judged_by`] to get the view of the case that this policy evaluates.
     pub fn deciding_policy(&self, case: &Inspection) -> Option<(Digest, &Policy)> {
         let (digest, active) = self.policy()?;
         let assessment = case.rollout.assessment.as_ref();
@@ -98,8 +102,8 @@ impl Ledger {
         })
     }
 
-    /// The event that has to follow the last one in the log, if that took the canary's hold rate out of its band or showed
-    /// that it cannot assess containers.
+    /// Returns the event that must be logged next to end the canary, if its hold rate has left the band or it keeps
+    /// failing to assess containers.
     pub fn rollback_due(&self) -> Option<Event> {
         let run = self.rollout.running()?;
         if run.unassessed >= UNASSESSED_MAX {
@@ -117,8 +121,8 @@ impl Ledger {
     }
 }
 
-/// Other models may weigh the same readings differently. They may not change their origin or age, or drop a doubt about
-/// their authenticity (P7).
+/// Validates reinterpreted evidence. A candidate's models may weigh the same readings differently, but must not change
+/// their origin or age, or drop a finding about their authenticity (P7).
 fn check_reinterpreted(case: &Inspection, one: &Evidence, before: &[Evidence]) -> Result<(), Refusal> {
     one.check().map_err(|error| invalid("evidence", &error))?;
     let refuse = |why| Err(Refusal::new(RefusalReason::InvalidArgument, "evidence", why));

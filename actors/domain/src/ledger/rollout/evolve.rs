@@ -1,4 +1,4 @@
-//! Applying the events of a rollout to the state.
+//! Applies rollout events to the ledger state.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use crate::log::transitions::Spot;
 use crate::screening::policy::{Policy, Tier};
 use crate::screening::rollout::{Comparison, Evaluation, Side};
 
-/// A further proposal displaces the oldest candidate that does not run.
+/// At this limit, a new proposal evicts the oldest candidate that is not running.
 const CANDIDATES_MAX: usize = 64;
 
 impl Ledger {
@@ -110,7 +110,7 @@ impl Ledger {
             shadow_ms: known.as_ref().map_or(0, |one| one.shadow_ms),
             shadow_containers: known.as_ref().map_or(0, |one| one.shadow_containers),
             fairness: known.and_then(|one| one.fairness),
-            // They were given for another evaluation.
+            // Earlier approvals applied to a different evaluation.
             approvals: Vec::new(),
         };
         candidates.insert(digest, candidate);
@@ -132,7 +132,7 @@ impl Ledger {
         }
     }
 
-    /// Counts a container of the canary that is being concluded without an assessment.
+    /// Updates the run's counters if a canary container is being concluded without an assessment.
     pub(in crate::ledger) fn note_unassessed(&mut self, no: InspectionNo) {
         if self.rollout.running().is_some()
             && self.cases.get(no).is_some_and(|case| self.awaits_assessment(case))
@@ -167,7 +167,7 @@ impl Ledger {
         }
     }
 
-    /// An activation ends the run, and uses up what its policy had as a candidate.
+    /// Ends the active run when a policy is activated, and discards that policy's progress as a candidate.
     pub(in crate::ledger) fn end_rollout(&mut self, activated: Digest, activation: &Activation) {
         let ending = match self.rollout.running() {
             Some(run) if run.policy == activated => Ending::Activated,

@@ -1,4 +1,4 @@
-//! Observe-only lanes, whose conclusions are proposals.
+//! Observe-only lanes, whose conclusions are advisory.
 
 use crate::base::id::{InspectionNo, LaneId};
 use crate::base::refusal::Refusal;
@@ -15,7 +15,8 @@ use crate::screening::policy::Tier;
 use crate::screening::scans::FIRST_SCAN_PASS;
 
 impl Inspection {
-    /// Whether a verdict objects to what sensors measured, rather than only to documents or missing evidence.
+    /// Whether `verdict` flags the container because of sensor measurements, rather than only documents or missing
+    /// evidence.
     pub(in crate::ledger) fn is_suspected_by(&self, verdict: &Verdict) -> bool {
         let measured = || self.evidence.iter().filter(|one| one.evidence.modality.is_measured());
         let mut objections = verdict.reasons.iter().filter(|reason| reason.tier() > Tier::Release);
@@ -28,7 +29,7 @@ impl Inspection {
         })
     }
 
-    /// Whether a binding conclusion objects to what sensors measured.
+    /// Whether a binding conclusion flags the container because of sensor measurements.
     pub(in crate::ledger) fn has_suspicious_conclusion(&self) -> bool {
         !self.rollout.observed
             && self
@@ -39,13 +40,15 @@ impl Inspection {
 }
 
 impl Ledger {
-    /// Whether a lane records and proposes, and sends no barrier orders.
+    /// Whether a lane only records and recommends, without sending barrier orders.
     pub fn is_observe_only(&self, lane: LaneId) -> bool {
         self.rollout.observing.contains_key(&lane)
     }
 
-    /// Whether the conclusion about a container is only a proposal. A hold, an open gate entry or a rescan is binding on
-    /// any lane: otherwise a driver could escape it by choosing the lane (P15). An unread image is not: it is read afterwards.
+    /// Whether the conclusion for a container is only advisory.
+    ///
+    /// A hold, an unmet release condition or a rescan is binding on any lane, or a driver could evade it by choosing
+    /// the lane (P15). An unread image is not binding, because it can be reviewed later.
     pub(in crate::ledger) fn only_observes(&self, case: &Inspection) -> bool {
         let targeting = &case.targeting;
         let binding = targeting.hold.is_some() || targeting.review_due || targeting.examination_due;
@@ -55,7 +58,8 @@ impl Ledger {
         }
         let pass_lane = case.stage.lane().filter(|_| !case.is_before_pass());
         if self.holds(Rule::ScannersBelongToLanes) {
-            // One enforcing lane is enough, or a driver could escape it by also passing an observe-only one.
+            // One enforcing lane makes the conclusion binding, or a driver could evade it by also passing an
+            // observe-only lane.
             let mut lanes = case
                 .scans
                 .iter()
@@ -69,7 +73,7 @@ impl Ledger {
         }
         match pass_lane {
             Some(lane) => self.is_observe_only(lane),
-            // All its passes were aborted. Before cluster version 6, it may also have been scanned by a scanner without a lane.
+            // All passes were aborted or, before cluster version 6, the scan came from a scanner without a lane.
             None => {
                 let mut lanes = self.lanes().filter(|(_, lane)| lane.spec.terminal == case.terminal);
                 lanes.next().is_some_and(|(id, _)| self.is_observe_only(id))
@@ -78,8 +82,9 @@ impl Ledger {
         }
     }
 
-    /// The observed containers that come under review if `lane` starts to enforce: those that it has scanned, or all of its
-    /// terminal if it is the last observe-only lane there. No other process decides about them afterwards.
+    /// Returns the observed containers that go under review if `lane` starts enforcing, because no other process would
+    /// decide them afterwards. These are the containers that the lane scanned, or all in its terminal if it is the last
+    /// observe-only lane there.
     pub fn reviewed_on_enforcement(&self, lane: LaneId) -> Vec<&Inspection> {
         let applies = self.holds(Rule::EnforcementEndsObservation) && self.is_observe_only(lane);
         let Some(spec) = self.lane(lane).filter(|_| applies).map(|one| &one.spec) else {
@@ -101,7 +106,7 @@ impl Ledger {
             .collect()
     }
 
-    /// The events that precede a command which makes an observe-only lane enforce, or removes it.
+    /// Returns the events to log before a command that removes an observe-only lane or switches it to enforcing.
     pub(in crate::ledger) fn observations_ended_by(&self, body: &ExternalBody) -> Vec<Event> {
         let lane = match body {
             ExternalBody::RemoveLane { lane }
@@ -122,8 +127,9 @@ impl Ledger {
             .collect()
     }
 
-    /// Whether only the automatic assessment of observe-only lanes stops a container. The present process lets such containers
-    /// go every day, so the first exit raises no alarm. The case stays in the officers' queue.
+    /// Whether the container is blocked only by the automatic assessment of observe-only lanes. The port's existing
+    /// process routinely lets such containers leave, so the first exit raises no alarm. The case stays in the officers'
+    /// queue.
     pub(in crate::ledger) fn is_exit_expected(&self, case: &Inspection) -> bool {
         use Blocker::{ImageReview, SuspiciousScan, UnreleasedExit, UploadedScan};
         let mut scans = case.scans.iter().filter(|one| !one.detached);

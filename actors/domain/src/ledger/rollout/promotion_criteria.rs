@@ -1,4 +1,4 @@
-//! Candidate policies, and the promotion criteria ([`Checkpoint`]) that they must meet before they decide about a container.
+//! Candidate policies, and the promotion criteria ([`Checkpoint`]) that they must meet before deciding any container.
 
 use std::fmt;
 use std::sync::Arc;
@@ -16,23 +16,23 @@ use crate::screening::rollout::{Evaluation, FairnessCheck, Requirements};
 
 /// The rollback window: for this long after an activation, the previous policy is exempt from the promotion criteria.
 const ROLLBACK_WINDOW_MS: u64 = 7 * 24 * 3600 * 1000;
-/// Further approvals of one candidate add nothing.
+/// The maximum number of approvals stored per candidate.
 const APPROVALS_MAX: usize = 16;
 
 /// A promotion criterion that a policy has not met.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Checkpoint {
-    /// It has no evaluation.
+    /// The policy has no evaluation.
     Evaluation,
-    /// It needs this many more milliseconds in shadow.
+    /// The shadow time still required, in milliseconds.
     ShadowTime(u64),
-    /// It needs this many more containers in shadow.
+    /// The number of containers still to be compared in shadow.
     ShadowContainers(u64),
-    /// No second person has approved it.
+    /// No second person has approved the policy.
     SecondApprover,
-    /// It has no fairness check on this many containers in shadow.
+    /// A fairness check on at least this many shadow containers is required.
     FairnessCheck(u64),
-    /// Its latest fairness check found this many disparities.
+    /// The latest fairness check found this many disparities.
     Disparities(u32),
 }
 
@@ -63,7 +63,8 @@ impl fmt::Display for Checkpoint {
 }
 
 impl Ledger {
-    /// The unmet criteria that keep `by` from putting a policy into effect at `now`. Without `by`, any approval counts.
+    /// Returns the unmet criteria that prevent `by` from putting a policy into effect at `now`. If `by` is `None`, any
+    /// approval counts.
     pub fn unmet_checkpoints(&self, policy: &Digest, by: Option<&Principal>, now: Timestamp) -> Vec<Checkpoint> {
         let (required, candidate) = (self.rollout.requirements, self.rollout.candidates.get(policy));
         let ms = required.shadow_ms.saturating_sub(self.rollout.shadow_ms(policy, now));
@@ -100,8 +101,8 @@ impl Ledger {
         Err(Refusal::new(RefusalReason::CheckpointUnmet, "policy", why))
     }
 
-    /// The candidates that are due for a fairness check, each with its containers in shadow: when it has as many as are
-    /// required, and again with each further tenth.
+    /// Returns the candidates that are due for a fairness check, each with its shadow container count. A check is due
+    /// when the count reaches the required number, and again each time it grows by 10%.
     pub fn due_fairness_checks(&self) -> impl Iterator<Item = (Digest, u64)> {
         let wanted = self.rollout.requirements.fairness_containers;
         self.rollout.candidates.iter().filter_map(move |(digest, candidate)| {
@@ -111,7 +112,8 @@ impl Ledger {
         })
     }
 
-    /// A check by a former leader does not replace one on more containers.
+    /// Records a fairness check, unless the stored check covers at least as many containers. This discards stale checks
+    /// from a former leader.
     pub(in crate::ledger) fn record_fairness(&self, policy: Digest, check: FairnessCheck) -> Result<Decision, Refusal> {
         let (candidate, _) = self.candidate(policy)?;
         if check.containers > candidate.shadow_containers {
@@ -130,7 +132,7 @@ impl Ledger {
         }
     }
 
-    /// The previous policy, during the rollback window.
+    /// Returns the previous policy if the rollback window is still open.
     fn rollback_target(&self) -> Option<Digest> {
         let active = self.policy?;
         let recent = self.now.millis_since(self.activations.get(&active)?.at) <= ROLLBACK_WINDOW_MS;

@@ -1,4 +1,5 @@
-//! Validates reference results. Only the log keeps them, with one entry for each, so that a case's record names no other container.
+//! Validates reference results. They are stored only in the log, one entry each, so that a case's record mentions no
+//! other container.
 
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::ledger::validation::refuse;

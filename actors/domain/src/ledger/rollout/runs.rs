@@ -1,4 +1,4 @@
-//! Starting and stopping a run, and recording the comparisons of a shadow run.
+//! Starts and stops shadow and canary runs, and records shadow comparisons.
 
 use super::Run;
 use crate::base::id::{Digest, EntryNo, Principal};
@@ -10,7 +10,7 @@ use crate::log::outcome::Answer;
 use crate::screening::policy::CERTAIN_PPM;
 use crate::screening::rollout::{Canary, Comparison};
 
-/// The most comparisons in one log entry.
+/// The maximum number of comparisons per log entry.
 pub const COMPARISONS_MAX: usize = 64;
 
 impl Ledger {
@@ -75,13 +75,14 @@ impl Ledger {
         }
     }
 
-    /// The run that started at this entry, if it is still under way.
+    /// Returns the run that started at entry `started`. Fails if that run is no longer active.
     pub(super) fn run_of(&self, started: EntryNo) -> Result<&Run, Refusal> {
         let run = self.rollout.running().filter(|run| run.started.entry == started);
         run.ok_or_else(|| Refusal::new(RefusalReason::StalePlan, "run", "this run has ended"))
     }
 
-    /// The cursor refuses a conclusion that a former leader has compared, so each counts once.
+    /// Records shadow comparisons. Conclusions before the run's cursor are refused, so that none is counted twice after
+    /// a leader change.
     pub(in crate::ledger) fn compare_shadow(
         &self,
         run: EntryNo,

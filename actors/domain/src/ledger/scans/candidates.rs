@@ -1,8 +1,9 @@
-//! Stops the likely containers of an unidentified scan until it is assigned, from cluster version 6.
+//! Blocks the containers that an unidentified scan may show (its candidates) until the scan is assigned. Applies from
+//! cluster version 6.
 //!
-//! A suspicious scan stops the containers that its record mentions, and those with a similar number. A damaged record may have lost an
-//! alarm, so it stops those that it mentions even if its image is clean. As in `nearby_alarms`, each candidate gets a notice: a scan
-//! without evidence, which can never satisfy a selection.
+//! A suspicious scan blocks the containers that its record mentions, and those with a similar number. A damaged record
+//! may have lost an alarm, so it blocks the mentioned containers even if its image is clean. As in `nearby_alarms`,
+//! each candidate gets a notice: a scan without evidence, which can never satisfy a selection.
 //!
 //! Assigning the scan removes its notices. If its case ends in any other way, each candidate needs an officer's release (P15).
 
@@ -25,33 +26,35 @@ use crate::screening::scans::{EARLY_MAX_MS, RecordedScan};
 use crate::screening::visit::{Cause, Closure};
 use crate::sensing::scan::Scan;
 
-/// Similar numbers are stopped until a scan has this many candidates. Mentioned containers are always stopped.
+/// Containers with a similar number are blocked only while the scan has fewer candidates than this. Mentioned
+/// containers are always blocked.
 const STOPPED_MAX: usize = 5;
-/// Beyond this, the oldest scan is no longer tracked, and its candidates need an officer's release.
+/// The maximum number of tracked scans. On overflow the oldest is evicted, and its candidates need an officer's
+/// release.
 const UNASSIGNED_MAX: usize = 1_000;
 
 /// The unidentified inspection, and the id of the notice.
 pub(super) type UnassignedKey = (InspectionNo, Digest);
 
-/// A scan that stops its candidates, including those that are announced later.
+/// An unidentified scan that blocks its candidates, including those announced later.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct UnassignedScan {
     scan: Arc<Scan>,
-    /// Otherwise its record is only damaged.
+    /// `false` if the record is merely damaged.
     is_suspicious: bool,
     stopped: Vec<InspectionNo>,
 }
 
 canonical!(struct UnassignedScan { scan, is_suspicious, stopped });
 
-/// A consequence of the current command that may need an entry.
+/// A pending change to a candidate's notices, caused by the current command. It may need a log entry.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum NoticeChange {
     Add(InspectionNo, Arc<Scan>),
     Remove(InspectionNo, Digest),
 }
 
-/// The work that an event requires once it is applied.
+/// The candidate check to run after an event is applied.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::ledger) enum CandidateCheck {
     Scanned(InspectionNo),
@@ -80,7 +83,7 @@ impl CandidateCheck {
 }
 
 impl UnassignedScan {
-    /// None if the scan gives no reason to stop a container.
+    /// Returns `None` if the scan gives no reason to block a container.
     fn of(case: &Inspection, recorded: &RecordedScan) -> Option<Self> {
         let scan = &recorded.scan;
         let is_read_suspicious = case.image_reviews.iter().any(|review| {
@@ -153,7 +156,7 @@ impl Ledger {
         }
     }
 
-    /// Whether a scan of `source` has stopped containers, none of which is the one that it is assigned to.
+    /// Whether a scan of `source` has blocked containers, but `assigned_to` is not among them.
     pub(super) fn frees_all_candidates(&self, source: InspectionNo, assigned_to: InspectionNo) -> bool {
         let mut each = self.unassigned_of(source).into_iter().map(|(_, one)| one.stopped);
         each.any(|stopped| !stopped.is_empty() && !stopped.contains(&assigned_to))
@@ -170,7 +173,8 @@ impl Ledger {
             return;
         };
         for unassigned in source.scans.iter().filter_map(|one| UnassignedScan::of(&source, one)) {
-            // A new suspicion or number makes a new notice, which also stops a candidate that was released meanwhile.
+            // A change in suspicion or mentioned numbers yields a new notice, which also blocks candidates that were
+            // released in the meantime.
             let mentioned = Vec::from_iter(unassigned.scan.mentioned());
             let id = Digest::of(&to_bytes(&(
                 (no, unassigned.scan.id),
@@ -194,7 +198,7 @@ impl Ledger {
         }
     }
 
-    /// The [`Scan::distance_to`] a container; none if it is no candidate.
+    /// Returns [`Scan::distance_to`] for the container, or `None` if it is not a candidate.
     fn candidate_distance(&self, unassigned: &UnassignedScan, case: &Inspection) -> Option<usize> {
         let scan = &unassigned.scan;
         let distance = scan.distance_to(&case.equipment);
@@ -222,7 +226,8 @@ impl Ledger {
 
     fn free_candidates(&mut self, key: UnassignedKey, unassigned: &UnassignedScan) {
         let stopped = &unassigned.stopped;
-        // A join that contradicts the number is not reliable enough to free any of them.
+        // A join to a visit outside the candidates contradicts the scanned number, so it is too unreliable to unblock
+        // them.
         let is_contradicted = self
             .scans
             .joined_slots(unassigned.scan.id)
@@ -236,7 +241,7 @@ impl Ledger {
         }
     }
 
-    /// The next entry that stops or frees a candidate.
+    /// Returns the next pending event that blocks or unblocks a candidate.
     pub(in crate::ledger) fn candidate_entry_due(&mut self) -> Option<Event> {
         while let Some(change) = self.scans.traffic.notice_changes.front() {
             let due = match change {
@@ -251,7 +256,8 @@ impl Ledger {
         None
     }
 
-    /// None if the notice is gone, or an officer has already released the container.
+    /// Returns the event that removes a notice, or `None` if the notice is gone or an officer has already released the
+    /// container.
     fn notice_removal(&self, no: InspectionNo, id: Digest) -> Option<Event> {
         let case = self.cases.get(no)?;
         case.scan(id).filter(|notice| notice.suspicion > Tier::Release)?;

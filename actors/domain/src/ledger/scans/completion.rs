@@ -1,8 +1,9 @@
-//! Evidence that completes a conclusion, from cluster version 6: a late record of a required sensor, a good image in place of a defective
-//! file, or a rescan that an officer ordered.
+//! Completes a conclusion with later evidence: a late record from a required sensor, a good image that replaces a
+//! defective file, or a rescan ordered by an officer. Applies from cluster version 6.
 //!
-//! The ledger weighs it in the command that records its last piece. It can supply what was missing, but never lifts a suspicion.
-//! A rescan that lacks the record of an optional device is completed by its fusion shard, once the wait for that record is over.
+//! The ledger evaluates the evidence in the command that records the last piece. Late evidence can fill a gap, but
+//! never clears a suspicion. If a rescan lacks an optional device's record, the fusion shard completes it once the wait
+//! for that record times out.
 
 use super::{EVIDENCE_MAX, SCANS_MAX};
 use crate::base::id::{InspectionNo, PassNo, Timestamp};
@@ -18,7 +19,8 @@ use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::scans::RecordedScan;
 
 impl Inspection {
-    /// The evidence of its conclusion with that of the later scans that count. A rescan replaces all earlier measurements.
+    /// Returns the indices of the conclusion's evidence, plus that of later scans accepted by `is_eligible`. A rescan
+    /// replaces all earlier measurements.
     pub(super) fn completed_evidence_set(&self, counts: impl Fn(&RecordedScan) -> bool) -> Vec<u32> {
         let mut set = Vec::from_iter(self.conclusion.iter().flat_map(|one| &one.evidence).copied());
         set.retain(|at| !self.awaits_rescan() || self.evidence[*at as usize].pass == PassNo(0));
@@ -47,7 +49,8 @@ impl Ledger {
             let why = format!("{} cannot take another scan; refer it for an examination", case.no);
             return refuse(RefusalReason::WrongStage, "inspection", why);
         } else if case.awaited(self.now).is_some() {
-            // The order would discard that ruling, and a clean rescan could then release the container (P15).
+            // A rescan order would discard the pending ruling, and a clean rescan could then release the container
+            // (P15).
             let why = format!("a ruling on {} awaits another officer; decide that first", case.no);
             return refuse(RefusalReason::ControlOutstanding, "inspection", why);
         }
@@ -58,8 +61,8 @@ impl Ledger {
         })
     }
 
-    /// Queues an inspection that is about to get a scan for [`Self::completion_entry_due`]. If a ruling is pending, officers have the
-    /// case, and a late record does not take it from them.
+    /// Queues an inspection for [`Self::completion_entry_due`] before a scan is added to it. Skips cases with a pending
+    /// ruling, because a late record must not override the officers.
     pub(super) fn recheck_completion(&mut self, no: InspectionNo) {
         let is_with_officers = |case: &Inspection| case.awaited(self.now).is_some() && !case.awaits_rescan();
         if self.holds(Rule::EvidenceIsAwaited) && self.cases.get(no).is_some_and(|case| !is_with_officers(case)) {
@@ -67,7 +70,8 @@ impl Ledger {
         }
     }
 
-    /// Queues the rescans that wait for an optional record, before a scanner is changed or removed. They may then have nothing to wait for.
+    /// Queues the rescans that are waiting for an optional record. Called before a scanner is changed or removed, which
+    /// may end their wait.
     pub(super) fn recheck_deferred_rescans(&mut self) {
         let deferred = self
             .inspections_from(InspectionNo(0))
@@ -77,7 +81,8 @@ impl Ledger {
         }
     }
 
-    /// The next entry that completes a container's evidence. It comes after all entries that could stop the container.
+    /// Returns the next event that completes a container's evidence. It is logged after all events that could block the
+    /// container.
     pub(in crate::ledger) fn completion_entry_due(&mut self) -> Option<Event> {
         while let Some(&no) = self.scans.traffic.completion_checks.get_min() {
             if let due @ Some(_) =
@@ -95,7 +100,7 @@ impl Ledger {
         case.awaits_rescan() && self.lacks_record_of_pass(case)
     }
 
-    /// The completion of a rescan that has all required sensors, but lacks an optional one.
+    /// Returns the completion event for a rescan that covers all required sensors but lacks an optional one.
     pub(in crate::ledger) fn deferred_completion(&self, case: &Inspection) -> Option<Event> {
         if !self.is_rescan_partial(case) {
             return None;
@@ -119,7 +124,8 @@ impl Ledger {
         }
     }
 
-    /// None unless the container waits for evidence, and has all of it now from scans that count.
+    /// Returns the `EvidenceCompleted` event if the container was waiting for evidence and the scans accepted by
+    /// `is_eligible` now supply all of it.
     pub(in crate::ledger) fn completion_of(
         &self,
         no: InspectionNo,

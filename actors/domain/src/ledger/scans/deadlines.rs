@@ -1,7 +1,7 @@
-//! How long a conclusion waits for the devices of a lane, from cluster version 6.
+//! Determines how long a conclusion waits for records from a lane's devices. Applies from cluster version 6.
 //!
-//! [`Ledger::is_evidence_overdue`] is a rule, and uses only what the log has. [`Ledger::awaits_records`] also uses heartbeats, so it
-//! only delays the proposals of fusion shards.
+//! [`Ledger::is_evidence_overdue`] is used to validate commands, so it depends only on logged state.
+//! [`Ledger::awaits_records`] also depends on heartbeats, so it is used only to delay the fusion shards' proposals.
 
 use super::{Scanner, ScannerState};
 use crate::base::id::{LaneId, Timestamp};
@@ -17,23 +17,23 @@ use crate::sensing::scan::PassTiming;
 
 /// A required record is overdue this long after the previous record of its pass.
 const DEADLINE_MS: u64 = 5 * 60 * 1000;
-/// A gateway that is catching up extends the deadline to at most this.
+/// The deadline while a gateway is catching up.
 const EXTENDED_DEADLINE_MS: u64 = 30 * 60 * 1000;
-/// The time that a gateway without heartbeats gets to deliver a record, beyond its scanner's offset and window.
+/// Delivery time allowed for a gateway that sends no heartbeats, in addition to its scanner's offset and window.
 const DELIVERY_MS: u64 = 60_000;
 
 /// A container's latest drive-through.
 #[derive(Clone, Copy)]
 struct LatestPass {
     lane: LaneId,
-    /// Its lane time.
+    /// The time of the pass in lane time, that is, corrected for the scanner's offset.
     at: Timestamp,
-    /// When its latest record was received.
+    /// When the latest record of the pass was received.
     received_at: Timestamp,
 }
 
 impl Inspection {
-    /// Whether an officer has referred it for an examination that is still to be done.
+    /// Whether an officer has referred the container for an examination that is still pending.
     pub fn is_referred_for_examination(&self) -> bool {
         let mut grounds = self.targeting.selection.iter().flat_map(|one| &one.grounds);
         self.targeting.examination_due && grounds.any(|ground| *ground == Ground::Referral(Channel::Examination))
@@ -41,12 +41,13 @@ impl Inspection {
 }
 
 impl Ledger {
-    /// Whether the scans of a container cannot be concluded on until documents have come or have been compared with them.
+    /// Whether the conclusion must wait until documents have arrived and been compared with the container's scans.
     pub(super) fn awaits_documents(&self, case: &Inspection) -> bool {
         self.awaits_selection(case) || case.scan_to_reanalyse().is_some() || self.is_undeclared_export(case)
     }
 
-    /// The required sensors that have not measured a container: for its conclusion, or else for its ordered rescan.
+    /// Returns the required sensors that have not yet measured a container. If a rescan was ordered, only the rescan
+    /// counts.
     pub(in crate::ledger) fn sensors_outstanding(&self, case: &Inspection, policy: &Policy) -> Vec<Modality> {
         let (mut sensors, set) = match case.awaits_rescan() {
             true => (
@@ -60,10 +61,10 @@ impl Ledger {
         sensors
     }
 
-    /// Whether a waiting container is concluded without required evidence, which takes it to an officer (P7).
+    /// Whether a waiting container should be concluded without required evidence, which sends it to an officer (P7).
     ///
-    /// That happens at the deadline if the lane that scanned it has the missing sensors, or if they are down. It also happens if an officer
-    /// has referred the container for an examination while no open lane can scan it.
+    /// This is the case after the deadline if each missing sensor is on the lane that scanned the container, or is
+    /// down. It is also the case if an officer has referred the container for examination and no open lane can scan it.
     pub fn is_evidence_overdue(&self, case: &Inspection, now: Timestamp) -> bool {
         let waits = matches!(case.stage, Stage::Profiled | Stage::Queued) && case.second_look.is_none();
         let is_referred = case.stage == Stage::Queued && case.is_referred_for_examination();
@@ -97,7 +98,7 @@ impl Ledger {
         is_partly_measured && !missing.is_empty() && self.latest_pass(case).is_some_and(is_overdue)
     }
 
-    /// Whether every device of a lane that has this sensor is a scanner whose alarm stands.
+    /// Whether every device that provides `sensor` on this lane is a scanner with an active alarm.
     fn is_sensor_down(&self, lane: &Lane, sensor: &Modality) -> bool {
         let mut scanners = self
             .scanners_of(lane.spec.id)
@@ -106,10 +107,11 @@ impl Ledger {
             && scanners.all(|scanner| self.alarms.stands(&AlarmKey::Scanner(scanner.spec.id.clone())))
     }
 
-    /// Whether a fusion shard should propose a container's conclusion, or a second look, at `now`.
+    /// Whether a fusion shard should propose a conclusion or a rescan for a container at `now`.
     ///
-    /// That is after a complete pass. It is also when it has used up its passes, when its second look can no longer happen, when its scans
-    /// replace the pass, or when the rest of its evidence is overdue. Further records of its lane are awaited first.
+    /// A container is ready when its pass is complete, it has used up its passes, its rescan is no longer possible, its
+    /// scans replace the pass, or its remaining evidence is overdue. In each case, records still expected from its lane
+    /// are awaited first.
     pub fn is_ready_to_conclude(&self, case: &Inspection, now: Timestamp) -> bool {
         let is_measured = match case.stage {
             Stage::InPass { .. } => case.pass_complete,
@@ -128,7 +130,7 @@ impl Ledger {
         is_measured && !self.awaits_records(case, now)
     }
 
-    /// Whether further records of a container's latest drive-through can be expected at `now`, or have to be analysed.
+    /// Whether records of a container's latest drive-through are still expected at `now`, or still need analysis.
     ///
     /// An optional device is awaited for its usual delivery time, unless it is down or the container is suspicious already.
     pub fn awaits_records(&self, case: &Inspection, now: Timestamp) -> bool {
@@ -159,13 +161,15 @@ impl Ledger {
                 .iter()
                 .any(|sensor| scanner.provides(sensor));
             let tolerated = if is_required { Tier::Review } else { Tier::Release };
-            // A live pass occupies its lane, and a late record still completes its evidence.
+            // Do not wait until the deadline during a live pass: it occupies the lane, and a late record can still
+            // complete the evidence.
             let until_deadline = is_required && case.stage.lane().is_none();
             case.suspicion() <= tolerated && waited_ms < self.wait_ms(scanner, pass, until_deadline, now)
         })
     }
 
-    /// Whether a scanner has no record of a container's latest drive-through on its lane. Uses only what the log has.
+    /// Whether any scanner on the lane has no record of the container's latest drive-through. Depends only on logged
+    /// state.
     pub(super) fn lacks_record_of_pass(&self, case: &Inspection) -> bool {
         self.latest_pass(case)
             .is_some_and(|pass| self.silent_scanners(case, pass).next().is_some())

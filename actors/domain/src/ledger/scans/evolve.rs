@@ -57,7 +57,7 @@ impl Ledger {
                     .traffic
                     .inbox
                     .push((*inspection, equipment), scan, numbers, spot.at);
-                // An upload does not show that the scanner's link works.
+                // A manual upload does not prove that the scanner's connection works.
                 match scan.uploader() {
                     Some(_) => self.note_upload(scan, spot.at),
                     None => self.scans.note_delivery(scan, spot.at),
@@ -100,7 +100,7 @@ impl Ledger {
                 let rises = result.suspicion > known.map_or(Tier::Release, |known| known.suspicion);
                 let has_portal = analysis.evidence.iter().any(|one| one.modality == Modality::Radiation);
                 let radiates = rises && (has_portal || scan.is_nearby_alarm()) && !scan.is_candidate_notice();
-                // A joined record was placed by the sightings, so it must not count as one.
+                // A joined record was matched using the lane's sightings, so it must not become a sighting itself.
                 let is_traffic = !scan.is_nearby_alarm() && !scan.is_joined();
                 let to_match = is_traffic.then(|| (equipment.clone(), Arc::clone(scan)));
                 match &scan.origin {
@@ -124,7 +124,9 @@ impl Ledger {
                             self.scans.note_delivery(scan, spot.at);
                         }
                         self.scans.count(scan, &analysis.evidence, spot.at);
-                        // A clean portal record that needs no officer may come again with its number, after its visit has lapsed.
+                        // A clean portal record that needs no officer may be resubmitted with a container number after
+                        // its visit has lapsed. Do not index it as an original, or the resubmission would look like a
+                        // copy.
                         let is_unidentified = self.cases.get(no).is_some_and(|case| case.is_unidentified());
                         let will_lapse = self.holds(Rule::AlarmsAreJoined)
                             && is_unidentified
@@ -168,7 +170,7 @@ impl Ledger {
                     .get(inspection)
                     .and_then(|case| case.scan(scan))
                     .map(|one| &*one.scan);
-                // The records that were joined on the strength of this one have lost their container.
+                // Joins that relied on the detached record are no longer supported by it.
                 if let Some(known) = known.filter(|known| !known.is_joined())
                     && let Some(lane) = known.origin.lane()
                 {
@@ -180,7 +182,7 @@ impl Ledger {
         }
     }
 
-    /// An image or a suspicious record whose join is taken back belongs to no container, and has no case of its own any more.
+    /// Raises an alarm if retracting a join leaves an image or a suspicious record without any container or case.
     fn alert_if_ownerless(&mut self, spot: Spot, no: InspectionNo, id: Digest) {
         let Some((case, one)) = self.cases.get(no).and_then(|case| Some((case, case.scan(id)?))) else {
             return;
@@ -196,7 +198,8 @@ impl Ledger {
         }
     }
 
-    /// A scanner's wrong clock or grant would leave every selected container waiting, while the scanner looks healthy.
+    /// Raises an alarm if a scan is unusable because of the scanner's clock or permissions. Such a fault would leave
+    /// every selected container waiting while the scanner appears healthy.
     fn alert_if_misconfigured(&mut self, spot: Spot, scanner: DeviceId, no: InspectionNo, id: Digest) {
         let waiting = self
             .cases
@@ -216,14 +219,14 @@ impl Ledger {
         }
     }
 
-    /// Whether the release gate of a visit comes too late to stop its container.
+    /// Whether the container has already left, so that the release gate can no longer stop it.
     pub(in crate::ledger) fn has_left(&self, no: InspectionNo, equipment: &EquipmentId) -> bool {
         self.cases.get(no).is_none_or(|case| {
             case.left_unreleased() || (case.is_unannounced() && self.recent_departure(equipment).is_some())
         })
     }
 
-    /// Raises the alarms about a submitted scan, which is not applied yet.
+    /// Raises the alarms for a submitted scan. Must be called before the scan is applied.
     fn alert(
         &mut self,
         spot: Spot,
@@ -248,7 +251,8 @@ impl Ledger {
             let detail = format!("a record of {scanner} cannot be read in full; see {no}");
             self.raise(AlarmKey::Record(scanner.clone()), spot.entry, spot.at, detail);
         }
-        // Or one officer could get rid of a suspicion, or satisfy any selection with the clean scan of another container (P15).
+        // Reassignments can raise an alarm. Otherwise a single officer could remove a suspicion, or satisfy any
+        // selection with another container's clean scan (P15).
         let reassigned =
             earlier.filter(|slot| slot.inspection != no && [scan.revision, LOST_REVISION].contains(&slot.revision));
         let (Actor::External { principal, .. }, Some(from)) = (by, reassigned) else {

@@ -1,7 +1,7 @@
-//! The health of installed scanners, from their gateways' heartbeats and the time since their last scan.
+//! Derives the health of installed scanners from gateway heartbeats and the time since the last scan.
 //!
-//! Heartbeats are replicated, so that every node and a new leader know them. They are not in the decision log, so no decision may depend
-//! on them. Only what follows from them is logged: alarms, and that a gateway has caught up after a restore.
+//! Heartbeats are replicated, so every node has them, including a new leader. They are not in the decision log, so no
+//! decision may depend on them. Only their consequences are logged: alarms, and a gateway catching up after a restore.
 
 use super::Scanner;
 use crate::base::codec::canonical;
@@ -27,13 +27,13 @@ canonical!(struct Heartbeat { at, valid_ms, folder_readable, delivered_until });
 pub enum ScannerState {
     /// No fault is known.
     Ok,
-    /// Its lane is closed. Its scans are still recorded, but its faults raise no alarm.
+    /// The lane is closed. Scans are still recorded, but faults raise no alarm.
     Closed,
-    /// Its gateway has stopped sending heartbeats.
+    /// The gateway has stopped sending heartbeats.
     GatewaySilent,
-    /// Its gateway reports that it cannot read the folder.
+    /// The gateway cannot read the scanner's directory.
     FolderUnreadable,
-    /// It has delivered no scan for longer than its limit.
+    /// The scanner has delivered no scan for longer than its configured limit.
     Quiet,
 }
 
@@ -42,18 +42,18 @@ impl Scanner {
         self.installation.as_ref()?.heartbeat
     }
 
-    /// The lane time up to which its gateway has delivered; none if it has never reported that.
+    /// Returns the lane time up to which the gateway has delivered all records, if it has ever reported one.
     pub(super) fn delivered_until(&self) -> Option<Timestamp> {
         let until = self.heartbeat()?.delivered_until?;
         Some(self.timing().lane_time(until).min(until))
     }
 
-    /// How long its gateway may stay silent, in milliseconds; none if it has sent no heartbeat.
+    /// Returns the gateway's heartbeat timeout in milliseconds, or `None` if it has sent no heartbeat.
     pub(super) fn heartbeat_validity_ms(&self) -> Option<u64> {
         Some(self.heartbeat()?.valid_ms)
     }
 
-    /// Whether a heartbeat that arrives at `now` is worth replicating. Never before the scanner has a lane.
+    /// Whether a heartbeat arriving at `now` should be replicated. Always `false` until the scanner has a lane.
     pub fn needs_heartbeat(&self, now: Timestamp, folder_readable: bool) -> bool {
         let is_outdated = |last: Heartbeat| {
             last.folder_readable != folder_readable
@@ -64,7 +64,8 @@ impl Scanner {
 }
 
 impl Ledger {
-    /// The state of a scanner at `now`. A gateway that has never sent a heartbeat, such as one of 0.5.0, is judged by its scans alone.
+    /// Returns a scanner's state at `now`. If its gateway has never sent a heartbeat (0.5.0 sends none), only its scans
+    /// are considered.
     pub fn scanner_state(&self, scanner: &Scanner, now: Timestamp) -> ScannerState {
         if scanner
             .lane()
@@ -81,7 +82,8 @@ impl Ledger {
         }
     }
 
-    /// After a restart or restore of the whole cluster, gateways get a full period to reconnect.
+    /// Whether a heartbeat has expired. After a restart or restore of the whole cluster, gateways get a full validity
+    /// period to reconnect.
     fn has_expired(&self, heartbeat: Heartbeat, now: Timestamp) -> bool {
         let running_since = self
             .nodes()
@@ -104,7 +106,7 @@ impl Ledger {
                 at: self.now,
                 valid_ms,
                 folder_readable,
-                // A restarted gateway cannot tell until it has listed the folder.
+                // A restarted gateway reports no position until it has listed the directory.
                 delivered_until: delivered_until.or(installation.heartbeat.and_then(|last| last.delivered_until)),
             });
         }

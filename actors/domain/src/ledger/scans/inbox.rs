@@ -1,7 +1,8 @@
-//! The records that are stored and wait for their lane to interpret them, from cluster version 6.
+//! The queue of stored scanner records that await interpretation by their lane. Applies from cluster version 6.
 //!
-//! A node stores a record with the visit of each container that it names, and decodes nothing. The lane actor takes these parts from
-//! [`Ledger::records_due`], and proposes `RecordPass` for each. Until then, the container gets no selection, conclusion or first release.
+//! The receiving node stores a record without decoding it, and queues one *part* for each container that the record
+//! names. The lane actor fetches the parts with [`Ledger::records_due`] and proposes `RecordPass` for each. Until then,
+//! the container gets no selection, conclusion or first release.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -23,7 +24,7 @@ use crate::log::event::Event;
 use crate::log::outcome::Answer;
 use crate::sensing::scan::{Analysis, CONTAINERS_MAX, FINDINGS_MAX, Scan, placeholder};
 
-/// Beyond this many waiting parts of one scanner, its records are refused, and stay in its gateway's folder.
+/// The maximum number of queued parts per scanner. Further records are refused and stay in the gateway's directory.
 const PARTS_PER_SCANNER_MAX: usize = 512;
 
 /// A record that a lane has to interpret for one container: a part from its inbox, or the result of a join.
@@ -33,16 +34,16 @@ pub struct RecordTask {
     pub inspection: InspectionNo,
     /// The visit of another container on the same trailer.
     pub neighbour: Option<InspectionNo>,
-    /// The record as that visit gets it. Its files may still be the copies of another visit.
+    /// The record to attach to the visit. Its files may still refer to another visit's copies.
     pub scan: Scan,
     pub(super) equipment: EquipmentId,
 }
 
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(super) struct Inbox {
-    /// Of all lanes, in order of receipt.
+    /// The queued parts of all lanes, in order of receipt.
     parts: Vector<Part>,
-    /// The recent records that people uploaded, by id. They stay here after their interpretation.
+    /// Recent manual uploads, by record id. Retained after interpretation.
     pub(super) uploads: OrdMap<Digest, Upload>,
     /// The visits that a new revision of a record no longer names. Empty between commands.
     misattached: Vector<(Digest, InspectionNo, EquipmentId)>,
@@ -50,10 +51,11 @@ pub(super) struct Inbox {
 
 canonical!(struct Inbox { parts, uploads } besides { misattached });
 
-/// One container's part in a record.
+/// A queued record for one of the containers that it covers.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Part {
-    /// None for a container that only the image shows. It goes to the open visit of `equipment`, which the lane opens.
+    /// `None` for a container that appears only in the image. The lane opens a visit for `equipment`, which then
+    /// receives the part.
     inspection: Option<InspectionNo>,
     equipment: EquipmentId,
     scan: Arc<Scan>,
@@ -68,7 +70,8 @@ impl Part {
         (self.scan.id, self.scan.revision, &self.scan.named) == (id, revision, named)
     }
 
-    /// The stored record with the results of decoding it. The lane can change nothing else.
+    /// Returns the stored record merged with the decoding results in `proposed`. The lane cannot change any other
+    /// field.
     fn decoded_as(&self, proposed: &Scan) -> Scan {
         let mut scan = Scan::clone(&self.scan);
         let is_new = |one: &&Finding| one.code != FindingCode::RecognitionAlarm && !self.scan.findings.contains(one);
@@ -84,7 +87,7 @@ impl Part {
 }
 
 impl Inbox {
-    /// The visit for which this revision of a record waits under a number.
+    /// Returns the visit of the queued part with this record id, revision and container number.
     pub(super) fn visit_of(
         &self,
         id: Digest,
@@ -111,7 +114,8 @@ impl Inbox {
         });
     }
 
-    /// Removes the part that a lane has just interpreted as `scan`; none if the scan is the result of a join.
+    /// Removes and returns the part that a lane has just interpreted as `scan`. Returns `None` if the scan came from a
+    /// join.
     pub(super) fn take(&mut self, scan: &Scan) -> Option<Part> {
         let position = self
             .parts
@@ -156,7 +160,8 @@ impl Ledger {
         self.scans.traffic.inbox.records().any(|scan| scan.id == id)
     }
 
-    /// Whether a lane has a waiting record without a valid number that may be of a truck which passed at this lane time.
+    /// Whether a lane has a queued record without a valid container number that could belong to a truck passing at lane
+    /// time `at`.
     pub(super) fn has_unnumbered_in_inbox(&self, lane: LaneId, at: Timestamp) -> bool {
         self.scans.traffic.inbox.records().any(|scan| {
             let timing = self.timing_of(scan);
@@ -166,12 +171,12 @@ impl Ledger {
         })
     }
 
-    /// When the oldest waiting record of a scanner was received.
+    /// Returns when the scanner's oldest queued record was received.
     pub(crate) fn oldest_in_inbox(&self, scanner: &DeviceId) -> Option<Timestamp> {
         Some(self.scans.traffic.inbox.of_scanner(scanner).next()?.received_at)
     }
 
-    /// The parts that a lane can interpret now, oldest first. They may be interpreted concurrently.
+    /// Returns the parts that a lane can interpret now, oldest first. They may be interpreted concurrently.
     pub fn records_due(&self, lane: LaneId) -> impl Iterator<Item = RecordTask> {
         self.next_parts(lane).filter_map(|part| {
             let inspection = self.visit_of_part(part)?;
@@ -188,7 +193,8 @@ impl Ledger {
         })
     }
 
-    /// The placeholder of a container that an image shows and its record does not name, if the lane has to open a visit for it.
+    /// Returns the placeholder id of a container that the lane must open a visit for, because it appears in an image
+    /// but is not named in the record.
     pub fn visit_to_open(&self, lane: LaneId) -> Option<&EquipmentId> {
         Some(
             &self
@@ -198,14 +204,14 @@ impl Ledger {
         )
     }
 
-    /// The visit of a second container that the image of this revision shows, and that the record does not name.
+    /// Returns the visit of a second container that appears in this revision's image but is not named in the record.
     pub fn unnamed_container_of(&self, id: Digest, revision: Digest) -> Option<(InspectionNo, &EquipmentId)> {
         let slot = self.scans.slot(id, &placeholder(id, 1))?;
         (slot.revision == revision).then_some((slot.inspection, &slot.equipment))
     }
 
-    /// The first waiting part of each record, so that a record's parts and revisions are recorded in order. They follow their scanner
-    /// to another lane, because its former lane may be removed.
+    /// Returns the first queued part of each record, so that a record's parts and revisions are recorded in order.
+    /// Parts belong to their scanner's current lane, because a former lane may have been removed.
     fn next_parts(&self, lane: LaneId) -> impl Iterator<Item = &Part> {
         let mut seen = BTreeSet::new();
         self.scans
@@ -216,7 +222,7 @@ impl Ledger {
             .filter(move |part| self.lane_of_part(part) == Some(lane) && seen.insert(part.scan.id))
     }
 
-    /// The lane of each waiting part.
+    /// Returns the lane of each queued part.
     pub fn lanes_with_records(&self) -> impl Iterator<Item = LaneId> {
         self.scans
             .traffic
@@ -288,7 +294,8 @@ impl Ledger {
         })
     }
 
-    /// Records what a lane has made of a part from its inbox, or of a join. A part is recorded even if its visit has ended since.
+    /// Records a lane's interpretation of an inbox part or a join. A part is recorded even if its visit has since
+    /// ended.
     pub(in crate::ledger) fn record_pass(
         &self,
         lane: LaneId,
@@ -326,9 +333,10 @@ impl Ledger {
         self.submitted_scan_event(no, part.equipment.clone(), Arc::new(scan), analysis)
     }
 
-    /// Follows up a part that was just recorded as `scan`.
+    /// Handles the consequences of recording `part` as `scan`: lost files, an unnamed second container, and corrected
+    /// container numbers.
     pub(super) fn finish_part(&mut self, mut part: Part, scan: &Scan) {
-        // The lane adds a finding about all files only if it could not get at them. A defective file has a finding of its own.
+        // The lane adds a finding on `files` only if it could not fetch them. A defective file gets a separate finding.
         let is_loss = |one: &Finding| {
             one.code == FindingCode::ScanUnreadable && one.field == "files" && !part.scan.findings.contains(one)
         };
@@ -369,7 +377,7 @@ impl Ledger {
             .extend(misattached.map(|(no, equipment)| (scan.id, no, equipment)));
     }
 
-    /// The next entry that takes a record from a visit which its latest revision no longer names.
+    /// Returns the next event that detaches a record from a visit that its latest revision no longer names.
     pub(in crate::ledger) fn correction_entry_due(&mut self) -> Option<Event> {
         while let Some((id, no, equipment)) = self.scans.traffic.inbox.misattached.front() {
             if let Ok(Decision {

@@ -1,9 +1,12 @@
 //! Joins records without a container number to the containers of their drive-through, from cluster version 6.
 //!
-//! Such a record is first kept by an unidentified inspection. Once the lane's devices have delivered its time, the lane actor takes it
-//! from [`Ledger::joins_due`], compares it with the container's declarations, and proposes `RecordPass`. The ledger derives the join again
-//! and closes the unidentified inspection. If a late record makes a join ambiguous, the ledger detaches it in the same command.
-//! Once further records settle it, the lane joins it again from the detached copy.
+//! Such a record is first attached to an unidentified inspection. Once the lane's devices have delivered all records
+//! from around that time, the lane actor fetches it with [`Ledger::joins_due`], compares it with the container's
+//! declarations, and proposes `RecordPass`. The ledger verifies the join by recomputing it, and closes the unidentified
+//! inspection.
+//!
+//! If a late record makes a join ambiguous, the ledger detaches the joined record in the same command. Once further
+//! records resolve the ambiguity, the lane rejoins it from the detached copy.
 
 use std::sync::Arc;
 
@@ -24,15 +27,16 @@ use crate::screening::policy::{Policy, Tier};
 use crate::sensing::evidence::{Ability, Evidence, Modality};
 use crate::sensing::scan::{Analysis, CONTAINERS_MAX, FileKind, Scan, joined_name};
 
-/// A truck can interrupt a portal's beam twice. At a real portal, a pass took up to 15 s, and such records were under 10 s apart.
+/// Portal records this close together may belong to one truck that interrupted the beam twice. At a real portal, a pass
+/// took up to 15 s, and such records were under 10 s apart.
 const REPEAT_MS: u64 = 20_000;
-/// The order of records is used within this many windows before and after the one that is joined.
+/// Matching considers the order of records within this many windows before and after the record being joined.
 const CONTEXT_WINDOWS: u64 = 6;
-/// With more records or sightings than this in that span, the capture times cannot be real, and nothing is joined.
+/// More records or sightings than this in the context span imply wrong capture times, so nothing is joined.
 const CONTEXT_MAX: usize = 200;
 /// A join waits this long for a gateway that is silent or behind.
 const GATEWAY_WAIT_MS: u64 = 4 * 60 * 1000;
-/// With one of these findings, a portal's record is not quiet even if the policy would release on it.
+/// Findings that make a portal record need attention, even if the policy would release the container.
 const NOT_QUIET: [FindingCode; 4] = [
     FindingCode::GammaAlarm,
     FindingCode::GammaUnexplained,
@@ -40,31 +44,32 @@ const NOT_QUIET: [FindingCode; 4] = [
     FindingCode::DetectorSilent,
 ];
 
-/// A consequence of the current command that may need an entry.
+/// A pending check caused by the current command. It may need a log entry.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) enum JoinCheck {
-    /// The unidentified inspection ends once every container has the record.
+    /// Close the unidentified inspection if the record has been joined to every container.
     Close(LaneId, RecordKey),
-    /// The traffic around a joined record has changed.
+    /// Revalidate a join, because the traffic around the record has changed.
     Confirm(LaneId, RecordKey),
 }
 
-/// The vehicle of an unnumbered record.
+/// The vehicle that an unnumbered record is attributed to.
 struct Attribution {
-    /// Its identified containers, by inspection number.
+    /// The vehicle's identified containers, sorted by inspection number.
     visits: Vec<(InspectionNo, EquipmentId)>,
-    /// The number of its containers, including unidentified ones.
+    /// The number of containers on the vehicle, including unidentified ones.
     containers: usize,
     is_contested: bool,
     /// Records up to this lane time could change the result.
     depends_until: Timestamp,
-    /// When its latest sighting was recorded.
+    /// When the vehicle's latest sighting was recorded.
     received_at: Timestamp,
 }
 
 impl Ledger {
-    /// Whether an unsuspicious record can wait for its container, or lapse, without an officer. An image never can. Neither can a record
-    /// that the policy requires, if no other device of its lane could supply the number.
+    /// Whether an unsuspicious record may wait for its container, or lapse, without an officer's review. Images always
+    /// need review. So does a record that the policy requires, if no other device on its lane could supply the
+    /// container number.
     pub(super) fn is_dispensable(&self, policy: &Policy, scan: &Scan, analysis: &Analysis) -> bool {
         let required = policy.required.iter().map(|one| &one.modality);
         let mut wanted = required.chain(policy.selection.iter().flat_map(|one| &one.passive));
@@ -81,7 +86,7 @@ impl Ledger {
                 }))
     }
 
-    /// Whether a record has no image, and nothing that an officer would have to look at without knowing its container.
+    /// Whether a record has no image, and nothing else that an officer must review while its container is unknown.
     pub(in crate::ledger) fn is_quiet(&self, scan: &Scan, analysis: &Analysis) -> bool {
         self.holds(Rule::AlarmsAreJoined)
             && !analysis.evidence.is_empty()
@@ -90,7 +95,8 @@ impl Ledger {
             && scan.unreadable().is_none()
     }
 
-    /// The joins that a lane should propose at `now`, oldest first. This depends on heartbeats, so no decision may use it.
+    /// Returns the joins that a lane should propose at `now`, oldest first. The result depends on heartbeats, so no
+    /// ledger decision may use it.
     pub fn joins_due(&self, lane: LaneId, now: Timestamp) -> impl Iterator<Item = RecordTask> {
         let traffic = self.scans.traffic.lanes.get(&lane).into_iter();
         let records = traffic.flat_map(|traffic| traffic.unnumbered.iter().map(move |entry| (traffic, entry)));
@@ -129,7 +135,7 @@ impl Ledger {
         })
     }
 
-    /// Whether a lane has a record that it is going to join to a container which passed at this lane time.
+    /// Whether a lane has a pending join for inspection `no`, whose container passed at lane time `at`.
     pub(super) fn has_open_join(&self, lane: LaneId, at: Timestamp, no: InspectionNo) -> bool {
         self.scans.traffic.lanes.get(&lane).is_some_and(|traffic| {
             around(&traffic.unnumbered, at, 2 * self.widest_window(lane))
@@ -139,7 +145,8 @@ impl Ledger {
         })
     }
 
-    /// Whether an unidentified inspection should not lapse yet, because a gateway of its lane may still deliver its container.
+    /// Whether an unidentified inspection should stay open, because a gateway on its lane may still deliver a record
+    /// that identifies the container.
     pub(crate) fn may_still_be_joined(&self, case: &Inspection, now: Timestamp) -> bool {
         let is_behind = |scan: &Scan| {
             let timing = self.timing_of(scan);
@@ -172,12 +179,13 @@ impl Ledger {
             .unwrap_or(0)
     }
 
-    /// How far apart two records of a lane can be and still affect each other's joins.
+    /// Returns how far apart two records of a lane can be and still affect each other's joins.
     pub(super) fn join_span_ms(&self, lane: LaneId) -> u64 {
         (CONTEXT_WINDOWS + 1) * self.widest_window(lane)
     }
 
-    /// Finds the vehicle of a record, from as few later records as it takes: their own vehicles may not be sighted yet.
+    /// Finds the vehicle that a record belongs to. Uses as few later records as possible, because their vehicles may
+    /// not have been sighted yet.
     fn attribute(&self, traffic: &LaneTraffic, key: RecordKey) -> Option<Attribution> {
         let (record, at) = (traffic.unnumbered.get(&key)?, key.0);
         let window_ms = self.window_of(record);
@@ -195,7 +203,7 @@ impl Ledger {
         let (mut own, others): (Vec<_>, Vec<_>) =
             nearby.into_iter().partition(|(_, one)| one.scanner == record.scanner);
         own.retain(|((other, _), _)| other.0.abs_diff(at.0) <= span_ms);
-        // An image proves that a truck has passed, even if nobody knows its container.
+        // An image proves that a truck passed, even if its container is unidentified.
         let images = others
             .into_iter()
             .filter(|(_, one)| one.has_image && one.joined.is_empty());
@@ -206,7 +214,8 @@ impl Ledger {
         }));
 
         let vehicles = vehicles(sightings, window_ms);
-        // A scanner that has named a vehicle in another record has probably seen a second one.
+        // If this scanner already identified the vehicle in another record, this record is probably of a different
+        // vehicle.
         let is_named = |vehicle: &Vehicle<'_>| {
             let mut records = vehicle.0.iter().filter_map(|sighting| sighting.record);
             records.any(|(scanner, id)| *scanner == record.scanner && id != key.1)
@@ -280,9 +289,11 @@ impl Ledger {
         }
     }
 
-    /// The open visit from which a record is joined: its unidentified inspection, or else one that it was taken back from.
+    /// Returns the open visit to copy a record from when joining: its unidentified inspection, or else a visit whose
+    /// join was retracted.
     ///
-    /// An image is not joined again, because officers were alerted to it. Neither is a record that was assigned or numbered since.
+    /// Images are never rejoined, because officers have been alerted to them. Nor are records that have since been
+    /// assigned or given a number.
     fn join_source(&self, id: Digest, record: &UnnumberedRecord) -> Option<&Inspection> {
         if let Some(source) = self.cases.get(record.source) {
             return Some(source);
@@ -302,7 +313,7 @@ impl Ledger {
         (!record.has_image && by_lane.count() == self.scans.slots_of(id).count()).then_some(case)
     }
 
-    /// The joins that the containers of a record's vehicle still lack.
+    /// Returns the joins that are still missing for the containers on a record's vehicle.
     fn joins_of(&self, (_, id): RecordKey, record: &UnnumberedRecord, attribution: &Attribution) -> Vec<RecordTask> {
         let source = self
             .join_source(id, record)
@@ -324,9 +335,10 @@ impl Ledger {
         } else {
             source.is_waiting()
         };
-        // If any of the contested portal records has an alarm, that stops the container anyway.
+        // A contested portal record without an alarm is safe to join: an alarm in any competing record blocks the
+        // container anyway.
         let is_quiet_portal = is_quiet && record.is_portal;
-        // Nothing says which part of an image shows which container.
+        // There is no way to map the regions of an image to several containers.
         let containers_max = if record.has_image { 1 } else { CONTAINERS_MAX };
         let is_usable = (is_repeated || !recorded.detached) && recorded.copy_of.is_none() && !evidence.is_empty();
         let is_whole = (is_repeated || recorded.scan.containers == 1)
@@ -351,7 +363,7 @@ impl Ledger {
             .collect()
     }
 
-    /// The joins of a record, whether or not the lane's gateways have caught up.
+    /// Returns a record's pending joins, whether or not the lane's gateways have caught up.
     fn open_joins(&self, lane: LaneId, scan: &Scan) -> Vec<RecordTask> {
         let joins = self.scans.traffic.lanes.get(&lane).and_then(|traffic| {
             let key = traffic.key_of(scan)?;
@@ -399,7 +411,7 @@ impl Ledger {
         )
     }
 
-    /// Enters a join that was just recorded.
+    /// Adds a newly recorded join to the lane's traffic, and queues the check that closes the unidentified inspection.
     pub(super) fn note_join(&mut self, lane: LaneId, no: InspectionNo, scan: &Scan) {
         let traffic = self.scans.traffic.lanes.entry(lane).or_default();
         let Some(key) = traffic.key_of(scan) else { return };
@@ -413,7 +425,7 @@ impl Ledger {
         self.scans.traffic.join_checks.push_back(JoinCheck::Close(lane, key));
     }
 
-    /// Queues the joins that a change of the traffic at this lane time may affect.
+    /// Queues for revalidation the joins that a traffic change at lane time `at` may affect.
     pub(super) fn recheck_joins(&mut self, lane: LaneId, at: Timestamp) {
         let span_ms = self.join_span_ms(lane);
         let all = &mut self.scans.traffic;
@@ -427,7 +439,7 @@ impl Ledger {
             .extend(joined.map(|(key, _)| JoinCheck::Confirm(lane, *key)));
     }
 
-    /// The next entry that closes the unidentified inspection of a joined record, or takes back a join.
+    /// Returns the next event that closes a joined record's unidentified inspection or retracts a join.
     pub(in crate::ledger) fn join_entry_due(&mut self) -> Option<Event> {
         while let Some(&check) = self.scans.traffic.join_checks.front() {
             let due = match check {

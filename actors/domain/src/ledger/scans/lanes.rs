@@ -1,4 +1,4 @@
-//! Installed scanners as devices of lanes, from cluster version 6.
+//! Assigns installed scanners to lanes. Applies from cluster version 6.
 //!
 //! The registry records each scanner's lane, because the encoding of [`LaneSpec`] is fixed and requires a key for every device. Lanes are
 //! created and removed by ordinary lane events, which the ledger appends after the entry that needs them. Activating version 6 gives the
@@ -26,7 +26,8 @@ use crate::sensing::evidence::Modality;
 use crate::sensing::lane::{DEVICES_MAX, Lane, LaneSpec};
 use crate::sensing::scan::{Origin, PassTiming, SCANNER_SENSORS, Scan, ScannerSpec, sensor_device};
 
-/// Scanners that are registered without a lane get lanes from this number up, clear of those in configuration files.
+/// Scanners registered without a lane get automatic lanes from this number up, to avoid the numbers used in
+/// configuration files.
 const FIRST_AUTOMATIC_LANE: LaneId = LaneId(9001);
 /// The initial `usual_pass_s` of a lane that is created for a scanner.
 const DEFAULT_PASS_S: u32 = 60;
@@ -40,7 +41,7 @@ pub(super) struct Installation {
     timing: PassTiming,
     /// When the lane was last reopened.
     pub(super) reopened_at: Option<Timestamp>,
-    /// None until a gateway has sent one.
+    /// `None` until the gateway's first heartbeat.
     pub(super) heartbeat: Option<Heartbeat>,
 }
 
@@ -54,27 +55,27 @@ pub(super) struct LaneCheck {
 }
 
 impl Scanner {
-    /// Its lane; none before cluster version 6.
+    /// Returns the scanner's lane, or `None` before cluster version 6.
     pub fn lane(&self) -> Option<LaneId> {
         self.installation.as_ref().map(|one| one.lane)
     }
 
-    /// How its records are matched with those of its lane's other devices.
+    /// Returns the timing used to match this scanner's records with those of the lane's other devices.
     pub fn timing(&self) -> PassTiming {
         self.installation.as_ref().map(|one| one.timing).unwrap_or_default()
     }
 
-    /// The sensors that it was registered with; empty if none were given.
+    /// Returns the sensors declared at registration, which may be empty.
     pub fn declared_sensors(&self) -> &[Modality] {
         self.installation.as_ref().map_or(&[], |one| &one.declared_sensors)
     }
 
-    /// Its declared sensors, or else those that its scans have had.
+    /// Returns the declared sensors or, if there are none, those seen in past scans.
     pub fn sensors(&self) -> Vec<Modality> {
         Vec::from_iter(SCANNER_SENSORS.into_iter().filter(|sensor| self.provides(sensor)))
     }
 
-    /// Whether its scans are expected to have evidence of this kind.
+    /// Whether the scanner is expected to provide evidence of this modality.
     pub(in crate::ledger) fn provides(&self, modality: &Modality) -> bool {
         match self.declared_sensors() {
             [] => self.modalities.contains(modality),
@@ -82,14 +83,14 @@ impl Scanner {
         }
     }
 
-    /// The device names that its readings and drift charts can have.
+    /// Returns the device ids that the scanner's readings and drift charts can use.
     pub fn devices(&self) -> [DeviceId; SCANNER_SENSORS.len()] {
         SCANNER_SENSORS.map(|sensor| sensor_device(&self.spec.id, sensor))
     }
 }
 
 impl Registry {
-    /// Gives the scanners of a reopened lane their full quiet limit, as they had nothing to scan while it was closed.
+    /// Restarts the inactivity timers of a reopened lane's scanners, which had nothing to scan while it was closed.
     pub(in crate::ledger) fn restart_quiet_limits(&mut self, lane: LaneId, at: Timestamp) {
         let on_lane = self.scanners.values().filter(|scanner| scanner.lane() == Some(lane));
         for id in Vec::from_iter(on_lane.map(|scanner| scanner.spec.id.clone())) {
@@ -111,7 +112,7 @@ impl Registry {
         self.traffic.put(out);
     }
 
-    /// Reads what [`Self::put_installations`] wrote.
+    /// Reads the section written by [`Self::put_installations`].
     pub(in crate::ledger) fn take_installations(&mut self, from: &mut Reader<'_>) -> Result<(), CodecError> {
         let installations: OrdMap<DeviceId, Installation> = Canonical::take(from)?;
         for (id, installation) in installations {
@@ -127,12 +128,12 @@ impl Registry {
 }
 
 impl Ledger {
-    /// The installed scanners of a lane, by name.
+    /// Returns a lane's installed scanners, sorted by name.
     pub fn scanners_of(&self, lane: LaneId) -> impl Iterator<Item = &Scanner> {
         self.scanners().filter(move |scanner| scanner.lane() == Some(lane))
     }
 
-    /// The sensors of a lane, whether they attach over gRPC or deliver files. In order, each once.
+    /// Returns a lane's sensors, sorted and deduplicated. Covers both gRPC devices and scanners that deliver files.
     pub(in crate::ledger) fn sensors_of(&self, lane: &Lane) -> Vec<Modality> {
         let mut sensors = lane.spec.modalities();
         sensors.extend(self.scanners_of(lane.spec.id).flat_map(Scanner::sensors));
@@ -147,7 +148,8 @@ impl Ledger {
         wanted.iter().all(|sensor| sensors.contains(sensor))
     }
 
-    /// The lane on which a scan was made. For one from before cluster version 6, this is the current lane of its scanner.
+    /// Returns the lane on which a scan was made. For scans from before cluster version 6, returns the scanner's
+    /// current lane.
     pub(in crate::ledger) fn lane_of_scan(&self, scan: &Scan) -> Option<LaneId> {
         let current = || self.scanner(scan.origin.scanner()?)?.lane();
         scan.origin.lane().or_else(current)
@@ -215,7 +217,8 @@ impl Ledger {
         })
     }
 
-    /// Checks that a scanner fits a lane. A lane's only device takes the lane along to another terminal.
+    /// Checks that a scanner may be on lane `id`. The terminals must match, unless the scanner is the idle lane's only
+    /// device, in which case the lane moves with it.
     pub(super) fn check_lane_takes(&self, id: LaneId, spec: &ScannerSpec) -> Result<(), Refusal> {
         let Some(lane) = self.lane(id) else { return Ok(()) };
         let is_member = self.scanner(&spec.id).is_some_and(|known| known.lane() == Some(id));
@@ -247,7 +250,7 @@ impl Ledger {
         refuse(RefusalReason::InvalidArgument, "lane", why)
     }
 
-    /// The first automatic lane number that no lane has, and no removed lane has run under.
+    /// Returns the first automatic lane id that is neither in use nor has a placement left by a removed lane.
     fn unused_lane(&self) -> LaneId {
         let mut id = FIRST_AUTOMATIC_LANE;
         while self.lanes.contains_key(&id) || self.placements.contains_key(&ActorKey::Lane(id)) {
@@ -279,7 +282,8 @@ impl Ledger {
             heartbeat: previous.and_then(|one| one.heartbeat),
         });
         self.note_scanner_change(previous_lane);
-        // An operator may not change a lane's mode, and this has the same effect on the scanner's containers.
+        // Operators may not change a lane's mode. Moving a scanner to an observe-only lane has the same effect, so it
+        // raises an alarm.
         let is_in_service = self.closed > 0 || self.cases.len() > 0;
         if previous_lane != Some(lane) && self.is_observe_only(lane) && is_in_service {
             let what = format!("put the scanner {} on {lane}, which is observe-only", spec.id);
@@ -294,7 +298,8 @@ impl Ledger {
         }
     }
 
-    /// The next entry that is needed so that every scanner has a lane at its terminal, and no automatic lane is left without devices.
+    /// Returns the next event needed to give every scanner a lane at its terminal and to remove automatic lanes without
+    /// devices.
     pub(in crate::ledger) fn lane_entry_due(&mut self) -> Option<Event> {
         let LaneCheck { vacated } = self.scans.lane_check?;
         let due = self
@@ -328,7 +333,8 @@ impl Ledger {
         Some(Event::LaneDefined { spec })
     }
 
-    /// A lane whose number an operator chose stays, so that a replacement scanner finds it in the same mode.
+    /// Returns the event that removes an empty automatic lane. Lanes numbered by an operator are retained, so that a
+    /// replacement scanner inherits the lane's mode.
     fn lane_removal_for(&self, id: LaneId) -> Option<Event> {
         let is_empty = self.ends_with_last_scanner(id) && self.scanners_of(id).next().is_none();
         is_empty.then_some(Event::LaneRemoved { lane: id })
@@ -341,7 +347,7 @@ impl Ledger {
                 .is_some_and(|lane| self.has_only_scanners(lane) && !lane.is_busy())
     }
 
-    /// The lane that a command would remove by taking its last scanner.
+    /// Returns the lane that `command` would remove by moving or removing its last scanner.
     pub(in crate::ledger) fn lane_removed_by(&self, command: &ScanCommand) -> Option<LaneId> {
         let (scanner, target) = match command {
             ScanCommand::Remove(scanner) => (scanner, None),
@@ -354,7 +360,8 @@ impl Ledger {
         (target != Some(id) && self.ends_with_last_scanner(id) && self.scanners_of(id).count() == 1).then_some(id)
     }
 
-    /// Gives the first scanner without a lane its own, and declares the sensors that its scans have had.
+    /// Returns the event that gives the first scanner without a lane an automatic lane, and declares the sensors seen
+    /// in its past scans.
     fn first_installation(&self) -> Option<Event> {
         let scanner = self.scanners().find(|scanner| scanner.lane().is_none())?;
         Some(Event::ScannerInstalled {

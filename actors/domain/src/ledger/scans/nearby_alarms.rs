@@ -1,11 +1,14 @@
-//! Portal alarms without a container number, from cluster version 6.
+//! Handles radiation portal alarms that have no container number. Applies from cluster version 6.
 //!
-//! Most portals have no camera. Such an alarm opens a case of its own, which keeps the files. It also stops every container that another
-//! record or a pass shows on the same lane at about that time, by a scan without evidence that refers to that case. A match only ever adds
-//! scrutiny, so it does not depend on the order in which the records arrive: whichever of the two comes second makes it, in the same command.
-//! It does not depend on the alarm's case either, which one officer can close.
+//! Most portals have no camera. Such an alarm opens its own case, which holds the files. It also blocks every container
+//! that another record or pass places on the same lane at about that time. Each of these candidates gets a notice: a
+//! scan without evidence that refers to the alarm's case.
 //!
-//! This does not wait for `joining`, which later moves the record itself if only one truck can have caused it.
+//! A match only ever adds scrutiny, so arrival order does not matter: the command that records the later of the two
+//! records creates the match. Matches are also independent of the alarm's case, which a single officer can close.
+//!
+//! Matching does not wait for `joining`, which later moves the record itself if only one truck could have caused the
+//! alarm.
 
 use std::sync::Arc;
 
@@ -24,13 +27,13 @@ use crate::screening::scans::RecordedScan;
 use crate::sensing::evidence::Modality;
 use crate::sensing::scan::{Analysis, FINDINGS_MAX, FileKind, PassTiming, Scan};
 
-/// The alarms that are kept for each lane. A portal raises about one in a hundred passes.
+/// The maximum number of alarms retained per lane. A portal alarms on about 1% of passes.
 const ALARMS_MAX: usize = 1_000;
 
 /// A portal alarm without a container number.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Alarm {
-    /// The unidentified inspection that was opened for it.
+    /// The unidentified inspection opened for this alarm.
     source: InspectionNo,
     window_ms: u64,
     /// The scan that each candidate gets, without its `ALARM_NEARBY` finding. Its `revision` is the id of the portal's record.
@@ -48,7 +51,7 @@ pub(super) struct Match {
 }
 
 impl Ledger {
-    /// Stops a container that was just sighted near a known alarm.
+    /// Blocks a newly sighted container if it passed within the window of a known alarm.
     pub(super) fn match_known_alarms(
         &mut self,
         spot: Spot,
@@ -61,7 +64,7 @@ impl Ledger {
         }
     }
 
-    /// If a scan of an unidentified inspection has a new alarm, stops the containers that were sighted near it.
+    /// If a scan of an unidentified inspection contains a new alarm, blocks the containers sighted within its window.
     pub(super) fn match_alarm_of(
         &mut self,
         spot: Spot,
@@ -109,7 +112,7 @@ impl Ledger {
         });
     }
 
-    /// The next entry that stops a container because of an alarm without a number.
+    /// Returns the next event that blocks a container because of an unnumbered alarm.
     pub(in crate::ledger) fn nearby_alarm_entry_due(&mut self) -> Option<Event> {
         while let Some(next) = self.scans.traffic.alarms_due.front() {
             if let due @ Some(_) = self.nearby_alarm_entry(next) {
@@ -120,7 +123,8 @@ impl Ledger {
         None
     }
 
-    /// None if the container has left, or has this notice or the alarm's record itself.
+    /// Returns the notice event for a match, or `None` if the container has left or already has this notice or the
+    /// alarm's record.
     fn nearby_alarm_entry(&self, found: &Match) -> Option<Event> {
         let (notice, case) = (&found.alarm.notice, self.cases.get(found.candidate)?);
         // A joined record may be an earlier revision, without this alarm.
@@ -140,7 +144,7 @@ impl Ledger {
         self.notice_entry(case.no, Arc::new(scan))
     }
 
-    /// The entry that gives an open inspection a notice; none if it has it already.
+    /// Returns the event that adds a notice to an open inspection, or `None` if it already has the notice.
     pub(super) fn notice_entry(&self, no: InspectionNo, notice: Arc<Scan>) -> Option<Event> {
         let case = self.cases.get(no).filter(|case| case.scan(notice.id).is_none())?;
         let analysis = Analysis {
@@ -154,7 +158,8 @@ impl Ledger {
 }
 
 impl Alarm {
-    /// The alarm in a scan of an unidentified inspection; none if the scan is clean, or suspicious only for its image or as a copy.
+    /// Extracts the alarm from an unidentified inspection's scan. Returns `None` if the scan is clean, or is suspicious
+    /// only because of its image or because it is a copy.
     fn of(case: &Inspection, recorded: &RecordedScan, scanner: Option<&Scanner>, window_ms: u64) -> Option<Self> {
         let (scan, evidence) = (&*recorded.scan, case.scan_evidence(recorded));
         let has_portal_evidence = evidence.iter().any(|one| one.modality == Modality::Radiation);
@@ -178,7 +183,8 @@ impl Alarm {
             true => Finding::new(FindingCode::NeutronAlarm, "record", alarm.to_string()),
             false => Finding::new(FindingCode::GammaUnexplained, "record", alarm.to_string()),
         }));
-        // A revision of another severity is a new alarm, so that it also stops a candidate that was released meanwhile.
+        // A revision with a different severity is a new alarm, so that it also blocks candidates released in the
+        // meantime.
         let id = Digest::of(&to_bytes(&(scan.id, findings.first().map(|one| one.code))));
         let measured = evidence
             .iter()
@@ -194,7 +200,7 @@ impl Alarm {
     }
 }
 
-/// A scan without files or personal data that refers to the record of `scan`.
+/// Builds a notice: a scan without files or personal data that refers to the record of `scan`.
 pub(super) fn notice_of(scan: &Scan, id: Digest, findings: Vec<Finding>) -> Scan {
     Scan {
         id,

@@ -1,18 +1,19 @@
 //! Links between the records of a lane that have the same licence plate, from cluster version 6.
 //!
-//! Plates are personal data, so the ledger has only salted commitments to them. The node that receives a record compares its plates with
-//! those of [`Ledger::names_near`], and logs only which records agree.
+//! Plates are personal data, so the ledger stores only salted commitments to them. The node that receives a record
+//! compares its plates with those from [`Ledger::names_near`], and logs only which records match.
 
 use super::traffic::{ENTRIES_MAX, LaneTraffic, around, insert_bounded};
 use crate::base::id::{Digest, Timestamp};
 use crate::ledger::Ledger;
 use crate::sensing::scan::Scan;
 
-/// The most records that one is compared with.
+/// The maximum number of records that a new record is compared with.
 pub(super) const SAME_PLATE_MAX: usize = 32;
 
 impl LaneTraffic {
-    /// The records that have the plate of a record at this lane time, whichever was received first.
+    /// Returns the records within `span_ms` of lane time `at` that share a plate with record `id`, regardless of
+    /// arrival order.
     pub(super) fn with_same_plate(&self, id: Digest, at: Timestamp, span_ms: u64) -> Vec<Digest> {
         let mut linked = Vec::new();
         for ((_, later), earlier) in around(&self.same_plate, at, span_ms) {
@@ -27,8 +28,8 @@ impl LaneTraffic {
 }
 
 impl Ledger {
-    /// The records that the other devices of a lane made at about the time of a new one, nearest first: their ids, with the commitments
-    /// to their plates and staff names. Those of ended visits are left out.
+    /// Returns the records that the lane's other devices captured at about the same time as `scan`, nearest first. Each
+    /// item is a record id with the commitments to its plates and staff names. Records of ended visits are omitted.
     pub fn names_near(&self, scan: &Scan) -> Vec<(Digest, Vec<Digest>)> {
         let Some(lane) = self.lane_of_scan(scan) else {
             return Vec::new();
@@ -58,7 +59,7 @@ impl Ledger {
             .collect()
     }
 
-    /// Enters the links of a record that was just received. They replace those of its earlier revision.
+    /// Stores the plate links of a newly received record, replacing those of its previous revision.
     pub(super) fn note_same_plate(&mut self, scan: &Scan, same_plate: &[Digest]) {
         let Some(lane) = scan.origin.lane() else { return };
         let key = (self.timing_of(scan).lane_time(scan.captured_at), scan.id);

@@ -1,4 +1,5 @@
-//! The installed scanners, and an index of recent scans: to record each once, and to recognise a copied image.
+//! The registry of installed scanners, and an index of recent scans used to deduplicate submissions and detect copied
+//! images.
 
 use imbl::{OrdMap, Vector};
 
@@ -17,28 +18,28 @@ use crate::sensing::evidence::{Evidence, Modality};
 use crate::sensing::scan::{CONTAINERS_MAX, Fingerprint, Scan, ScannerSpec, joined_name};
 
 const SCANNERS_MAX: usize = 1000;
-/// The index keeps this many containers' scans, at about 300 bytes each. The oldest give way.
+/// The capacity of the scan index, at about 300 bytes per slot. The oldest slots are evicted first.
 const SLOTS_MAX: usize = 100_000;
-/// Stands in for the revision of a record whose files were lost, so that no submission counts as a repetition of it.
+/// Sentinel revision for a record whose files were lost, so that a resubmission is not treated as a duplicate.
 pub(super) const LOST_REVISION: Digest = Digest([0; 32]);
 const HOUR_MS: u64 = 3600 * 1000;
 /// Hourly counts are kept for 400 days.
 const HOURS_KEPT: u64 = 400 * 24;
 
-/// A registered scanner, and what it has delivered.
+/// A registered scanner and its delivery statistics.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Scanner {
-    /// How it is configured.
+    /// The scanner's configuration.
     pub spec: ScannerSpec,
-    /// When it was registered.
+    /// The registration time.
     pub since: Timestamp,
-    /// When its latest new scan was recorded.
+    /// When the latest new scan was recorded.
     pub last_recorded: Option<Timestamp>,
-    /// The same at the moment of the latest restore.
+    /// The value of `last_recorded` at the latest restore.
     pub restored_until: Option<Timestamp>,
-    /// The sensors that its scans have had.
+    /// The modalities seen in this scanner's scans.
     pub modalities: Vec<Modality>,
-    /// Its scans by hour of capture, counted from 1970.
+    /// Scan counts by capture time, in hours since 1970.
     hours: OrdMap<u64, u32>,
     /// None before cluster version 6.
     pub(super) installation: Option<Installation>,
@@ -46,31 +47,32 @@ pub struct Scanner {
 
 canonical!(struct Scanner { spec, since, last_recorded, restored_until, modalities, hours } besides { installation });
 
-/// A run of whole hours in which a scanner captured nothing.
+/// A period of whole hours in which a scanner captured nothing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Downtime {
-    /// Its start.
+    /// The start of the period.
     pub from: Timestamp,
-    /// Its end.
+    /// The end of the period.
     pub until: Timestamp,
 }
 
 impl Scanner {
-    /// Whether it has delivered nothing for longer than its limit, counted from the last reopening of its lane if that is later.
+    /// Whether the scanner's inactivity limit has passed since its last delivery or its lane's last reopening,
+    /// whichever is later.
     pub fn is_quiet(&self, now: Timestamp) -> bool {
         let reopened_at = self.installation.as_ref().and_then(|one| one.reopened_at);
         let since = self.last_recorded.max(reopened_at).unwrap_or(self.since);
         self.spec.quiet_ms > 0 && now.millis_since(since) > self.spec.quiet_ms
     }
 
-    /// The scans captured in the hours that a period touches.
+    /// Returns the number of scans captured in the hours that overlap the period.
     pub fn volume(&self, from: Timestamp, until: Timestamp) -> u64 {
         let hours = from.0 / HOUR_MS..until.0.max(from.0).div_ceil(HOUR_MS);
         self.hours.range(hours).map(|(_, count)| u64::from(*count)).sum()
     }
 
-    /// The gaps of at least its quiet limit, as far as they lie in a period. They go by capture time, so a gateway that catches up
-    /// closes them.
+    /// Returns the gaps that last at least the inactivity limit, clipped to the period. Gaps are based on capture time,
+    /// so they disappear when a gateway catches up.
     pub fn downtime(&self, from: Timestamp, until: Timestamp, now: Timestamp) -> Vec<Downtime> {
         let last = now.0 / HOUR_MS;
         let mut idle_since = self.since.0.div_ceil(HOUR_MS).max(last.saturating_sub(HOURS_KEPT));
@@ -89,13 +91,13 @@ impl Scanner {
     }
 }
 
-/// Where one container's part in a scan is recorded.
+/// An index entry that maps one container of a scan to its visit.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Slot {
     pub(super) inspection: InspectionNo,
     pub(super) equipment: EquipmentId,
     pub(super) revision: Digest,
-    /// The worst verdict of its revisions.
+    /// The most severe verdict across all revisions.
     pub(super) tier: Tier,
     fingerprint: Option<Fingerprint>,
 }
@@ -103,17 +105,17 @@ pub(super) struct Slot {
 canonical!(struct Slot { inspection, equipment, revision, tier, fingerprint });
 
 impl Slot {
-    /// Whether it has this revision of a scan, or its image.
+    /// Whether this slot has the same revision or image as `scan`.
     pub(super) fn shows(&self, scan: &Scan) -> bool {
         self.revision == scan.revision || (self.fingerprint.is_some() && self.fingerprint == scan.fingerprint)
     }
 }
 
-/// Empty before cluster version 5. Cloning is O(1).
+/// The scanners, scan index and lane traffic. Empty before cluster version 5. Cloning is O(1).
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(in crate::ledger) struct Registry {
     pub(super) scanners: OrdMap<DeviceId, Scanner>,
-    /// By the id of the scan and the number that it names.
+    /// Keyed by scan id and the container number that the scan names.
     slots: OrdMap<(Digest, EquipmentId), Slot>,
     oldest_first: Vector<(Digest, EquipmentId)>,
     /// Empty before cluster version 6.
@@ -136,7 +138,7 @@ impl Registry {
             .map(|((_, named), slot)| (named, slot))
     }
 
-    /// Where a lane has joined a record without a number.
+    /// Returns the slots created by joining an unnumbered record.
     pub(super) fn joined_slots(&self, id: Digest) -> impl Iterator<Item = &Slot> {
         (0..CONTAINERS_MAX as u8).filter_map(move |position| self.slot(id, &joined_name(id, position)))
     }
@@ -153,7 +155,7 @@ impl Registry {
             .any(|(_, slot)| slot.inspection == no && slot.shows(scan))
     }
 
-    /// The visits that have a scan, open or ended.
+    /// Returns the visits, open or ended, that a scan is attached to.
     pub(in crate::ledger) fn visits_of(&self, id: Digest) -> Vec<(InspectionNo, EquipmentId)> {
         Vec::from_iter(
             self.slots_of(id)
@@ -161,7 +163,8 @@ impl Registry {
         )
     }
 
-    /// The first other inspection that has this image under another record. A record that was an original stays one.
+    /// Returns the first other inspection that has the same image under a different record. A record once indexed as an
+    /// original is never reported as a copy.
     pub(super) fn copy_of(&self, scan: &Scan, no: InspectionNo) -> Option<InspectionNo> {
         let fingerprint = scan.fingerprint.as_ref()?;
         let is_same = |slot: &Slot| slot.fingerprint.is_some_and(|other| other.matches(fingerprint));
@@ -206,7 +209,8 @@ impl Registry {
         self.scanners.remove(id);
     }
 
-    /// Notes that a record was stored. After a restore, its gateway submits again what it delivered after the last such time.
+    /// Updates the scanner's last delivery time for a new record. After a restore, the gateway resubmits everything
+    /// that it delivered after this time.
     pub(super) fn note_delivery(&mut self, scan: &Scan, at: Timestamp) {
         if self.slots_of(scan.id).next().is_none()
             && let Some(scanner) = scan.origin.scanner().and_then(|id| self.scanners.get_mut(id))
@@ -215,7 +219,7 @@ impl Registry {
         }
     }
 
-    /// Counts a scan for its scanner, once for all its containers and revisions.
+    /// Updates the scanner's statistics. A scan counts once, however many containers and revisions it has.
     pub(super) fn count(&mut self, scan: &Scan, evidence: &[Evidence], at: Timestamp) {
         let is_new = self.slots_of(scan.id).next().is_none();
         let Some(scanner) = scan.origin.scanner().and_then(|id| self.scanners.get_mut(id)) else {
@@ -259,7 +263,7 @@ impl Registry {
         }
     }
 
-    /// Lets a scan that was just inserted be submitted again.
+    /// Marks a newly inserted scan's files as lost, so that it can be resubmitted.
     pub(super) fn mark_lost(&mut self, scan: &Scan) {
         if let Some(slot) = self.slots.get_mut(&(scan.id, scan.named.clone())) {
             slot.revision = LOST_REVISION;
@@ -275,25 +279,25 @@ impl Registry {
 }
 
 impl Ledger {
-    /// Whether a scan with this capture time may have been evicted from the index, so that only the log knows it.
+    /// Whether a scan with this capture time may have been evicted from the index, and so be found only in the log.
     pub fn may_have_evicted_scan(&self, captured_at: Timestamp) -> bool {
         self.scans.oldest_first.len() >= SLOTS_MAX && captured_at.plus_millis(HOUR_MS) < self.now()
     }
 
-    /// The registered scanners, by name.
+    /// Returns the registered scanners, sorted by name.
     pub fn scanners(&self) -> impl Iterator<Item = &Scanner> {
         self.scans.scanners.values()
     }
 
-    /// A registered scanner.
+    /// Returns the scanner with this id, if registered.
     pub fn scanner(&self, id: &DeviceId) -> Option<&Scanner> {
         self.scans.scanners.get(id)
     }
 
-    /// A registered scanner.
+    /// Returns the scanner with this id.
     ///
     /// # Errors
-    /// When there is none of this name.
+    /// Fails if no such scanner is registered.
     pub fn known_scanner(&self, id: &DeviceId) -> Result<&Scanner, Refusal> {
         self.scanner(id).ok_or_else(|| {
             let why = format!("there is no scanner {id}; register it with `scanner add`");
@@ -310,7 +314,7 @@ impl Ledger {
         Decision::event(Event::ScannerDefined { spec })
     }
 
-    /// Checks that the registry, and `lane` if there is one, can take a new or changed scanner.
+    /// Checks that the registry and `lane`, if given, can accept a new or changed scanner.
     pub(super) fn check_scanner(&self, spec: &ScannerSpec, lane: Option<LaneId>) -> Result<(), Refusal> {
         if self.scanner(&spec.id).is_none() && self.scans.scanners.len() >= SCANNERS_MAX {
             let why = format!("there are {SCANNERS_MAX} scanners; remove those that are out of use");

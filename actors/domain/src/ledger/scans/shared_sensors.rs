@@ -9,17 +9,17 @@ use crate::sensing::evidence::Modality;
 use crate::sensing::lane::Lane;
 
 impl Ledger {
-    /// Whether one lane of a container's terminal has all of these sensors.
+    /// Whether any single lane at the container's terminal has all of `sensors`.
     pub(in crate::ledger) fn has_lane_with(&self, case: &Inspection, sensors: &[Modality]) -> bool {
         let mut lanes = self.lanes.values();
         lanes.any(|lane| lane.spec.terminal == case.terminal && self.lane_has(lane, sensors))
     }
 
-    /// The sensors with which one more pass would complete a container's evidence.
+    /// Returns the sensors that one more pass needs in order to complete a container's evidence.
     pub(in crate::ledger) fn sensors_to_finish(&self, case: &Inspection, policy: &Policy) -> Vec<Modality> {
         let mut needs = case.needs(policy);
         if case.second_look.is_none() {
-            // Scans from before cluster version 6 have no lane, and do not count beside a pass.
+            // Scans from before cluster version 6 have no lane, and cannot be combined with a pass.
             for scan in case.usable_scans().filter(|one| one.scan.origin.lane().is_some()) {
                 let measured = case.scan_evidence(scan);
                 needs.retain(|need| measured.iter().all(|one| one.modality != *need));
@@ -28,8 +28,9 @@ impl Ledger {
         needs
     }
 
-    /// Whether a lane scans a waiting container without a call-up, because no lane has all its sensors and others have to add the rest.
-    /// The pass is recorded as a scan, and the container goes on waiting.
+    /// Whether a lane should scan a waiting container without a call-up, because no single lane has all required
+    /// sensors and other lanes must supply the rest. The pass is recorded as a scan, and the container continues to
+    /// wait.
     pub fn takes_partial_pass(&self, lane: &Lane, case: &Inspection) -> bool {
         let Some((_, policy)) = self.policy().filter(|_| self.holds(Rule::AllPassesCount)) else {
             return false;

@@ -1,5 +1,5 @@
-//! The recent traffic of the lanes that have installed scanners, from cluster version 6: the containers that passed, and the records
-//! that name none. `nearby_alarms` and `joining` match the two.
+//! Tracks recent traffic on lanes with installed scanners: sightings of identified containers, and records without a
+//! container number. `nearby_alarms` and `joining` match records to sightings. Applies from cluster version 6.
 
 use imbl::{OrdMap, OrdSet, Vector};
 
@@ -19,15 +19,17 @@ use crate::screening::images::views_of;
 use crate::sensing::evidence::Modality;
 use crate::sensing::scan::{FileKind, PassTiming, Scan, is_number};
 
-/// The sightings, and the unnumbered records, that are kept for each lane: several days of a busy one, for a gateway that catches up.
+/// The maximum number of sightings, and of unnumbered records, per lane. Covers several days on a busy lane, so that a
+/// gateway can catch up.
 pub(super) const ENTRIES_MAX: usize = 5_000;
 
-/// The queues are empty between commands.
+/// Traffic state of all lanes. The follow-up queues, from `notice_changes` down, are empty between commands.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(in crate::ledger) struct Traffic {
     pub(super) inbox: Inbox,
     pub(super) lanes: OrdMap<LaneId, LaneTraffic>,
-    /// The container of the last pass of each lane with a barrier, and the entry that has last changed its clearance since.
+    /// For each lane with a barrier: the container that passed last, and the latest entry that has changed its
+    /// clearance since.
     pub(in crate::ledger) at_barrier: OrdMap<LaneId, (InspectionNo, Option<EntryNo>)>,
     pub(super) unassigned: OrdMap<UnassignedKey, UnassignedScan>,
     pub(super) notice_changes: Vector<NoticeChange>,
@@ -42,14 +44,14 @@ canonical!(struct Traffic { inbox, lanes, at_barrier, unassigned } besides { not
 /// The lane time and id of a record.
 pub(super) type RecordKey = (Timestamp, Digest);
 
-/// All keys have [lane times](PassTiming::lane_time).
+/// Recent traffic on one lane. All timestamps in keys are [lane times](PassTiming::lane_time).
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(super) struct LaneTraffic {
     pub(super) sightings: OrdMap<(Timestamp, InspectionNo), SightedContainer>,
     pub(super) unnumbered: OrdMap<RecordKey, UnnumberedRecord>,
-    /// For each record, the ids of those received before it that have its licence plate.
+    /// For each record, the ids of earlier-received records with the same licence plate.
     pub(super) same_plate: OrdMap<RecordKey, Vec<Digest>>,
-    /// By their time and the id of their notice.
+    /// Keyed by alarm time and notice id.
     pub(super) alarms: OrdMap<RecordKey, Alarm>,
 }
 
@@ -58,7 +60,7 @@ canonical!(struct LaneTraffic { sightings, unnumbered, same_plate, alarms });
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct SightedContainer {
     pub(super) equipment: EquipmentId,
-    /// The scanners and records that show it at this time; empty for a live pass.
+    /// The scanner and record ids that show the container at this time. Empty for a live pass.
     pub(super) records: Vec<(DeviceId, Digest)>,
     pub(super) received_at: Timestamp,
 }
@@ -68,12 +70,12 @@ canonical!(struct SightedContainer { equipment, records, received_at });
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct UnnumberedRecord {
     pub(super) scanner: DeviceId,
-    /// The unidentified inspection that was opened for it, and keeps it until it is joined.
+    /// The unidentified inspection that holds the record until it is joined.
     pub(super) source: InspectionNo,
     pub(super) has_image: bool,
-    /// It has only radiation evidence.
+    /// Whether the record has only radiation evidence.
     pub(super) is_portal: bool,
-    /// The visits that the lane has joined it to.
+    /// The visits that the record has been joined to.
     pub(super) joined: Vec<InspectionNo>,
 }
 
@@ -90,14 +92,15 @@ impl LaneTraffic {
             .range(first..=(at.plus_millis(span_ms), InspectionNo(u64::MAX)))
     }
 
-    /// The entry of a record. Its time is that of its first revision, under the offset that its scanner had then.
+    /// Returns an unnumbered record's key. Its time comes from the first revision and the scanner's offset at that
+    /// point.
     pub(super) fn key_of(&self, scan: &Scan) -> Option<RecordKey> {
         let mut keys = around(&self.unnumbered, scan.captured_at, PassTiming::MAX_MS).map(|(key, _)| *key);
         keys.find(|(_, id)| *id == scan.id)
     }
 }
 
-/// The entries within `span_ms` before or after a time.
+/// Returns the entries within `span_ms` before or after `at`.
 pub(super) fn around<V: Clone>(
     map: &OrdMap<RecordKey, V>,
     at: Timestamp,
@@ -107,7 +110,7 @@ pub(super) fn around<V: Clone>(
     map.range(first..=(at.plus_millis(span_ms), Digest([u8::MAX; 32])))
 }
 
-/// Inserts an entry, and drops the first one if there are then more than `max`. Returns whether the key is new.
+/// Inserts an entry, and evicts the smallest key if the map then exceeds `max` entries. Returns whether the key is new.
 pub(super) fn insert_bounded<K: Ord + Copy, V: Clone>(map: &mut OrdMap<K, V>, key: K, value: V, max: usize) -> bool {
     let is_new = map.insert(key, value).is_none();
     if let Some(&(first, _)) = map.get_min().filter(|_| map.len() > max) {
@@ -117,13 +120,13 @@ pub(super) fn insert_bounded<K: Ord + Copy, V: Clone>(map: &mut OrdMap<K, V>, ke
 }
 
 impl Ledger {
-    /// The timing of the scanner that made a scan; the default for a live pass or a removed scanner.
+    /// Returns the timing of the scanner that made `scan`, or the default for a live pass or a removed scanner.
     pub(super) fn timing_of(&self, scan: &Scan) -> PassTiming {
         let scanner = scan.origin.scanner().and_then(|id| self.scanner(id));
         scanner.map(Scanner::timing).unwrap_or_default()
     }
 
-    /// Enters a scan or a revision that was just recorded.
+    /// Adds a newly recorded scan or revision to its lane's traffic.
     pub(super) fn note_scan(&mut self, spot: Spot, (no, equipment): (InspectionNo, &EquipmentId), scan: &Scan) {
         let Some(lane) = scan.origin.lane().filter(|_| self.holds(Rule::AlarmsAreJoined)) else {
             return;
@@ -138,7 +141,7 @@ impl Ledger {
         self.match_alarm_of(spot, (lane, at), no, scan);
     }
 
-    /// Enters a live pass that has just started.
+    /// Adds a newly started live pass to its lane's traffic.
     pub(in crate::ledger) fn note_live_pass(&mut self, spot: Spot, lane: LaneId, no: InspectionNo) {
         let case = self
             .cases
@@ -174,7 +177,8 @@ impl Ledger {
         let record = record.filter(|new| !sighted.records.contains(new) && sighted.records.len() < super::SCANS_MAX);
         sighted.records.extend(record);
         if insert_bounded(sightings, (at, no), sighted, ENTRIES_MAX) {
-            // A late record of an earlier truck must not take the barrier. Neither may one with a time far in the future keep it.
+            // The barrier follows the latest truck. Ignore late records of earlier trucks, and do not let a far-future
+            // timestamp block updates.
             let next = sightings
                 .range((at.plus_millis(1), InspectionNo(0))..)
                 .next()
@@ -186,7 +190,7 @@ impl Ledger {
             self.match_known_alarms(spot, (lane, at), (no, equipment));
             self.recheck_joins(lane, at);
         }
-        // An order is about one container, and would let the other one of a trailer through too.
+        // A barrier order covers one container, but would also let through a second container on the same trailer.
         let mut scans = self
             .cases
             .get(no)

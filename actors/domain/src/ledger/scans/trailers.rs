@@ -1,4 +1,4 @@
-//! Weighbridge tickets that name one container of a trailer with two, from cluster version 6.
+//! Handles weighbridge tickets that name only one of a trailer's two containers. Applies from cluster version 6.
 
 use crate::base::version::Rule;
 use crate::ledger::Ledger;
@@ -7,7 +7,8 @@ use crate::screening::scans::RecordedScan;
 use crate::sensing::scan::{Analysis, Scan};
 
 impl Ledger {
-    /// The container that another record of the same drive-through has on one trailer with `case`, if `scan` names only that.
+    /// If `scan` names only one container, returns the other container on the trailer, as shown by another record of
+    /// the same drive-through.
     pub fn trailer_neighbour(&self, case: &Inspection, scan: &Scan) -> Option<&Inspection> {
         let lane = scan.origin.lane().filter(|_| scan.containers == 1)?;
         let (inbox, timing) = (&self.scans.traffic.inbox, self.timing_of(scan));
@@ -31,8 +32,8 @@ impl Ledger {
         self.inspection(no).map(AsRef::as_ref)
     }
 
-    /// Whether an analysis replaces the suspicion of a weighing, because only the second container is new. A rewritten ticket or an
-    /// amended declaration lifts nothing.
+    /// Whether `analysis` replaces a weighing's suspicion, because the only new information is the trailer's second
+    /// container. A rewritten ticket or an amended declaration never clears the suspicion.
     pub(super) fn reweighs_trailer(
         &self,
         case: &Inspection,

@@ -1,4 +1,5 @@
-//! Scans that a person uploaded. Anybody can upload a clean image, so a second person has to read it and to decide (P15).
+//! Manually uploaded scans. Anybody could upload a clean image, so a second person must review it and decide the case
+//! (P15).
 
 use std::sync::Arc;
 
@@ -12,10 +13,12 @@ use crate::screening::inspection::Inspection;
 use crate::screening::policy::Tier;
 use crate::sensing::scan::Scan;
 
-/// 90 days, which outlasts the review of an ended visit. An open visit names the uploader in its scan for good.
+/// 90 days, which is longer than the review of an ended visit. For an open visit, the scan itself records the uploader
+/// permanently.
 const UPLOAD_KEPT_MS: u64 = 90 * 24 * 3600 * 1000;
 
-/// The uploader's origins at the time of an upload. Those of a login would otherwise lapse within a day or two.
+/// The uploader's origins (the identities that could have acted under their name) at upload time. Stored here because a
+/// login's origins expire within a day or two.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Upload {
     at: Timestamp,
@@ -24,7 +27,7 @@ pub(super) struct Upload {
 
 canonical!(struct Upload { at, origins });
 
-/// Makes an upload name the principal of its command.
+/// If `scan` is an upload, sets its uploader to the command's principal.
 pub(super) fn attributed(mut scan: Arc<Scan>, by: &Principal) -> Arc<Scan> {
     if scan.uploader().is_some() {
         Arc::make_mut(&mut scan).set_uploader(by.as_str());
@@ -54,7 +57,7 @@ impl Ledger {
                 .is_none_or(|known| known.suspicion > Tier::Release || known.scan.revision != scan.revision)
     }
 
-    /// Refuses a release by somebody who can have uploaded one of the container's scans, also in an emergency.
+    /// Refuses a release by anyone who could have uploaded one of the container's scans, even in an emergency.
     pub(in crate::ledger) fn check_not_uploader(&self, by: &Principal, case: &Inspection) -> Result<(), Refusal> {
         let recorded = case.scans.iter().map(|one| &*one.scan);
         for scan in recorded.chain(self.scans.traffic.inbox.records_of(case.no)) {
@@ -69,7 +72,7 @@ impl Ledger {
         Ok(())
     }
 
-    /// Whether somebody can have uploaded the image of an open review.
+    /// Whether `by` could have uploaded the image of an open review.
     pub(in crate::ledger) fn is_own_upload(&self, by: &Principal, review: EntryNo) -> bool {
         self.open_review(review)
             .is_some_and(|open| match open.review.task.source {
@@ -86,7 +89,8 @@ impl Ledger {
         !origins.is_empty() && self.origins_of(by).iter().any(|origin| origins.contains(origin))
     }
 
-    /// The origins then and now; empty unless the scan was uploaded. `scan` is none once its visit has ended.
+    /// Returns the uploader's origins, both at upload time and now. Empty unless the scan was uploaded. `scan` is
+    /// `None` once its visit has ended.
     fn uploader_origins(&self, id: Digest, scan: Option<&Scan>) -> Vec<String> {
         let uploader = scan.and_then(|scan| scan.uploader()?.parse::<Principal>().ok());
         let mut origins = uploader.map(|name| self.origins_of(&name)).unwrap_or_default();

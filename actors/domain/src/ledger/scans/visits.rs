@@ -1,4 +1,4 @@
-//! Which visit a scan belongs to, and the visits that only a scan has opened.
+//! Assigns scans to visits, and manages unannounced visits, which are opened by a scan instead of a document.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -22,30 +22,32 @@ use crate::screening::policy::Tier;
 use crate::screening::visit::Closure;
 use crate::sensing::scan::{is_number, placeholder};
 
-/// A scanner may stand beyond the gate that reports the departure: 1 hour, in milliseconds.
+/// A scan up to 1 hour after departure still belongs to the visit, because the scanner may be located past the gate
+/// that reports departures.
 const AFTER_DEPARTURE_MS: u64 = 3600 * 1000;
-/// A visit that only a scan has opened waits this long for documents: 7 days.
+/// How long an unannounced visit waits for documents: 7 days.
 pub(super) const DOCUMENTS_WITHIN_MS: u64 = 7 * 24 * 3600 * 1000;
-/// One without a valid number waits only if it has a quiet record. It is kept open for at least an hour, in which the record
-/// may still be joined, rewritten or assigned.
+/// The minimum lifetime of a visit without a valid container number, during which its record can still be joined,
+/// rewritten or assigned. Applies only if the record needs no review.
 const UNIDENTIFIED_KEPT_MS: u64 = 3600 * 1000;
 /// A number is a likely misreading of another if at most this many characters differ.
 pub(super) const MISREAD_MAX: usize = 2;
 const CANDIDATES_MAX: usize = 10;
 
-/// Where one container's part in a scan goes.
+/// The visit that a scan should be attached to, for one of its containers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ScanTarget {
-    /// This revision is recorded there already, or waits in its lane's inbox.
+    /// This revision is already recorded with this visit, or is queued in its lane's inbox.
     Recorded(InspectionNo, EquipmentId),
-    /// To this visit, open or ended.
+    /// An existing visit, open or ended.
     Visit(InspectionNo, EquipmentId),
-    /// To a visit that has to be opened under this number.
+    /// A new visit, to be opened under this container number.
     Unannounced(EquipmentId),
 }
 
 impl Ledger {
-    /// The visit of a scan: that of its earlier revision, else the one during which it was captured, else a new one.
+    /// Finds the visit for a scan: the visit of its previous revision, else the visit during which it was captured,
+    /// else a new visit.
     pub fn scan_target(
         &self,
         (id, revision): (Digest, Digest),
@@ -73,7 +75,8 @@ impl Ledger {
             return ScanTarget::Recorded(slot.inspection, slot.equipment.clone());
         }
         self.visit_at(named, captured_at).unwrap_or_else(|| {
-            // Texts such as NOREAD stand for many containers, and an exercise keeps its number for itself.
+            // Use a placeholder if the text is not a number (NOREAD covers many containers), or if an exercise is using
+            // the number.
             ScanTarget::Unannounced(match is_number(named) && self.open_inspection(named).is_none() {
                 true => named.clone(),
                 false => placeholder(id, position),
@@ -81,7 +84,7 @@ impl Ledger {
         })
     }
 
-    /// The open or recently ended visit of a container at a time.
+    /// Returns the container's open or recently ended visit that covers time `at`.
     pub fn visit_at(&self, equipment: &EquipmentId, at: Timestamp) -> Option<ScanTarget> {
         let open = self.open_inspection(equipment).filter(|case| !case.is_simulated());
         let ended = self.departures_of(equipment).find(|(_, left_at, reported)| match open {
@@ -92,17 +95,18 @@ impl Ledger {
         Some(ScanTarget::Visit(no, equipment.clone()))
     }
 
-    /// The inspections that have a recent scan, open or closed.
+    /// Returns the inspections, open or closed, that a recent scan is attached to.
     pub fn inspections_with_scan(&self, id: Digest) -> impl Iterator<Item = InspectionNo> {
         self.scans.slots_of(id).map(|(_, slot)| slot.inspection)
     }
 
-    /// The open inspection of another container in the same scan.
+    /// Returns the open inspection of another container in the same scan.
     pub fn sharing_scan(&self, id: Digest, no: InspectionNo) -> Option<&Arc<Inspection>> {
         self.inspection(self.inspections_with_scan(id).find(|other| *other != no)?)
     }
 
-    /// The visits that have a scan, and that none of the numbers in its latest revision leads to.
+    /// Returns the visits that scan `id` is attached to but that match none of `named`, the container numbers in its
+    /// latest revision.
     pub fn misattached(&self, id: Digest, named: &[EquipmentId]) -> Vec<(InspectionNo, EquipmentId)> {
         let (right, wrong): (Vec<_>, Vec<_>) = self.scans.slots_of(id).partition(|(number, _)| named.contains(number));
         let wrong = wrong.into_iter().map(|(_, slot)| slot);
@@ -115,8 +119,11 @@ impl Ledger {
             .collect()
     }
 
-    /// The announced containers that the scans of an unannounced one may show, each with the number of characters that differ:
-    /// those that its alarm has stopped first, then mentioned and similar numbers, also of those that have left since, then those that wait for a scan at its terminal.
+    /// Returns the announced containers that an unannounced case's scans may show, each with the number of characters
+    /// by which its container number differs.
+    ///
+    /// Containers blocked by the case's alarm come first. Next are mentioned and similar numbers, including containers
+    /// that have since left. Last are containers waiting for a scan at the same terminal.
     pub fn scan_candidates(&self, case: &Inspection) -> Vec<(InspectionNo, EquipmentId, Option<usize>)> {
         let captured_at = case.scans.iter().map(|one| one.scan.captured_at).min();
         let Some(captured_at) = captured_at.filter(|_| case.is_unannounced()) else {
@@ -159,7 +166,8 @@ impl Ledger {
         stopped.iter().cloned().chain(others).take(CANDIDATES_MAX).collect()
     }
 
-    /// Opens a visit at the terminal of the scanner or lane that saw a container. That may be unknown if the container has one.
+    /// Opens a visit at the terminal of the scanner or lane that saw a container. An error in `terminal` is ignored if
+    /// the container already has an open visit.
     pub(in crate::ledger) fn open_visit(
         &self,
         seen_by: impl std::fmt::Display,
@@ -195,7 +203,7 @@ impl Ledger {
         Decision::answered(event, Answer::Inspection { inspection, known })
     }
 
-    /// The first document about a container that a scan found counts as its announcement.
+    /// Applies the first document for an unannounced visit as its announcement.
     pub(in crate::ledger) fn adopt(&self, open: &Inspection, announcement: Announcement) -> Result<Decision, Refusal> {
         let findings = Vec::from_iter(self.contradicts_history(&announcement));
         let change = Change {
@@ -213,7 +221,7 @@ impl Ledger {
         self.change(open, change, findings)
     }
 
-    /// Whether a visit has nothing but scans, so that ending it takes no container out of a control.
+    /// Whether a visit consists only of scans, so that ending it cannot exempt a container from a control.
     pub(in crate::ledger) fn is_only_scanned(&self, case: &Inspection) -> bool {
         let targeting = &case.targeting;
         let is_untouched = case.adjudications.is_empty() && targeting.examinations.is_empty();
@@ -221,12 +229,12 @@ impl Ledger {
         case.is_unannounced() && is_untouched && !is_stopped && !case.left_unreleased()
     }
 
-    /// Whether such a visit ends without an officer.
+    /// Whether a scan-only visit may end without an officer's decision.
     pub(in crate::ledger) fn may_lapse(&self, case: &Inspection) -> bool {
         self.is_only_scanned(case) && case.is_waiting() && case.suspicion() == Tier::Release
     }
 
-    /// Whether it has waited for documents long enough.
+    /// Whether a scan-only visit has timed out waiting for documents.
     pub fn has_lapsed(&self, case: &Inspection, now: Timestamp) -> bool {
         let is_over = |limit_ms| now.millis_since(case.announced_at) > limit_ms;
         let is_clean_record = || self.holds(Rule::AlarmsAreJoined) && !case.scans.is_empty() && case.is_unidentified();
@@ -243,7 +251,8 @@ impl Ledger {
         }
     }
 
-    /// Ends such a visit when its container leaves, so that the exit counts as that of any unannounced container.
+    /// Returns the event that ends a scan-only visit when its container leaves, so that the exit is handled like that
+    /// of any unannounced container.
     pub(in crate::ledger) fn lapse_at_exit(&self, body: &ExternalBody) -> Option<Event> {
         let (equipment, latest) = match body {
             ExternalBody::RecordExit { equipment, .. }
@@ -256,7 +265,7 @@ impl Ledger {
         self.lapse_if_left(equipment, latest)
     }
 
-    /// The same for an exit that was no later than `latest`.
+    /// Like `lapse_at_exit`, for an exit no later than `latest`. Returns `None` if the exit predates one of the scans.
     pub(in crate::ledger) fn lapse_if_left(&self, equipment: &EquipmentId, latest: Option<Timestamp>) -> Option<Event> {
         let case = self.open_inspection(equipment).filter(|case| self.may_lapse(case))?;
         let recorded = case.scans.iter().map(|one| &*one.scan);

@@ -1,4 +1,4 @@
-//! Holds, and the actions that take two officers (P15).
+//! Validates holds and the actions that need four-eyes approval (P15).
 
 use super::{HOLDS_MAX, refuse};
 use crate::base::id::{Digest, InspectionNo, Principal};
@@ -15,14 +15,14 @@ use crate::screening::ruling::WAITS_MS;
 use crate::screening::selection::Ground;
 use crate::screening::targeting::{Action, Request};
 
-/// The most requests that wait for a second officer.
+/// The maximum number of pending approval requests.
 const REQUESTS_MAX: usize = 1000;
 
-/// What an action is about, and the stage that it leads to.
+/// The inspection and container that an action applies to, and the resulting stage.
 type Effect = (Option<InspectionNo>, EquipmentId, Option<Stage>);
 
 impl Ledger {
-    /// The requests that wait for a second officer.
+    /// Returns the requests that await a second officer.
     pub fn approval_requests(&self) -> impl Iterator<Item = (&Action, &Request)> {
         let requests = self.targets.requests.iter();
         requests.filter(|(action, request)| self.is_current(action, request))
@@ -32,7 +32,7 @@ impl Ledger {
         self.targets.requests.remove(action);
     }
 
-    /// A request lapses when it expires, and when the selection or hold that it is about has changed.
+    /// Whether a request is still valid: it has not expired, and the selection or hold that it refers to is unchanged.
     fn is_current(&self, action: &Action, request: &Request) -> bool {
         let since = match action {
             Action::Waive { inspection } => {
@@ -66,7 +66,7 @@ impl Ledger {
         )
     }
 
-    /// Names the inspection that a hold meets, so that a retry gets the same one.
+    /// Returns the response to a hold. It names the affected inspection, so that a retry reports the same inspection.
     pub(in crate::ledger) fn hold_answer(&self, equipment: &EquipmentId) -> Answer {
         let case = self
             .open_inspection(equipment)
@@ -157,7 +157,8 @@ impl Ledger {
         }
     }
 
-    /// None if it stays as it is: after a lane pass or a ruling, an officer still has to release the container.
+    /// Returns the stage after a waiver, or `None` if it does not change. After a lane pass or a ruling, an officer
+    /// must still release the container.
     fn stage_when_waived(&self, case: &Inspection) -> Result<Option<Stage>, Refusal> {
         let wrong_stage = |why: &str| refuse(RefusalReason::WrongStage, "inspection", format!("{} {why}", case.no));
         if self.awaits_manifest(case) {

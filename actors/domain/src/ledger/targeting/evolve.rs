@@ -1,4 +1,4 @@
-//! Applying the events of targeting to the state.
+//! Applies targeting events to the ledger state.
 
 use std::sync::Arc;
 
@@ -18,7 +18,7 @@ use crate::screening::selection::{Day, Ground, Hold, Selection};
 use crate::screening::targeting::{Action, DrawKey, Request, RuleRecord, WatchList};
 use crate::screening::visit::Cause;
 
-/// The most rules that are kept, including those that have ended.
+/// The maximum number of stored rules, including ended ones.
 const RULES_KEPT: usize = 1000;
 
 impl Ledger {
@@ -105,7 +105,7 @@ impl Ledger {
                     self.raise(AlarmKey::Draw, entry, at, detail);
                 }
             }
-            // Only a person's command produces these.
+            // These events come only from external commands, which always have a principal.
             (
                 Event::RuleAdded { .. }
                 | Event::ListImported { .. }
@@ -131,7 +131,8 @@ impl Ledger {
         }
     }
 
-    /// Counts a selection for its rules and the budget, before it becomes the inspection's.
+    /// Updates rule statistics and the scan budget for a selection. Must be called before the selection is stored on
+    /// the inspection.
     fn count_selection(&mut self, no: InspectionNo, selection: &Selection, at: Timestamp) {
         let Some(case) = self.cases.get(no).filter(|case| !case.is_simulated()).cloned() else {
             return;
@@ -172,12 +173,13 @@ impl Ledger {
         targets.today.add(selection.basis());
     }
 
-    /// Keeps the selection of an inspection that is being withdrawn, and forgets those that are too old.
+    /// Saves the selection of an inspection that is being withdrawn, for the container's next announcement to inherit.
+    /// Also prunes expired selections.
     pub(in crate::ledger) fn carry_selection(&mut self, no: InspectionNo, at: Timestamp) {
         mutant!(DrawsAgain, return);
         let case = self.cases.get(no).filter(|case| !case.is_simulated());
         let Some(case) = case else { return };
-        // A scan's suspicion is inherited also if the container was never selected.
+        // A scan's suspicion is inherited even if the container was never selected.
         let suspected = case.suspicion() > Tier::Release && !case.is_unidentified();
         let unselected = self
             .policy
@@ -189,11 +191,11 @@ impl Ledger {
         let Some(mut selection) = case.targeting.selection.clone().or(unselected) else {
             return;
         };
-        // Neither a waiver nor a dispute ends with the announcement.
+        // Withdrawal must not clear anything: waived controls and open disputes carry over too.
         let controls = &mut Arc::make_mut(&mut selection).controls;
         controls.add(&case.targeting.suspended);
         controls.review |= match self.reconciles() {
-            // The next announcement has to bring a manifest anyway.
+            // The next announcement requires a manifest anyway.
             true => case
                 .lasting_blockers()
                 .any(|one| !matches!(one, Blocker::Manifest | Blocker::HouseBills)),
@@ -235,7 +237,7 @@ impl Ledger {
         self.targets.holds.remove(equipment);
     }
 
-    /// Raises an alarm if the policy that is becoming active selects fewer containers than the port did (P15).
+    /// Raises an alarm if the policy being activated selects fewer containers than before (P15).
     pub(in crate::ledger) fn note_coverage(&mut self, spot: Spot, policy: Digest, by: &Actor) {
         let Some(new) = self.policies.get(&policy).and_then(|policy| policy.selection.clone()) else {
             return;

@@ -1,4 +1,4 @@
-//! Examination records and their photos.
+//! Validates and applies examination records and photos.
 
 use super::refuse;
 use crate::base::id::{Digest, InspectionNo};
@@ -88,7 +88,7 @@ impl Ledger {
         })
     }
 
-    /// A container is examined while it is held or seized. The record may also follow its departure.
+    /// Checks that an examination can be recorded: the container must be held, seized or observed, or have departed.
     fn check_examinable(&self, no: InspectionNo, summary: &Summary) -> Result<(), Refusal> {
         let why = match self.cases.get(no) {
             None if summary.withdrawn => "was withdrawn, so there was no container to examine".to_owned(),

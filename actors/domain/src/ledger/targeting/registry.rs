@@ -1,4 +1,4 @@
-//! Adding and ending rules and watch lists, and publishing the key of the draw.
+//! Validates the commands that manage targeting rules, watch lists and the random sampling key.
 
 use std::sync::Arc;
 

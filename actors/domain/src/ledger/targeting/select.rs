@@ -1,4 +1,5 @@
-//! Deciding a selection. Grounds and controls only accumulate, so that no amendment or later policy takes a container out (P15).
+//! Computes a container's selection: the controls that it needs and the grounds for them. Grounds and controls only
+//! accumulate, so no amendment or later policy can deselect a container (P15).
 
 use std::sync::Arc;
 
@@ -21,14 +22,15 @@ use crate::screening::selection::{
 use crate::screening::targeting::Evaluation;
 use crate::sensing::evidence::{Modality, Weights};
 
-/// A selection while grounds are added to it.
+/// A selection under construction.
 struct Draft {
     selection: Selection,
     added: Controls,
 }
 
 impl Draft {
-    /// Adds a ground with its controls, unless it is known: its controls may have been carried out or waived since.
+    /// Adds a ground with its controls. Ignores a ground that is already present, because its controls may have been
+    /// completed or waived.
     fn add(&mut self, ground: Ground, controls: &Controls) {
         if self.selection.grounds.contains(&ground) {
             return;
@@ -56,7 +58,7 @@ impl Draft {
 }
 
 impl Ledger {
-    /// Whether anything selects containers: a selective policy, a rule, a watch list or a partner.
+    /// Whether any source of selections is configured: a selective policy, a rule, a watch list or a partner.
     pub fn is_selective(&self) -> bool {
         self.holds(Rule::ContainersAreSelected)
             && (self.policy().is_some_and(|(_, policy)| policy.selection.is_some())
@@ -65,7 +67,7 @@ impl Ledger {
                 || self.targets.rules.values().any(|rule| !rule.has_ended(self.now)))
     }
 
-    /// Whether a container gets a selection once its manifest is weighed.
+    /// Whether a container gets a selection once its manifest has been scored.
     pub(in crate::ledger) fn is_subject_to_selection(&self, case: &Inspection) -> bool {
         mutant!(GateOverlooksScreening, return false);
         let unattached_hold = || case.targeting.hold.is_none() && self.hold_on(&case.equipment).is_some();
@@ -75,13 +77,13 @@ impl Ledger {
             || (case.passes.0 == 0 && case.lacks_house_bills())
     }
 
-    /// Whether a container cannot go on until it is selected. This can be so without [`Self::is_selective`].
+    /// Whether a container must wait for its selection. Can be true even if [`Self::is_selective`] is false.
     pub fn awaits_selection(&self, case: &Inspection) -> bool {
         let current = case.targeting.selection.is_some() && !case.targeting.stale;
         case.stage == Stage::Profiled && !current && self.is_subject_to_selection(case)
     }
 
-    /// The input of the draw that a container needs now, if it needs one.
+    /// Returns the input for the container's random draw, if a draw is due now.
     pub fn draw_input(&self, case: &Inspection) -> Option<Vec<u8>> {
         let selective = self.policy().is_some_and(|(_, policy)| policy.selection.is_some());
         let drawn = self.carried(case).is_some_and(|one| one.selection.draw.is_some());
@@ -96,15 +98,15 @@ impl Ledger {
             || matches!(self.selection_for(case, inputs), Ok(Some(_)))
     }
 
-    /// The [`Event::Selected`] that these inputs lead to; none if they change nothing.
+    /// Returns the [`Event::Selected`] for these inputs, or `None` if they change nothing.
     ///
     /// # Errors
-    /// When the container needs a draw and the proof is missing or invalid.
+    /// Fails if the container needs a draw and the proof is missing or invalid.
     pub fn selection_for(&self, case: &Inspection, inputs: &Inputs) -> Result<Option<Event>, Refusal> {
         self.selection_given(case, inputs, None)
     }
 
-    /// The same with a draw whose proof is already verified.
+    /// Like `selection_for`, but skips proof verification if `verified_draw` is given.
     pub(in crate::ledger) fn selection_given(
         &self,
         case: &Inspection,
@@ -187,7 +189,8 @@ impl Ledger {
         if due {
             return Decision::nothing_new(Answer::Done);
         }
-        // A referral follows the draw and the scan, so it leaves their probabilities as they were.
+        // A referral happens after the draw and the scan, so bypass `Draft::add`, which would change their
+        // probabilities.
         if !draft.selection.grounds.contains(&Ground::Referral(channel)) {
             draft.selection.grounds.push(Ground::Referral(channel));
         }
@@ -198,14 +201,15 @@ impl Ledger {
         Decision::event(self.selected(case, policy, draft, reason))
     }
 
-    /// The selection that a container inherits. An exercise under its number inherits nothing.
+    /// Returns the selection that a container inherits from a withdrawn announcement. An exercise with the same number
+    /// inherits nothing.
     pub(super) fn carried(&self, case: &Inspection) -> Option<&Carried> {
         let carried = self.targets.carried.get(&case.equipment)?;
         let current = self.now.millis_since(carried.at) <= super::CARRIED_MS;
         (current && case.targeting.selection.is_none() && !case.is_simulated()).then_some(carried)
     }
 
-    /// The selection so far.
+    /// Starts a draft from the container's existing or inherited selection.
     fn draft(&self, case: &Inspection, digest: Digest, policy: &Policy) -> Draft {
         let awaited = self.awaits_selection(case);
         let mut draft = Draft {
@@ -238,11 +242,12 @@ impl Ledger {
         match &policy.selection {
             Some(section) if awaited => draft.selection.passive.clone_from(&section.passive),
             _ if awaited => draft.add(Ground::Everything, &Controls::of(Channel::Scan)),
-            // It was queued when nothing was selective, so its scan is no news.
+            // The container was queued while every container was scanned, so its scan is not a new control.
             _ if case.targeting.selection.is_none() => {
                 draft.add(Ground::Everything, &Controls::of(Channel::Scan));
                 draft.added = Controls::default();
-                // Or a scan that stops it before its selection would drop what its last visit left open.
+                // Inherit here too. Otherwise a scan that blocks the container before its selection would drop the
+                // previous visit's outstanding controls.
                 if let Some(carried) = self.carried(case).filter(|_| !case.scans.is_empty()) {
                     self.inherit(&mut draft, carried.inspection, &carried.selection);
                     draft.added.scan = false;
@@ -257,26 +262,28 @@ impl Ledger {
         if selection.channel() > Channel::Release {
             draft.add(Ground::Carried(from), &selection.controls);
         }
-        // Or announcing it again under another name would turn a hit into a check that one officer closes.
+        // Inherit watch list hits. Otherwise re-announcing under another name would reduce a hit to a check that one
+        // officer can close.
         for hit in selection.hits().filter(|_| self.holds(Rule::ReleasesAreGated)) {
             draft.add(Ground::List(hit.clone()), &Controls::of(Channel::DocumentCheck));
         }
     }
 
-    /// Adds the grounds that need no risk and no draw. They apply to every container that has not left.
+    /// Adds the grounds that depend on neither risk nor the draw. They apply to every container that has not left.
     fn add_mandatory(&self, draft: &mut Draft, case: &Inspection, policy: &Policy, inputs: &Inputs) {
         let (review, scan) = (Controls::of(Channel::DocumentCheck), Controls::of(Channel::Scan));
         for (no, rule) in self.rules().filter(|(_, rule)| rule.is_active(self.now)) {
             match rule.spec.condition.evaluate(case) {
                 Evaluation::Match => {
-                    // Or it would wait for ever for a lane that has the sensors of several rules.
+                    // Fall back to an examination if the combined sensors of all rules are unavailable, so that the
+                    // container does not wait forever.
                     let controls = match self.can_scan(case, policy, &draft.selection, &rule.spec.sensors) {
                         true => rule.spec.controls(),
                         false => Controls::of(Channel::Examination),
                     };
                     draft.add(Ground::Rule(no), &controls);
                 }
-                // Or leaving a field out would evade the rule.
+                // Prevents evading the rule by omitting a field.
                 Evaluation::Unknown(_) if rule.spec.review_unknown => draft.add(Ground::RuleUnknown(no), &review),
                 Evaluation::Unknown(_) | Evaluation::NoMatch => {}
             }
@@ -304,7 +311,8 @@ impl Ledger {
         }
     }
 
-    /// Whether a lane or the scanners of its terminal have these further sensors, along with all that the container needs already.
+    /// Whether a lane or the scanners at the container's terminal provide `extra_sensors` as well as all sensors
+    /// already required.
     fn can_scan(&self, case: &Inspection, policy: &Policy, selection: &Selection, further: &[Modality]) -> bool {
         let required = required_of(policy, &case.manifest).map(|one| &one.modality);
         let needs: Vec<_> = required
@@ -323,7 +331,7 @@ impl Ledger {
             })
     }
 
-    /// Whether a finding about its documents forbids a release, or the manifest alone reaches a threshold for examination.
+    /// Whether a document finding forbids a release, or the manifest alone reaches an examination threshold.
     fn is_held_by_documents(&self, case: &Inspection, policy: &Policy) -> bool {
         let unscanned = Policy {
             required: Vec::new(),
@@ -331,7 +339,8 @@ impl Ledger {
         };
         let evidence = Vec::from_iter(case.manifest_evidence());
         let verdict = FusionRule::AllEvidence.judge(&unscanned, &case.as_case(&evidence, self.now, &[]));
-        // A lower score only ranks it for the budget: review thresholds are set for what is known after a scan.
+        // A lower score only ranks the container for the scan budget, because review thresholds are calibrated for
+        // post-scan evidence.
         let by_finding = verdict
             .reasons
             .iter()
@@ -339,7 +348,8 @@ impl Ledger {
         by_finding || verdict.tier == Tier::Exam
     }
 
-    /// Whether its documents or the budget ask for a scan. Neither is recorded as a ground where another ground already does.
+    /// Whether the documents or the budget require a scan. Recomputed here, because neither is recorded as a ground if
+    /// another ground already requires a scan.
     pub(in crate::ledger) fn owes_scan(&self, case: &Inspection, selection: &Selection) -> bool {
         self.policy().is_none_or(|(_, policy)| {
             let by_budget = policy.selection.as_ref().zip(selection.draw.as_ref());
@@ -350,7 +360,7 @@ impl Ledger {
         })
     }
 
-    /// Adds the thresholds, the random draw and the budget.
+    /// Adds the grounds from risk thresholds, the random draw and the scan budget.
     fn add_by_risk(
         &self,
         draft: &mut Draft,
@@ -392,7 +402,7 @@ impl Ledger {
         let scan = Controls::of(Channel::Scan);
         let competes = risen && !draft.selection.controls.examine;
         let by_budget = match competes {
-            // An exercise is there to be scanned, and an unmarked one must not stand out.
+            // Exercises must always be scanned. The budget ground keeps an unmarked exercise from standing out.
             _ if case.is_simulated() => CERTAIN_PPM,
             true => self.targets.budget.probability_ppm(section, risk),
             false => 0,
@@ -415,7 +425,7 @@ impl Ledger {
         Ok(())
     }
 
-    /// Completes a selection with the stage that follows from it.
+    /// Builds the `Selected` event for a draft, including the resulting stage.
     fn selected(&self, case: &Inspection, policy: &Policy, mut draft: Draft, reason: String) -> Event {
         let hold = self.hold_on(&case.equipment).filter(|_| case.targeting.hold.is_none());
         let on_hold = mutant!(HoldOverlooked, false, hold.is_some() || case.targeting.is_on_hold());
@@ -430,7 +440,7 @@ impl Ledger {
                 let examine = draft.added.examine || mutant!(SelectionLowered, false, case.targeting.examination_due);
                 self.first_stage(case, lane, review, examine || on_hold)
             }
-            // The scan must not undo what the container already waits for.
+            // Queuing for a scan must not cancel a pending review or examination.
             Stage::Released | Stage::UnderReview | Stage::Held if draft.added.scan && case.conclusion.is_none() => {
                 let ruled = case
                     .adjudications
@@ -446,7 +456,8 @@ impl Ledger {
                 self.first_stage(case, true, false, false)
             }
             Stage::Released | Stage::Observed | Stage::UnderReview | Stage::Held => {
-                // An inspection has one conclusion, so an examination takes the place of a scan that comes too late.
+                // An inspection is concluded only once, so an examination replaces a scan that is required after the
+                // conclusion.
                 if draft.added.scan && !was_scanned(case, policy, &draft.added) {
                     draft.require(&Controls::of(Channel::Examination));
                 }
@@ -469,7 +480,7 @@ impl Ledger {
         }
     }
 
-    /// The stage of a container without a conclusion that needs these controls.
+    /// Returns the stage of a container that has no conclusion yet and needs the given controls.
     pub(in crate::ledger) fn first_stage(&self, case: &Inspection, lane: bool, review: bool, held: bool) -> Stage {
         if lane || case.second_look.is_some() {
             match case.ready_at <= self.now {
@@ -485,7 +496,8 @@ impl Ledger {
         }
     }
 
-    /// Whether the release gate keeps a container from a release on documents. Version 3 knew only contradicting declarations.
+    /// Whether the release gate prevents a release on documents. Cluster version 3 checks only for contradictory
+    /// declarations.
     pub(super) fn needs_review(&self, case: &Inspection) -> bool {
         let mut codes = case.findings.iter().map(|finding| finding.code);
         match self.holds(Rule::ReleasesAreGated) {
@@ -495,7 +507,7 @@ impl Ledger {
     }
 }
 
-/// One without grounds or controls.
+/// Returns a selection without grounds or controls.
 pub(super) fn empty_selection(policy: Digest) -> Selection {
     Selection {
         controls: Controls::default(),
@@ -510,7 +522,7 @@ pub(super) fn empty_selection(policy: Digest) -> Selection {
     }
 }
 
-/// Whether the conclusion of a container rests on every sensor that a scan with these controls needs.
+/// Whether a container's conclusion includes evidence from every sensor that a scan with these controls needs.
 fn was_scanned(case: &Inspection, policy: &Policy, controls: &Controls) -> bool {
     let Some(conclusion) = &case.conclusion else {
         return false;

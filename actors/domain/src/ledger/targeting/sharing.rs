@@ -1,4 +1,4 @@
-//! Granting shares, charging their quotas, and registering partners.
+//! Watch list sharing with other agencies: grants shares, charges queries to their quotas, and registers partners.
 
 use imbl::OrdMap;
 
@@ -23,22 +23,22 @@ pub(in crate::ledger) struct Sharing {
 canonical!(struct Sharing { shares, partners });
 
 impl Ledger {
-    /// The watch lists that other agencies may query, by the name of the share.
+    /// Returns the shares, which let other agencies query a watch list, sorted by name.
     pub fn shares(&self) -> impl Iterator<Item = (&ListName, &Share)> {
         self.sharing.shares.iter()
     }
 
-    /// One share.
+    /// Returns the share with this name.
     pub fn share(&self, name: &ListName) -> Option<&Share> {
         self.sharing.shares.get(name)
     }
 
-    /// The agencies whose lists this port checks against, by name.
+    /// Returns the agencies whose lists this port queries, sorted by name.
     pub fn partners(&self) -> impl Iterator<Item = (&ListName, &Partner)> {
         self.sharing.partners.iter()
     }
 
-    /// Whether there is a partner.
+    /// Whether any partner is registered.
     pub fn has_partners(&self) -> bool {
         !self.sharing.partners.is_empty()
     }
@@ -70,7 +70,7 @@ impl Ledger {
         }
     }
 
-    /// Whether the grant changes anything. Gives it the keys of an existing share.
+    /// Validates a grant and returns whether it changes anything. If the share exists, copies its keys into `terms`.
     fn check_grant(&self, name: &ListName, terms: &mut Terms) -> Result<bool, Refusal> {
         if terms.quota == 0 {
             return refuse(RefusalReason::InvalidArgument, "quota", "it must be at least 1");
@@ -117,7 +117,8 @@ impl Ledger {
         }
     }
 
-    /// A query is charged in whole or refused. `seen`: the secret and the rotations from which the node derived its key.
+    /// Charges a query to a share's quota in full, or refuses it. `key_version` is the secret and rotation count from
+    /// which the node derived its key.
     pub(in crate::ledger) fn charge_share(
         &self,
         name: &ListName,
@@ -140,7 +141,8 @@ impl Ledger {
         })
     }
 
-    /// Makes the [`Ground::NotChecked`] of the current partners those of `unchecked`. That of a removed partner stays.
+    /// Updates `grounds` so that a current partner has a [`Ground::NotChecked`] exactly if it is in `unchecked`.
+    /// Grounds of removed partners are left as they are.
     pub(super) fn note_unchecked(&self, grounds: &mut Vec<Ground>, unchecked: &[ListName]) {
         for (name, _) in self.partners() {
             let ground = Ground::NotChecked(name.clone());

@@ -1,7 +1,8 @@
-//! When an account counts as a separate person (P15).
+//! Account confirmation, which determines when an account counts as a separate person for four-eyes approval (P15).
 //!
-//! An administrator who invites, resets, binds or promotes an account may be the one who uses it. So the account has all of that
-//! administrator's origins, its *sponsors*, until an independent officer or root confirms it.
+//! An administrator who invites, resets, binds or promotes an account could be the one using it. The account therefore
+//! inherits that administrator's origins (the identities that could have acted under their name) as its *sponsors*,
+//! until an independent officer or root confirms it.
 
 use crate::auth::access::{Name, NameKind, Role};
 use crate::base::id::Principal;
@@ -14,7 +15,7 @@ use crate::log::outcome::{Refusal, RefusalReason};
 use crate::log::transitions::Spot;
 
 const OFFICER_ROLES: &[Role] = &[Role::Officer, Role::SeniorOfficer];
-/// The first officers have nobody to confirm them.
+/// The number of initial officers who are exempt from confirmation, because nobody could confirm them.
 const EXEMPT_OFFICERS: usize = 2;
 
 impl Ledger {
@@ -28,7 +29,7 @@ impl Ledger {
         user.map(|user| user.sponsors.clone()).unwrap_or_default()
     }
 
-    /// The accounts that have one of these sponsors.
+    /// Returns the accounts sponsored by any of `origins`.
     pub(in crate::ledger) fn sponsored_by(&self, origins: &[String]) -> Vec<String> {
         let all = self.users.by_name.iter();
         let sponsored = all.filter(|(_, user)| user.sponsors.iter().any(|one| origins.contains(one)));
@@ -39,7 +40,7 @@ impl Ledger {
         name.kind == NameKind::Person && self.grant_for(name, OFFICER_ROLES, None).is_some()
     }
 
-    /// Returns whether the confirmation changes anything. `officer` is none for root.
+    /// Validates a confirmation and returns whether it changes anything. `officer` is `None` for root.
     pub(super) fn check_confirmation(
         &self,
         officer: Option<&Principal>,
@@ -61,7 +62,7 @@ impl Ledger {
         if user.sponsors.is_empty() {
             return Ok(false);
         }
-        // Watching one way of logging in says nothing about who has the other.
+        // Witnessing a login with one method does not show who controls the other method.
         if user.credential.is_some() && self.accounts.contains_key(name) {
             let why = format!("{name} has both a password and a provider account; run `access unbind {name}` first");
             return refuse(RefusalReason::NotConfirmable, "name", why);
@@ -97,7 +98,8 @@ impl Ledger {
         user.sponsors.dedup();
     }
 
-    /// A sponsor may have made requests with credentials that now end. Confirming the next owner must not make those independent.
+    /// Saves an account's sponsors as origins before its credentials are revoked. A sponsor may have made requests with
+    /// them, and confirming the next owner must not make those requests count as independent.
     pub(super) fn remember_sponsors(&mut self, name: &Name) {
         if self.is_enrolled(name) {
             let sponsors = self.sponsors_of(&name.to_string());
@@ -105,7 +107,7 @@ impl Ledger {
         }
     }
 
-    /// Follows a new role for somebody who was no officer.
+    /// Updates sponsors after a role is granted to a user who was not an officer.
     pub(in crate::ledger) fn note_promotion(&mut self, actor: &Actor, name: &Name) {
         if self.users.by_name.contains_key(name) {
             self.add_sponsors(name, actor);
@@ -113,7 +115,8 @@ impl Ledger {
         }
     }
 
-    /// Precedes a change to a person's account at the identity provider. Without local accounts, a first binding needs no confirmation.
+    /// Updates sponsors before an identity provider account is bound or unbound. If local accounts are not in use, a
+    /// first binding needs no confirmation.
     pub(in crate::ledger) fn note_binding(&mut self, actor: &Actor, name: &Name, bound: bool) {
         if !self.holds(Rule::AccountsAreLocal) {
             return;
@@ -121,15 +124,16 @@ impl Ledger {
         self.note_other_officers();
         if !bound {
             self.remember_sponsors(name);
-            // The entry marks the next binding as a rebinding.
+            // Create an empty user entry, so that the next binding is recognised as a rebinding.
             self.user_mut(name);
         } else if self.users.in_use || self.users.by_name.contains_key(name) {
             self.add_sponsors(name, actor);
         }
     }
 
-    /// Precedes every change that could hide an officer who logs in by certificate, provider or link. In a port with such
-    /// officers, even one exempt account would let an administrator act as two people.
+    /// Records whether any officer logs in by certificate, identity provider or link. Must be called before any change
+    /// that could hide such an officer. In a port that has them, even one exempt account would let an administrator act
+    /// as two people.
     pub(in crate::ledger) fn note_other_officers(&mut self) {
         let has_other_officers = self.grants.keys().any(|grant| {
             grant.name.kind == NameKind::Person

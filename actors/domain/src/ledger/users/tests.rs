@@ -39,7 +39,7 @@ fn grant_of(who: &str, role: Role) -> Grant {
 }
 
 impl Office {
-    /// The administrator `it`, and the first two officers `ana` and `ben`.
+    /// Creates a ledger with the administrator `it` (the IT department) and the first two officers, `ana` and `ben`.
     fn new() -> Self {
         let mut office = Self {
             ledger: founded(),
@@ -201,7 +201,8 @@ impl Office {
         lift
     }
 
-    /// Also checks that the console is told the same in advance.
+    /// Whether `second` can approve `first`'s request to lift a hold. Also asserts that `same_person_as`, which the web
+    /// console uses, predicts the result.
     fn can_lift(&mut self, first: &str, second: &str) -> bool {
         let lift = self.request_lift(first);
         let is_same = self

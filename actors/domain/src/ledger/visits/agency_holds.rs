@@ -1,7 +1,8 @@
-//! Agency holds (`Stop`) on containers and bills, and finds that hold the other containers of a bill.
+//! Agency holds (`Stop`) on containers and bills of lading, and finds, which block the other containers on the same
+//! bill.
 //!
-//! A command changes the registry here. The ledger then writes an entry for each container that this affects, before it takes the
-//! next command, so that an inspection's own entries say everything about it.
+//! A command first updates the registry in this module. Before the next command, the ledger logs an entry for each
+//! affected container, so that an inspection can be rebuilt from its own entries alone.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -32,7 +33,7 @@ pub struct LiftRequest {
     pub by: Principal,
     /// The reason given.
     pub reason: String,
-    /// When it expires.
+    /// When the request expires.
     pub ends: Timestamp,
 }
 
@@ -63,14 +64,16 @@ canonical!(struct BillFind { inspection, entry, at });
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(in crate::ledger) struct AgencyHolds {
     records: OrdMap<StopKey, StopRecord>,
-    /// A container keeps the hold on a bill even if it is announced again without that bill.
+    /// The holds on each container. A bill's hold stays attached even if the container is re-announced without that
+    /// bill.
     by_container: OrdMap<EquipmentId, Vec<StopKey>>,
     finds: OrdMap<BillNo, BillFind>,
-    /// From cluster version 5 on, the finds that later ones on their bills have displaced, oldest first. Snapshots hold them apart.
+    /// Finds superseded by a later find on the same bill, oldest first. Used from cluster version 5, and stored in a
+    /// separate snapshot section.
     pub(in crate::ledger) earlier_finds: Vector<(BillNo, BillFind)>,
-    /// The held bills that begin with a carrier's code, by their number without it. Derived from `records`.
+    /// Held bills with a carrier code prefix, keyed by the number without the prefix. Derived from `records`.
     stems: OrdMap<BillNo, OrdSet<BillNo>>,
-    /// Inspections that may lack an entry. Empty between commands.
+    /// Inspections that may need a log entry to match the registry. Empty between commands.
     unsettled: OrdSet<InspectionNo>,
 }
 
@@ -97,7 +100,7 @@ impl AgencyHolds {
         self.finds.values().chain(earlier).any(|find| find.inspection == no)
     }
 
-    /// The finds that it has displaced count again.
+    /// Removes an inspection's finds, and reinstates those that they superseded.
     pub(in crate::ledger) fn forget_find(&mut self, no: InspectionNo) {
         let all = std::mem::take(&mut self.earlier_finds)
             .into_iter()
@@ -117,12 +120,12 @@ impl AgencyHolds {
 }
 
 impl Ledger {
-    /// The agency holds in force: those on containers by number, then those on bills.
+    /// Returns the active agency holds: first those on containers, sorted by number, then those on bills.
     pub fn stops(&self) -> impl Iterator<Item = &StopRecord> {
         self.stops.records.values()
     }
 
-    /// The holds on a bill. From cluster version 5 on, either side may lack the carrier's code.
+    /// Returns the holds on a bill. From cluster version 5, numbers match even if one of them omits the carrier code.
     pub fn holds_on_bill<'a>(&'a self, bill: &BillNo) -> impl Iterator<Item = &'a StopKey> + use<'a> {
         let mut numbers = self.spellings(bill);
         numbers.extend(
@@ -147,7 +150,8 @@ impl Ledger {
         bill.spellings().take(if self.reconciles() { 2 } else { 1 }).collect()
     }
 
-    /// Adds a held bill that the leader has found in a personal field, which the ledger cannot read.
+    /// Adds a held bill to a container's routing. The leader finds such bills in personal data fields, which the ledger
+    /// cannot read.
     pub(in crate::ledger) fn note_bill(&self, no: InspectionNo, number: &BillNo) -> Result<Decision, Refusal> {
         let case = self.known_inspection(no)?;
         if case.routing().has_bill(number) || self.holds_on_bill(number).next().is_none() {
@@ -179,7 +183,8 @@ impl Ledger {
         self.stops.by_container.contains_key(equipment)
     }
 
-    /// Refuses a caller who works for another agency. One without any role is in a cluster without access control.
+    /// Refuses a caller from another agency. Callers without any role are accepted, because that means access control
+    /// is off.
     pub(in crate::ledger) fn check_agency(&self, by: &Principal, agency: Agency) -> Result<(), Refusal> {
         let Ok(name) = by.as_str().parse::<Name>() else {
             return Ok(());
@@ -259,13 +264,15 @@ impl Ledger {
         }
     }
 
-    /// Reads every open inspection: holds and finds are rare, and an index would slow every announcement down.
+    /// Queues all open inspections that match `affected`. Uses a full scan, because holds and finds are rare and an
+    /// index would slow down every announcement.
     pub(in crate::ledger) fn recheck_agency_holds_where(&mut self, affected: impl Fn(&Inspection) -> bool) {
         let cases = self.cases.from(InspectionNo(0)).filter(|case| affected(case));
         self.stops.unsettled.extend(cases.map(|case| case.no));
     }
 
-    /// Registers the first find or seizure of an inspection on its bills, or an earlier one on the bills that have none yet.
+    /// Registers an inspection's find or seizure on its bills. Unless `is_new`, skips the bills that already have a
+    /// find.
     pub(in crate::ledger) fn note_find(&mut self, spot: Spot, case: &Inspection, is_new: bool) {
         let mut bills = case.routing().bills;
         bills.retain(|bill| is_new || !self.stops.finds.contains_key(&bill.number));
@@ -274,7 +281,6 @@ impl Ledger {
         }
     }
 
-    /// Registers a find on these bills.
     pub(super) fn stop_bills(&mut self, spot: Spot, inspection: InspectionNo, bills: Vec<Bill>) {
         if bills.is_empty() {
             return;
@@ -311,7 +317,7 @@ impl Ledger {
         });
     }
 
-    /// Ends the customs and agency holds on a container that has left with a clearance. Those on its bills stay.
+    /// Ends the customs and agency holds on a container that has left with a clearance. Holds on its bills remain.
     pub(in crate::ledger) fn end_holds(&mut self, equipment: &EquipmentId) {
         self.end_hold(equipment);
         for key in self.stops.by_container.remove(equipment).unwrap_or_default() {
@@ -321,7 +327,8 @@ impl Ledger {
         }
     }
 
-    /// The next entry that the registry requires. Applying it makes way for the one after it.
+    /// Returns the next follow-up event of the current command: first for agency holds, then for the other subsystems.
+    /// The caller must apply each event before requesting the next.
     pub(in crate::ledger) fn stop_entry_due(&mut self) -> Option<Event> {
         while let Some(no) = self.stops.unsettled.get_min().copied() {
             let case = self.cases.get(no).filter(|case| !case.is_simulated());
@@ -397,13 +404,14 @@ impl Ledger {
         })
     }
 
-    /// Whether customs has no reason of its own to keep the container, so that lifting its last agency hold releases it.
+    /// Whether a single agency hold is all that blocks the container, so that lifting it releases the container.
     pub(in crate::ledger) fn is_held_by_one_stop(&self, case: &Inspection) -> bool {
         let only = case.visit.stops.len() == 1 && self.release_gate(case) == [Blocker::Stop];
         case.stage == Stage::UnderReview && only && self.was_approved(case)
     }
 
-    /// Whether its last ruling, or else its evidence, is for a release, and nothing has happened since that the gate does not list.
+    /// Whether the last ruling (or, without a ruling, the evidence) supports a release, and no doubt or pending ruling
+    /// has arisen since. Release gate blockers are not considered.
     pub(in crate::ledger) fn was_approved(&self, case: &Inspection) -> bool {
         let is_outdated = self.holds(Rule::ImagesAreReviewed) && case.is_doubted_since_ruling();
         case.is_approved() && !is_outdated && case.awaited(self.now).is_none()
@@ -459,7 +467,7 @@ impl Ledger {
             (event @ (Event::StopRemoved { inspection, .. } | Event::RelatedFindNoted { inspection, .. }), _) => {
                 self.follow(spot, inspection, actor, event);
             }
-            // Only a person's command produces these.
+            // These events come only from external commands, which always have a principal.
             (Event::StopPlaced { .. } | Event::StopLiftRequested { .. }, None) | (events_outside!(Stop), _) => {}
         }
     }

@@ -1,4 +1,4 @@
-//! Officers' measurements of container air.
+//! Records officers' gas measurements of the air inside containers.
 
 use std::sync::Arc;
 
@@ -14,7 +14,7 @@ use crate::screening::selection::Channel;
 use crate::sensing::gas::GasReading;
 
 impl Ledger {
-    /// The referral that precedes a measurement which suggests people.
+    /// Returns the referral for examination to log before a measurement that suggests people are inside.
     pub(super) fn air_referral(&self, no: InspectionNo, check: &AirCheck) -> Result<Option<Event>, Refusal> {
         let case = self.known_inspection(no)?;
         if case.stage == Stage::Seized || !CarbonDioxide::of(&check.gases, &case.manifest).suggests_people() {

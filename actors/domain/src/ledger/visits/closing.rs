@@ -1,4 +1,4 @@
-//! Visits that end without a reported departure.
+//! Closes visits that have no reported departure.
 
 use super::End;
 use crate::base::id::InspectionNo;
@@ -45,14 +45,16 @@ impl Ledger {
         }
     }
 
-    /// The next visit inherits controls, hits and holds. It would not inherit these.
+    /// Returns the reason why a visit cannot be closed, if any. The next visit inherits controls, hits and holds, but
+    /// would lose the blockers checked here.
     fn obstacle_to_closing(&self, case: &Inspection) -> Option<String> {
         if case.stage.lane().is_some() {
             return Some("It is called up or in a lane; retry when that has ended.".to_owned());
         }
         let blocker = self.release_gate(case).into_iter().find(|one| match one {
             Blocker::Seizure => self.awaits_removal_order(case) || !is_free(self, case),
-            // Without a number it can be neither released nor reported as gone.
+            // An unidentified container can be neither released nor reported as departed, so closing must stay
+            // possible.
             Blocker::Radiation if case.is_unidentified() => false,
             other => matches!(
                 other,
@@ -77,25 +79,26 @@ impl Ledger {
         let has_left = cleared || case.left_unreleased();
         self.keep_documents(no, if has_left { End::PresumedLeft } else { End::Closed }, None);
         if *closure == Closure::Identified {
-            // Its scan, and any suspicion, belongs to another container now.
+            // The scans, and any suspicion, now belong to another container.
             for one in &case.scans {
                 self.scans.detach(one.scan.id, no);
             }
         } else if *closure == Closure::LeftEarly && !cleared {
-            // Two officers have settled its exit in a recovery, so the next visit inherits nothing.
+            // Two officers resolved the exit during a recovery, so the next visit inherits nothing.
             self.departures.add(case.equipment.clone(), no, spot.at);
         } else if !cleared {
             self.carry_selection(no, spot.at);
         } else if real {
             self.end_holds(&case.equipment);
             if *closure == Closure::LaterVisit {
-                // Its gate-out may only be late.
+                // The gate-out report may still arrive.
                 self.departures.add(case.equipment.clone(), no, spot.at);
             }
         }
         let is_stopped =
             case.targeting.is_on_hold() || !case.visit.stops.is_empty() || case.open_hits().next().is_some();
-        // One officer decides on a review anyway, and a scan that nobody announced stops no container by itself.
+        // For an unannounced visit, review-level suspicion needs no alarm: one officer may decide a review anyway, and
+        // the scan alone blocks no container.
         let was_seen = match case.is_unannounced() {
             true => {
                 case.suspicion() == Tier::Exam
@@ -106,12 +109,13 @@ impl Ledger {
             false => case.was_seen() || case.suspicion() > Tier::Release,
         };
         let needs_alarm = if case.left_unreleased() {
-            // After a suspicious scan on an observe-only lane, its exit has raised no alarm (P15). The lane may enforce by now.
+            // An exit after a suspicious scan on an observe-only lane raised no alarm, so raise it here (P15). The
+            // lane's mode is not checked, as it may have changed since.
             self.holds(Rule::ObservedExitsAreExpected)
                 && (case.suspicion() > Tier::Release || case.has_suspicious_conclusion())
                 && (is_stopped || self.release_needs_two(&case))
         } else {
-            // The container may still be in the port, and one officer has ended what stopped it.
+            // The container may still be in the port, and a single officer has closed the case that blocked it.
             was_seen || is_stopped
         };
         if let (Closure::Officer(reason), Actor::External { principal, .. }) = (closure, by)

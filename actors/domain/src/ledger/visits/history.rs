@@ -21,9 +21,9 @@ use crate::log::transitions::Spot;
 use crate::screening::comparison::Baseline;
 use crate::screening::report::RecordedReport;
 
-/// How long a record is kept, in milliseconds: 30 days.
+/// How long history records are retained: 30 days.
 const KEPT_MS: u64 = 30 * 24 * 3600 * 1000;
-/// The most records of one container. The oldest gives way.
+/// The maximum number of records per container. The oldest is evicted first.
 const RECORDS_MAX: usize = 64;
 
 /// Why documents are no longer in force.
@@ -31,11 +31,11 @@ const RECORDS_MAX: usize = 64;
 pub(in crate::ledger) enum End {
     /// The container's departure was reported.
     Left,
-    /// It must have left, because it came again or an officer says so.
+    /// The container is presumed to have left, because it arrived again or an officer declared it gone.
     PresumedLeft,
-    /// An officer closed its visit, and it may still be in the port.
+    /// An officer closed the visit. The container may still be in the port.
     Closed,
-    /// They were cancelled or withdrawn.
+    /// The documents were cancelled or withdrawn.
     Retracted,
 }
 
@@ -55,9 +55,9 @@ canonical!(struct Record { inspection, at, end, documents });
 struct Documents {
     routing: Routing,
     declarations: Vec<PackedManifest>,
-    /// Its terminal and reports, from cluster version 5 on.
+    /// The visit's terminal and reports. Empty before cluster version 5.
     reported: (Option<TerminalId>, Vec<RecordedReport>),
-    /// From cluster version 6 on.
+    /// `None` before cluster version 6.
     baseline: Option<Baseline>,
 }
 
@@ -86,9 +86,9 @@ impl Canonical for Documents {
 pub(in crate::ledger) struct Ended {
     pub(in crate::ledger) inspection: InspectionNo,
     pub(in crate::ledger) equipment: EquipmentId,
-    /// When its end was recorded.
+    /// When the end of the visit was recorded.
     pub(in crate::ledger) at: Timestamp,
-    /// Its departure was reported then, and not only presumed.
+    /// Whether the departure was reported rather than presumed.
     pub(in crate::ledger) was_reported: bool,
     pub(in crate::ledger) routing: Routing,
     pub(in crate::ledger) declarations: Vec<PackedManifest>,
@@ -98,13 +98,14 @@ pub(in crate::ledger) struct Ended {
 }
 
 impl Ended {
-    /// The terminal of a visit that ended before cluster version 5 is unknown.
+    /// Whether the visit may have been at `terminal`. The terminal is unknown for visits that ended before cluster
+    /// version 5.
     pub(in crate::ledger) fn may_be_at(&self, terminal: &TerminalId) -> bool {
         self.terminal.as_ref().is_none_or(|own| own == terminal)
     }
 }
 
-/// Empty before cluster version 4. Cloning is O(1).
+/// Recently ended visits and retracted documents, by container. Empty before cluster version 4. Cloning is O(1).
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(in crate::ledger) struct History {
     /// Oldest first.
@@ -123,7 +124,8 @@ impl Record {
 }
 
 impl Documents {
-    /// Whether another document is about the same visit, by its call, or else by a bill or its reference.
+    /// Whether `other` belongs to the same visit. Compares vessel calls if possible, and otherwise bills or document
+    /// references.
     fn cover(&self, other: &PackedManifest) -> bool {
         let by_call = self.routing.same_call(&other.routing);
         by_call.unwrap_or_else(|| self.routing.shares_bill(&other.routing) || self.version_of(other).is_some())
@@ -147,7 +149,8 @@ impl Documents {
 }
 
 impl History {
-    /// Adds a late report to an ended visit, unless that has `most` already. The decision log has it in any case.
+    /// Adds a late report to an ended visit, unless it already has `max_reports`. The decision log has the report
+    /// either way.
     pub(in crate::ledger) fn add_report(
         &mut self,
         equipment: &EquipmentId,
@@ -190,7 +193,7 @@ impl History {
 }
 
 impl Ledger {
-    /// Keeps the declarations of an open inspection: all, or the one at a position.
+    /// Copies an open inspection's declarations into the history: all of them, or just the one at index `only`.
     pub(in crate::ledger) fn keep_documents(&mut self, no: InspectionNo, end: End, only: Option<u32>) {
         let tracked = self.holds(Rule::VisitsAreTracked);
         let Some(case) = self
@@ -241,7 +244,7 @@ impl Ledger {
         records.filter_map(Record::documents)
     }
 
-    /// The recent visits of a container that it has left, oldest first.
+    /// Returns a container's recent visits that ended in a departure, oldest first.
     pub(in crate::ledger) fn ended_visits(&self, equipment: &EquipmentId) -> impl Iterator<Item = Ended> {
         self.records(equipment, &[End::Left, End::PresumedLeft])
             .filter_map(|record| {
@@ -265,7 +268,7 @@ impl Ledger {
             })
     }
 
-    /// The visits of a container that ended with its departure, oldest first: when, and whether that was reported.
+    /// Returns a container's recent departures, oldest first, as `(inspection, time, was_reported)`.
     pub(in crate::ledger) fn departures_of(
         &self,
         equipment: &EquipmentId,
@@ -274,7 +277,7 @@ impl Ledger {
         records.map(|one| (one.inspection, one.at, one.end == End::Left))
     }
 
-    /// The containers whose visits or documents have ended since a time, latest first.
+    /// Returns the containers whose visit ended, or whose documents were retracted, at or after `since`, latest first.
     pub(in crate::ledger) fn ended_since(&self, since: Timestamp) -> impl Iterator<Item = &EquipmentId> {
         let latest_first = self.history.expiring.iter().rev();
         latest_first
@@ -282,13 +285,13 @@ impl Ledger {
             .map(|(_, equipment)| equipment)
     }
 
-    /// The container of a visit that has ended recently.
+    /// Returns the container of a recently ended visit.
     pub(in crate::ledger) fn container_of_ended(&self, no: InspectionNo) -> Option<&EquipmentId> {
         let mut latest_first = self.ended_since(Timestamp::ZERO);
         latest_first.find(|equipment| self.departures_of(equipment).any(|(ended, ..)| ended == no))
     }
 
-    /// The routing of a container whose departure was reported within the last day.
+    /// Returns the routing of a container whose departure was reported within the last day.
     pub(in crate::ledger) fn just_left(&self, equipment: &EquipmentId) -> Option<Routing> {
         let no = self.recent_departure(equipment)?;
         let record = self.records(equipment, &[End::Left]).find(|one| one.inspection == no)?;
@@ -301,7 +304,8 @@ impl Ledger {
             .any(|visit| documents.iter().any(|one| visit.cover(one)))
     }
 
-    /// The finding about a document that belongs to an ended visit, and declares other goods than the container left with.
+    /// Returns a finding if `manifest` belongs to an ended visit and declares different goods from those that the
+    /// container left with.
     pub(in crate::ledger) fn contradicts_departed(
         &self,
         equipment: &EquipmentId,
@@ -314,7 +318,8 @@ impl Ledger {
         contradicts.then(|| Finding::new(FindingCode::GoodsLate, "manifest", detail))
     }
 
-    /// The finding about a document that takes the place of retracted ones with other goods. It counts as an amendment would.
+    /// Returns a finding if `new` replaces retracted documents and declares different goods. This is treated like an
+    /// amendment.
     pub(in crate::ledger) fn contradicts_retracted(
         &self,
         equipment: &EquipmentId,
@@ -347,7 +352,7 @@ impl Ledger {
         differs.then(|| Finding::new(FindingCode::GoodsDiffer, "manifest", detail))
     }
 
-    /// Either finding, for the document that opens an inspection.
+    /// Returns a finding if the document that opens an inspection contradicts a departed visit or a retracted document.
     pub(in crate::ledger) fn contradicts_history(&self, announcement: &Announcement) -> Option<Finding> {
         let (equipment, manifest) = (&announcement.equipment, &announcement.manifest);
         self.contradicts_departed(equipment, manifest)
@@ -355,7 +360,7 @@ impl Ledger {
             .filter(|_| !is_exercise(&announcement.findings))
     }
 
-    /// Stops the bills of a closed inspection in which a find is recorded, and raises an alarm.
+    /// Handles a find recorded on a closed inspection: blocks the containers on its bills, and raises an alarm.
     pub(in crate::ledger) fn note_late_find(&mut self, spot: Spot, no: InspectionNo, equipment: &EquipmentId) {
         let documents = self
             .records(equipment, &[End::Left, End::PresumedLeft, End::Closed])

@@ -1,4 +1,4 @@
-//! Whether a document is about a container's open visit or about its next one.
+//! Determines whether a document belongs to a container's open visit or to its next visit.
 
 use crate::base::finding::{Finding, FindingCode, is_exercise};
 use crate::base::version::Rule;
@@ -13,26 +13,27 @@ use crate::ledger::documents::{is_of_another_voyage, rolled};
 use crate::log::event::Event;
 use crate::screening::inspection::Inspection;
 
-/// A container that was due this long ago is taken to have been in the port, in milliseconds: 7 days.
+/// A container that was due more than 7 days ago is presumed to have been in the port.
 const STAY_MS: u64 = 7 * 24 * 3600 * 1000;
-/// After this long, a release is reviewed if a document may be about another visit: 14 days.
+/// After 14 days, a release is reviewed if a new document may belong to a different visit.
 const RELEASE_TRUSTED_MS: u64 = 2 * STAY_MS;
-/// A container counts as rolled until this long after its vessel was due: 1 day.
+/// Until 1 day after the vessel was due, a change of vessel counts as a rollover rather than a new visit.
 const ROLLED_WITHIN_MS: u64 = 24 * 3600 * 1000;
 
 /// How a document relates to the open visit of its container.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::ledger) enum Journey {
-    /// It is about that visit. The rules for declarations decide whether it contradicts the others.
+    /// The document belongs to the open visit. The declaration rules decide whether it contradicts earlier documents.
     Same,
-    /// The same cargo travels on another vessel.
+    /// The same cargo was rolled over to another vessel.
     Rolled,
-    /// The container has left unreported and comes again.
+    /// The container left without a report and is returning for a new visit.
     Later,
 }
 
 impl Ledger {
-    /// Only a visit that could have ended gives way to a later one, so no document takes a container out of its controls.
+    /// Classifies an announcement relative to the open visit. Returns `Later` only if that visit could have ended, so
+    /// that no document can exempt a container from its controls.
     pub(in crate::ledger) fn journey(&self, open: &Inspection, announcement: &Announcement) -> Journey {
         let (manifest, new) = (&announcement.manifest, announcement.manifest.routing());
         let exercise = open.is_simulated() || is_exercise(&announcement.findings);
@@ -49,8 +50,8 @@ impl Ledger {
         }
     }
 
-    /// Whether a document declares the next load of a container that left without a release: it has other seals, and nothing ties it
-    /// to the open visit.
+    /// Whether a document declares the next load of a container that left without a release: the seals differ, and
+    /// nothing links the document to the open visit.
     fn follows_early_exit(&self, open: &Inspection, announcement: &Announcement) -> bool {
         if self.early_exit_at(open.no).is_none() || announcement.terminal != open.terminal {
             return false;
@@ -71,7 +72,8 @@ impl Ledger {
             && known.same_call(&new.routing) != Some(true)
     }
 
-    /// Revokes the release of a container that arrives a second time. A bare arrival has no document to open a visit with.
+    /// Returns the event that revokes the release of a container that arrives a second time. No new visit is opened,
+    /// because a bare arrival has no document.
     pub(super) fn arrived_again(&self, open: &Inspection, mode: ArrivalMode) -> Option<Event> {
         let again = match open.visit.arrival {
             Some(first) => {
@@ -82,9 +84,10 @@ impl Ledger {
         self.doubt_release(open, "it has arrived again").filter(|_| again)
     }
 
-    /// Revokes an old release if nothing ties a new document to this visit. [`Self::journey`] has dealt with inbound calls.
+    /// Returns the event that revokes an old release if nothing links a new document to this visit. Documents with an
+    /// inbound call are handled by [`Self::classify_journey`].
     pub(super) fn announced_long_after(&self, open: &Inspection, new: &Routing, documented: bool) -> Option<Event> {
-        // Declarations and yard lists follow an arrival as a matter of course. A bare announcement does not.
+        // Declarations and yard lists routinely follow an arrival, but a bare announcement does not.
         let is_repeat = self.reconciles() && !documented && open.visit.arrival.is_some();
         let trusted_ms = if is_repeat {
             ROLLED_WITHIN_MS
@@ -102,7 +105,7 @@ impl Ledger {
             .filter(|_| !belongs)
     }
 
-    /// The time since a container was last due, arrived, scanned or ruled on.
+    /// Returns the time since a container was last due, arrived, was scanned or was ruled on.
     fn idle_ms(&self, open: &Inspection) -> u64 {
         let times = [
             open.routing()
@@ -147,7 +150,8 @@ impl Ledger {
                     || (long_ago && (arrival.is_some() || known.inbound.is_some()));
                 was_here && open.visit.valid_permit(self.now).is_none()
             }
-            // A terminal that reports discharges would have reported the first one, unless that was due long ago.
+            // A terminal that reports discharges would have reported an earlier one. So this is the same visit, unless
+            // the container was seen or was due long ago.
             (Some(ArrivalMode::Discharge), _) if !(open.was_seen() || long_ago && dated.is_some()) => false,
             (_, Some(call)) => {
                 let overdue = long_ago && (dated.is_some() || open.was_seen());
@@ -174,8 +178,8 @@ impl Ledger {
     }
 }
 
-/// Carriers that share a vessel number its voyage differently, so numbers are compared only for one sender, or
-/// once the known call is `over`.
+/// Whether `call` differs from all known vessel calls. Carriers that share a vessel number its voyage differently, so
+/// voyage numbers are compared only for the same sender, or if `known_call_ended`.
 fn is_other_call(open: &Inspection, known: &Routing, manifest: &PackedManifest, call: &VesselCall, over: bool) -> bool {
     let declarations = open.each_declaration().iter();
     let declared = Vec::from_iter(declarations.filter_map(|one| Some((one, one.routing().inbound?))));
@@ -191,7 +195,8 @@ fn is_other_call(open: &Inspection, known: &Routing, manifest: &PackedManifest, 
     calls.iter().all(|one| !one.may_be(call)) && (same_sender || other_vessel || over)
 }
 
-/// Lists and plain announcements come from the terminal. Declarations come from many traders.
+/// Whether two documents have the same sender. Lists and plain announcements always come from the terminal, whereas
+/// declarations come from many traders.
 fn have_one_sender(one: &PackedManifest, other: &PackedManifest) -> bool {
     let kind = DocumentKind::of(one);
     let messages = [one, other].map(|manifest| reference(manifest).and_then(MessageReference::read));

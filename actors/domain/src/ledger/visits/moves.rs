@@ -1,4 +1,4 @@
-//! Arrivals, permits to move, and who collected a container.
+//! Handles arrivals, permits to move, and the collectors who pick containers up.
 
 use std::sync::Arc;
 
@@ -19,23 +19,24 @@ use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::{Difference, Response};
 use crate::screening::visit::{Collector, IdentityCheck, TRANSIT_MAX_MS};
 
-/// The most collectors that an open inspection keeps. Further ones are logged without it, and still raise their alarm.
+/// The maximum number of collectors stored per open inspection. Further collectors are logged without an inspection,
+/// and can still raise an alarm.
 const COLLECTORS_MAX: usize = 32;
 
-/// A terminal counts as reporting gate-ins for this long after its last one, in milliseconds: 7 days.
+/// A terminal is assumed to report gate-ins for 7 days after its last such report.
 const REPORTING_MS: u64 = 7 * 24 * 3600 * 1000;
 
-/// What a request says about a container's way.
+/// The routing and movement information in a request.
 pub(super) struct Report {
     pub(super) routing: Routing,
-    /// It is no manifest or declaration, and so does not correct one.
+    /// Whether the source is a plan or movement report, which cannot correct a manifest or declaration.
     pub(super) is_plan: bool,
-    /// The mass that such a report gives a laden container, in grams.
+    /// The mass of a laden container according to such a source, in grams.
     pub(super) planned_mass_g: Option<u64>,
     pub(super) terminal: Option<TerminalId>,
     pub(super) ready_at: Option<Timestamp>,
     pub(super) rolled: bool,
-    /// It is a document, which may come hours after the move that it reports.
+    /// Whether the source is a document, which can arrive hours after the move that it reports.
     pub(super) may_be_late: bool,
 }
 
@@ -78,7 +79,8 @@ impl Ledger {
         })
     }
 
-    /// Whether an arrival moves a visit without a permit, because the vessel has called at another terminal than was announced.
+    /// Whether an arrival is the container's first discharge. This moves the visit without a permit if the vessel
+    /// called at a different terminal than announced.
     pub(in crate::ledger) fn is_first_discharge(&self, case: &Inspection, mode: Option<ArrivalMode>) -> bool {
         self.holds(Rule::DischargesMoveVisits)
             && mode == Some(ArrivalMode::Discharge)
@@ -96,7 +98,8 @@ impl Ledger {
         }
     }
 
-    /// Whether it is an export whose gate-in is still to be reported. The mere passing of time never changes this.
+    /// Whether the container is an export whose gate-in has yet to be reported. The result does not depend on the
+    /// current time.
     pub(in crate::ledger) fn expects_gate_in(&self, case: &Inspection) -> bool {
         let last = self.history.gate_ins.get(&case.terminal);
         let is_manifested = || {
@@ -120,7 +123,7 @@ impl Ledger {
             || self.standing_permit_for(case, Some(terminal)).is_some()
     }
 
-    /// The event for what is new in a report.
+    /// Returns a `Moved` event with the new information in `report`, if there is any.
     pub(super) fn moved(&self, case: &Inspection, report: &Report) -> Option<Event> {
         let elsewhere = report.terminal.as_ref().filter(|terminal| **terminal != case.terminal);
         // Only a caller with a role at both terminals can report a first arrival at another one.
@@ -135,7 +138,7 @@ impl Ledger {
                 (None, _) if in_transit => *mode == ArrivalMode::GateIn && !report.may_be_late,
                 (None, None) => true,
                 (None, _) if *mode == ArrivalMode::GateIn && !report.may_be_late && self.is_outside(case.no) => true,
-                // A late discharge report says nothing about a container that has been through a gate since.
+                // Ignore a late discharge report if the container has since passed through a gate.
                 (None, Some(earlier)) => *mode == ArrivalMode::GateIn && earlier.mode != *mode,
             });
         let rolled = report.rolled && !case.was_seen();
@@ -165,7 +168,8 @@ impl Ledger {
         })
     }
 
-    /// A container that comes in through the gate after its discharge has been outside.
+    /// Detects an unreported exit: a container that enters through the gate after its discharge must have left the
+    /// port.
     pub(super) fn unreported_exit(
         &self,
         case: &Inspection,
@@ -236,7 +240,7 @@ impl Ledger {
         refuse(RefusalReason::WrongStage, "inspection", format!("{no} {why}"))
     }
 
-    /// A gate-out under a permit; none without one.
+    /// Handles a gate-out under a permit to move. Returns `None` if there is no usable permit.
     pub(in crate::ledger) fn start_move(&self, case: &Inspection, gate: &str) -> Option<Decision> {
         let permit = case
             .visit
@@ -279,12 +283,13 @@ fn is_export(case: &Inspection) -> bool {
     routing.direction == Some(Direction::Export) && routing.inbound.is_none() && !case.is_simulated()
 }
 
-/// The routing of a report, if it adds to what is known or corrects it.
+/// Returns the report's routing if it extends or corrects the known routing.
 fn news(case: &Inspection, report: &Report) -> Option<Routing> {
     let mut known = case.routing();
     let mut new = report.routing.clone();
     if report.is_plan {
-        // A plan is right about the loading, and a report about the discharge. Otherwise they only fill gaps and move times.
+        // Plans are authoritative for the loading, and discharge reports for the discharge. Otherwise they only fill
+        // gaps and update times.
         let other = known.inbound.as_ref().zip(new.inbound.as_ref());
         if other.is_some_and(|(known, new)| !known.may_be(new)) && new.arrived != Some(ArrivalMode::Discharge) {
             new.inbound = None;
@@ -302,7 +307,8 @@ fn news(case: &Inspection, report: &Report) -> Option<Routing> {
             }
         }
     }
-    // Senders spell one call differently, and must not take turns at it.
+    // Senders spell the same call differently. Keep the known spelling, so that they do not repeatedly overwrite each
+    // other.
     for (call, known) in [(&mut new.inbound, &known.inbound), (&mut new.outbound, &known.outbound)] {
         if let Some((call, known)) = call
             .as_mut()
@@ -315,7 +321,7 @@ fn news(case: &Inspection, report: &Report) -> Option<Routing> {
             call.departs_at = stated.departs_at.or(known.departs_at);
         }
     }
-    // The first follows from the calls, and the second is a finding.
+    // Transhipment is derived from the vessel calls, and remaining on board is reported as a finding.
     if known.direction == Some(Direction::Transhipment) || new.direction == Some(Direction::RemainingOnBoard) {
         new.direction = None;
     }
@@ -327,7 +333,7 @@ fn news(case: &Inspection, report: &Report) -> Option<Routing> {
     (all != known).then_some(new)
 }
 
-/// The detail of the alarm that a collector raises, if any. It names nobody.
+/// Returns the alarm text for a suspicious collector, if any. The text contains no personal names.
 pub(super) fn objection(equipment: &EquipmentId, collector: &Collector) -> Option<String> {
     let lists = Vec::from_iter(collector.listed_on.iter().map(ToString::to_string)).join(", ");
     let reasons = [

@@ -1,4 +1,4 @@
-//! Orders and results of NQR checks of unloaded goods.
+//! Records orders and results of nuclear quadrupole resonance (NQR) checks on unloaded goods.
 
 use crate::base::id::InspectionNo;
 use crate::base::refusal::Refusal;
@@ -9,7 +9,8 @@ use crate::screening::selection::Channel;
 use crate::screening::visit::NqrStatus;
 
 impl Ledger {
-    /// The referral that precedes an order or an alarm; none if an examination is already due.
+    /// Returns the referral for examination to log before an NQR order or alarm, or `None` if an examination is already
+    /// due.
     pub(super) fn nqr_referral(&self, no: InspectionNo, status: NqrStatus) -> Result<Option<Event>, Refusal> {
         let reason = match status {
             NqrStatus::Ordered => "NQR check of unloaded goods ordered",
@@ -21,7 +22,7 @@ impl Ledger {
 
     pub(super) fn report_nqr(&self, no: InspectionNo, status: NqrStatus) -> Result<Decision, Refusal> {
         let case = self.known_inspection(no)?;
-        // A refused referral refuses the report.
+        // Refuse the report if its referral would be refused.
         self.nqr_referral(no, status)?;
         Decision::event(Event::NqrReported {
             inspection: no,

@@ -10,104 +10,105 @@ use crate::screening::fusion::Verdict;
 use crate::sensing::evidence::Evidence;
 use crate::sensing::scan::{Analysis, Scan};
 
-/// A command of an actor. Fenced by epoch, deduplicated by sequence number.
+/// A command from an actor. Fenced by epoch and deduplicated by sequence number.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ActorCommand {
-    /// Which actor.
+    /// The sending actor.
     pub key: ActorKey,
-    /// Under which placement.
+    /// The epoch of the actor's placement.
     pub epoch: Epoch,
-    /// Its number within the epoch, from 1.
+    /// The sequence number within the epoch, starting at 1.
     pub sequence: Sequence,
-    /// What is asked.
+    /// The requested operation.
     pub body: ActorBody,
 }
 
 canonical!(struct ActorCommand { key, epoch, sequence, body });
 
-/// What an actor may ask.
+/// The operations that actors can request. Each variant's description starts with the actor that sends it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ActorBody {
-    /// Fusion: the manifest is weighed.
+    /// Fusion: records the risk assessment of a manifest.
     Profile {
-        /// Of which inspection.
+        /// The inspection.
         inspection: InspectionNo,
-        /// What the manifest says.
+        /// The evidence derived from the manifest.
         evidence: Evidence,
     },
-    /// Scheduler: a profiled container is due.
+    /// Scheduler: queues a profiled container that has become due.
     Enqueue {
-        /// Which inspection.
+        /// The inspection.
         inspection: InspectionNo,
     },
-    /// Scheduler: call a container up to a lane, if both are still as planned.
+    /// Scheduler: calls a container up to a lane, provided that neither has changed since planning.
     Assign {
-        /// Which inspection.
+        /// The inspection.
         inspection: InspectionNo,
-        /// Its version when it was planned.
+        /// The inspection's version at planning time.
         expect: CommandNo,
-        /// Which lane.
+        /// The target lane.
         lane: LaneId,
-        /// The lane actor's epoch when it was planned.
+        /// The lane actor's epoch at planning time.
         lane_epoch: Epoch,
     },
-    /// Lane: a container stands before the lane without having been called up to it; to another lane it may have been, as
-    /// long as no pass has started there.
+    /// Lane: claims a container that arrived without a call-up to this lane. It may have been called up to another
+    /// lane, provided that no pass has started there.
     Claim {
-        /// Which inspection.
+        /// The inspection.
         inspection: InspectionNo,
     },
-    /// Lane: the called-up container is there, scanning starts.
+    /// Lane: starts scanning the called-up container, which has arrived.
     StartPass {
-        /// Which inspection.
+        /// The inspection.
         inspection: InspectionNo,
     },
-    /// Lane: what the sources of a pass say.
+    /// Lane: records evidence from a pass.
     RecordEvidence {
-        /// Of which inspection.
+        /// The inspection.
         inspection: InspectionNo,
-        /// Of which pass.
+        /// The pass that produced the evidence.
         pass: PassNo,
-        /// What they say.
+        /// The evidence to record.
         evidence: Vec<Evidence>,
-        /// Every source has said everything.
+        /// Whether all sources have now delivered all their evidence.
         completes_pass: bool,
     },
-    /// Lane: the call-up or pass broke off, the container waits again.
+    /// Lane: aborts a call-up or pass, and returns the container to the queue.
     Abort {
-        /// Which inspection.
+        /// The inspection.
         inspection: InspectionNo,
-        /// Why.
+        /// The cause of the abort.
         cause: AbortCause,
     },
-    /// Fusion: what is known leaves too much open, and another look would tell.
+    /// Fusion: requests a rescan to resolve inconclusive evidence.
     LookAgain {
-        /// At which inspection.
+        /// The inspection.
         inspection: InspectionNo,
-        /// By which policy.
+        /// The digest of the policy used.
         policy: Digest,
-        /// What would follow without it, from the evidence that is recorded.
+        /// The verdict from the recorded evidence, without the rescan.
         verdict: Verdict,
     },
-    /// Fusion: the engine's verdict.
+    /// Fusion: concludes an inspection with the engine's verdict.
     Conclude {
-        /// Of which inspection.
+        /// The inspection.
         inspection: InspectionNo,
-        /// By which policy.
+        /// The digest of the policy used.
         policy: Digest,
-        /// From which evidence, positions in the inspection.
+        /// The evidence used, as indices into the inspection's evidence.
         evidence: Vec<u32>,
-        /// What follows.
+        /// The resulting verdict.
         verdict: Verdict,
     },
-    /// Scheduler: send a container to a lane that has no call-ups. Needs cluster version 6.
+    /// Scheduler: directs a container to a lane that has no call-ups. Needs cluster version 6.
     Advise {
         /// The inspection.
         inspection: InspectionNo,
-        /// None withdraws the advice.
+        /// The advised lane, or `None` to withdraw the advice.
         lane: Option<LaneId>,
     },
-    /// Lane: the evidence of a record from its inbox, or of one that it has joined to this visit. Needs cluster version 6.
+    /// Lane: records the evidence from a scanner record that was in its inbox, or that it joined to this visit. Needs
+    /// cluster version 6.
     RecordPass {
         /// The visit, open or ended.
         inspection: InspectionNo,
@@ -116,23 +117,24 @@ pub enum ActorBody {
         /// The record's evidence, compared with the visit's declarations.
         analysis: Analysis,
     },
-    /// Lane: it has seen a container that has no visit. Needs cluster version 6.
+    /// Lane: opens a visit for a container that was seen without one. Needs cluster version 6.
     OpenVisit {
         /// The container, or a placeholder.
         equipment: EquipmentId,
     },
-    /// Fusion: an ordered rescan has waited long enough for its lane's optional devices. Needs cluster version 6.
+    /// Fusion: completes an ordered rescan after the wait for the lane's optional devices has timed out. Needs cluster
+    /// version 6.
     CompleteRescan {
         /// The inspection.
         inspection: InspectionNo,
     },
-    /// Fusion: a scan was compared with the documents that have come since. Needs cluster version 6.
+    /// Fusion: records a scan's reanalysis against documents that arrived after it. Needs cluster version 6.
     ReanalyseScan {
         /// The inspection.
         inspection: InspectionNo,
         /// The id of the scan.
         scan: Digest,
-        /// Its new evidence.
+        /// The new analysis.
         analysis: Analysis,
     },
 }
@@ -147,7 +149,7 @@ canonical!(enum ActorBody {
     80 => CompleteRescan { inspection }
 });
 
-/// Why a call-up or pass broke off.
+/// Why a call-up or pass was aborted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AbortCause {
     /// The node that ran the lane was lost.
@@ -165,7 +167,7 @@ pub enum AbortCause {
 canonical!(enum AbortCause { 1 => NodeLost, 2 => LaneMoved, 3 => DeviceLost, 4 => TimedOut, 5 => LaneClosed });
 
 impl AbortCause {
-    /// The word in API and logs.
+    /// Returns the name used in the API and in logs.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::NodeLost => "node_lost",

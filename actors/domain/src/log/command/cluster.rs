@@ -1,4 +1,4 @@
-//! Commands that the cluster issues about itself.
+//! Commands that the cluster issues internally.
 
 use std::sync::Arc;
 
@@ -17,123 +17,123 @@ use crate::screening::selection::Inputs;
 use crate::screening::selection::draw::PublicKey;
 use crate::sensing::evidence::Evidence;
 
-/// A command of the cluster about itself: compare-and-set on what the proposer saw.
+/// An internal cluster command. Guarded by compare-and-set against the state that the proposer observed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ClusterCommand {
-    /// The first command of a cluster.
+    /// Bootstraps a new cluster. This is its first command.
     Found {
-        /// Its id.
+        /// The cluster id.
         cluster: ClusterId,
-        /// Its first policy.
+        /// The initial policy.
         policy: Arc<Policy>,
     },
-    /// A node's process came up.
+    /// Registers a newly started node process.
     NodeUp {
-        /// Which node.
+        /// The node.
         node: NodeId,
-        /// Which process.
+        /// The boot id of the new process.
         boot: BootId,
-        /// The process that the proposer replaces, if it knew one.
+        /// The boot id that the proposer expects to replace, if any.
         expect: Option<BootId>,
         /// Relative capacity for actors.
         capacity: u32,
-        /// Highest cluster version it speaks.
+        /// The highest cluster version that the node supports.
         version: u32,
     },
-    /// A node's process is gone.
+    /// Marks a node process as down.
     NodeDown {
-        /// Which node.
+        /// The node.
         node: NodeId,
-        /// Which process: a later one is not meant.
+        /// The boot id of the process. A later process of the same node is unaffected.
         boot: BootId,
     },
-    /// An actor gets a home.
+    /// Places an actor on a node.
     Place {
-        /// Which actor.
+        /// The actor.
         key: ActorKey,
-        /// The placement that the proposer saw.
+        /// The expected current placement epoch.
         expect: Epoch,
-        /// On which node.
+        /// The target node.
         node: NodeId,
-        /// In which process.
+        /// The target node's boot id.
         boot: BootId,
     },
-    /// An owner gives its actor away at a safe point.
+    /// Transfers an actor to another node. Sent by the current owner at a safe point.
     HandOver {
-        /// Which actor.
+        /// The actor.
         key: ActorKey,
-        /// The placement that is given up.
+        /// The epoch of the placement being given up.
         expect: Epoch,
-        /// To which node.
+        /// The target node.
         node: NodeId,
-        /// To which process.
+        /// The target node's boot id.
         boot: BootId,
     },
-    /// Another cluster version is active from here on. Nothing asks for it: the first release would read it and go on by its own
-    /// rules. See [`ExternalBody::FinishUpgrade`](super::ExternalBody::FinishUpgrade).
+    /// Activates a cluster version. Never proposed, because the first release would decode it and continue under its
+    /// old rules. See [`ExternalBody::FinishUpgrade`](super::ExternalBody::FinishUpgrade).
     ActivateVersion {
         /// The version.
         version: u32,
     },
-    /// A member says which data folder it has, and where it is reached.
+    /// Registers a member's data directory and address.
     Enrol {
-        /// Which node.
+        /// The node.
         node: NodeId,
-        /// Its folder.
+        /// The identity of the node's data directory.
         incarnation: Incarnation,
-        /// Where it is reached, `host:port`.
+        /// The node's address, as `host:port`.
         address: String,
     },
-    /// The first command of a cluster that goes on from a backup of another.
+    /// The first command of a cluster restored from another cluster's backup.
     Restore {
         /// The new cluster's id.
         cluster: ClusterId,
         /// The cluster that was backed up.
         former: ClusterId,
-        /// How long its decision log was.
+        /// The number of entries in the backup's decision log.
         size: u64,
-        /// The root over it.
+        /// The Merkle root of that log.
         root: Digest,
     },
-    /// Something is abnormal that the ledger cannot see by itself.
+    /// Raises an alarm for a condition that the ledger cannot detect itself.
     RaiseAlarm {
-        /// About what.
+        /// The alarm.
         alarm: AlarmKey,
-        /// What, for people.
+        /// A human-readable description.
         detail: String,
     },
-    /// The cause of an alarm is gone.
+    /// Clears an alarm whose cause has gone.
     ClearAlarm {
-        /// Which.
+        /// The alarm.
         alarm: AlarmKey,
     },
-    /// Raw readings of closed inspections need not be kept any longer.
+    /// Authorizes deleting the raw readings of closed inspections.
     DeleteReadings {
-        /// What became of their containers.
+        /// The final outcome of these inspections.
         fate: Fate,
-        /// Why.
+        /// The retention rule that applies.
         rule: DeletionRule,
-        /// Up to which entry the proposer knew that the log had been looked through.
+        /// The expected deletion cursor: the entry up to which the log had already been processed.
         from: EntryNo,
-        /// Up to which entry it has been now.
+        /// The new deletion cursor.
         until: EntryNo,
-        /// Whose.
+        /// The inspections whose readings are deleted.
         inspections: Vec<InspectionNo>,
-        /// They are in the port's archive.
+        /// Whether the readings have been copied to the port's archive.
         archived: bool,
     },
-    /// A node says which zone it is in.
+    /// Sets a node's zone.
     SetZone {
         /// The node.
         node: NodeId,
-        /// Empty for none.
+        /// The zone name, or empty for no zone.
         zone: String,
     },
-    /// Selects a container, or selects it again.
+    /// Computes or updates a container's selection.
     Select {
         /// The inspection.
         inspection: InspectionNo,
-        /// Its version when the inputs were computed.
+        /// The inspection's version when the inputs were computed.
         expect: CommandNo,
         /// The inputs.
         inputs: Inputs,
@@ -142,9 +142,9 @@ pub enum ClusterCommand {
     SetDrawKey {
         /// The public key.
         public: PublicKey,
-        /// The commitment to the record that has the secret key.
+        /// The commitment to the record that stores the secret key.
         secret: Digest,
-        /// The key that the proposer saw.
+        /// The expected current key.
         replaces: Option<PublicKey>,
     },
     /// Charges a partner's query to the quota of a share, before the node responds.
@@ -155,18 +155,18 @@ pub enum ClusterCommand {
         secret: Digest,
         /// The number of rotations that the node saw.
         rotations: u32,
-        /// The size of the query.
+        /// The number of identifiers in the query.
         identifiers: u32,
     },
     /// Publishes the key that signs checkpoints.
     SetLogKey {
         /// The Ed25519 public key.
         public: [u8; 32],
-        /// The commitment to the record that has the secret key.
+        /// The commitment to the record that stores the secret key.
         secret: Digest,
-        /// The previous key's signature over it.
+        /// The previous key's signature over the new key.
         endorsement: Option<[u8; 64]>,
-        /// The key that the proposer saw.
+        /// The expected current key.
         replaces: Option<[u8; 32]>,
     },
     /// Erases personal data whose retention period is over.
@@ -176,21 +176,21 @@ pub enum ClusterCommand {
     },
     /// Commits the cursors of webhooks.
     AdvanceWebhooks {
-        /// Of those that have moved.
+        /// The progress of each webhook whose cursor has advanced.
         progress: Vec<Progress>,
     },
-    /// Suspends a webhook whose receiver has answered 410.
+    /// Suspends a webhook whose receiver responded with HTTP 410.
     SuspendWebhook {
-        /// Its name.
+        /// The webhook name.
         name: WebhookName,
-        /// The run that got the response.
+        /// The delivery run that received the response.
         run: EntryNo,
     },
-    /// Records how the shadow policy judges the next concluded containers.
+    /// Records the shadow policy's verdicts for the next batch of concluded containers.
     CompareShadow {
         /// The entry that started the run.
         run: EntryNo,
-        /// In the order of the conclusions.
+        /// The comparisons, in log order of their conclusions.
         comparisons: Vec<Comparison>,
     },
     /// Records the fairness check of a candidate.
@@ -200,27 +200,27 @@ pub enum ClusterCommand {
         /// The result.
         check: FairnessCheck,
     },
-    /// Records what the canary's models make of a container's readings.
+    /// Records the evidence that the canary's models derive from a container's readings.
     AssessCanary {
         /// The entry that started the run.
         run: EntryNo,
         /// The inspection.
         inspection: InspectionNo,
-        /// Its completed pass.
+        /// The completed pass.
         pass: PassNo,
         /// The evidence that differs from the recorded evidence.
         evidence: Vec<Evidence>,
     },
-    /// Judges a scan again, against the documents that have come since.
+    /// Re-evaluates a scan against documents that arrived after it.
     ReanalyseScan {
         /// The inspection.
         inspection: InspectionNo,
         /// The id of the scan.
         scan: Digest,
-        /// What the interpreters make of it now.
+        /// The new analysis.
         analysis: crate::sensing::scan::Analysis,
     },
-    /// Ends a visit that only a scan has opened, and for which no document has come.
+    /// Ends a visit that was opened by a scan and never received a document.
     LapseVisit {
         /// The inspection.
         inspection: InspectionNo,
@@ -230,14 +230,15 @@ pub enum ClusterCommand {
         /// The inspection.
         inspection: InspectionNo,
     },
-    /// A party or remark of an inspection has the number of a held bill.
+    /// Records that a party or remark field of an inspection contains the number of a held bill.
     NoteBill {
         /// The inspection.
         inspection: InspectionNo,
         /// The bill.
         bill: crate::freight::routing::BillNo,
     },
-    /// Like [`Self::Restore`], which logs before 0.5.0 have, but also freezes releases, for which it activates cluster version 5.
+    /// Like [`Self::Restore`], but also freezes releases, and activates cluster version 5 to do so. Replaces `Restore`
+    /// from release 0.5.0.
     RestoreFrozen {
         /// The new cluster.
         cluster: ClusterId,
@@ -246,15 +247,16 @@ pub enum ClusterCommand {
     },
     /// Allocates an image to an analyst, or takes it back.
     Allocation(super::AllocationCommand),
-    /// A scanner's gateway is running. This changes the replicated state, but adds no entry to the decision log.
+    /// Records a heartbeat from a scanner's gateway. Changes the replicated state, but adds no entry to the decision
+    /// log.
     ScannerHeartbeat {
         /// The scanner.
         scanner: crate::base::id::DeviceId,
         /// The gateway counts as silent if no further heartbeat arrives within this time, in milliseconds.
         valid_ms: u64,
-        /// The gateway can read the scanner's folder.
+        /// Whether the gateway can read the scanner's directory.
         folder_readable: bool,
-        /// The gateway has delivered every record that the folder had at this time; none if it cannot tell.
+        /// The gateway has delivered every record that was in the directory at this time. `None` if unknown.
         delivered_until: Option<crate::base::id::Timestamp>,
     },
 }

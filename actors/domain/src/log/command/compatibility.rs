@@ -16,9 +16,10 @@ use crate::sensing::evidence::{Evidence, Modality, Noted};
 use crate::sensing::reading::SCORE_INTERPRETER;
 
 impl CommandBody {
-    /// The version that a program has to know to read this. A node that finds a command in the log which its program cannot read
-    /// stops there, so nothing new may be written as long as such a node can be a member: see
-    /// [`Ledger::admits`](crate::ledger::Ledger::admits).
+    /// Returns the cluster version that a binary must support to decode this command.
+    ///
+    /// A node halts at a logged command that it cannot decode, so the command must not be written while such a node
+    /// could be a member; see [`Ledger::admits`](crate::ledger::Ledger::admits).
     pub fn needs(&self) -> Version {
         let by_kind = self.kind_needs();
         let by_findings = self.finding_codes().map(FindingCode::since).max();
@@ -120,7 +121,7 @@ impl CommandBody {
             ) => Version::V1,
             Self::External(ExternalCommand { body: E::User(_), .. }) => Version::V6,
             Self::Cluster(C::ExpireHouseBills { .. }) => Version::V6,
-            // Its proposer is the only member.
+            // Always admitted, because the proposer is the only member.
             Self::Cluster(C::RestoreFrozen { .. }) => Version::V1,
             Self::External(ExternalCommand { body: E::Job(_), .. }) => Version::V6,
             Self::External(ExternalCommand {
@@ -237,7 +238,7 @@ impl CommandBody {
         }
     }
 
-    /// Whether it names a custom sensor kind outside of a policy or lane.
+    /// Whether the command names a custom sensor kind outside a policy or lane definition.
     fn has_custom_names(&self) -> bool {
         match self {
             Self::Actor(ActorCommand {
@@ -262,7 +263,7 @@ impl CommandBody {
         }
     }
 
-    /// A policy that it brings.
+    /// Returns the policy that the command adds, if any.
     fn policy(&self) -> Option<&Policy> {
         match self {
             Self::External(ExternalCommand {
@@ -273,7 +274,7 @@ impl CommandBody {
         }
     }
 
-    /// What is found about documents and readings, and which findings a policy looks for.
+    /// Returns the finding codes in the command's documents, evidence and policy rules.
     fn finding_codes(&self) -> impl Iterator<Item = FindingCode> {
         let (announced, sources, policy): (&[Finding], &[Evidence], Option<&Policy>) = match self {
             Self::External(command) => match &command.body {
@@ -302,8 +303,8 @@ impl CommandBody {
             .chain(looked_for.map(|rule| rule.code))
     }
 
-    /// Says what was found in words that programs know which know no more than `version`, so that a cluster can record it while it is
-    /// upgraded.
+    /// Downgrades the command's findings, manifest and evidence so that binaries limited to `version` can decode them.
+    /// This lets a cluster record the command during an upgrade.
     pub fn word_findings_for(&mut self, version: Version) {
         let word = |finding: &mut Finding| finding.code = finding.code.in_words_of(version);
         let sources = match self {
@@ -359,7 +360,8 @@ fn is_of_version_4(declaration: &PackedManifest) -> bool {
     !declaration.routing().is_empty() || roles.any(|role| role.in_words_of(Version::V3) != role)
 }
 
-/// Before cluster version 5 a routing has no details. Before version 4 a manifest has no routing, and fewer roles.
+/// Removes the manifest data that `version` cannot represent: routing details before cluster version 5, and all routing
+/// and the newer party roles before version 4.
 fn simplify_for(version: Version, mut declaration: Option<&mut PackedManifest>, findings: &mut Vec<Finding>) {
     if let Some(declaration) = declaration
         .as_mut()
@@ -381,7 +383,8 @@ fn simplify_for(version: Version, mut declaration: Option<&mut PackedManifest>, 
     }
 }
 
-/// Before cluster version 3 the limit of a goods description counts bytes, and older nodes would refuse a longer one.
+/// Truncates goods descriptions before cluster version 3, where the limit is in bytes and older nodes would refuse
+/// longer text.
 fn shorten_for(version: Version, declaration: Option<&mut PackedManifest>, findings: &mut Vec<Finding>) {
     let Some(declaration) = declaration.filter(|one| version < Version::V3 && one.has_long_description()) else {
         return;
@@ -409,7 +412,7 @@ mod tests {
     use crate::freight::manifest::Announcement;
     use crate::sensing::evidence::{Modality, Noted};
 
-    /// An announcement, evidence of a pass and a profile, each with this finding.
+    /// Returns an `Announce`, a `Profile` and a `RecordEvidence` command, each containing this finding.
     fn with_finding(code: FindingCode) -> [CommandBody; 3] {
         let finding = Finding::new(code, "GrossMassMeasure", "\"1,5\" was read as 1.5");
         let evidence = Evidence {
@@ -476,7 +479,7 @@ mod tests {
                 assert_eq!(command.needs(), Version::V1, "{command:?}");
                 assert!(
                     format!("{command:?}").contains("was read as 1.5"),
-                    "what was found stays"
+                    "the finding's detail should be preserved"
                 );
             }
         }
@@ -535,7 +538,7 @@ mod tests {
         assert_eq!(
             amend(336, Vec::new()).needs(),
             Version::V3,
-            "or admission would not look at it"
+            "a long description alone must trigger the version check"
         );
         let sent = amend(336, vec![Finding::new(FindingCode::ElementUnused, "", "")]);
         let mut command = sent.clone();

@@ -12,25 +12,26 @@ use crate::screening::visit::Collector;
 
 /// A step in applying a document.
 ///
-/// Except for [`Self::Begin`], the node derives the request id from the document's digest, and that id alone identifies the
-/// command: a document is applied once, whoever sends it and however a later release reads it.
+/// Except for [`Self::Begin`], the node derives the request id from the document's digest, and that id alone identifies
+/// the command. A document is therefore applied only once, even if another sender submits it or a later release parses
+/// it differently.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum DocumentCommand {
     /// Binds the caller's request id to its request. Changes nothing else.
     Begin {
-        /// The terminal that the caller needs a role at.
+        /// The terminal at which the caller must have a role.
         terminal: TerminalId,
         /// The digest of the document and the options.
         request: Digest,
     },
-    /// Announces a container, or changes what is declared about it.
+    /// Announces a container or updates its declaration.
     Declare {
-        /// The container and what the document says about it.
+        /// The container and its declared data.
         announcement: Announcement,
-        /// What that does to an earlier version of the document.
+        /// How this affects an earlier version of the document.
         revision: Revision,
     },
-    /// Retracts what an earlier message said about a container.
+    /// Retracts an earlier message's declaration for a container.
     Cancel {
         /// The container.
         equipment: EquipmentId,
@@ -43,31 +44,32 @@ pub enum DocumentCommand {
         equipment: EquipmentId,
         /// The gate.
         gate: String,
-        /// It was reported as empty.
+        /// Whether the container was reported as empty.
         empty: bool,
-        /// The move was no later than this, if the report has a time.
+        /// The latest possible time of the move, if the report has a time.
         latest: Option<Timestamp>,
     },
-    /// A gate-out report that says who collected the container. It needs cluster version 4.
+    /// A gate-out report that identifies the collector. Needs cluster version 4.
     GateOut {
         /// The container.
         equipment: EquipmentId,
         /// The gate.
         gate: String,
-        /// It was reported as empty.
+        /// Whether the container was reported as empty.
         empty: bool,
-        /// The move was no later than this, if the report has a time.
+        /// The latest possible time of the move, if the report has a time.
         latest: Option<Timestamp>,
-        /// Who took it.
+        /// The haulier, driver and vehicle that collected the container.
         collector: Collector,
     },
     /// Links the stored original to inspections.
     Store(StoredDocument),
-    /// Marks the document, or a part of it, as dealt with. Changes nothing else.
+    /// Marks the document, or a part of it, as processed. Changes nothing else.
     End,
     /// A vessel report lists the container as restowed or remaining on board. It needs cluster version 4.
     Restow(EquipmentId),
-    /// A report that opens no visit. It needs cluster version 5, as do the following, and replaces the two kinds of gate-out.
+    /// A report that opens no visit. Supersedes `Exit` and `GateOut`. This and the following variants need cluster
+    /// version 5.
     Report(Box<ReportCommand>),
     /// Retracts some of the consignments that an earlier message declared for a container.
     CancelBills {
@@ -78,13 +80,13 @@ pub enum DocumentCommand {
         /// The bills of the consignments.
         bills: Vec<BillNo>,
     },
-    /// Tells customs that a document was refused, in whole or in part.
+    /// Notifies customs that a document was refused, in whole or in part.
     Refuse {
-        /// The terminal that it was sent for.
+        /// The terminal that the document was submitted for.
         terminal: TerminalId,
-        /// Its digest.
+        /// The document's digest.
         document: Digest,
-        /// How much was refused. It quotes nothing but container numbers and reason codes.
+        /// A summary of the refused parts. Quotes only container numbers and reason codes.
         what: String,
     },
 }
@@ -96,51 +98,53 @@ canonical!(enum DocumentCommand {
     10 => CancelBills { equipment, reference, bills }, 11 => Refuse { terminal, document, what }
 });
 
-/// An exit, a change of status, a move in another port, a shortlanded container, or one that a refused document names.
+/// A report about a container: an exit, a status change, a move in another port, a short landing, or a mention in a
+/// refused document.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReportCommand {
     /// The container.
     pub equipment: EquipmentId,
-    /// What is reported.
+    /// The content of the report.
     pub report: Report,
-    /// Who took it, at a gate-out.
+    /// The collector, for a gate-out.
     pub collector: Collector,
-    /// What was odd about the document.
+    /// Findings from parsing the document.
     pub findings: Vec<Finding>,
 }
 
 canonical!(struct ReportCommand { equipment, report, collector, findings });
 
-/// How a manifest relates to an earlier one with the same reference. Without such a one, each announces it.
+/// How a manifest relates to an earlier one with the same reference. If there is no earlier manifest, every variant
+/// acts as an announcement.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Revision {
-    /// It is a first version or a copy: the earlier one stays, and differences are findings.
+    /// A first version or a copy. The earlier manifest stays in force, and differences become findings.
     Original,
-    /// It takes the earlier one's place.
+    /// Replaces the earlier manifest.
     Replacement,
-    /// Its goods and parties are added to the earlier one's.
+    /// Adds goods and parties to the earlier manifest.
     Addition,
-    /// It replaces the consignments whose bills it names, and the others stay. It needs cluster version 5.
+    /// Replaces only the consignments whose bills it names. Needs cluster version 5.
     Change,
 }
 
 canonical!(enum Revision { 1 => Original, 2 => Replacement, 3 => Addition, 4 => Change });
 
-/// An original in the personal data store.
+/// An original document in the personal data store.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredDocument {
-    /// SHA-256 of its bytes, which is also the id of its record.
+    /// The SHA-256 of the document, which is also its record id.
     pub digest: Digest,
-    /// The commitment to the record that lists the names in it, if it has any.
+    /// The commitment to the record that lists the names in the document, if there are any.
     pub names: Option<Digest>,
-    /// Inspections that it concerns. They determine its retention.
+    /// The related inspections, which determine how long the document is retained.
     pub inspections: Vec<(InspectionNo, EquipmentId)>,
 }
 
 canonical!(struct StoredDocument { digest, names, inspections });
 
 impl DocumentCommand {
-    /// Whether its request id alone identifies it.
+    /// Whether the request id alone identifies this command.
     pub(crate) fn is_content_addressed(&self) -> bool {
         !matches!(self, Self::Begin { .. })
     }

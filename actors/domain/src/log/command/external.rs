@@ -26,289 +26,292 @@ use crate::screening::retention::Retention;
 use crate::sensing::lane::LaneSpec;
 use crate::sensing::model::Model;
 
-/// A command from outside. Deduplicated by source and request id, never fenced.
+/// A command from a client. Deduplicated by source and request id, and never fenced.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ExternalCommand {
-    /// Which system sent it.
+    /// The sending system.
     pub source: SourceId,
-    /// What makes it unique for that source.
+    /// The idempotency key, unique per source.
     pub request: RequestId,
-    /// Who acts.
+    /// The user or system performing the operation.
     pub principal: Principal,
-    /// What is asked.
+    /// The requested operation.
     pub body: ExternalBody,
 }
 
 canonical!(struct ExternalCommand { source, request, principal, body });
 
-/// What somebody outside may ask.
+/// The operations that clients can request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ExternalBody {
-    /// A container is coming.
+    /// Announces that a container is coming.
     Announce(Announcement),
-    /// An officer decides.
+    /// Records an officer's ruling. See `Decide` for rulings that may need four-eyes approval.
     Adjudicate {
-        /// About which inspection.
+        /// The inspection.
         inspection: InspectionNo,
-        /// What.
+        /// The officer's ruling.
         ruling: Ruling,
-        /// Why.
+        /// The reason for the ruling.
         reason: String,
     },
-    /// A container left through the gate.
+    /// Reports that a container has left through the gate.
     ReportDeparture {
-        /// Which.
+        /// The container.
         equipment: EquipmentId,
     },
-    /// A lane takes containers from now on.
+    /// Opens a lane.
     OpenLane {
-        /// Which.
+        /// The lane.
         lane: LaneId,
     },
-    /// A lane takes no further containers; what is on it is finished.
+    /// Closes a lane to new containers. Work in progress is completed.
     CloseLane {
-        /// Which.
+        /// The lane.
         lane: LaneId,
     },
-    /// A lane takes containers from now on, or takes no further ones; and why.
+    /// Opens or closes a lane, and records the reason.
     SwitchLane {
-        /// Which.
+        /// The lane.
         lane: LaneId,
-        /// It takes containers.
+        /// Whether the lane should accept containers.
         open: bool,
-        /// Why.
+        /// The reason for the change.
         reason: String,
     },
-    /// The cluster is hurt on purpose for a while, to practise.
+    /// Starts a drill: a time-limited fault injection exercise.
     BeginDrill {
-        /// What it is called.
+        /// The drill's name.
         name: String,
-        /// What is going to happen: the text of its file.
+        /// The contents of the drill's plan file.
         plan: String,
-        /// How long at most, milliseconds of log time.
+        /// The maximum duration, in milliseconds of log time.
         lasts_ms: u64,
     },
-    /// Somebody else may run a drill, once.
+    /// Approves a single run of a drill by another person.
     ApproveDrill {
-        /// What it is called.
+        /// The drill's name.
         name: String,
-        /// The text of its file.
+        /// The contents of the drill's plan file.
         plan: String,
     },
-    /// What a drill takes from now on.
+    /// Sets the requirements for starting a drill.
     SetDrillRules {
-        /// Somebody else has to approve it.
+        /// Whether a second person must approve each drill.
         second_person: bool,
-        /// Why.
+        /// The reason for the change.
         reason: String,
     },
-    /// A drill is over.
+    /// Ends a drill.
     EndDrill {
-        /// The entry that it began with; none for whichever is under way.
+        /// The entry that started the drill, or `None` for the currently running drill.
         drill: Option<EntryNo>,
-        /// What it has shown.
+        /// The drill's result.
         verdict: DrillVerdict,
-        /// In words.
+        /// A human-readable explanation of the result.
         reason: String,
     },
-    /// A sign of life of the cluster, in the name of the drill that is under way.
+    /// A probe write for the running drill, which tests that the cluster still accepts writes.
     MarkDrill {
-        /// Its number within the drill.
+        /// The probe's sequence number within the drill.
         mark: u64,
     },
-    /// A lane as configured; opens it when it is new.
+    /// Creates or updates a lane. A new lane starts open.
     DefineLane(LaneSpec),
-    /// A lane is gone for good, with its devices.
+    /// Permanently removes a lane and its devices.
     RemoveLane {
-        /// Which.
+        /// The lane.
         lane: LaneId,
     },
-    /// Somebody gets a role.
+    /// Grants a role.
     GrantRole {
-        /// Who, which, where.
+        /// The identity, role and terminal.
         grant: Grant,
-        /// Why, for people.
+        /// The reason for the grant.
         reason: String,
     },
-    /// Somebody loses a role.
+    /// Revokes a role.
     RevokeRole {
-        /// Who, which, where.
+        /// The identity, role and terminal.
         grant: Grant,
-        /// Why, for people.
+        /// The reason for the revocation.
         reason: String,
     },
-    /// Somebody is to be able to log in once.
+    /// Creates a single-use login link.
     MakeLoginLink {
         /// Digest of the link's secret.
         link: Digest,
-        /// Who.
+        /// The person that the link logs in.
         name: Name,
-        /// For how long.
+        /// The link's lifetime, in milliseconds.
         lasts_ms: u64,
-        /// Why, for people.
+        /// The reason for creating the link.
         reason: String,
     },
-    /// Somebody logs in.
+    /// Starts a login session.
     BeginSession {
         /// Digest of the session's secret.
         session: Digest,
-        /// With what.
+        /// The login method.
         login: Login,
-        /// For how long at most.
+        /// The session's maximum lifetime, in milliseconds.
         lasts_ms: u64,
-        /// It ends when it is not used for so long.
+        /// The idle timeout, in milliseconds.
         idle_ms: u64,
     },
-    /// A session is used.
+    /// Records activity on a session, which resets its idle timeout.
     UseSession {
-        /// Which.
+        /// Digest of the session's secret.
         session: Digest,
     },
-    /// Somebody is logged out.
+    /// Logs a person out.
     EndSessions {
-        /// Who.
+        /// The person.
         name: Name,
-        /// Only there; everywhere without it, and links for that person end too.
+        /// The session to end. `None` ends all of the person's sessions and login links.
         session: Option<Digest>,
-        /// Why, for people.
+        /// The reason for the logout.
         reason: String,
     },
-    /// A policy is put on the shelf. Only logs of cluster version 1 hold this: `AdoptPolicy` does both steps.
+    /// Stores a policy without activating it. Appears only in logs of cluster version 1; `AdoptPolicy` does both steps.
     AddPolicy(Arc<Policy>),
-    /// A policy on the shelf takes effect for conclusions from now on. Only logs of cluster version 1 hold this.
+    /// Activates a stored policy for all future conclusions. Appears only in logs of cluster version 1.
     ActivatePolicy {
-        /// Which.
+        /// The policy's digest.
         policy: Digest,
     },
-    /// A policy is put on the shelf, unless it is there, and takes effect for conclusions from now on, in one step.
+    /// Stores a policy if it is new, and activates it for all future conclusions, in one step.
     AdoptPolicy {
-        /// All of it.
+        /// The complete policy.
         policy: Arc<Policy>,
-        /// Why, for people; may be empty.
+        /// The reason for the change. May be empty.
         reason: String,
     },
-    /// A data folder asks for a node id, or says that its node is reached elsewhere from now on.
+    /// Assigns a node id to a data directory, or updates the address of its existing node.
     AddNode {
-        /// The id it would like; without one the ledger takes a fresh one.
+        /// The requested id. If `None`, the ledger allocates an unused id.
         wanted: Option<NodeId>,
-        /// A fresh id is above this one: the highest member that the proposer knows, who may never have come up.
+        /// An allocated id must exceed this one: the highest member id known to the proposer, even if that node was
+        /// never up.
         above: NodeId,
-        /// The folder.
+        /// The identity of the data directory.
         incarnation: Incarnation,
-        /// Where its node is reached, `host:port`.
+        /// The node's address, as `host:port`.
         address: String,
     },
     /// Like `AddNode`, for a standby. If the data directory belongs to a member, that member becomes a standby.
     AddStandby {
-        /// The requested id; without one the ledger takes a fresh one.
+        /// The requested id. If `None`, the ledger allocates an unused id.
         wanted: Option<NodeId>,
-        /// A fresh id is above this one.
+        /// An allocated id must exceed this one.
         above: NodeId,
-        /// The data directory.
+        /// The identity of the data directory.
         incarnation: Incarnation,
-        /// Its address, `host:port`.
+        /// The node's address, as `host:port`.
         address: String,
     },
-    /// A node is to give its actors away and get no others.
+    /// Drains a node, so that it hands over its actors and receives no new ones.
     DrainNode {
-        /// Which.
+        /// The node.
         node: NodeId,
     },
-    /// A drained node may carry actors again.
+    /// Allows a drained node to run actors again.
     UndrainNode {
-        /// Which.
+        /// The node.
         node: NodeId,
     },
-    /// A node is to leave the cluster for good.
+    /// Permanently removes a node from the cluster.
     RemoveNode {
-        /// Which.
+        /// The node.
         node: NodeId,
     },
-    /// What was adrift has been checked: its chart begins anew, and its alarm no longer stands.
+    /// Resets a drift chart and clears its alarm, after the drift has been investigated.
     ResetChart {
-        /// Which.
+        /// The chart.
         chart: ChartKey,
-        /// What was found, for people.
+        /// The result of the investigation.
         reason: String,
     },
-    /// A learned model is put on the shelf, for policies to name by the digest of its bytes.
+    /// Stores a trained model, which policies reference by the digest of its bytes.
     AddModel(Model),
-    /// What is announced about an open container is to change.
+    /// Amends the announcement of a container with an open inspection.
     Amend {
-        /// Which.
+        /// The container.
         equipment: EquipmentId,
-        /// Where, when and how urgently.
+        /// Changes to the terminal, times and priority.
         amendment: Amendment,
-        /// What is declared from now on; nothing changes about that without it.
+        /// The new declaration, or `None` to leave the declarations unchanged.
         declaration: Option<PackedManifest>,
-        /// The reference of the declaration that it replaces. Without one it replaces the only one, or that of its own reference.
+        /// The reference of the declaration to replace. Defaults to the only declaration, or to the one with the same
+        /// reference as the new one.
         replaces: Option<Text>,
-        /// What was odd about the document.
+        /// Findings from parsing the document.
         findings: Vec<Finding>,
     },
-    /// A container does not come.
+    /// Withdraws the announcement of a container that is not coming.
     Withdraw {
-        /// Which.
+        /// The container.
         equipment: EquipmentId,
-        /// Why.
+        /// The reason for the withdrawal.
         reason: String,
     },
-    /// A container went out through a gate, free to or not.
+    /// Records that a container left through a gate, whether or not it was released.
     RecordExit {
-        /// Which.
+        /// The container.
         equipment: EquipmentId,
-        /// Which gate; may be empty.
+        /// The gate's name. May be empty.
         gate: String,
     },
-    /// Somebody has seen to an alarm.
+    /// Acknowledges an alarm.
     AcknowledgeAlarm {
-        /// Which.
+        /// The alarm.
         alarm: AlarmKey,
-        /// What was found.
+        /// The result of investigating the alarm.
         reason: String,
     },
-    /// Nothing can be done about an alarm until a time.
+    /// Temporarily suppresses an alarm that cannot be acted on yet.
     ShelveAlarm {
-        /// Which.
+        /// The alarm.
         alarm: AlarmKey,
-        /// Until when; a time that is over brings it back.
+        /// When the suppression ends. A past time unshelves the alarm.
         until: Timestamp,
-        /// Why.
+        /// The reason for shelving.
         reason: String,
     },
-    /// Raw readings are to be kept by other rules from now on.
+    /// Replaces the retention rules for raw readings.
     SetRetention {
-        /// All of them.
+        /// The complete new rules.
         rules: Retention,
-        /// Those that the caller knows of: if others hold by now, nothing changes.
+        /// The expected current rules. If given, the command is refused unless they match.
         replaces: Option<Retention>,
-        /// Why.
+        /// The reason for the change.
         reason: String,
     },
-    /// An officer decides, where a second one may have to agree.
+    /// Records an officer's ruling, which may need a second officer's agreement.
     Decide {
-        /// About which inspection.
+        /// The inspection.
         inspection: InspectionNo,
-        /// What.
+        /// The officer's ruling.
         ruling: Ruling,
-        /// Why.
+        /// The reason for the ruling.
         reason: String,
-        /// The last command that had changed what the ruling rests on, as the officer saw it; 0 if that was not said.
+        /// The version of the case that the officer reviewed: the last command that changed its facts. 0 skips the
+        /// staleness check.
         facts: CommandNo,
-        /// In an emergency, without the second officer.
+        /// Emergency override: decide without a second officer.
         alone: bool,
-        /// Random: hides the ruling as long as another officer has to decide.
+        /// A random salt that hides the ruling until a second officer has decided.
         salt: [u8; 16],
     },
-    /// An officer works on a case for a while; 0 gives it back.
+    /// Temporarily reserves a case for the calling officer.
     Reserve {
-        /// Which.
+        /// The inspection.
         inspection: InspectionNo,
-        /// For how long.
+        /// The duration, in milliseconds. 0 ends the reservation.
         lasts_ms: u64,
     },
-    /// Every member runs a program that knows this cluster version: from here on it is active, for good. A program that does not
-    /// know the version cannot read this, and so never goes on past it by rules that no longer hold.
+    /// Permanently activates a cluster version that every member supports. A binary without support for the version
+    /// cannot decode this command, so it halts instead of continuing under outdated rules.
     FinishUpgrade {
         /// The version.
         version: Version,
@@ -317,41 +320,41 @@ pub enum ExternalBody {
     BindAccount {
         /// The person.
         name: Name,
-        /// The account's id; none to unbind.
+        /// The account id, or `None` to unbind.
         account: Option<Digest>,
-        /// Why.
+        /// The reason for the change.
         reason: String,
     },
     /// A command about a local account.
     User(Box<super::UserCommand>),
     /// Lets a seized container leave the port.
     AuthorizeRemoval {
-        /// Its inspection.
+        /// The container's inspection.
         inspection: InspectionNo,
-        /// The order that it leaves under.
+        /// The order that authorizes the removal.
         reason: String,
     },
-    /// Sets on how many nodes each raw reading is kept.
+    /// Sets the replication factor for raw readings.
     SetCopies {
-        /// On how many.
+        /// The number of nodes that store each reading.
         copies: u8,
-        /// Why.
+        /// The reason for the change.
         reason: String,
     },
     /// Orders the replacement of the key that signs checkpoints.
     RetireLogKey {
-        /// Its successor needs no endorsement.
+        /// Whether the key was lost, in which case its successor needs no endorsement.
         lost: bool,
-        /// Why.
+        /// The reason for the replacement.
         reason: String,
     },
     /// A command about rules, watch lists, holds, examinations or personal data.
     Targeting(TargetingCommand),
-    /// A command about observe-only lanes, candidate policies or their checkpoints.
+    /// A command about observe-only lanes, candidate policies or their promotion criteria.
     Rollout(RolloutCommand),
     /// A step in applying a document.
     Document(super::DocumentCommand),
-    /// A command about a container's movements, stops or the end of its visit.
+    /// A command about a container's movements, agency holds or the end of its visit.
     Visit(VisitCommand),
     /// A command about a job.
     Job(crate::cluster::job::JobChange),
@@ -361,12 +364,12 @@ pub enum ExternalBody {
     Recovery(super::RecoveryCommand),
     /// A command about a webhook.
     Webhook {
-        /// Its name.
+        /// The webhook name.
         name: WebhookName,
-        /// What is asked.
+        /// The requested operation.
         command: WebhookCommand,
     },
-    /// A command of an image analyst.
+    /// A command from an image analyst.
     ImageReview(super::ImageReviewCommand),
 }
 

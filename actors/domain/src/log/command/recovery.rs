@@ -1,4 +1,4 @@
-//! Commands about a disaster recovery.
+//! Disaster recovery commands.
 
 use crate::base::codec::canonical;
 use crate::base::id::TerminalId;
@@ -7,22 +7,23 @@ use crate::cluster::recovery::Lost;
 /// A command to a restored cluster. All need cluster version 5.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RecoveryCommand {
-    /// Reports what the former cluster knew. After the confirmation, this also places the holds.
+    /// Reports state of the former cluster that the backup may lack. If the recovery is already confirmed, also places
+    /// the resulting holds.
     Report {
-        /// The terminal that it is for.
+        /// The terminal that the report covers.
         terminal: Option<TerminalId>,
-        /// What may be lost.
+        /// The items that may have been lost.
         lost: Vec<Lost>,
-        /// Nothing more follows for that terminal.
+        /// Whether this is the terminal's final report.
         complete: bool,
     },
-    /// Places holds for the open entries with these numbers, or for all if there are none.
+    /// Places holds for the unresolved recovery items with these numbers, or for all of them if the list is empty.
     PlaceHolds(Vec<u16>),
-    /// One officer confirms that releases may resume.
+    /// Records one officer's confirmation that releases may resume.
     Confirm {
-        /// What the officer checked.
+        /// A description of the checks that the officer made.
         reason: String,
-        /// The numbers of open entries that need no further action.
+        /// The numbers of the unresolved recovery items that need no further action.
         accepted: Vec<u16>,
     },
 }
