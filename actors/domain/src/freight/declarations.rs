@@ -1,7 +1,7 @@
-//! Several declarations about one container: what they declare together, and whether a later one says something else.
+//! Merges the declarations for one container and detects contradictions between them.
 //!
-//! Goods of several consignees share a container (groupage), and each has a declaration of its own, told apart by its reference.
-//! The same declaration may also come again, often with fewer details, because a system sends what it has at hand.
+//! In a groupage container, each consignee's goods have their own declaration, identified by its reference. A
+//! declaration may also be resent, often with fewer details, because the sending system has only partial data.
 
 use std::collections::BTreeSet;
 
@@ -10,10 +10,11 @@ use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::manifest::{GoodsItem, Manifest, PARTIES_MAX, SEALS_MAX};
 use crate::freight::routing::Routing;
 
-/// A plan's mass may differ from a manifest's by a tenth and this much, grams: senders disagree on whether it includes the tare.
+/// A plan's mass may differ from a manifest's by 10% plus this allowance, in grams, because senders disagree on whether
+/// the mass includes the tare.
 pub(crate) const TARE_G: u64 = 5_000_000;
 
-/// Everything that these declarations say, as one manifest. A plan only fills gaps.
+/// Merges the declarations into one manifest. Plans only supply fields that the other documents lack.
 pub(crate) fn together(declarations: &[PackedManifest]) -> PackedManifest {
     if let [only] = declarations {
         return only.clone();
@@ -34,7 +35,7 @@ pub(crate) fn together(declarations: &[PackedManifest]) -> PackedManifest {
         [only] => only.clone(),
         several => {
             let mut all = sum(several);
-            // A carrier's manifest and a customs declaration weigh the same goods.
+            // A cargo manifest and a customs declaration cover the same goods, so their masses are not added.
             all.gross_mass_g = several.iter().filter_map(|one| one.declared_mass_g()).max();
             all
         }
@@ -63,7 +64,7 @@ fn fill_gaps(manifest: &mut Manifest, plan: &Manifest) {
     manifest.document = manifest.document.take().or_else(|| plan.document.clone());
 }
 
-/// What a stowage plan or discharge list says against a manifest, in words.
+/// Describes how a stowage plan or discharge list contradicts a manifest, if it does.
 pub(crate) fn plan_differences(plan: &Manifest, manifest: &Manifest) -> Option<String> {
     if plan.routing.full && manifest.empty {
         return Some("the plan says full, the manifest empty".to_owned());
@@ -87,16 +88,17 @@ pub(crate) fn undeclared_dangerous_goods(plan: &Manifest, manifest: &Manifest) -
     ))
 }
 
-/// How a manifest differs from a plan's mass in grams, in words.
+/// Describes the difference between the `planned` mass, in grams, and the manifest's mass, if it exceeds the tolerance.
 pub(crate) fn mass_difference(planned: u64, manifest: &Manifest) -> Option<String> {
     let stated = manifest.declared_mass_g()?;
     (planned.abs_diff(stated) > stated / 10 + TARE_G)
         .then(|| format!("the plan says {} kg, the manifest {} kg", planned / 1000, stated / 1000))
 }
 
-/// What a customs declaration says against the carrier's manifests, in words.
+/// Describes how a customs declaration contradicts the carrier's manifests, if it does.
 ///
-/// Carriers often code only the main goods, and loosely, so one shared HS chapter is agreement. Goods without a code may be any.
+/// Carriers often classify only the main goods, and imprecisely, so one shared HS chapter counts as agreement. Goods
+/// without a code match anything.
 pub(crate) fn declarant_differences(all: &[PackedManifest]) -> Option<String> {
     let of_kind = |kind| all.iter().filter(move |one| DocumentKind::of(one) == kind);
     of_kind(DocumentKind::Declaration).find_map(|declaration| {
@@ -118,14 +120,15 @@ pub(crate) fn declarant_differences(all: &[PackedManifest]) -> Option<String> {
     })
 }
 
-/// The HS chapters of the goods; none unless there are goods and all have a code.
+/// Returns the HS chapters of the goods, or `None` if there are no goods or an item has no code.
 fn chapters<'a>(manifests: &[&'a PackedManifest]) -> Option<BTreeSet<&'a str>> {
     let goods = manifests.iter().copied().flat_map(|one| &one.goods);
     let chapters: Option<BTreeSet<&str>> = goods.map(|item| item.commodity_code.as_str().get(..2)).collect();
     chapters.filter(|chapters| !chapters.is_empty())
 }
 
-/// Whether a report of an arrival corrects a plan, which otherwise states more: full or empty, the mass, or dangerous goods.
+/// Returns whether an arrival report corrects a plan's full/empty status, mass or dangerous goods. Otherwise the plan
+/// is the more detailed document.
 pub(crate) fn corrects_plan(report: &Manifest, plan: &Manifest) -> bool {
     let is_known = |number| plan.goods.iter().any(|item| item.dangerous_goods == number);
     let masses = plan.declared_mass_g().zip(report.declared_mass_g());
@@ -135,7 +138,7 @@ pub(crate) fn corrects_plan(report: &Manifest, plan: &Manifest) -> bool {
         || masses.is_some_and(|(planned, weighed)| planned.abs_diff(weighed) > planned / 10)
 }
 
-/// The goods and masses of all declarations, added up. Its document is that of the first.
+/// Adds up the goods and masses of all declarations. The result uses the first source document.
 fn sum(declarations: &[PackedManifest]) -> PackedManifest {
     if let [only] = declarations {
         return only.clone();
@@ -158,7 +161,7 @@ fn sum(declarations: &[PackedManifest]) -> PackedManifest {
         routing,
         document: declarations.iter().find_map(|one| one.document.clone()),
         goods: declarations.iter().flat_map(|one| one.goods.iter().cloned()).collect(),
-        // One that states no mass leaves the whole unknown.
+        // The total is unknown if any declaration has no mass.
         gross_mass_g: masses.try_fold(0_u64, |sum, mass| sum.checked_add(mass?)),
         tare_mass_g: declarations.iter().find_map(|one| one.tare_mass_g),
         size_type: first_text(|one| &one.size_type),
@@ -174,7 +177,7 @@ fn sum(declarations: &[PackedManifest]) -> PackedManifest {
     .into()
 }
 
-/// The declarations after one was added, replaced, or removed: that is a position without a new declaration.
+/// Returns the declarations with one added, replaced or removed. An `index` without a `new` declaration is a removal.
 pub(crate) fn revised(known: &[PackedManifest], new: Option<PackedManifest>, at: Option<u32>) -> Vec<PackedManifest> {
     let mut declarations = known.to_vec();
     let at = at
@@ -189,7 +192,8 @@ pub(crate) fn revised(known: &[PackedManifest], new: Option<PackedManifest>, at:
     declarations
 }
 
-/// Whether a new version of a message says the same about this container, so that nothing has to be weighed again.
+/// Returns whether a new version of a message has the same content for this container, so that no reassessment is
+/// needed.
 pub(crate) fn is_relabelled(known: &[PackedManifest], new: Option<&PackedManifest>, at: Option<u32>) -> bool {
     let known = at.and_then(|at| known.get(usize::try_from(at).ok()?));
     known.zip(new).is_some_and(|(known, new)| {
@@ -200,7 +204,8 @@ pub(crate) fn is_relabelled(known: &[PackedManifest], new: Option<&PackedManifes
     })
 }
 
-/// Whether two documents are about different consignments: their bills differ, or they are declarations of different parties.
+/// Returns whether two documents cover different consignments: their bills differ, or they are declarations with
+/// different parties.
 pub(crate) fn are_other_consignments(one: &Manifest, other: &Manifest) -> bool {
     let has_own_bill = |one: &Manifest, other: &Manifest| {
         let known = BTreeSet::from_iter(other.routing.bills.iter().map(|bill| &bill.number));
@@ -218,18 +223,19 @@ pub(crate) fn are_other_consignments(one: &Manifest, other: &Manifest) -> bool {
         || (declarations && has_own_party(one, other) && has_own_party(other, one))
 }
 
-/// Whether nothing is said about what is inside.
+/// Returns whether the manifest has no information about the cargo.
 pub(crate) fn says_nothing(manifest: &Manifest) -> bool {
     manifest.goods.is_empty() && manifest.gross_mass_g.is_none() && !manifest.empty
 }
 
-/// Whether a manifest or declaration names goods. A plan's remarks about the cargo do not count.
+/// Returns whether a manifest or declaration lists goods. A plan's cargo remarks do not count.
 pub(crate) fn declares_goods(manifest: &Manifest) -> bool {
     let named = |item: &GoodsItem| !item.commodity_code.is_empty() || !item.description.trim_ascii().is_empty();
     DocumentKind::of(manifest) != DocumentKind::Plan && manifest.goods.iter().any(named)
 }
 
-/// How a new version of a document changes the goods that it declared, in words. None if it repeats them or some of them.
+/// Describes how a new version of a document changes the declared goods. Returns `None` if it repeats all or some of
+/// them.
 pub(crate) fn change_of_goods(new: &Manifest, old: &Manifest) -> Option<String> {
     if DocumentKind::of(old) == DocumentKind::Plan || !(declares_goods(old) || old.empty) {
         return None;
@@ -240,7 +246,7 @@ pub(crate) fn change_of_goods(new: &Manifest, old: &Manifest) -> Option<String> 
     if declares_goods(old) && !declares_goods(new) {
         return Some("no goods any more".to_owned());
     }
-    // A code says what the goods are only if there is one to compare it with.
+    // Compare by commodity code only if the old version has one, and by description otherwise.
     let coded = old.goods.iter().any(|item| !item.commodity_code.is_empty());
     let known: BTreeSet<String> = old.goods.iter().flat_map(words).collect();
     let mut by_words = new.goods.iter().filter(|item| !coded || item.commodity_code.is_empty());
@@ -258,8 +264,8 @@ pub(crate) fn words(item: &GoodsItem) -> impl Iterator<Item = String> {
     words.filter(|word| !word.is_empty()).map(str::to_ascii_lowercase)
 }
 
-/// What a later declaration says about the goods that is not what was known, in words. None if it says the same, or less: goods
-/// without a code may be any.
+/// Describes how a later declaration contradicts the known goods. Returns `None` if it declares the same goods or a
+/// subset. Goods without a code match anything.
 pub(crate) fn contradiction(later: &Manifest, known: &Manifest) -> Option<String> {
     let comparable = known.goods.iter().any(|item| !item.commodity_code.is_empty());
     match later.goods.is_empty() || says_nothing(known) {
@@ -268,7 +274,7 @@ pub(crate) fn contradiction(later: &Manifest, known: &Manifest) -> Option<String
     }
 }
 
-/// What makes the load another one than that which a container was scanned with, in words.
+/// Describes how the current load differs from the load declared at the time of the scan, if it does.
 pub(crate) fn change_of_load(now: &Manifest, then: &Manifest) -> Option<String> {
     match (now.empty, then.empty) {
         (true, false) => return Some("the container is declared empty".to_owned()),
@@ -285,7 +291,7 @@ fn difference(later: &Manifest, known: &Manifest, by_code: bool) -> Option<Strin
     if known.empty && !later.empty {
         return Some("goods in a container that was declared empty".to_owned());
     }
-    // A code of six digits and one of ten may mean the same goods.
+    // A six-digit code and a ten-digit code can denote the same goods.
     let is_known = |code: &str| {
         let mut codes = known
             .goods
@@ -370,7 +376,7 @@ mod tests {
             contradiction(&manifest(&[("850760", 12_000)]), &Manifest::default()),
             None
         );
-        let other = |later: &Manifest| contradiction(later, &known).expect("it says something else");
+        let other = |later: &Manifest| contradiction(later, &known).expect("a contradiction");
         assert!(other(&manifest(&[("0901", 10_000), ("930200", 2_000)])).contains("930200"));
         assert_eq!(other(&manifest(&[("0901", 20_000)])), "20000 kg instead of 12000 kg");
         let mut dangerous = known.clone();
@@ -382,13 +388,13 @@ mod tests {
         };
         assert!(contradiction(&known, &empty).is_some());
         let words_alone = manifest(&[("", 12_000)]);
-        assert_eq!(contradiction(&known, &words_alone), None, "a text may mean any goods");
+        assert_eq!(contradiction(&known, &words_alone), None, "goods without a code match anything");
     }
 
     #[test]
     fn a_load_is_another_one_when_anything_comes_or_goes_after_the_scan() {
         let load = manifest(&[("090121", 10_000)]);
-        let change = |now: &Manifest, then: &Manifest| change_of_load(now, then).expect("it is another load");
+        let change = |now: &Manifest, then: &Manifest| change_of_load(now, then).expect("the load changed");
         let empty = Manifest {
             empty: true,
             ..Manifest::default()

@@ -1,23 +1,25 @@
-//! The kinds of documents that describe a container, and the references by which later messages find earlier ones.
+//! Kinds of cargo documents, and the references that link later messages to earlier ones.
 
 use crate::base::id::Digest;
 use crate::base::refusal::{Refusal, RefusalReason};
 use crate::base::version::Rule;
 use crate::freight::manifest::Manifest;
 
-/// The `format` of a container list begins with this.
+/// Prefix of a container list's `format`.
 pub const LIST_FORMAT: &str = "container-list/";
-/// The `format` of every cargo manifest other than CUSCAR begins with this. It needs cluster version 6.
+/// Prefix of the `format` of every cargo manifest other than CUSCAR. Requires cluster version 6.
 ///
-/// Clients have always been free to name their formats. The product's name keeps it apart from theirs in existing logs.
+/// Clients can name their formats freely, so the prefix includes the product name to avoid collisions in existing logs.
 pub const MANIFEST_FORMAT: &str = "portcullis-manifest/";
-/// Hexadecimal digits of the tags for a message's sender and voyage.
+/// Length of a message's sender and voyage tags, in hexadecimal digits.
 const TAG_DIGITS: usize = 6;
 
-/// What a manifest was read from. Manifests of one kind describe different goods; those of different kinds may describe the same.
+/// The kind of a manifest's source document. Manifests of the same kind describe different goods, while manifests of
+/// different kinds may overlap.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum DocumentKind {
-    /// A stowage plan, a discharge or loading list, a report of an arrival, or a row of a list without goods. It only fills gaps in the others.
+    /// A stowage plan, a discharge or loading list, an arrival report, or a list row without goods. Only supplies
+    /// fields that other documents lack.
     Plan,
     /// A row of a list with goods.
     List,
@@ -28,7 +30,7 @@ pub enum DocumentKind {
 }
 
 impl DocumentKind {
-    /// The kind of a manifest, by the format of its document.
+    /// Classifies a manifest by the format of its source document.
     pub fn of(manifest: &Manifest) -> Self {
         match &manifest.document {
             None => Self::Declaration,
@@ -39,7 +41,7 @@ impl DocumentKind {
         }
     }
 
-    /// The kind that a format has, whatever the manifest says.
+    /// Classifies a format, regardless of the manifest's content.
     pub fn of_format(format: &str) -> Self {
         let plans = [
             "edifact/baplie/",
@@ -59,10 +61,10 @@ impl DocumentKind {
     }
 }
 
-/// Refuses a format that older nodes would take for a declaration.
+/// Rejects a format that older nodes would misclassify as a declaration.
 ///
 /// # Errors
-/// Names the cluster version that the format needs.
+/// Fails if the format requires a newer cluster version, which the refusal names.
 pub fn check_format(format: &str, cluster_version: u32) -> Result<(), Refusal> {
     let needed = Rule::HouseBillsAreAwaited.since().number();
     let Some(name) = format
@@ -80,17 +82,18 @@ pub fn check_format(format: &str, cluster_version: u32) -> Result<(), Refusal> {
 
 /// The reference of an EDIFACT message: `NUMBER@SENDER.VOYAGE`, where sender and voyage are short hashes.
 ///
-/// Senders choose their numbers and reuse them, so a number alone would let one cancel another's containers.
+/// Senders choose and reuse their own numbers, so matching on the number alone would let one sender cancel another's
+/// containers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct MessageReference<'a> {
-    /// One number, or `EARLIER>OWN` for a message that replaced another: later ones may name either.
+    /// A document number, or `EARLIER>OWN` for a replacement message. Later messages may refer to either number.
     numbers: &'a str,
     sender: &'a str,
     voyage: Option<&'a str>,
 }
 
 impl<'a> MessageReference<'a> {
-    /// Writes a reference. `issuer` is the sender together with the message type.
+    /// Formats a reference. `issuer` combines the sender and the message type.
     pub fn write(numbers: &[&str], issuer: &str, voyage: Option<&str>) -> String {
         let tag = |text: &str| Digest::of(text.as_bytes()).to_string()[..TAG_DIGITS].to_owned();
         let clean = |number: &&str| number.chars().take(70).collect::<String>().replace('>', "_");
@@ -100,7 +103,7 @@ impl<'a> MessageReference<'a> {
         format!("{}@{}{}", numbers.join(">"), tag(issuer), voyage.unwrap_or_default())
     }
 
-    /// Reads what [`Self::write`] wrote.
+    /// Parses a reference produced by [`Self::write`].
     pub fn read(reference: &'a str) -> Option<Self> {
         let (numbers, tags) = reference.rsplit_once('@')?;
         let (sender, voyage) = tags.split_once('.').map_or((tags, None), |(a, b)| (a, Some(b)));
@@ -111,22 +114,22 @@ impl<'a> MessageReference<'a> {
         })
     }
 
-    /// The document numbers in it.
+    /// Returns the document numbers.
     pub fn numbers(self) -> impl Iterator<Item = &'a str> {
         self.numbers.split('>')
     }
 
-    /// The tag of its voyage, if the message stated one.
+    /// Returns the voyage tag, if the message had a voyage.
     pub(crate) fn voyage(self) -> Option<&'a str> {
         self.voyage
     }
 
-    /// Whether one sender wrote both, as messages of one type.
+    /// Returns whether both references have the same sender and message type.
     pub(crate) fn same_sender(self, other: MessageReference<'_>) -> bool {
         self.sender == other.sender
     }
 
-    /// Whether both name one document. A voyage counts only if both state one.
+    /// Returns whether both refer to the same document. Voyages are compared only if both have one.
     pub fn matches(self, other: MessageReference<'_>) -> bool {
         self.sender == other.sender
             && self.voyage.zip(other.voyage).is_none_or(|(one, other)| one == other)

@@ -1,7 +1,7 @@
-//! Equipment ids and what ISO 6346 and EN 13044 say about them.
+//! Equipment ids and their validation against ISO 6346 and EN 13044.
 //!
-//! Real declarations carry ids such as `DM1234`, and real boxes carry check digits that were computed by other rules. So an odd
-//! id is a finding; only what cannot be an id at all is refused.
+//! Real declarations contain ids such as `DM1234`, and real containers have non-standard check digits. A non-standard
+//! id therefore only produces a finding. Only malformed input is rejected.
 
 use std::cmp::Ordering;
 use std::fmt;
@@ -16,8 +16,8 @@ pub const EQUIPMENT_ID_MAX: usize = 17;
 
 /// The id of a container, trailer or swap body: 1 to 17 letters or digits, upper case.
 ///
-/// Held in place: the ledger finds open inspections by it, and a key of an ordered map that lies elsewhere costs a look into
-/// cold memory for each comparison.
+/// Stored inline because it is the key of the ledger's ordered map of open inspections, where a heap-allocated key
+/// would cost a cache miss per comparison.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct EquipmentId {
     text: [u8; EQUIPMENT_ID_MAX],
@@ -25,11 +25,12 @@ pub struct EquipmentId {
 }
 
 impl EquipmentId {
-    /// Takes an id as it is written, without the separators people put in (`MSKU 123456-5`) and the invisible characters that
-    /// come along when it is copied. Full-width letters and digits are those they stand for.
+    /// Parses an id, dropping separators (`MSKU 123456-5`) and invisible characters from copy and paste. Converts
+    /// full-width letters and digits to ASCII.
     ///
     /// # Errors
-    /// Refuses emptiness, more than 17 characters, and anything but letters from A to Z, digits, spaces, dashes and slashes.
+    /// Fails if the id is empty, exceeds 17 characters, or contains anything but the letters A to Z, digits, spaces,
+    /// dashes and slashes.
     pub fn new(text: &str) -> Result<Self, InvalidId> {
         const WHAT: &str = "equipment id";
         let mut id = Self {
@@ -44,7 +45,7 @@ impl EquipmentId {
                     Some(c) if c.is_ascii_alphanumeric() => c.to_ascii_uppercase() as u8,
                     _ if is_separator(other) => continue,
                     _ => {
-                        // A letter of another script may look like a Latin one, so its number is said, too.
+                        // Include the code point, because letters of other scripts can look like Latin ones.
                         let number = u32::from(other);
                         let why =
                             format!("character {other:?} (U+{number:04X}) is not a letter from A to Z or a digit");
@@ -70,19 +71,19 @@ impl EquipmentId {
         Ok(id)
     }
 
-    /// The id in its normal form.
+    /// Returns the normalised id.
     pub fn as_str(&self) -> &str {
-        std::str::from_utf8(&self.text[..usize::from(self.len)]).expect("letters and digits alone are put in")
+        std::str::from_utf8(&self.text[..usize::from(self.len)]).expect("the id is ASCII")
     }
 
-    /// What ISO 6346 and EN 13044 have to say: nothing for a proper number of a container, a swap body or a semi-trailer, else
-    /// one finding for each deviation.
+    /// Returns one finding per deviation from ISO 6346 and EN 13044. A valid container, swap body or semi-trailer
+    /// number has none.
     pub fn findings(&self) -> Vec<Finding> {
         self.deviations_from(&[ISO_6346_CATEGORIES, EN_13044_CATEGORIES].concat())
     }
 
-    /// What ISO 6346 alone has to say, which knows neither swap bodies nor semi-trailers. Logs of cluster version 1 hold this for
-    /// each container, so it never changes.
+    /// Returns the deviations from ISO 6346 alone, which does not cover swap bodies or semi-trailers. Logs of cluster
+    /// version 1 store this result for each container, so it must never change.
     pub fn findings_of_version_1(&self) -> Vec<Finding> {
         self.deviations_from(ISO_6346_CATEGORIES)
     }
@@ -133,16 +134,16 @@ impl EquipmentId {
 
 /// Category letters of ISO 6346: container, detachable gear, trailer or chassis.
 const ISO_6346_CATEGORIES: &[char] = &['U', 'J', 'Z'];
-/// Category letters of ILU codes (EN 13044), which swap bodies and semi-trailers have. Their check digit is that of ISO 6346.
+/// Category letters of the ILU codes (EN 13044) of swap bodies and semi-trailers. These use the ISO 6346 check digit.
 const EN_13044_CATEGORIES: &[char] = &['A', 'B', 'D', 'E', 'K'];
 
-/// The ASCII character that a full-width one stands for, as keyboards of East Asia type it.
+/// Converts a full-width character, as typed on East Asian keyboards, to ASCII.
 fn narrow(c: char) -> Option<char> {
     const SHIFT: u32 = 0xfee0;
     matches!(c, '\u{ff01}'..='\u{ff5e}').then(|| char::from_u32(u32::from(c) - SHIFT))?
 }
 
-/// What stands between the parts of an id, seen or unseen: spaces, dashes, and marks that only steer how text is shown.
+/// Returns whether `c` is whitespace, a dash or an invisible formatting character.
 fn is_separator(c: char) -> bool {
     let dash = matches!(c, '\u{2010}'..='\u{2015}' | '\u{2212}' | '\u{ff0d}' | '\u{ff0f}');
     let unseen = matches!(
@@ -153,10 +154,10 @@ fn is_separator(c: char) -> bool {
     c.is_whitespace() || dash || unseen
 }
 
-/// The order of the text, as of two numbers: comparing bytes one by one is a call each time.
+/// Lexicographic order. Compares the ids as integers, which avoids a function call per comparison.
 impl Ord for EquipmentId {
     fn cmp(&self, other: &Self) -> Ordering {
-        // Zeros fill up, so a beginning comes before what goes on.
+        // Ids are zero-padded, so a prefix sorts before a longer id.
         let number = |id: &Self| {
             let [first @ .., last] = id.text;
             (u128::from_be_bytes(first), last)
@@ -211,16 +212,16 @@ impl Canonical for EquipmentId {
     }
 }
 
-/// How an id reads under ISO 6346.
+/// An id parsed according to ISO 6346.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Iso6346 {
     /// Four letters and six digits, with or without a check digit.
     Number {
         /// The fourth letter: U container, J detachable gear, Z trailer or chassis; others for swap bodies.
         category: char,
-        /// The check digit that the rule gives.
+        /// The computed check digit.
         expected: u8,
-        /// The check digit that is written, if there is one.
+        /// The check digit in the id, if any.
         found: Option<u8>,
     },
     /// Anything else.
@@ -228,7 +229,7 @@ pub enum Iso6346 {
 }
 
 impl Iso6346 {
-    /// Reads an id in normal form.
+    /// Parses a normalised id.
     pub fn of(id: &str) -> Self {
         let bytes = id.as_bytes();
         let shaped = matches!(bytes.len(), 10 | 11)
@@ -245,8 +246,8 @@ impl Iso6346 {
     }
 }
 
-/// The ISO 6346 check digit of four letters and six digits: the sum of value x 2^position, mod 11, mod 10. Letters count
-/// from 10 and skip multiples of 11. A remainder of 10 is written 0 and does occur on real boxes.
+/// Computes the ISO 6346 check digit of four letters and six digits: the sum of value x 2^position, mod 11, mod 10.
+/// Letter values start at 10 and skip multiples of 11. A remainder of 10 becomes 0 and does occur on real containers.
 fn check_digit(first_ten: &[u8]) -> u8 {
     let sum: u32 = first_ten
         .iter()
@@ -333,7 +334,7 @@ mod tests {
             let id = format!("{}{expected}", &id[..10]);
             assert_eq!(codes(&id), [], "{id}");
             let recorded = EquipmentId::new(&id).unwrap().findings_of_version_1();
-            assert_eq!(recorded.len(), 1, "as logs of cluster version 1 have it");
+            assert_eq!(recorded.len(), 1, "must match logs of cluster version 1");
             assert!(recorded[0].detail.ends_with("is not U, J or Z"), "{}", recorded[0]);
         }
         assert_eq!(codes("HGKA1234566"), []);

@@ -3,13 +3,13 @@
 use crate::base::codec::canonical;
 use crate::base::id::Timestamp;
 
-/// The most rates of one table: a year of monthly rates for 160 currencies. A policy has to fit one log entry.
+/// Maximum number of rates per table: a year of monthly rates for 160 currencies. A policy must fit in one log entry.
 pub const RATES_MAX: usize = 2_000;
-/// 9999-12-29, the last day that a rate may name.
+/// The latest supported day, 9999-12-29.
 pub const DAY_MAX: u32 = 2_932_894;
-/// Rates are in billionths.
+/// A rate of 1.0. Rates are in billionths.
 pub const RATE_ONE: u64 = 1_000_000_000;
-/// Milliseconds of a day.
+/// Milliseconds per day.
 pub const DAY_MS: u64 = 86_400_000;
 
 /// The rate of one currency during a period.
@@ -17,9 +17,9 @@ pub const DAY_MS: u64 = 86_400_000;
 pub struct ExchangeRate {
     /// ISO 4217 code.
     pub currency: String,
-    /// The first day on which it is valid, days of UTC since 1970.
+    /// First day of validity, in UTC days since 1970.
     pub first_day: u32,
-    /// The last such day.
+    /// Last day of validity, inclusive.
     pub last_day: u32,
     /// Units of this currency that one unit of the base currency buys, in billionths.
     pub per_base: u64,
@@ -39,7 +39,8 @@ pub struct ExchangeRates {
 canonical!(struct ExchangeRates { base, rates });
 
 impl ExchangeRates {
-    /// Billionths of `currency` for one unit of the base currency; none if no rate is valid at that time.
+    /// Returns the amount of `currency` per unit of the base currency, in billionths, or `None` if no rate is valid at
+    /// `at`.
     pub fn per_base(&self, currency: &str, at: Timestamp) -> Option<u64> {
         if currency == self.base {
             return Some(RATE_ONE);

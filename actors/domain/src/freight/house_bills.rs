@@ -1,4 +1,4 @@
-//! Whether the house bills in a container account for its consolidated master bills.
+//! Checks whether a container's house bills add up to its consolidated master bills.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +9,7 @@ use crate::freight::manifest::Manifest;
 use crate::freight::manifest::packed::PackedManifest;
 use crate::freight::routing::{BillNo, Direction};
 
-/// An amount of goods. Zero is unknown.
+/// An amount of goods. Zero means unknown.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Quantity {
     mass_g: u64,
@@ -24,7 +24,8 @@ impl Quantity {
         }
     }
 
-    /// A master bill may count pallets where house bills count cartons, so packages alone decide only if a mass is unknown.
+    /// Returns whether this total of house bills accounts for `master`. A master bill may count pallets where house
+    /// bills count cartons, so the package count alone decides only if a mass is unknown.
     fn covers(self, master: Self) -> bool {
         let has_all_packages = self.packages >= master.packages;
         if self.mass_g == 0 || master.mass_g == 0 {
@@ -64,13 +65,14 @@ fn house_bills(document: &Manifest) -> BTreeSet<&BillNo> {
     houses.map(|bill| &bill.number).collect()
 }
 
-/// A bill that several documents describe counts once.
+/// Records the largest quantity seen for `bill`, so that a bill in several documents counts once.
 fn record(all: &mut ByBill, bill: &BillNo, quantity: Quantity) {
     let known = all.entry(bill.clone()).or_default();
     *known = quantity.max(*known);
 }
 
-/// Whether a master is known only from its house bills, so that neither its parties nor its total are.
+/// Returns whether a master bill appears only as a reference from its house bills, which leaves its parties and total
+/// unknown.
 fn is_master_absent(masters: &ByBill, declarations: &[PackedManifest]) -> bool {
     let mut described = BTreeSet::new();
     for document in declarations {
@@ -84,10 +86,10 @@ fn is_master_absent(masters: &ByBill, declarations: &[PackedManifest]) -> bool {
         .all(|master| master.spellings().any(|one| described.contains(&one)))
 }
 
-/// Whether a container has a consolidated bill whose house bills are missing or do not add up to it.
+/// Returns whether a container has a consolidated bill whose house bills are missing or do not add up to it.
 ///
-/// A document does not record which house bill is under which master. So each master has to be named beside house bills, and the
-/// totals are compared.
+/// Documents do not record which house bill belongs to which master. Each master must therefore appear in a document
+/// with house bills, and only the totals are compared.
 pub(crate) fn are_missing(declarations: &[PackedManifest]) -> bool {
     let mut masters = ByBill::new();
     for document in declarations.iter().filter(|one| one.is_consolidated()) {
@@ -118,9 +120,10 @@ pub(crate) fn are_missing(declarations: &[PackedManifest]) -> bool {
     named.len() < masters.len() || !total(&houses).covers(total(&masters)) || is_master_absent(&masters, declarations)
 }
 
-/// The mass of a load whose bills recur in several formats, or stand beside their house bills in one document.
+/// Returns the load's mass without double-counting bills that appear in several formats, or in the same document as
+/// their house bills.
 ///
-/// None unless a document has a format of cluster version 6, and all goods have a bill and a mass.
+/// Returns `None` unless some document has a format of cluster version 6 and all goods have a bill and a mass.
 pub(super) fn mass_by_bill(documents: &[&PackedManifest]) -> Option<u64> {
     if !documents.iter().any(|one| one.has_manifest_format()) {
         return None;
@@ -157,9 +160,11 @@ pub(super) fn mass_by_bill(documents: &[&PackedManifest]) -> Option<u64> {
         .checked_sub(counted_twice)
 }
 
-/// Splits a new version of a manifest into the consignments that it had, and the house bills that it adds; none if it adds none.
+/// Splits a new version of a manifest into the existing consignments and the added house bills. Returns `None` if no
+/// house bills were added.
 ///
-/// House bills come in several files under one reference. A further one is a new declaration, and no amendment of the others.
+/// House bills can arrive in several files under one reference. An added house bill counts as a new declaration, not as
+/// an amendment.
 pub(crate) fn split_added(new: &PackedManifest, old: &Manifest) -> Option<(Manifest, Manifest)> {
     if !new.has_manifest_format() {
         return None;

@@ -1,4 +1,4 @@
-//! What is declared about a container: its manifest, and the announcement that brings it.
+//! A container's manifest and the announcement that carries it.
 
 pub mod packed;
 
@@ -11,25 +11,25 @@ use crate::base::version::Version;
 use crate::freight::equipment::EquipmentId;
 use crate::freight::routing::Routing;
 
-/// The most goods items one manifest may have.
+/// Maximum number of goods items per manifest.
 pub const GOODS_ITEMS_MAX: usize = 999;
-/// The most seals one manifest may name.
+/// Maximum number of seals per manifest.
 pub const SEALS_MAX: usize = 100;
-/// The most parties one manifest may name.
+/// Maximum number of parties per manifest.
 pub const PARTIES_MAX: usize = 100;
-/// The most findings an announcement may bring.
+/// Maximum number of findings per announcement.
 pub const FINDINGS_MAX: usize = 200;
-/// The longest text field of a manifest: characters of a goods description, bytes of any other.
+/// Maximum length of a manifest's text fields: in characters for goods descriptions, in bytes otherwise.
 pub const TEXT_MAX: usize = 512;
 
 /// The document that a manifest was read from.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Document {
-    /// SHA-256 of its bytes.
+    /// SHA-256 of the document.
     pub digest: Digest,
-    /// Its format, such as `wco-dm/3.6`.
+    /// The format, such as `wco-dm/3.6`.
     pub format: Text,
-    /// The trader's or customs' reference in it (LRN, MRN), if any.
+    /// The trader's or customs reference (LRN, MRN), if any.
     pub reference: Option<Text>,
 }
 
@@ -42,11 +42,11 @@ pub struct GoodsItem {
     pub sequence: u32,
     /// Harmonised System or longer commodity code, digits only, empty if unknown.
     pub commodity_code: Text,
-    /// The trader's words.
+    /// The trader's description of the goods.
     pub description: Text,
-    /// Gross mass, grams.
+    /// Gross mass in grams.
     pub gross_mass_g: Option<u64>,
-    /// Net mass, grams.
+    /// Net mass in grams.
     pub net_mass_g: Option<u64>,
     /// Number of packages.
     pub packages: Option<u32>,
@@ -73,18 +73,18 @@ pub struct Amount {
 
 canonical!(struct Amount { hundredths, currency });
 
-/// What a party does in the declaration.
+/// A party's role in a declaration.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum PartyRole {
-    /// Who imports.
+    /// The importer.
     Importer,
-    /// Who exports.
+    /// The exporter.
     Exporter,
-    /// Who declares.
+    /// The party that lodges the declaration.
     Declarant,
-    /// Who represents the declarant.
+    /// The declarant's representative.
     Agent,
-    /// Who carries.
+    /// The carrier.
     Carrier,
     /// The shipper.
     Consignor,
@@ -102,9 +102,9 @@ pub enum PartyRole {
     Other,
     /// The company that collects the container.
     Haulier,
-    /// The person who collects it.
+    /// The driver who collects the container.
     Driver,
-    /// The plate of the vehicle that collects it.
+    /// The licence plate of the collecting vehicle.
     Vehicle,
 }
 
@@ -114,7 +114,7 @@ canonical!(enum PartyRole {
 });
 
 impl PartyRole {
-    /// The nearest role that programs of this cluster version know.
+    /// Returns the closest role that the given cluster version supports.
     #[must_use]
     pub fn in_words_of(self, version: Version) -> Self {
         match self {
@@ -126,7 +126,7 @@ impl PartyRole {
     }
 }
 
-/// A party as a document states it. It travels and is erased as one value of [`Personal`].
+/// A party's details from a document. They are transmitted and erased as a single [`Personal`] value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct PartyDetails<'a> {
     /// The name or number.
@@ -141,14 +141,14 @@ impl<'a> PartyDetails<'a> {
     /// Separates the parts of a value: the ASCII unit separator.
     const SEPARATOR: char = '\u{1f}';
 
-    /// Splits a value. One without a separator is a name.
+    /// Parses an encoded value. A value without a separator is just a name.
     pub fn of(value: &'a str) -> Self {
         let mut parts = value.splitn(3, Self::SEPARATOR);
         let [name, address, country] = std::array::from_fn(|_| parts.next().unwrap_or_default());
         Self { name, address, country }
     }
 
-    /// The value that [`Self::of`] splits: the name alone if there is nothing else.
+    /// Encodes the details for [`Self::of`]. Returns just the name if the other fields are empty.
     pub fn to_value(self) -> String {
         let parts = [self.name, self.address, self.country].map(|part| part.replace(Self::SEPARATOR, " "));
         let value = parts.join(&Self::SEPARATOR.to_string());
@@ -156,13 +156,13 @@ impl<'a> PartyDetails<'a> {
     }
 }
 
-/// A name or number that may belong to a person. The decision log holds it sealed only: a salted hash, worthless once
-/// value and salt are erased from the side store.
+/// A name or number that may be personal data. The decision log stores only a salted hash, which reveals nothing once
+/// the value and salt are erased from the personal data store.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Personal {
     /// The value and its salt.
     Open {
-        /// Random, from whoever took the announcement in.
+        /// Random salt, generated when the announcement is received.
         salt: [u8; 16],
         /// The name or number.
         value: String,
@@ -174,7 +174,7 @@ pub enum Personal {
 canonical!(enum Personal { 1 => Open { salt, value }, 2 => Sealed(digest) });
 
 impl Personal {
-    /// The salted hash.
+    /// Returns the sealed form, a salted hash.
     pub fn sealed(&self) -> Self {
         match self {
             Self::Open { salt, value } => {
@@ -187,19 +187,19 @@ impl Personal {
     }
 }
 
-/// Somebody named in a declaration.
+/// A person or company named in a declaration.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Party {
-    /// What they do.
+    /// The party's role.
     pub role: PartyRole,
-    /// Who they are.
+    /// The party's name or number.
     pub identity: Personal,
 }
 
 canonical!(struct Party { role, identity });
 
 impl Party {
-    /// The same without its value: only the salted hash.
+    /// Returns a copy with the identity replaced by its salted hash.
     pub(crate) fn sealed(&self) -> Self {
         Self {
             role: self.role,
@@ -208,32 +208,33 @@ impl Party {
     }
 }
 
-/// What is declared about one container.
+/// The declared data for one container.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Manifest {
-    /// Where it was read from.
+    /// The source document.
     pub document: Option<Document>,
-    /// What is said to be inside.
+    /// The declared goods.
     pub goods: Vec<GoodsItem>,
-    /// Declared gross mass of goods and packing together, grams. Taken from the items when the document states none.
+    /// Declared gross mass of goods and packing, in grams. Taken from the items if the document has no total.
     pub gross_mass_g: Option<u64>,
-    /// Declared mass of the empty container, grams.
+    /// Declared mass of the empty container, in grams.
     pub tare_mass_g: Option<u64>,
     /// ISO 6346 size and type, such as `45G1`, empty if unknown.
     pub size_type: Text,
-    /// Said to be empty.
+    /// Whether the container is declared empty.
     pub empty: bool,
     /// Country of dispatch, two letters, empty if unknown.
     pub dispatch_country: Text,
     /// Seal numbers.
     pub seals: Vec<Text>,
-    /// Who is involved.
+    /// The parties involved.
     pub parties: Vec<Party>,
-    /// How the container comes and goes.
+    /// Direction, vessel calls, ports and bills.
     pub routing: Routing,
 }
 
-/// Precedes a routing, which stands in front of the other fields. Without one they begin with 0 or 1, as before cluster version 4.
+/// Tag of the optional routing, which is encoded before the other fields. Without a routing, the encoding starts with 0
+/// or 1, as it did before cluster version 4.
 const ROUTED: u8 = 2;
 
 fn take_routing(from: &mut Reader<'_>) -> Result<Routing, CodecError> {
@@ -271,7 +272,8 @@ impl Canonical for Manifest {
 }
 
 impl Manifest {
-    /// Declared mass of the goods: the stated total, else the sum of the items if every item states one. Grams.
+    /// Returns the declared mass of the goods in grams: the stated total, or else the sum of the items if every item
+    /// has a mass.
     pub fn declared_mass_g(&self) -> Option<u64> {
         self.gross_mass_g.or_else(|| {
             let sum = self
@@ -283,7 +285,7 @@ impl Manifest {
         })
     }
 
-    /// Refuses what is too large to be a manifest.
+    /// Validates the routing and the manifest's size limits.
     pub fn check(&self) -> Result<(), InvalidId> {
         const WHAT: &str = "manifest";
         self.routing.check()?;
@@ -318,27 +320,27 @@ impl Manifest {
     }
 }
 
-/// A source tells the port that a container is coming.
+/// A notice from a source system that a container is coming.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Announcement {
-    /// Which container.
+    /// The container number.
     pub equipment: EquipmentId,
-    /// At which terminal.
+    /// The terminal that handles the container.
     pub terminal: TerminalId,
-    /// From when on it can be called up; at once if absent.
+    /// Earliest call-up time. `None` means immediately.
     pub ready_at: Option<Timestamp>,
-    /// When it must leave (cut-off), if that is known.
+    /// The departure cut-off, if known.
     pub due_at: Option<Timestamp>,
-    /// 0 is ordinary; higher goes first.
+    /// Queue priority. 0 is normal, and higher values go first.
     pub priority: u8,
-    /// What is declared.
+    /// The declared data.
     pub manifest: PackedManifest,
-    /// What was odd about the document.
+    /// Irregularities found in the document.
     pub findings: Vec<Finding>,
 }
 
 impl Announcement {
-    /// Everything but the parties, in a form that is only good for comparing two announcements.
+    /// Encodes everything except the parties. The output is only suitable for comparing announcements.
     pub(crate) fn put_without_parties(&self, out: &mut Vec<u8>) {
         let Self {
             equipment,
@@ -351,7 +353,7 @@ impl Announcement {
         } = self;
         equipment.put(out);
         terminal.put(out);
-        // A request that is repeated after an upgrade is still the same.
+        // Convert the findings to their version 1 form, so that a request retried after an upgrade still matches.
         let findings = finding::in_first_words(findings);
         ready_at.put(out);
         due_at.put(out);

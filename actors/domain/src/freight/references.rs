@@ -1,19 +1,20 @@
-//! The values of a document that may identify something, whatever field they stand in. Holds and watch lists test all of them.
+//! Extracts possible identifiers from any field of a document. Holds and watch lists are matched against all of them.
 
 use std::ops::RangeInclusive;
 
 use crate::base::text::Text;
 use crate::freight::routing::search_key;
 
-/// The most references of one container in one document.
+/// Maximum number of references per container and document.
 pub const REFERENCES_MAX: usize = 4000;
-/// The letters and digits of a reference. Shorter values are codes, counts and masses.
+/// Length of a reference, in letters and digits. Shorter values are codes, counts and masses.
 const LENGTH: RangeInclusive<usize> = 6..=35;
-/// A number may be written in so many groups, as in `EXLU 626 550 0153`.
+/// Maximum number of groups in a number such as `EXLU 626 550 0153`.
 const GROUPS_MAX: usize = 4;
 
-/// The search keys in a value that may be the number of a bill, a vessel, a seal or a company: each word, each part of a word
-/// between slashes, and each run of words that looks like one number written in groups. Some may repeat.
+/// Returns the search keys in `value` that could identify a bill, vessel, seal or company: each word, each
+/// slash-separated part of a word, and each run of words that looks like one grouped number. The result may contain
+/// duplicates.
 pub fn references_in(value: &str) -> Vec<Text> {
     let has_digit = |text: &str| text.bytes().any(|byte| byte.is_ascii_digit());
     if value.len() < *LENGTH.start() || !has_digit(value) {
@@ -28,7 +29,7 @@ pub fn references_in(value: &str) -> Vec<Text> {
         if key.len() < word.len() {
             keys.extend(word.split('/').chain(word.split(['/', '.', '-'])).map(search_key));
         }
-        // Only a carrier's or country's code precedes the digits.
+        // A grouped number starts with digits, or with a short carrier or country code.
         if has_digit(word) || key.len() <= 4 {
             for group in words[at + 1..]
                 .iter()

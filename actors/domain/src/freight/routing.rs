@@ -1,4 +1,4 @@
-//! How a container comes and goes: its direction, vessel calls, ports and bills of lading.
+//! A container's routing: direction, vessel calls, ports and bills of lading.
 
 use std::fmt;
 use std::str::FromStr;
@@ -8,25 +8,26 @@ use crate::base::id::{InvalidId, Timestamp};
 use crate::base::text::Text;
 pub use crate::freight::references::{REFERENCES_MAX, references_in};
 
-/// The most bills of lading of one container. A consolidated container has a house bill for each consignment.
+/// Maximum number of bills of lading per container. A consolidated container has one house bill per consignment.
 pub const BILLS_MAX: usize = 1000;
-/// The longest bill number, vessel name, voyage number or port code, in bytes.
+/// Maximum length of a bill number, vessel name, voyage number or port code, in bytes.
 pub const NAME_MAX: usize = 128;
-/// Precedes a consolidated bill among the references. No [`search_key`] has it, so no sender or earlier release can have written it.
+/// Marks a reference as a consolidated bill. [`search_key`] strips this character, so it cannot come from a sender or
+/// an earlier release.
 const CONSOLIDATED: char = '*';
-/// Calls without a voyage number are different ones if their arrivals are further apart than this: 14 days.
+/// Calls without a voyage number are distinct if their arrivals are more than 14 days apart.
 const CALLS_APART_MS: u64 = 14 * 24 * 3600 * 1000;
 
 /// Where a container's cargo goes, as seen from this port.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Direction {
-    /// It comes by sea and leaves by land.
+    /// Arrives by sea and leaves by land.
     Import,
-    /// It comes by land and leaves by sea.
+    /// Arrives by land and leaves by sea.
     Export,
-    /// It comes and leaves by sea.
+    /// Arrives and leaves by sea.
     Transhipment,
-    /// It is not discharged here.
+    /// Not discharged at this port.
     RemainingOnBoard,
 }
 
@@ -36,7 +37,7 @@ impl Direction {
     /// Every direction.
     pub const ALL: [Self; 4] = [Self::Import, Self::Export, Self::Transhipment, Self::RemainingOnBoard];
 
-    /// The word in the API and in rules.
+    /// Returns the name used in the API and in rules.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Import => "import",
@@ -76,7 +77,7 @@ pub enum ArrivalMode {
 canonical!(enum ArrivalMode { 1 => Discharge, 2 => GateIn });
 
 impl ArrivalMode {
-    /// The word in the API.
+    /// Returns the name used in the API.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Discharge => "discharge",
@@ -85,13 +86,13 @@ impl ArrivalMode {
     }
 }
 
-/// The letters and digits of a name or number, in capitals: the form in which two spellings are compared.
+/// Normalises a name or number for comparison by removing ASCII spaces and punctuation and converting to upper case.
 pub fn search_key(text: &str) -> String {
     let kept = text.chars().filter(|c| !c.is_ascii() || c.is_ascii_alphanumeric());
     kept.map(|c| c.to_ascii_uppercase()).collect()
 }
 
-/// One call of a vessel at this port. Unknown texts are empty.
+/// One call of a vessel at this port. Text fields are empty if unknown.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct VesselCall {
     /// The IMO number, or else the call sign.
@@ -109,24 +110,24 @@ pub struct VesselCall {
 canonical!(struct VesselCall { vessel_id, vessel_name, voyage, arrives_at, departs_at });
 
 impl VesselCall {
-    /// The voyage number as it is compared: `042-w` is `42W`.
+    /// Returns the voyage number normalised for comparison: `042-w` becomes `42W`.
     pub fn voyage_key(&self) -> String {
         search_key(&self.voyage).trim_start_matches('0').to_owned()
     }
 
-    /// Whether both name the same vessel; none if they have no name or number that can be compared.
+    /// Returns whether both calls refer to the same vessel, or `None` if they have no comparable name or id.
     pub(crate) fn same_vessel(&self, other: &Self) -> Option<bool> {
         let [one, two] = [self, other].map(|call| search_key(&call.vessel_id).trim_start_matches("IMO").to_owned());
         let is_imo = |id: &str| id.bytes().all(|byte| byte.is_ascii_digit());
         if !one.is_empty() && !two.is_empty() && is_imo(&one) == is_imo(&two) {
             return Some(one == two);
         }
-        // Fields for names are short, and some senders put `MV` in front.
+        // Match substrings, because name fields are short and some senders add an `MV` prefix.
         let [one, two] = [self, other].map(|call| search_key(&call.vessel_name));
         (!one.is_empty() && !two.is_empty()).then(|| one.contains(&two) || two.contains(&one))
     }
 
-    /// Whether nothing that both state tells them apart.
+    /// Returns whether both could be the same call, judging by the fields that both have.
     pub(crate) fn may_be(&self, other: &Self) -> bool {
         let voyages = [self, other].map(Self::voyage_key);
         let same_voyage = match &voyages {
@@ -151,7 +152,7 @@ impl VesselCall {
     }
 }
 
-/// The vessel's name, or else its id, and the voyage.
+/// Formats the vessel's name (or its id if it has no name) and the voyage.
 impl fmt::Display for VesselCall {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let vessel = [&self.vessel_name, &self.vessel_id]
@@ -167,10 +168,10 @@ impl fmt::Display for VesselCall {
 pub struct BillNo(Text);
 
 impl BillNo {
-    /// Drops spaces and punctuation.
+    /// Parses a bill number, dropping spaces and punctuation.
     ///
     /// # Errors
-    /// When nothing is left, or more than [`NAME_MAX`] bytes.
+    /// Fails if the result is empty or exceeds [`NAME_MAX`] bytes.
     pub fn new(text: &str) -> Result<Self, InvalidId> {
         let key = search_key(text);
         match (1..=NAME_MAX).contains(&key.len()) {
@@ -182,24 +183,24 @@ impl BillNo {
         }
     }
 
-    /// The text.
+    /// Returns the normalised number.
     pub fn as_str(&self) -> &str {
         &self.0
     }
 
-    /// The number without the four letters of its carrier's code, if it may begin with one.
+    /// Returns the number without its four-letter carrier code, if it appears to start with one.
     pub(crate) fn stem(&self) -> Option<Self> {
         let (code, rest) = self.0.split_at_checked(4)?;
         let is_code = code.bytes().all(|byte| byte.is_ascii_alphabetic());
         (is_code && rest.len() >= 6 && rest.bytes().any(|byte| byte.is_ascii_digit())).then(|| Self(rest.into()))
     }
 
-    /// Itself, and the same without its carrier's code: people write it both ways.
+    /// Returns the number with and without its carrier code, because both forms are in use.
     pub fn spellings(&self) -> impl Iterator<Item = Self> + use<> {
         std::iter::once(self.clone()).chain(self.stem())
     }
 
-    /// Whether both are one number, of which one may lack the carrier's code.
+    /// Returns whether the numbers are equal, allowing either to omit the carrier code.
     pub fn may_be(&self, other: &Self) -> bool {
         self == other || self.stem().as_ref() == Some(other) || other.stem().as_ref() == Some(self)
     }
@@ -237,54 +238,55 @@ impl Canonical for BillNo {
 /// A bill of lading.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Bill {
-    /// Its number.
+    /// The bill number.
     pub number: BillNo,
-    /// A forwarder's house bill; otherwise the carrier's master bill.
+    /// True for a forwarder's house bill, false for the carrier's master bill.
     pub house: bool,
 }
 
 canonical!(struct Bill { number, house });
 
-/// What a document says about a container's way through the port. It needs cluster version 4.
+/// A container's route through the port, according to a document. Requires cluster version 4.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Routing {
     /// The direction, if it is known.
     pub direction: Option<Direction>,
-    /// The call that brings it.
+    /// The vessel call on which the container arrives.
     pub inbound: Option<VesselCall>,
-    /// The call that takes it away.
+    /// The vessel call on which the container leaves.
     pub outbound: Option<VesselCall>,
     /// The UN/LOCODE of the port of loading; empty if unknown.
     pub loading_port: Text,
     /// The UN/LOCODE of the port of discharge; empty if unknown.
     pub discharge_port: Text,
-    /// Its bills of lading.
+    /// The bills of lading.
     pub bills: Vec<Bill>,
-    /// The document reports that it has arrived.
+    /// How the container arrived, if the document reports an arrival.
     pub arrived: Option<ArrivalMode>,
-    /// The document calls it full, with or without goods or a mass.
+    /// Whether the container is declared full, even if no goods or mass are given.
     pub full: bool,
-    /// What needs cluster version 5.
+    /// Fields that require cluster version 5.
     pub details: Details,
 }
 
-/// What only one document says about a container. Combined routings leave it out.
+/// Routing data that is specific to one document. Merged routings omit it.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Details {
-    /// The [references](references_in) among its values, sorted and distinct. They enter the log, so none is from a personal field.
-    /// They include the marks of [`Routing::await_house_bills`].
+    /// The document's [references](references_in), sorted and deduplicated. They are written to the log, so personal
+    /// fields are excluded. Includes the markers added by [`Routing::await_house_bills`].
     pub references: Vec<Text>,
-    /// Every IMO number, call sign and name of a vessel in it, as written.
+    /// Every IMO number, call sign and vessel name in the document, as written.
     pub vessels: Vec<Text>,
     /// For each goods item, the bill of its consignment: the house bill if it has one. Empty unless there are several bills.
     pub goods_bills: Vec<Option<BillNo>>,
-    /// The time of the move that it reports.
+    /// The time of the reported container move.
     pub moved_at: Option<Timestamp>,
 }
 
 canonical!(struct Details { references, vessels, goods_bills, moved_at });
 
-/// Precedes the details, which stand in front of `full`. That is 0 or 1, so a routing without details is as in cluster version 4.
+/// Tag of the optional details, which are encoded before `full`. Since `full` is 0 or 1, a routing without details has
+/// the same encoding as in cluster version 4.
 const DETAILED: u8 = 2;
 
 impl Canonical for Routing {
@@ -316,22 +318,22 @@ impl Canonical for Routing {
 }
 
 impl Routing {
-    /// Whether it says nothing.
+    /// Returns whether no field is set.
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
     }
 
-    /// The inbound call, or else the outbound one.
+    /// Returns the inbound call, falling back to the outbound call.
     pub fn call(&self) -> Option<&VesselCall> {
         self.inbound.as_ref().or(self.outbound.as_ref())
     }
 
-    /// Whether it names this bill.
+    /// Returns whether the routing lists this bill.
     pub fn has_bill(&self, number: &BillNo) -> bool {
         self.bills.iter().any(|bill| bill.number == *number)
     }
 
-    /// Marks a bill as consolidated, so that its container waits for the house bills. It needs cluster version 6.
+    /// Marks a bill as consolidated, so that its container waits for the house bills. Requires cluster version 6.
     pub fn await_house_bills(&mut self, master: &BillNo) {
         let mark = Text::from(format!("{CONSOLIDATED}{master}"));
         if let Err(at) = self.details.references.binary_search(&mark) {
@@ -339,7 +341,7 @@ impl Routing {
         }
     }
 
-    /// The bills that [`Self::await_house_bills`] has marked.
+    /// Returns the bills marked by [`Self::await_house_bills`].
     pub fn consolidated_bills(&self) -> impl Iterator<Item = BillNo> {
         let references = self.details.references.iter();
         references.filter_map(|key| BillNo::new(key.strip_prefix(CONSOLIDATED)?).ok())
@@ -349,7 +351,8 @@ impl Routing {
         other.bills.iter().any(|bill| self.has_bill(&bill.number))
     }
 
-    /// Whether both have the same call in or out; none if they state no call in the same direction.
+    /// Returns whether the inbound or outbound calls match, or `None` if the routings have no calls in the same
+    /// direction.
     pub(crate) fn same_call(&self, other: &Self) -> Option<bool> {
         let legs = [(&self.inbound, &other.inbound), (&self.outbound, &other.outbound)];
         legs.into_iter()
@@ -357,10 +360,11 @@ impl Routing {
             .max()
     }
 
-    /// Refuses too many bills and overlong names.
+    /// Validates the size limits.
     ///
     /// # Errors
-    /// Names the first such field.
+    /// Fails if there are too many bills, references or vessels, or a name is too long. The error identifies the first
+    /// such field.
     pub fn check(&self) -> Result<(), InvalidId> {
         if self.bills.len() > BILLS_MAX {
             let why = format!("more than {BILLS_MAX} bills of lading");
@@ -384,7 +388,7 @@ impl Routing {
         })
     }
 
-    /// Adds what only the other one states. Bills add up.
+    /// Fills missing fields from `other` and merges the bills.
     pub(crate) fn fill_gaps(&mut self, other: &Self) {
         self.direction = self.direction.or(other.direction);
         for (call, other) in [
@@ -405,7 +409,7 @@ impl Routing {
         self.full |= other.full;
     }
 
-    /// Whether both have the same route: only times and details may differ.
+    /// Returns whether the routings are equal, ignoring times and details.
     pub(crate) fn same_route(&self, other: &Self) -> bool {
         let [one, other] = [self, other].map(|routing| {
             let mut routing = routing.clone();
@@ -418,7 +422,7 @@ impl Routing {
         one == other
     }
 
-    /// Whether it is about the way out only.
+    /// Returns whether the routing has only an outbound call.
     pub(crate) fn is_outbound(&self) -> bool {
         self.inbound.is_none() && self.outbound.is_some()
     }

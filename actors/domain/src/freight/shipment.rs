@@ -1,14 +1,14 @@
-//! The shipments that a manifest belongs to.
+//! Groups containers into shipments by their manifests.
 
 use std::collections::BTreeSet;
 
 use crate::freight::document::DocumentKind;
 use crate::freight::manifest::Manifest;
 
-/// Keys that the containers of one shipment share: their house bills, or else their master bills.
+/// Returns the keys shared by the containers of a shipment: the house bills, or the master bills if there are none.
 ///
-/// Without a bill, a customs declaration is one shipment. A list or cargo manifest covers many, so it joins only containers with
-/// the same reference, goods and origin. An empty container without a bill has no key.
+/// Without a bill, a customs declaration counts as one shipment. A list or cargo manifest covers many shipments, so its
+/// containers are grouped by reference, goods and origin. An empty container without a bill has no key.
 pub fn shipment_keys(manifest: &Manifest) -> Vec<String> {
     let bills = &manifest.routing.bills;
     if !bills.is_empty() {

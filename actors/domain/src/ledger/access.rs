@@ -1,4 +1,4 @@
-//! Who has which role.
+//! Role-based access control: role grants and the scopes that requests require.
 
 use super::validation::check_reason;
 use super::visits::Journey;
@@ -17,10 +17,10 @@ use crate::screening::inspection::Inspection;
 use crate::screening::targeting::Action;
 use crate::screening::visit::StopTarget;
 
-/// More grants are no list that anybody looks through.
+/// A longer list of grants would be impractical to review.
 const GRANTS_MAX: usize = 10_000;
 
-/// What something belongs to.
+/// The scope in which a role is required.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Scope {
     /// One terminal.
@@ -30,17 +30,18 @@ pub enum Scope {
 }
 
 impl Ledger {
-    /// All roles that are granted, by name, with since when and through whom.
+    /// Returns all grants, sorted by name, with the time and author of each.
     pub fn grants(&self) -> impl Iterator<Item = (&Grant, &Activation)> {
         self.grants.iter()
     }
 
-    /// How many may grant roles at every terminal.
+    /// Returns the number of port-wide administrators.
     pub fn administrators(&self) -> usize {
         self.grants.keys().filter(|grant| grant.administers()).count()
     }
 
-    /// The grant by which somebody may do what one of these roles may; without a scope at any terminal.
+    /// Returns a grant that gives `name` one of `roles` in `scope`. If `scope` is `None`, a grant at any terminal
+    /// matches.
     pub fn grant_for(&self, name: &Name, roles: &[Role], scope: Option<&Scope>) -> Option<&Grant> {
         let fits = |grant: &Grant| match (&grant.terminal, scope) {
             (None, _) | (Some(_), None) => true,
@@ -51,8 +52,10 @@ impl Ledger {
         of.into_iter().find(|grant| roles.contains(&grant.role) && fits(grant))
     }
 
-    /// What a request is about: somebody needs the role at each of these. None of them where any terminal will do: a gate reports whoever
-    /// leaves, and of what is not there the ledger will say so.
+    /// Returns the scopes of a request. The caller needs the role in all of them.
+    ///
+    /// An empty result means that a grant at any terminal suffices. This applies to exits, which a gate must be able to
+    /// report for any container, and to unknown targets, which the ledger refuses later.
     pub fn scopes_of(&self, body: &ExternalBody) -> Vec<Scope> {
         let of_container = |equipment| self.open_inspection(equipment).map(|case| &case.terminal);
         let of_lane = |lane| self.lane(lane).map(|lane| &lane.spec.terminal);
@@ -110,7 +113,7 @@ impl Ledger {
                     .and_then(|open| open.review.task.terminal.as_ref()),
                 None,
             ],
-            // The handler checks each terminal, because the ledger no longer knows that of an ended visit.
+            // The handler checks each terminal, because the ledger does not retain the terminal of an ended visit.
             ExternalBody::Rollout(crate::log::command::RolloutCommand::RecordResults(_)) => [None, None],
             ExternalBody::ImageReview(_) => [None, None],
             ExternalBody::DefineLane(spec) => [Some(&spec.terminal), of_lane(spec.id)],
@@ -146,7 +149,7 @@ impl Ledger {
                     ..
                 },
             ) => [self.inspection(*inspection).map(|case| &case.terminal), None],
-            // The terminal of a container that is not announced is unknown, so its hold takes a grant for the whole port.
+            // An unannounced container has no known terminal, so a hold on it requires a port-wide grant.
             ExternalBody::Targeting(
                 TargetingCommand::PlaceHold { equipment, .. }
                 | TargetingCommand::Approve {
@@ -175,11 +178,12 @@ impl Ledger {
         terminals.into_iter().flatten().cloned().map(Scope::Terminal).collect()
     }
 
-    /// Whether a container is on its way to the announcing terminal: rolled, on a later visit, under a permit, or with its vessel.
+    /// Returns whether a container is bound for the announcing terminal: it was rolled to another vessel, starts a
+    /// later visit, moves under a permit, or is discharged there.
     fn comes_to(&self, open: &Inspection, announcement: &Announcement) -> bool {
         let manifest = &announcement.manifest;
         let reports_arrival = manifest.routing().arrived.is_some() && DocumentKind::of(manifest) == DocumentKind::Plan;
-        // A mistyped number must not take another terminal's container, so the call has to match.
+        // Require a matching vessel call, so that a mistyped number cannot take over another terminal's container.
         let is_discharged = || {
             self.is_first_discharge(open, manifest.routing.arrived)
                 && open.routing().same_call(&manifest.routing) == Some(true)
@@ -300,7 +304,7 @@ mod tests {
         assert_eq!(
             ledger.scopes_of(&define("T2")),
             [at("T2"), at("T1")],
-            "it is taken from T1"
+            "moving the lane also affects T1"
         );
         assert_eq!(
             ledger.scopes_of(&ExternalBody::CloseLane { lane: LaneId(1) }),
@@ -335,7 +339,7 @@ mod tests {
         change(&mut ledger, revoking(at(None))).unwrap();
         let left: Vec<_> = ledger.grants().map(|(grant, _)| grant.role).collect();
         assert_eq!(left, [Role::Viewer]);
-        // What somebody may do everywhere is not taken at one terminal by saying so.
+        // A port-wide grant cannot be revoked at a single terminal.
         let at_one = revoking(grant("person/ben", Role::Viewer, Some("T1")));
         assert_eq!(change(&mut ledger, at_one), Err(RefusalReason::InvalidArgument));
     }

@@ -1,4 +1,4 @@
-//! Which account at the identity provider logs in as which person.
+//! Binds identity provider accounts to people.
 
 use super::sessions::is_person;
 use super::validation::check_reason;
@@ -8,16 +8,16 @@ use crate::base::id::Digest;
 use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
 
-/// As many as there may be grants.
+/// Same as the limit on grants.
 const ACCOUNTS_MAX: usize = 10_000;
 
 impl Ledger {
-    /// Every person who has an account, with its id.
+    /// Returns each person with a bound account, and the account id.
     pub fn accounts(&self) -> impl Iterator<Item = (&Name, &Digest)> {
         self.accounts.iter()
     }
 
-    /// The person that an account is bound to.
+    /// Returns the person that `account` is bound to.
     pub fn person_of(&self, account: &Digest) -> Option<&Name> {
         self.accounts()
             .find(|(_, known)| *known == account)

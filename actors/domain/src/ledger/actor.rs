@@ -1,4 +1,5 @@
-//! Fencing and deciding what actors ask. Whoever holds the present placement may propose; the ledger grants.
+//! Fences and decides actor commands. Only the holder of the current placement may propose a command, and the ledger
+//! validates it.
 
 use super::validation::invalid;
 use super::{Decision, Ledger, OUTCOMES_KEPT, SequenceWindow};
@@ -17,11 +18,12 @@ use crate::screening::selection::Ground;
 use crate::sensing::evidence::{Evidence, Modality};
 use crate::sensing::lane::{DeviceKind, Lane};
 
-/// The most pieces of evidence one inspection may have.
+/// Maximum number of evidence items per inspection.
 const EVIDENCE_MAX: usize = 256;
 
 impl Ledger {
-    /// Checks epoch and sequence number. Some outcome means that the command is not to be decided.
+    /// Checks the epoch and sequence number. Returns `Some` if the command is stale or a duplicate and must not be
+    /// decided.
     pub(super) fn fence(&mut self, command: &ActorCommand) -> Option<Outcome> {
         let refuse = |reason, field: &str, detail: String| Some(Outcome::Refused(Refusal::new(reason, field, detail)));
         let placement = self.placements.get(&command.key).copied();
@@ -247,7 +249,7 @@ impl Ledger {
         })
     }
 
-    /// Whether a lane has every sensor that a container still needs.
+    /// Checks that the lane has every sensor that the container still needs.
     fn is_able(&self, lane: &Lane, case: &Inspection) -> Result<(), Refusal> {
         let (id, no) = (lane.spec.id, case.no);
         let can = self.sensors_of(lane);
@@ -285,7 +287,7 @@ impl Ledger {
     fn claim(&self, key: &ActorKey, no: InspectionNo) -> Result<Decision, Refusal> {
         let (id, lane) = self.own_lane(key)?;
         let case = self.known_inspection(no)?;
-        // A container that stands before this lane will not come to the one that called it up.
+        // A container that has arrived at this lane will not go to the lane that called it up.
         let elsewhere = matches!(case.stage, Stage::Assigned { lane } if lane != id);
         at_stage(
             case,
@@ -294,7 +296,7 @@ impl Ledger {
         )?;
         at_stage(case, !self.awaits_selection(case), "selected")?;
         self.takes(lane, case)?;
-        // Or a driver could turn a selected scan into a review by choosing a lane without the sensors.
+        // Check the sensors, or a driver could turn a selected scan into a review by choosing a lane that lacks them.
         let is_targeted = case.targeting.selection.as_ref().is_some_and(|one| {
             let has_own_ground = one.grounds.iter().any(|ground| *ground != Ground::Everything);
             one.draw.is_some()
@@ -314,7 +316,7 @@ impl Ledger {
         })
     }
 
-    /// Whether a lane may take a container at all.
+    /// Checks that the lane may accept the container, regardless of its sensors.
     fn takes(&self, lane: &Lane, case: &Inspection) -> Result<(), Refusal> {
         let id = lane.spec.id;
         if !lane.open {
@@ -419,7 +421,8 @@ impl Ledger {
             ));
         };
         let is_source = |kind: DeviceKind| match (kind, one.modality) {
-            // An external algorithm names the readings of the imager. The policy may have changed since the pass began.
+            // Evidence from an external algorithm refers to the imager's readings. The policy may have changed since
+            // the pass began.
             (DeviceKind::Sensor(Modality::Radiography | Modality::RadiographyAbove), Modality::Custom(_)) => true,
             _ => kind == DeviceKind::Sensor(one.modality),
         };
@@ -535,7 +538,8 @@ impl Ledger {
         })
     }
 
-    /// An inspection without a conclusion, and the policy in force.
+    /// Returns the inspection and the active policy. Fails unless `key` is its fusion shard and it has no conclusion
+    /// yet.
     fn judgeable(&self, key: &ActorKey, no: InspectionNo) -> Result<(&Inspection, Digest, &Policy), Refusal> {
         let case = self.known_inspection(no)?;
         allow(key, &ActorKey::Fusion(shard_of(no)))?;
@@ -550,7 +554,7 @@ impl Ledger {
         Ok((case, active, policy))
     }
 
-    /// The verdict as the ledger works it out, if that is the proposed one.
+    /// Recomputes the verdict and returns it. Fails if it differs from the proposed `verdict`.
     fn same_verdict(&self, case: &Inspection, policy: &Policy, verdict: &Verdict) -> Result<Verdict, Refusal> {
         let recomputed = mutant!(VerdictBelieved, verdict.clone(), self.verdict_of(case, policy));
         if !super::drift::same_drift(&recomputed, verdict) {
@@ -570,7 +574,8 @@ impl Ledger {
         Ok(recomputed)
     }
 
-    /// The verdict on what is recorded, at log time: what an engine proposes and the ledger checks.
+    /// Computes the verdict from the recorded evidence at log time. The engine proposes this verdict, and the ledger
+    /// verifies it.
     pub fn verdict_of(&self, case: &Inspection, policy: &Policy) -> Verdict {
         self.verdict_with_drift(case, policy, &self.charts.adrift())
     }

@@ -1,4 +1,5 @@
-//! Who may say what about alarms. What is abnormal by the log itself raises them as it happens, in `evolve/`.
+//! Commands that raise, clear, acknowledge and shelve alarms. Alarms that follow directly from log events are raised in
+//! `evolve/`.
 
 use super::validation::check_reason;
 use super::{Decision, Ledger};
@@ -10,7 +11,8 @@ use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
 
 impl Ledger {
-    /// Whether an alarm has to be raised for a cause, given as its detail or a part of that: none stands, or one for other causes.
+    /// Returns whether `cause` requires raising the alarm: it is inactive, or active only for other causes. `cause` is
+    /// the alarm's detail text or a part of it.
     pub fn is_new_cause(&self, key: &AlarmKey, cause: &str) -> bool {
         let renews = self.holds(Rule::AlarmsAreRenewed) && key.has_many_causes();
         let standing = self.alarms.get(key).filter(|alarm| alarm.returned_at.is_none());
@@ -24,7 +26,8 @@ impl Ledger {
         }
     }
 
-    /// Before cluster version 4, a standing alarm would keep its text and stay shelved.
+    /// Removes the alarm before cluster version 4, where raising an active alarm again would leave it shelved and with
+    /// its old text.
     pub(super) fn forget_unless_renewed(&mut self, key: &AlarmKey) {
         if !self.holds(Rule::AlarmsAreRenewed) {
             self.alarms.forget(key);

@@ -1,4 +1,4 @@
-//! The open inspections, and what finds them: by number, by container, by their last change.
+//! The open inspections, indexed by number, container and last change.
 
 use std::sync::Arc;
 
@@ -15,7 +15,8 @@ use crate::screening::inspection::Inspection;
 pub(super) struct Cases {
     by_number: OrdMap<InspectionNo, Case>,
     by_equipment: OrdMap<EquipmentId, InspectionNo>,
-    /// By their last change, without those that never changed: their number is that of the command that announced them.
+    /// Index by last change. Omits inspections that never changed, because their number already equals that of the
+    /// announcing command.
     changed: OrdSet<(CommandNo, InspectionNo)>,
 }
 
@@ -26,7 +27,8 @@ struct Case {
     announced_by: Requests,
 }
 
-/// The requests that announced an inspection, in order: their answers stay as long as it is open. Hardly ever more than one.
+/// The sorted keys of the requests that announced an inspection, almost always just one. Their responses are retained
+/// while the inspection is open.
 #[derive(Debug, Clone, PartialEq, Default)]
 enum Requests {
     #[default]
@@ -41,7 +43,7 @@ impl Requests {
             Self::None => *self = Self::One(request),
             Self::One(first) if *first == request => {}
             Self::One(first) => *self = Self::More([*first, request].into_iter().collect()),
-            // Somebody who asks every second for a day must not make each further request dearer.
+            // A set keeps insertion cheap even if a client sends a request every second for a day.
             Self::More(requests) => drop(requests.insert(request)),
         }
     }
@@ -72,12 +74,12 @@ impl Cases {
         self.get(*self.by_equipment.get(equipment)?)
     }
 
-    /// All from a number on.
+    /// Iterates over the inspections numbered `first` or higher.
     pub(super) fn from(&self, first: InspectionNo) -> impl Iterator<Item = &Arc<Inspection>> {
         self.by_number.range(first..).map(|(_, case)| &case.inspection)
     }
 
-    /// Those whose last change was made by a command after this one, in the order of these commands.
+    /// Iterates over the inspections last changed after command `cursor`, in command order.
     pub(super) fn changed_since(&self, cursor: CommandNo) -> impl Iterator<Item = &Arc<Inspection>> {
         let after = cursor.0.saturating_add(1);
         let mut changed = self
@@ -109,7 +111,7 @@ impl Cases {
         self.by_number.insert(no, case);
     }
 
-    /// Changes one; it must give itself the version of the command that does it.
+    /// Applies `change` to an inspection. The closure must set the inspection's version to the current command number.
     pub(super) fn change(&mut self, no: InspectionNo, change: impl FnOnce(&mut Inspection)) {
         let Some(case) = self.by_number.get_mut(&no) else {
             return;
@@ -124,7 +126,7 @@ impl Cases {
         }
     }
 
-    /// Takes one out, and tells which requests had announced it, in order.
+    /// Removes an inspection and returns the sorted keys of the requests that announced it.
     pub(super) fn close(&mut self, no: InspectionNo) -> Option<Vec<IdempotencyKey>> {
         let Case {
             inspection,
@@ -135,7 +137,7 @@ impl Cases {
         Some(announced_by.into_vec())
     }
 
-    /// Takes note of a request that announced one. False when it is not open.
+    /// Records a request that announced the inspection. Returns false if the inspection is not open.
     pub(super) fn announced_by(&mut self, no: InspectionNo, request: IdempotencyKey) -> bool {
         let Some(case) = self.by_number.get_mut(&no) else {
             return false;
@@ -145,7 +147,7 @@ impl Cases {
     }
 }
 
-/// What [`Inspection`] leaves out of its bytes: for each that has something of it, its number and that.
+/// Encodes the fields that [`Inspection`]'s own encoding omits, as (number, value) pairs for all non-default values.
 impl Cases {
     pub(super) fn put_declarations(&self, out: &mut Vec<u8>) {
         self.put_besides(out, |case| &case.declarations);
@@ -257,7 +259,7 @@ impl Cases {
     }
 }
 
-/// As a map of the inspections by number. Which requests announced them follows from the answers.
+/// Encoded as a map from number to inspection. The announcing requests are rebuilt from the cached responses.
 impl Canonical for Cases {
     fn put(&self, out: &mut Vec<u8>) {
         crate::base::codec::put_len(self.len(), out);

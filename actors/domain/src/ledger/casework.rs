@@ -18,7 +18,7 @@ use crate::screening::ruling::RESERVED_MAX_MS;
 const OFFICERS: &[Role] = &[Role::Officer, Role::SeniorOfficer];
 
 impl Ledger {
-    /// The instruction that officers see with a radiation alarm; empty if the port has set none.
+    /// Returns the instruction shown to officers with a radiation alarm. Empty if the port has not set one.
     pub fn safety_instruction(&self) -> &str {
         &self.safety_instruction
     }
@@ -97,7 +97,8 @@ impl Ledger {
                     let name = who.as_str().parse::<Name>();
                     name.is_ok_and(|name| self.grant_for(&name, OFFICERS, Some(&terminal)).is_some())
                 };
-                // Without TLS names are only claimed, and nobody needs a role.
+                // Without TLS, names are unauthenticated and roles are not required, so check `to` only if `by` has the
+                // role.
                 if is_officer(by) && !is_officer(to) {
                     let why = format!(
                         "{to} is no officer at {}; give a name such as person/ana",
@@ -146,7 +147,8 @@ impl Ledger {
         }
     }
 
-    /// An exercise raises none: it must not start a real response.
+    /// Raises the radiation alarm for a stopped container, if it has one. Skips exercises, which must not trigger a
+    /// real emergency response.
     pub(super) fn raise_radiation_alarm(&mut self, spot: Spot, no: InspectionNo) {
         let stopped = self.cases.get(no).filter(|case| {
             matches!(case.stage, Stage::UnderReview | Stage::Held | Stage::Observed) || case.suspicion() > Tier::Release
@@ -167,7 +169,7 @@ impl Ledger {
         }
     }
 
-    /// An emergency ruling clears no alarm: another person has to acknowledge it.
+    /// Requires another person to acknowledge the radiation alarm, so that an emergency ruling cannot clear it.
     pub(super) fn keep_radiation_alarm(&mut self, no: InspectionNo, by: &Actor) {
         if let (Some(case), Actor::External { principal, .. }) = (self.cases.get(no), by) {
             self.involve(AlarmKey::Radiation(case.equipment.clone()), &[principal]);

@@ -1,4 +1,4 @@
-//! Deciding what the cluster asks about itself: always compare-and-set on what the proposer saw.
+//! Decides the cluster's internal commands. Each is a compare-and-set against the state that its proposer observed.
 
 use super::{Decision, Ledger};
 use crate::base::id::{BootId, Epoch, InspectionNo, NodeId};
@@ -47,7 +47,8 @@ impl Ledger {
                     format!("this is not a backup of cluster {former} that nobody has gone on from"),
                 ));
             }
-            // Nothing that came together with this has changed the log: until it is restored, the ledger takes no other command.
+            // No other command in this batch can have changed the log, because the ledger accepts none until it is
+            // restored.
             if (*size, *root) != (self.log.size(), self.log.root()) {
                 return Err(Refusal::new(
                     RefusalReason::InvalidArgument,
@@ -288,8 +289,8 @@ impl Ledger {
         )
     }
 
-    /// Inspections that break off when this actor loses its home. A pass that is complete does not: it only waits for
-    /// its conclusion, which needs no lane.
+    /// Returns the inspections to abort if this actor loses its placement. Completed passes are excluded, because their
+    /// conclusion does not need a lane.
     fn running(&self, key: &ActorKey) -> Vec<InspectionNo> {
         let ActorKey::Lane(id) = key else {
             return Vec::new();
@@ -304,7 +305,7 @@ impl Ledger {
             .collect()
     }
 
-    /// Inspections that break off when this node's process is lost.
+    /// Returns the inspections to abort if this node's process is lost.
     fn runs_on(&self, node: NodeId) -> Vec<InspectionNo> {
         self.placements
             .iter()

@@ -1,4 +1,4 @@
-//! The zones of nodes, and on how many nodes each raw reading is kept.
+//! Node zones and the replication factor for raw readings.
 
 use super::validation::check_reason;
 use super::{Decision, Ledger};
@@ -8,12 +8,12 @@ use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
 
 impl Ledger {
-    /// The zone of a node; empty if it has none.
+    /// Returns the node's zone, or an empty string if it has none.
     pub fn zone(&self, node: NodeId) -> &str {
         self.zones.get(&node).map_or("", String::as_str)
     }
 
-    /// On how many nodes each raw reading is kept, if there are as many.
+    /// Returns the replication factor for raw readings. A cluster with fewer nodes stores fewer replicas.
     pub fn copies(&self) -> usize {
         self.copies.map_or(COPIES, usize::from)
     }

@@ -1,21 +1,21 @@
-//! A map whose keys are digests: what the ledger knows of requests, of which there may be millions.
+//! A persistent map keyed by digests. The ledger uses it to track millions of requests.
 //!
-//! A trie over the keys' half-bytes whose leaves are sorted arrays. Digests are spread evenly, so the trie is as deep as its size
-//! needs and no deeper, and a look-up touches a few small pieces of memory where an ordered tree compares its way through large
-//! ones. Its shape follows from the keys alone, not from their history. A set is a map to nothing: a key then costs about 21
-//! bytes in memory (in an ordered tree 31) and 16 in a snapshot.
+//! The map is a trie over the keys' nibbles, with sorted arrays as leaves. Digests are uniformly distributed, so the
+//! trie stays balanced. A lookup touches a few small nodes, whereas an ordered tree would search large ones. The shape
+//! depends only on the keys, not on the order of insertions and removals. Used as a set (`V = ()`), it takes about 21
+//! bytes per key in memory, against 31 for an ordered tree, and 16 in a snapshot.
 
 use std::sync::Arc;
 
 use crate::base::codec::{Canonical, CodecError, Reader};
 
-/// Half of a SHA-256: plenty to tell requests apart.
+/// Half of a SHA-256 digest, which is enough to distinguish requests.
 pub(super) type Key = [u8; 16];
 
 const FANOUT: usize = 16;
 
-/// Keys with values. A leaf holds at most `LEAF` of them: an insertion copies one leaf, so small is fast; each leaf costs some
-/// 45 bytes, so large is small. Cloning is O(1); a clone shares what has not changed since.
+/// A map with at most `LEAF` entries per leaf. Smaller leaves speed up insertion, which copies one leaf. Larger leaves
+/// save memory, because each has about 45 bytes of overhead. Cloning is O(1), and clones share unchanged nodes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct DigestMap<V, const LEAF: usize> {
     root: Node<V, LEAF>,
@@ -38,7 +38,6 @@ impl<V, const LEAF: usize> Default for DigestMap<V, LEAF> {
 }
 
 impl<V: Clone, const LEAF: usize> DigestMap<V, LEAF> {
-    /// How many keys.
     pub(super) fn len(&self) -> usize {
         self.len
     }
@@ -54,8 +53,8 @@ impl<V: Clone, const LEAF: usize> DigestMap<V, LEAF> {
         None
     }
 
-    /// How many of these keys there are. Looked up side by side: the map is larger than the caches, so each step of a look-up waits
-    /// for memory, and the waits for several keys overlap. What was just looked up is near afterwards.
+    /// Returns how many of `keys` are present, and warms the CPU cache for them. The map is larger than the cache, so
+    /// the lookups are interleaved to overlap their cache misses.
     pub(super) fn known(&self, keys: impl Iterator<Item = Key>) -> usize {
         let mut open: Vec<(Key, &Node<V, LEAF>)> = keys.map(|key| (key, &self.root)).collect();
         let mut known = 0;
@@ -77,17 +76,17 @@ impl<V: Clone, const LEAF: usize> DigestMap<V, LEAF> {
         known
     }
 
-    /// Adds a key; the value of one that is there is replaced.
+    /// Inserts an entry, replacing any existing value.
     pub(super) fn insert(&mut self, key: Key, value: V) {
         self.len += usize::from(self.root.insert(key, value, 0));
     }
 
-    /// Takes a key out, if it is there.
+    /// Removes `key` if it is present.
     pub(super) fn remove(&mut self, key: &Key) {
         self.len -= usize::from(self.root.remove(key, 0));
     }
 
-    /// All pairs, in the order of the keys.
+    /// Iterates over the entries in key order.
     pub(super) fn iter(&self) -> impl Iterator<Item = &(Key, V)> {
         let mut open = vec![std::slice::from_ref(&self.root).iter()];
         let mut pairs = [].iter();
@@ -107,7 +106,7 @@ impl<V: Clone, const LEAF: usize> DigestMap<V, LEAF> {
 }
 
 impl<V: Clone, const LEAF: usize> Node<V, LEAF> {
-    /// From pairs in order whose keys share their first `depth` half-bytes.
+    /// Builds a node from sorted pairs whose keys share their first `depth` nibbles.
     fn of(pairs: &[(Key, V)], depth: usize) -> Self {
         if pairs.len() <= LEAF {
             return Self::Leaf(pairs.into());
@@ -121,7 +120,7 @@ impl<V: Clone, const LEAF: usize> Node<V, LEAF> {
         })))
     }
 
-    /// Whether the key is new.
+    /// Returns whether the key is new.
     fn insert(&mut self, key: Key, value: V, depth: usize) -> bool {
         match self {
             Self::Branch(children) => Arc::make_mut(children)[half_byte(&key, depth)].insert(key, value, depth + 1),
@@ -144,7 +143,7 @@ impl<V: Clone, const LEAF: usize> Node<V, LEAF> {
         }
     }
 
-    /// Whether the key was there.
+    /// Returns whether the key was present.
     fn remove(&mut self, key: &Key, depth: usize) -> bool {
         match self {
             Self::Leaf(pairs) => {
@@ -168,13 +167,13 @@ impl<V: Clone, const LEAF: usize> Node<V, LEAF> {
     }
 }
 
-/// All pairs below a branch, if they fit into one leaf.
+/// Returns all pairs below a branch, if they fit in one leaf.
 fn gathered<V: Clone, const LEAF: usize>(children: &[Node<V, LEAF>; FANOUT]) -> Option<Arc<[(Key, V)]>> {
     let mut len = 0;
     for child in children {
         match child {
             Node::Leaf(pairs) => len += pairs.len(),
-            // A branch has more than fits.
+            // A branch always holds more than `LEAF` pairs.
             Node::Branch(_) => return None,
         }
     }
@@ -198,7 +197,7 @@ fn half_byte(key: &Key, depth: usize) -> usize {
     })
 }
 
-/// As any map: the number of pairs, and the pairs in the order of their keys.
+/// Encoded like any other map: the length, then the pairs in key order.
 impl<V: Canonical + Clone, const LEAF: usize> Canonical for DigestMap<V, LEAF> {
     fn put(&self, out: &mut Vec<u8>) {
         crate::base::codec::put_len(self.len, out);
@@ -211,7 +210,7 @@ impl<V: Canonical + Clone, const LEAF: usize> Canonical for DigestMap<V, LEAF> {
 
     fn take(from: &mut Reader<'_>) -> Result<Self, CodecError> {
         let len = u32::take(from)? as usize;
-        // Not more than the bytes can hold.
+        // Bound the allocation by the size of the remaining input.
         let mut pairs: Vec<(Key, V)> = Vec::with_capacity(len.min(from.remaining() / size_of::<(Key, V)>()));
         for _ in 0..len {
             let key = from.array("map of digests")?;

@@ -1,4 +1,4 @@
-//! Applying documents: how plans, manifests and declarations of one container combine, and what a cancellation does.
+//! Applies document commands: merges a container's plans, manifests and declarations, and handles cancellations.
 //!
 //! Every change goes through the rules for amendments and withdrawals, so holds, draws and controls survive it (P15).
 
@@ -23,17 +23,17 @@ use crate::log::outcome::{Answer, Outcome, Refusal};
 use crate::screening::gate::needs_review;
 use crate::screening::inspection::{Inspection, Stage};
 
-/// Where a manifest goes among the declarations of an open inspection.
+/// Where to store a manifest among the declarations of an open inspection.
 pub(super) enum Placing {
-    /// In place of this one, or after all.
+    /// Replaces the declaration at this index, or is appended if `None`.
     At(Option<usize>),
-    /// Nowhere: it says nothing new, or it is a plan and there is a manifest.
+    /// Not stored, because it adds no information or is a plan superseded by a manifest.
     Ignored,
 }
 
 impl Ledger {
-    /// The first outcome of the document command with this request id, if there was one. After a day it is a refusal with
-    /// the reason `REQUEST_EXPIRED`.
+    /// Returns the original outcome of the document command with this request id, if any. After a day, returns a
+    /// `REQUEST_EXPIRED` refusal instead.
     pub fn document_outcome(&self, request: &RequestId) -> Option<Outcome> {
         self.cached_response(Fingerprint::of_document(request), request)
     }
@@ -73,7 +73,7 @@ impl Ledger {
                 document,
                 what,
             } => self.note_refusal(by, terminal, document, &what),
-            // It leads to several events; see `apply_request`.
+            // A report produces several events, so `apply_request` handles it.
             DocumentCommand::Report(_) => Decision::nothing_new(Answer::Done),
             DocumentCommand::Restow(equipment) => self.record_restow(by, equipment),
             DocumentCommand::Store(document) => Decision::event(Event::DocumentStored(document)),
@@ -112,7 +112,8 @@ impl Ledger {
         self.place_manifest(open, source, announcement, Placing::At(Some(at)))
     }
 
-    /// Where a manifest goes if documents of several kinds are involved. None: the rules for announcing a container again apply.
+    /// Returns where to store a manifest when documents of several kinds are involved. `None` means that the rules for
+    /// repeated announcements apply.
     pub(super) fn placing(&self, open: &Inspection, manifest: &PackedManifest) -> Option<Placing> {
         let (kind, known) = (DocumentKind::of(manifest), open.each_declaration());
         let is_plain = |one: &PackedManifest| DocumentKind::of(one) == DocumentKind::Declaration;
@@ -122,7 +123,7 @@ impl Ledger {
         let peers = || (0..known.len()).filter(|at| DocumentKind::of(&known[*at]) == kind);
         if kind == DocumentKind::Plan {
             let earlier = peers().next();
-            // A plan that states less, such as a bare container number, must not erase what an earlier one stated.
+            // A less detailed plan, such as a bare container number, must not overwrite an earlier plan's data.
             let less = earlier.is_some_and(|at| says_nothing(manifest) && !says_nothing(&known[at]));
             let less = less && !fills_empty(open, manifest);
             let same =
@@ -142,7 +143,7 @@ impl Ledger {
         if earlier_version(open, manifest).is_some() || (unnamed && peers().next().is_some()) {
             return None;
         }
-        // The same cargo under a new number is no second consignment.
+        // The same cargo under a new reference is not a second consignment.
         Some(match peers().find(|at| self.is_same_lot(&known[*at], manifest)) {
             Some(at) if known[at].parties == manifest.clone().sealed().parties => Placing::Ignored,
             same => Placing::At(same),
@@ -177,21 +178,21 @@ impl Ledger {
         }
         if self.holds(Rule::ReleasesAreGated) {
             if let at @ Some(_) = rolled(open, &manifest) {
-                // It takes the old manifest's place, so that cancelling that one withdraws nothing.
+                // Replace the old manifest, so that its later cancellation does not withdraw the container.
                 placing = Placing::At(at);
             } else if let Placing::At(Some(at)) = placing
                 && DocumentKind::of(&manifest) == DocumentKind::Plan
             {
                 let earlier = &known[at];
                 if manifest.empty && !earlier.empty && (earlier.routing.full || !says_nothing(earlier)) {
-                    // An empty container needs no manifest.
+                    // Flag the change, because an empty container could be released without a manifest.
                     let detail = "an earlier plan says full, this one empty";
                     findings.push(Finding::new(FindingCode::PlanDiffers, "manifest", detail));
                 } else if omits_dangerous_goods(&manifest, earlier)
                     && !is_revision_of(earlier, &manifest)
                     && !fills_empty(open, &manifest)
                 {
-                    // The manifest has yet to be compared with them.
+                    // Keep the earlier plan: the manifest must still be checked against its dangerous goods.
                     placing = Placing::Ignored;
                 } else if manifest.routing.arrived.is_some() && !corrects_plan(&manifest, earlier) {
                     placing = Placing::Ignored;
@@ -217,7 +218,7 @@ impl Ledger {
                 self.change(open, change, findings)
             }
             _ => {
-                // A second sender is recorded, so that it is told of holds and releases.
+                // Record a second sender, so that it is notified of holds and releases.
                 findings.extend(announced_by_another(open, source));
                 findings.extend(unread_text(&announcement.findings));
                 if self.holds(Rule::VisitsAreTracked) {
@@ -226,7 +227,7 @@ impl Ledger {
                 let mut new = findings.iter().filter(|one| !open.findings.contains(one));
                 let contradicts = self.holds(Rule::ReleasesAreGated) && new.clone().any(needs_review);
                 let revokes = contradicts && self.is_revocable(open);
-                // The limit must not drop the contradiction that closes the gate.
+                // The limit on findings must not drop a contradiction that blocks the release.
                 let has_room = open.findings.len() < FINDINGS_MAX
                     || revokes
                     || (contradicts && !open.findings.iter().any(needs_review));
@@ -269,7 +270,8 @@ impl Ledger {
         };
         let known = case.each_declaration();
         let at = known.iter().position(|one| is_message(one, wanted));
-        // Another document announced it, or a plan has been overtaken by a manifest: the container still comes.
+        // The container is still expected if another document announced it, or if a manifest superseded the cancelled
+        // plan.
         let Some(at) = at.filter(|at| DocumentKind::of(&known[*at]) != DocumentKind::Plan || !has_manifest(case))
         else {
             let plan = at.filter(|_| self.reconciles());
@@ -325,12 +327,13 @@ impl Ledger {
         self.record_exit(by, equipment, gate)
     }
 
-    /// Whether controls wait for a container that has no open inspection.
+    /// Returns whether controls are pending for a container that has no open inspection.
     pub(super) fn is_wanted(&self, equipment: &EquipmentId) -> bool {
         self.hold_on(equipment).is_some() || self.was_withdrawn(equipment) || self.is_stopped(equipment)
     }
 
-    /// An empty container that returns to a terminal opens no visit, and neither does a discharge that is reported after the exit.
+    /// Returns whether to skip opening a visit: for an empty container returning to a terminal, or a discharge reported
+    /// after the exit.
     pub(super) fn needs_no_visit(&self, announcement: &Announcement) -> bool {
         let (equipment, manifest) = (&announcement.equipment, &announcement.manifest);
         let routing = manifest.routing();
@@ -352,26 +355,28 @@ impl Ledger {
     }
 }
 
-/// The finding about a plan that was cancelled after the manifest had come. It keeps no visit open by itself.
+/// Returns the finding for a plan cancelled after the manifest arrived. A cancelled plan alone does not keep a visit
+/// open.
 fn cancelled_plan(plan: &PackedManifest) -> Finding {
     let detail = format!("plan {} was cancelled", reference(plan).unwrap_or_default());
     Finding::new(FindingCode::ElementUnused, "plan", detail)
 }
 
-/// The tag of the voyage that a cargo manifest states.
+/// Returns the voyage tag of a cargo manifest.
 fn voyage(manifest: &PackedManifest) -> Option<&str> {
     let reference = reference(manifest).filter(|_| DocumentKind::of(manifest) == DocumentKind::CargoManifest);
     MessageReference::read(reference?)?.voyage()
 }
 
-/// Whether a cargo manifest states a voyage, and the container's other cargo manifests state only other voyages.
+/// Returns whether a cargo manifest has a voyage that differs from those of all the container's other cargo manifests
+/// on the same leg.
 pub(super) fn is_of_another_voyage(open: &Inspection, manifest: &PackedManifest) -> bool {
     let same_leg = open.each_declaration().iter().filter(|one| is_same_leg(one, manifest));
     same_leg.filter_map(|one| same_voyage(one, manifest)).max() == Some(false)
 }
 
-/// Whether two cargo manifests are of one voyage, if both state one. Formats derive their tags differently, so between formats
-/// the vessel calls count too.
+/// Returns whether two cargo manifests have the same voyage, or `None` if either lacks one. Each format derives its
+/// tags differently, so across formats a matching vessel call also counts.
 fn same_voyage(one: &PackedManifest, other: &PackedManifest) -> Option<bool> {
     let same_tag = voyage(one)? == voyage(other)?;
     let formats = [one, other].map(|manifest| manifest.document.as_ref().map(|document| &document.format));
@@ -379,7 +384,8 @@ fn same_voyage(one: &PackedManifest, other: &PackedManifest) -> Option<bool> {
     Some(same_tag || (mixed && one.routing.same_call(&other.routing) == Some(true)))
 }
 
-/// The position of another voyage's manifest with the same cargo, if the container is outbound or nobody has seen it in the port yet.
+/// Detects a container rolled to another voyage, and returns the index of the old voyage's manifest with the same
+/// cargo. Applies only if the container is outbound or has not been seen in the port.
 pub(super) fn rolled(open: &Inspection, manifest: &PackedManifest) -> Option<usize> {
     let unseen = is_changeable(open) && !open.was_seen() && open.adjudications.is_empty();
     voyage(manifest).filter(|_| unseen || manifest.routing.is_outbound())?;
@@ -389,12 +395,13 @@ pub(super) fn rolled(open: &Inspection, manifest: &PackedManifest) -> Option<usi
     open.each_declaration().iter().position(is_same)
 }
 
-/// A transhipment has one voyage in and another out.
+/// Distinguishes the inbound and outbound legs of a transhipment, which have different voyages.
 fn is_same_leg(one: &PackedManifest, other: &PackedManifest) -> bool {
     one.routing.is_outbound() == other.routing.is_outbound()
 }
 
-/// The finding about a plan's description of the cargo, which a manifest replaces in the case and for rules.
+/// Returns a finding if a plan describes the cargo differently from the manifest. The case and the rules use the
+/// manifest's description.
 fn unused_description(open: &Inspection, new: &PackedManifest) -> Option<Finding> {
     let all = || open.each_declaration().iter().chain([new]);
     let (plans, manifests): (Vec<_>, Vec<_>) = all().partition(|one| DocumentKind::of(one) == DocumentKind::Plan);
@@ -410,7 +417,7 @@ fn unused_description(open: &Inspection, new: &PackedManifest) -> Option<Finding
     unused.then(|| Finding::new(FindingCode::ElementUnused, "plan.description", detail))
 }
 
-/// Whether a document calls a container full that has needed no manifest so far.
+/// Returns whether `new` declares a container full that was so far empty, and so needed no manifest.
 fn fills_empty(open: &Inspection, new: &PackedManifest) -> bool {
     open.manifest.empty && new.routing.full && !new.empty
 }
@@ -429,7 +436,7 @@ fn is_blank(manifest: &PackedManifest) -> bool {
     says_nothing(manifest) && manifest.parties.is_empty() && manifest.seals.is_empty()
 }
 
-/// Whether a manifest came from the EDIFACT message with this reference.
+/// Returns whether a manifest came from the EDIFACT message with this reference.
 pub(super) fn is_message(manifest: &PackedManifest, wanted: &str) -> bool {
     let known = reference(manifest).and_then(MessageReference::read);
     let from_message = DocumentKind::of(manifest) != DocumentKind::Declaration;
@@ -443,7 +450,7 @@ pub(super) fn is_revision_of(known: &PackedManifest, manifest: &PackedManifest) 
     reference(manifest).is_some_and(|wanted| is_message(known, wanted))
 }
 
-/// The position of the declaration of the same kind and reference.
+/// Returns the index of the declaration with the same kind and reference.
 pub(super) fn earlier_version(open: &Inspection, manifest: &PackedManifest) -> Option<usize> {
     let kind = DocumentKind::of(manifest);
     let same = |known: &PackedManifest| match (reference(known), reference(manifest)) {
@@ -455,13 +462,14 @@ pub(super) fn earlier_version(open: &Inspection, manifest: &PackedManifest) -> O
     known.position(|known| DocumentKind::of(known) == kind && same(known))
 }
 
-/// Whether only the bytes of the two documents differ.
+/// Returns whether two documents have the same content and reference, even if their raw bytes differ.
 pub(super) fn is_copy(known: &PackedManifest, manifest: &PackedManifest) -> bool {
     let same = known.same_cargo(manifest) && known.parties == manifest.parties && known.routing == manifest.routing;
     same && reference(known) == reference(manifest)
 }
 
-/// Tells a changed declaration from a repetition that only added a finding.
+/// Changes the response to `Answer::Amended` if a declaration changed, to distinguish it from a repeat that only added
+/// a finding.
 pub(super) fn marked_if_amended(decision: Decision) -> Decision {
     let answer = match (&decision.event, decision.answer) {
         (

@@ -1,4 +1,4 @@
-//! The drift charts of a running cluster: when they count, and who may set them back.
+//! Updates and resets the cluster's drift charts.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +14,7 @@ use crate::screening::fusion::{Reason, Verdict};
 use crate::screening::inspection::Inspection;
 
 impl Ledger {
-    /// Lets the charts count a conclusion, before it becomes the inspection's. Returns the alarms it raises.
+    /// Adds a conclusion to the drift charts, before it is applied to the inspection. Returns the alarms raised.
     pub(super) fn watch_for_drift(
         &mut self,
         spot: Spot,
@@ -22,8 +22,8 @@ impl Ledger {
         evidence: &[u32],
         verdict: &Verdict,
     ) -> Vec<DriftAlarm> {
-        // An exercise says nothing about real devices and containers.
-        // Nor do containers that were selected for their risk: the references describe all traffic.
+        // Skip exercises, which involve no real devices or containers. Also skip containers selected by risk, because
+        // the charts' baselines describe all traffic.
         let biased = |case: &Inspection| {
             let selection = case.targeting.selection.as_ref();
             selection.is_some_and(|one| one.draw.is_some() && one.drawn().is_none())
@@ -40,11 +40,12 @@ impl Ledger {
         let (Some(policy), Some(watch), Some(case)) = (policy, watch, self.cases.get(no)) else {
             return Vec::new();
         };
-        // The references describe the active policy, whatever a canary concludes.
+        // The baselines describe the active policy, so use its verdict even if a canary decided the case.
         let assessed = case.rollout.assessment.is_some();
         let own = assessed.then(|| (case.evidence_set(), self.verdict_of(case, policy)));
         let (evidence, verdict) = own.as_ref().map_or((evidence, verdict), |own| (&own.0[..], &own.1));
-        // A container that is held only because it was drawn says nothing about the share that the evidence holds.
+        // The charted hold rate covers only holds caused by evidence, so ignore holds that are due only to the random
+        // draw.
         let by_evidence =
             case.targeting.selection.is_some() || case.targeting.hold.is_some() || !case.image_reviews.is_empty();
         let by_evidence = by_evidence.then(|| verdict.without_outstanding());
@@ -60,7 +61,7 @@ impl Ledger {
         self.charts.observe_with(watch, &policy.sensor_kinds, &observed)
     }
 
-    /// Charts are kept for devices that some lane has, so that there are never more of them than devices.
+    /// Removes the charts of devices that no lane or scanner has any more, which bounds the number of charts.
     pub(super) fn forget_charts(&mut self) {
         let lanes = &self.lanes;
         let scanners = self.scanners().filter(|_| self.holds(Rule::ScannersBelongToLanes));
@@ -71,7 +72,7 @@ impl Ledger {
         self.forget_settled_drift();
     }
 
-    /// A chart that began anew has no alarm.
+    /// Removes the drift alarms of charts that were restarted.
     pub(super) fn forget_settled_drift(&mut self) {
         let charts = &self.charts;
         self.alarms.keep_drift(|chart| charts.standing(chart).is_some());
@@ -92,7 +93,7 @@ impl Ledger {
                 format!("nothing was counted for {chart} under the active policy; see `policy drift`"),
             ));
         };
-        // Whoever sets back a chart that is silent would only hide what it has seen so far.
+        // Resetting a chart that is not in alarm would only discard the deviation accumulated so far.
         if self.charts.standing(&chart).is_none() {
             return Decision::nothing_new(Answer::Done);
         }
@@ -101,7 +102,7 @@ impl Ledger {
     }
 }
 
-/// Whether both verdicts were made with the same things adrift.
+/// Returns whether both verdicts list the same drifting charts.
 pub(super) fn same_drift(a: &Verdict, b: &Verdict) -> bool {
     let drifting = |reason: &&Reason| matches!(reason, Reason::Drifting { .. });
     a.reasons.iter().filter(drifting).eq(b.reasons.iter().filter(drifting))

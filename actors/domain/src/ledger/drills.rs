@@ -1,4 +1,5 @@
-//! When a drill may begin: with nothing open, with a margin that the port can lose, and with a second person where it wants one.
+//! Drill commands and their preconditions: no open alarms, a quorum that survives losing a node, and a second person's
+//! approval if the port requires it.
 
 use super::validation::check_reason;
 use super::{Decision, Ledger};
@@ -13,17 +14,17 @@ use crate::log::event::Event;
 use crate::log::outcome::{Answer, Refusal, RefusalReason};
 
 impl Ledger {
-    /// The drill that is under way at this time.
+    /// Returns the drill in progress at `now`, if any.
     pub fn drill(&self, now: Timestamp) -> Option<&Drill> {
         self.drills.begun.as_ref().filter(|drill| now < drill.ends)
     }
 
-    /// The port's rules for drills, and who has approved which.
+    /// Returns the port's drill rules and approvals.
     pub fn drills(&self) -> &Drills {
         &self.drills
     }
 
-    /// Why no drill may begin now; none if one may.
+    /// Returns the reason why a drill cannot start now, or `None` if it can.
     pub fn keeps_from_drills(&self, now: Timestamp) -> Option<String> {
         if !self.holds(Rule::PortsPractise) {
             return Some("drills need cluster version 2 (`cluster upgrade`)".to_owned());
@@ -33,8 +34,9 @@ impl Ledger {
         }
         let open =
             |alarm: &Alarm| alarm.returned_at.is_none() && alarm.acknowledged.is_none() && !alarm.is_shelved(now);
-        // A security alarm takes no margin away, and a drill with a forging detector raises one itself. Radiation, late,
-        // image review and overdue alarms are about cargo, and a webhook alarm about another system.
+        // These alarms do not block a drill. Security alarms do not reduce fault tolerance, and a drill that forges
+        // detector readings raises one itself. Radiation, late, image review and overdue alarms concern cargo, and
+        // webhook alarms concern another system.
         let mut blocking = self.alarms.iter().filter(|(key, _)| {
             !matches!(
                 key,
@@ -63,15 +65,15 @@ impl Ledger {
             let runs = !one.drained && self.nodes.get(&node).is_some_and(|record| record.up);
             (all + 1, up + usize::from(runs))
         });
-        // With one of them gone there has to be a majority still.
+        // A quorum must remain after losing one node.
         (2 * (up.max(1) - 1) <= all)
             .then(|| format!("{up} of {all} nodes are in service, and without one of them there would be no majority"))
     }
 
-    /// Who, other than `leader`, has approved this plan.
+    /// Returns a person other than `leader` who has approved this plan, if any.
     ///
     /// # Errors
-    /// Why it may not begin, if the port wants a second person and there is none.
+    /// Fails if the port requires a second person's approval and there is none.
     pub fn approver(&self, leader: &Principal, plan: &str, now: Timestamp) -> Result<Option<Principal>, String> {
         let plan = plan_digest(plan);
         let approval = self
@@ -212,7 +214,7 @@ mod tests {
         }
     }
 
-    /// So many nodes, each with a process that runs.
+    /// Returns a ledger with `nodes` running nodes.
     fn cluster(nodes: u64) -> Ledger {
         let mut ledger = founded();
         for node in 1..=nodes {
@@ -312,9 +314,9 @@ mod tests {
         approve(&mut ledger, "ben", now, plan);
         assert_eq!(ask(&mut ledger, now, begin()), Ok(()));
         let later = now + 60_000;
-        assert!(wants_another(&mut ledger, later), "it is used");
+        assert!(wants_another(&mut ledger, later), "the approval was consumed");
         approve(&mut ledger, "ben", later, plan);
-        assert!(wants_another(&mut ledger, later + APPROVED_MS), "it has lapsed");
+        assert!(wants_another(&mut ledger, later + APPROVED_MS), "the approval expired");
     }
 
     #[test]

@@ -1,4 +1,5 @@
-//! Predicts the effect of a gate-out. A list of numbers has no times, so only a person can tell a repeated report from a new exit.
+//! Previews the effect of a gate-out. A list of container numbers has no timestamps, so a person must distinguish
+//! duplicate reports from new exits.
 
 use super::Ledger;
 use super::exits::is_free;
@@ -9,16 +10,16 @@ use crate::freight::equipment::EquipmentId;
 /// The state of a container that is about to be reported as having left.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ExitPreview {
-    /// Its open visit.
+    /// The container's open inspection, if any.
     pub inspection: Option<InspectionNo>,
-    /// It is cleared to leave, or has a permit to move.
+    /// Whether the container is cleared to leave or has a permit to move.
     pub may_leave: bool,
-    /// An exit is on record for this visit or a recent one, so the report may be a repetition.
+    /// Whether an exit is recorded for this visit or a recent one, in which case the report may be a duplicate.
     pub left_before: bool,
 }
 
 impl Ledger {
-    /// The preview for a caller that may know the containers of the terminals for which `covers` holds.
+    /// Previews a container's exit. `covers` selects the terminals whose containers the caller may see.
     pub fn preview_exit(&self, equipment: &EquipmentId, covers: &dyn Fn(&TerminalId) -> bool) -> ExitPreview {
         let open = self
             .open_inspection(equipment)
@@ -26,7 +27,7 @@ impl Ledger {
         let has_ended_visit = self
             .ended_visits(equipment)
             .any(|visit| visit.terminal.as_ref().is_none_or(covers));
-        // An exit without any visit leaves only its alarm.
+        // An alarm is the only record of an exit without a visit.
         let has_alarm = self.alarms.get(&AlarmKey::Exit(equipment.clone())).is_some();
         ExitPreview {
             inspection: open.map(|case| case.no),

@@ -1,4 +1,4 @@
-//! Containers that leave: who was free to, who was not, and whose departure is reported a second time.
+//! Container exits: authorised departures, unreleased exits and duplicate reports.
 
 use std::sync::Arc;
 
@@ -19,14 +19,14 @@ use crate::screening::gate::Blocker;
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::visit::Agency;
 
-/// Guards and cameras of one gate report the same exit within this time, milliseconds of log time. A container that goes out later
-/// has been in the port again.
+/// Exit reports within this window, in milliseconds of log time, are duplicates from a gate's guards and cameras. A
+/// later report means that the container has re-entered the port.
 pub(super) const SEEN_AGAIN_MS: u64 = 3600 * 1000;
 
-/// The beginning of the gate's name for an exit that is only inferred from the container's return.
+/// Prefix of the gate name for an exit inferred from the container's return.
 pub(super) const UNREPORTED_GATE: &str = "(not reported;";
 
-/// The containers that left within the last day of log time, so that a second report of the same departure is known for one.
+/// The departures within the last day of log time, used to detect duplicate reports.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(super) struct Departures {
     of: OrdMap<EquipmentId, (InspectionNo, Timestamp)>,
@@ -36,10 +36,10 @@ pub(super) struct Departures {
 canonical!(struct Departures { of, in_order });
 
 impl Departures {
-    /// Takes in a departure, and forgets those that are a day old.
+    /// Records a departure and evicts those older than a day.
     pub(super) fn add(&mut self, equipment: EquipmentId, inspection: InspectionNo, at: Timestamp) {
         if self.in_order.back().is_some_and(|(last, _)| *last > at) {
-            // Log time came back: what was stamped ahead of it would stay for as long.
+            // Log time was corrected backwards. Clamp future timestamps, which would otherwise delay eviction.
             let of = std::mem::take(&mut self.of).into_iter();
             self.of = of
                 .map(|(equipment, (no, left_at))| (equipment, (no, at.min(left_at))))
@@ -53,7 +53,7 @@ impl Departures {
         while let Some((left_at, equipment)) = self.in_order.front()
             && at.millis_since(*left_at) > ANSWERS_KEPT_MS
         {
-            // It may have come back and left again since.
+            // The container may have returned and left again since then.
             if self.of.get(equipment).is_some_and(|(_, last)| last == left_at) {
                 self.of.remove(equipment);
             }
@@ -61,20 +61,21 @@ impl Departures {
         }
     }
 
-    /// The inspection of a container that left no longer ago than this, milliseconds.
+    /// Returns the inspection of a container that left within the last `window_ms`.
     pub(super) fn within(&self, equipment: &EquipmentId, ms: u64, now: Timestamp) -> Option<InspectionNo> {
         let (inspection, at) = self.of.get(equipment)?;
         (now.millis_since(*at) <= ms).then_some(*inspection)
     }
 }
 
-/// Whether a container may leave. What customs has taken leaves with customs, and its number is free for another visit then. An
-/// exercise ends when it has served: there is nothing that could leave. An observed container leaves by the port's other process.
+/// Returns whether a container may leave. A seized container leaves with customs, which frees its number for another
+/// visit. A finished exercise may always end, because it has no physical container. An observed container is released
+/// by the port's other process.
 pub(super) fn is_free(ledger: &Ledger, case: &Inspection) -> bool {
     is_cleared(ledger, case) && (!ledger.is_frozen() || case.is_simulated() || ledger.left_before_restore(case))
 }
 
-/// The same without the freeze.
+/// Like `is_exit_allowed`, but ignores the freeze.
 pub(super) fn is_cleared(ledger: &Ledger, case: &Inspection) -> bool {
     mutant!(
         LeavesUnreleased,
@@ -93,26 +94,27 @@ pub(super) fn is_cleared(ledger: &Ledger, case: &Inspection) -> bool {
     )
 }
 
-/// An agency other than customs that has a hold on a container.
+/// Returns an agency other than customs that has a hold on the container, if any.
 fn other_agency(case: &Inspection) -> Option<Agency> {
     let mut agencies = case.visit.stops.iter().map(|stop| stop.key.agency);
     agencies.find(|agency| *agency != Agency::Customs)
 }
 
 impl Ledger {
-    /// Whether a case is seized and nobody has authorized its removal, so that its leaving raises an alarm.
+    /// Returns whether a case is seized without an authorized removal, so that its exit would raise an alarm.
     pub fn awaits_removal_order(&self, case: &Inspection) -> bool {
         let seized = case.stage == Stage::Seized && !case.is_simulated();
         seized && self.holds(Rule::RemovalsAreAuthorized) && !self.removals.contains_key(&case.no)
     }
 
-    /// The officer who seized a case whose removal nobody has authorized.
+    /// Returns the officer who seized the case, unless its removal has been authorized.
     pub(super) fn seizer_of(&self, no: InspectionNo) -> Option<Principal> {
         let case = self.cases.get(no).filter(|case| self.awaits_removal_order(case))?;
         case.adjudications.last().map(|ruling| ruling.by.clone())
     }
 
-    /// Somebody other than the officer who seized it has to: else one officer could seize any held container and let it go.
+    /// Authorizes the removal of a seized container. Requires a second officer, or one officer could seize any held
+    /// container and then let it leave.
     pub(super) fn authorize_removal(
         &self,
         by: &Principal,
@@ -152,7 +154,7 @@ impl Ledger {
         })
     }
 
-    /// The inspection of a container that departed within the last day.
+    /// Returns the inspection of a container that departed within the last day.
     pub(super) fn recent_departure(&self, equipment: &EquipmentId) -> Option<InspectionNo> {
         self.departures.within(equipment, ANSWERS_KEPT_MS, self.now)
     }
@@ -189,7 +191,7 @@ impl Ledger {
         })
     }
 
-    /// Whether a caller reports exits for some terminals only, and not for this container's.
+    /// Returns whether the caller may report exits only at terminals other than this container's.
     pub(super) fn is_of_other_terminal(&self, by: &Principal, case: &Inspection) -> bool {
         const GATES: &[Role] = &[Role::System, Role::Operator, Role::Clerk];
         let own = Scope::Terminal(case.terminal.clone());
@@ -199,7 +201,8 @@ impl Ledger {
         self.holds(Rule::ExitsAreScoped) && by.as_str().parse().is_ok_and(is_limited)
     }
 
-    /// The inspection stays as it is, and the caller learns no more than about a container that was never announced.
+    /// Raises an alarm for an exit reported by another terminal. The inspection is unchanged, and the response is the
+    /// same as for an unannounced container.
     fn record_foreign_exit(&self, by: &Principal, case: &Inspection, gate: &str) -> Result<Decision, Refusal> {
         let (equipment, no, terminal) = (&case.equipment, case.no, &case.terminal);
         let alarm = AlarmKey::Exit(equipment.clone());
@@ -215,7 +218,8 @@ impl Ledger {
         Ok(Decision { event, answer })
     }
 
-    /// A restow ends no visit, but the container is on board and will sail. The caller is not told of the alarm.
+    /// Raises an alarm if a restowed container must not leave: a restow does not end the visit, but the container is on
+    /// board and will sail. The response does not reveal the alarm.
     pub(super) fn record_restow(&self, by: &Principal, equipment: EquipmentId) -> Result<Decision, Refusal> {
         let state = match self.open_inspection(&equipment).filter(|case| !case.is_simulated()) {
             Some(case) if is_free(self, case) && !self.awaits_removal_order(case) => None,
@@ -233,7 +237,7 @@ impl Ledger {
         }
     }
 
-    /// What a gate saw is recorded, whatever it was.
+    /// Records an exit through a gate, whether or not the container was allowed to leave.
     pub(super) fn record_exit(
         &self,
         by: &Principal,
@@ -243,7 +247,7 @@ impl Ledger {
         self.decide_exit(by, equipment, gate, true)
     }
 
-    /// A permit covers only a move `by_land`.
+    /// Decides an exit report. A permit to move applies only if `by_land` is set.
     pub(super) fn decide_exit(
         &self,
         by: &Principal,
@@ -258,7 +262,7 @@ impl Ledger {
                 format!("it has more than {TEXT_MAX} bytes"),
             ));
         }
-        // A container that is seen is none of an exercise.
+        // A container seen at a gate is real, so ignore any exercise with the same number.
         let case = self.open_inspection(&equipment).filter(|case| !case.is_simulated());
         if let Some(case) = case.filter(|case| self.is_of_other_terminal(by, case)) {
             return self.record_foreign_exit(by, case, &gate);
@@ -286,12 +290,13 @@ impl Ledger {
                     inspection,
                     free: false,
                 };
-                // Every camera and every guard reports it: once is enough, until somebody has seen to it.
+                // Several cameras and guards report the same exit. Record it only once until the alarm is handled.
                 let noted = |case: &Arc<Inspection>| match self.holds(Rule::ExitsSpendReleases) {
                     true => self.is_outside(case.no),
                     false => case.left_unreleased(),
                 };
-                // The alarm may be about another visit or another terminal's report, and the release gate reads the finding.
+                // An existing alarm is not enough: it may concern another visit or another terminal's report, and the
+                // release gate needs the finding.
                 let unnoted = self.holds(Rule::ReleasesAreGated) && case.is_some_and(|case| !noted(case));
                 let cause = if case.is_some() {
                     "left and is"

@@ -1,4 +1,4 @@
-//! Deciding what people and systems outside ask.
+//! Decides commands from users and external systems.
 
 use super::rulings::Asked;
 use super::validation::{check_reason, invalid};
@@ -176,7 +176,7 @@ impl Ledger {
         }
     }
 
-    /// The id that a data directory has or gets.
+    /// Returns the node id bound to a data directory, or picks one if the directory is new.
     fn node_id_for(
         &self,
         wanted: Option<NodeId>,
@@ -210,7 +210,7 @@ impl Ledger {
         Ok(node)
     }
 
-    /// Binds an id that is free or belongs to this folder already.
+    /// Binds a node id to a data directory. The id must be unused or already bound to that directory.
     pub(super) fn enrol(&self, node: NodeId, incarnation: Incarnation, address: &str) -> Result<Decision, Refusal> {
         let answer = Answer::Node { node };
         let known = self.roster.get(&node);
@@ -225,7 +225,7 @@ impl Ledger {
         Decision::answered(event, answer)
     }
 
-    /// An address must be one, and nobody else's.
+    /// Checks that `address` is well-formed and not used by another node.
     pub(super) fn check_address(&self, address: &str, of: Option<Incarnation>) -> Result<(), Refusal> {
         let bad = |why: String| Refusal::new(RefusalReason::InvalidArgument, "address", why);
         let sound = address.len() <= ADDRESS_MAX && address.bytes().all(|byte| byte.is_ascii_graphic());
@@ -245,7 +245,7 @@ impl Ledger {
         }
     }
 
-    /// Whether a node that is in the roster and has not left is drained.
+    /// Checks that the node is enrolled and not removed, and returns whether it is drained.
     pub(super) fn enrolled(&self, node: NodeId) -> Result<bool, Refusal> {
         match self.roster.get(&node) {
             Some(enrolment) if enrolment.removed => Err(has_left(node)),
@@ -320,7 +320,7 @@ impl Ledger {
     }
 }
 
-/// Refusals are in the outcomes of old logs too: their words stay.
+/// The text must not change, because it is part of the outcomes of existing logs.
 fn busy(lane: LaneId, then: &str) -> Refusal {
     let why = format!("{lane} has a container; close it, wait, and {then} it then");
     Refusal::new(RefusalReason::LaneBusy, "lane.id", why)

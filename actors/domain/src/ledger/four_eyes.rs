@@ -1,9 +1,10 @@
-//! Whether two names are two people (P15).
+//! Checks that the two names in a four-eyes approval belong to different people (P15).
 //!
-//! The maker of a login link can use it, and one account can be bound to two names in turn. So the ledger remembers who or what
-//! stood behind each login. Two names that share one of those count as one person: their agreement raises the same alarm as a
-//! ruling by one officer, and none of them can close it. Logging out does not erase this. An unconfirmed account also has its
-//! sponsors as origins: see `users/confirmation.rs`.
+//! The creator of a login link can use it, and one account can be bound to two names in turn. The ledger therefore
+//! records the *origins* of each login: the link creator or account that could have performed it. Two names with a
+//! shared origin count as one person. Their agreement raises the same alarm as a ruling by a single officer, and
+//! neither can close that alarm. Origins outlive a logout. An unconfirmed account also has its sponsors as origins; see
+//! `users/confirmation.rs`.
 
 use imbl::OrdMap;
 
@@ -19,28 +20,29 @@ use crate::log::event::{Actor, Event, Leaf};
 use crate::log::transitions::Spot;
 use crate::screening::ruling::{Awaited, WAITS_MS};
 
-/// After a session has ended, a ruling made in it can wait for a second officer, and then for a third.
+/// How long origins outlive their session. A ruling from that session can wait for a second officer and then for a
+/// third.
 const REMEMBERED_MS: u64 = 2 * WAITS_MS;
 /// Marks an origin that is an account at the identity provider.
 const PROVIDER_PREFIX: &str = "account ";
-/// Root's certificate after `portcullis setup`. Only the CA can give somebody this name.
+/// The name in root's certificate after `portcullis setup`. Only the CA can issue it.
 const ROOT: &str = "system/root";
 
-/// Who stood behind recent logins, and who is involved in standing alarms.
+/// The origins of recent logins, and the people involved in active alarms.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(super) struct Origins {
-    /// Who made each unused link, and who stood behind that name.
+    /// The creator of each unused login link, and that creator's origins.
     link_makers: OrdMap<Digest, Vec<String>>,
-    /// A name, a link maker or account that logged in under it, and until when that matters.
+    /// Expiry time of each (name, origin) pair.
     logins: OrdMap<(String, String), Timestamp>,
-    /// Everybody who may not close an alarm.
+    /// The origins that may not close each alarm.
     involved: OrdMap<AlarmKey, Vec<String>>,
 }
 
 canonical!(struct Origins { link_makers, logins, involved });
 
 impl Ledger {
-    /// The name itself, and everybody and every account that can have acted under it lately.
+    /// Returns `name` and every person or account that could have acted under it recently.
     pub(super) fn origins_of(&self, name: &Principal) -> Vec<String> {
         self.origins_of_name(name.as_str())
     }
@@ -56,14 +58,14 @@ impl Ledger {
         current.map(|((_, origin), _)| origin.clone()).collect()
     }
 
-    /// Whether another person can have logged in under this name lately.
+    /// Returns whether another person could have logged in under this name recently.
     pub(super) fn was_open_to_others(&self, name: &str) -> bool {
         self.login_origins(name)
             .iter()
             .any(|origin| origin.as_str() != name && !origin.starts_with(PROVIDER_PREFIX))
     }
 
-    /// The other names that count as the same person in four-eyes rules.
+    /// Returns the other names that count as the same person in four-eyes rules.
     pub fn same_person_as(&self, name: &Name) -> Vec<String> {
         let name = name.to_string();
         let origins = self.origins_of_name(&name);
@@ -80,7 +82,7 @@ impl Ledger {
         names
     }
 
-    /// Refuses a second officer who has another name than the first, but can be the same person.
+    /// Refuses a second officer who has a different name from the first but could be the same person.
     pub(super) fn check_two_people(&self, first: &Principal, second: &Principal) -> Result<(), Refusal> {
         let applies = first != second && self.holds(Rule::AccountsAreLocal);
         let Some(origin) = self.shared_origin(first, second).filter(|_| applies) else {
@@ -93,13 +95,14 @@ impl Ledger {
         Err(Refusal::new(RefusalReason::OwnRuling, "context.principal", why))
     }
 
-    /// Somebody or some account that can have acted under both names.
+    /// Returns a person or account that could have acted under both names, if any.
     pub(super) fn shared_origin(&self, one: &Principal, other: &Principal) -> Option<String> {
         let others = self.origins_of(other);
         self.origins_of(one).into_iter().find(|origin| others.contains(origin))
     }
 
-    /// The first officer, if the event is a second one's agreement. A third officer agrees with one of two.
+    /// Returns the earlier officer that this ruling agrees with, if any. A third officer agrees with one of the first
+    /// two.
     pub(super) fn first_of_pair(&self, event: &Event, at: Timestamp) -> Option<Principal> {
         match event {
             Event::Ruled { first, .. } => first.as_ref().map(|first| first.adjudication.by.clone()),
@@ -114,7 +117,8 @@ impl Ledger {
         }
     }
 
-    /// Whether the next entry is a four-eyes ruling in which one person can have acted as both officers.
+    /// Returns whether `leaf`, the next entry, is a four-eyes ruling in which one person could have acted as both
+    /// officers.
     pub fn may_be_one_person(&self, leaf: &Leaf) -> bool {
         match (self.first_of_pair(&leaf.event, leaf.at), &leaf.actor) {
             (Some(first), Actor::External { principal, .. }) => self.shared_origin(&first, principal).is_some(),
@@ -122,9 +126,10 @@ impl Ledger {
         }
     }
 
-    /// Refuses a response to an alarm from somebody whom it is about.
+    /// Refuses to let a person involved in an alarm acknowledge or shelve it.
     pub(super) fn check_uninvolved(&self, alarm: &AlarmKey, by: &Principal) -> Result<(), Refusal> {
-        // Root invites the first administrator, so it is an origin of most unconfirmed accounts. It is also the last resort.
+        // Root is exempt because it is the last resort. It invites the first administrator, so it is an origin of most
+        // unconfirmed accounts.
         if by.as_str() == ROOT && self.holds(Rule::AccountsAreLocal) {
             return Ok(());
         }
@@ -180,7 +185,7 @@ impl Ledger {
         self.origins.logins = logins.filter(|((known, _), _)| known.as_str() != name).collect();
     }
 
-    /// Records who can act under a name until `ends`.
+    /// Records the origins that can act under `name` until `ends`.
     pub(super) fn remember_origins(&mut self, name: &Name, origins: Vec<String>, ends: Timestamp) {
         let logins = std::mem::take(&mut self.origins.logins).into_iter();
         self.origins.logins = logins.filter(|(_, until)| self.now < *until).collect();
@@ -190,7 +195,7 @@ impl Ledger {
         }
     }
 
-    /// Raises the alarm about a ruling that lacks an independent second officer.
+    /// Raises the alarm for a ruling without an independent second officer.
     pub(super) fn raise_alone(&mut self, spot: Spot, equipment: &EquipmentId, officers: &[&Principal], what: String) {
         let key = AlarmKey::Alone(equipment.clone());
         if !self.holds(Rule::FourEyesAreIndependent) {
@@ -200,7 +205,7 @@ impl Ledger {
         self.involve(key, officers);
     }
 
-    /// Keeps these officers from answering a standing alarm.
+    /// Bars these officers from acknowledging or shelving an existing alarm.
     pub(super) fn involve(&mut self, key: AlarmKey, officers: &[&Principal]) {
         if self.alarms.get(&key).is_some() {
             let origins: Vec<String> = officers.iter().flat_map(|officer| self.origins_of(officer)).collect();
@@ -211,7 +216,7 @@ impl Ledger {
         }
     }
 
-    /// Raises that alarm if one person can have been both officers.
+    /// Raises the single-officer alarm if one person could have acted as both officers.
     pub(super) fn check_pair(&mut self, spot: Spot, equipment: &EquipmentId, first: &Principal, second: &Principal) {
         if let Some(origin) = self.shared_origin(first, second) {
             let what = format!("{first} and {second} agreed, and {origin} can have acted as both");
@@ -219,7 +224,7 @@ impl Ledger {
         }
     }
 
-    /// Whether somebody may not answer this alarm, so that only an acknowledgement ends it.
+    /// Returns whether anyone is barred from responding to this alarm. Such an alarm ends only when it is acknowledged.
     pub fn is_guarded(&self, alarm: &AlarmKey) -> bool {
         self.origins.involved.contains_key(alarm)
     }

@@ -1,7 +1,7 @@
 //! The release freeze of a restored cluster (P23).
 //!
-//! Decisions go on as usual, so nothing has to be decided again afterwards. The freeze is one more entry of the release gate, and
-//! clients see a cleared container as under review, because those of 0.4.0 act on the stage.
+//! Decisions continue during the freeze, so none has to be repeated afterwards. The freeze is an additional blocker in
+//! the release gate. Clients see a cleared container as under review, because 0.4.0 clients act on the stage.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -26,12 +26,14 @@ use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::visit::StopTarget;
 
 impl Ledger {
-    /// Whether no container may leave: from the moment that a restored state is loaded until two officers have confirmed.
+    /// Returns whether releases are frozen. The freeze lasts from loading a restored state until two officers confirm
+    /// the recovery.
     pub fn is_frozen(&self) -> bool {
         self.former.is_some() || self.recovery().is_some_and(|one| one.ended.is_none())
     }
 
-    /// Whether a log entry lets no container leave, whatever it says: releases are frozen, or it was written during the last freeze.
+    /// Returns whether `entry` must not be acted on as a release, because releases are frozen or it was written during
+    /// the last freeze.
     pub fn is_frozen_at(&self, entry: EntryNo) -> bool {
         self.is_frozen()
             || self
@@ -39,17 +41,17 @@ impl Ledger {
                 .is_some_and(|one| one.since <= entry && Some(entry) < one.ended)
     }
 
-    /// Whether only the freeze keeps a container at this stage from leaving.
+    /// Returns whether only the freeze prevents a container at this stage from leaving.
     pub fn freezes(&self, stage: Stage) -> bool {
         matches!(stage, Stage::Released | Stage::Observed) && self.is_frozen()
     }
 
-    /// The stage that clients are told.
+    /// Returns the stage reported to clients.
     pub fn shown_stage(&self, stage: Stage) -> Stage {
         if self.freezes(stage) { Stage::UnderReview } else { stage }
     }
 
-    /// An inspection as clients are told it: during a freeze, without its clearance and without an unused permit.
+    /// Returns the inspection as reported to clients. A freeze hides its clearance and any unused permit.
     pub fn shown<'a>(&self, case: &'a Inspection) -> Cow<'a, Inspection> {
         let mut shown = Cow::Borrowed(case);
         if self.freezes(case.stage) {
@@ -61,7 +63,7 @@ impl Ledger {
         shown
     }
 
-    /// The same for a response, which may be one that the former cluster has cached.
+    /// Applies `shown_stage` to a response, which may have been cached by the former cluster.
     pub(super) fn shown_outcome(&self, mut outcome: Outcome) -> Outcome {
         if let Outcome::Applied(applied) = &mut outcome
             && let Answer::Announced { stage, .. } | Answer::Amended { stage, .. } = &mut applied.answer
@@ -71,7 +73,7 @@ impl Ledger {
         outcome
     }
 
-    /// A container's stage in refusals and alarms.
+    /// Formats a container's stage for refusals and alarms.
     pub(super) fn stage_text(&self, case: &Inspection) -> String {
         match self.freezes(case.stage) {
             true => "frozen after a restore".to_owned(),
@@ -87,7 +89,8 @@ impl Ledger {
         refuse(RefusalReason::ControlOutstanding, "", why)
     }
 
-    /// Whether a container's last report is a resent exit from the former cluster's time, and nobody has listed it as stopped.
+    /// Returns whether the container's last report is a resent exit from before the restore, and no recovery entry
+    /// lists the container as stopped.
     pub(super) fn left_before_restore(&self, case: &Inspection) -> bool {
         let bills = case.possible_bills();
         let is_about_it = |entry: &Entry| match entry.lost.target() {
@@ -105,7 +108,7 @@ impl Ledger {
             })
     }
 
-    /// One alarm for all such exits: there may be a day's worth of them.
+    /// Raises a single shared alarm for exits from before the restore, because there may be a day's worth of them.
     pub(super) fn note_frozen_exit(&mut self, spot: Spot, equipment: &EquipmentId) {
         if self.is_frozen() {
             let detail = format!("{equipment} left before the restore; check that it was not stopped after the backup");
@@ -113,8 +116,8 @@ impl Ledger {
         }
     }
 
-    /// The epoch of a new placement. It outranks those of former clusters, whose command numbers went further, so that barriers
-    /// obey this cluster and no longer them.
+    /// Returns the epoch for a new placement. It exceeds all epochs of former clusters, even though their command
+    /// numbers were higher, so that barriers accept orders only from this cluster.
     pub(super) fn next_epoch(&self) -> Epoch {
         let generation = self.recovery().map_or(0, |one| one.generation);
         Epoch(
@@ -124,8 +127,8 @@ impl Ledger {
         )
     }
 
-    /// The clusters that this one continues, oldest first: each with the number of its entries that were kept, and when it was
-    /// replaced.
+    /// Returns the clusters that this cluster was restored from, oldest first, each with its number of retained entries
+    /// and the time of the restore.
     pub fn former_clusters(&self) -> impl Iterator<Item = (ClusterId, u64, Timestamp)> {
         self.webhooks
             .restores
@@ -133,7 +136,7 @@ impl Ledger {
             .map(|one| (one.former, one.entry.0, one.at))
     }
 
-    /// One command, so that no reader sees the new cluster without its freeze.
+    /// Restores and freezes in a single command, so that no reader observes the new cluster unfrozen.
     pub(super) fn restore_frozen(
         &mut self,
         cluster: ClusterId,
@@ -160,7 +163,7 @@ impl Ledger {
     }
 
     pub(super) fn freeze(&mut self, spot: Spot, former: ClusterId, since: EntryNo, restored_until: Timestamp) {
-        // Before cluster version 3, the restore itself is not remembered.
+        // Before cluster version 3, applying the restore event does not record the restore.
         if self.webhooks.restores.back().is_none_or(|last| last.entry != since) {
             self.webhooks.restores.push_back(Restore {
                 entry: since,
@@ -220,7 +223,8 @@ impl Ledger {
         self.tell_cleared();
     }
 
-    /// Queues an entry for each cleared container, so that clients which follow events need not know about the freeze.
+    /// Queues a suspension or resumption event for each cleared container, so that clients which follow events need no
+    /// special handling of the freeze.
     fn tell_cleared(&mut self) {
         let all = self.cases.from(InspectionNo(0));
         let cleared = all.filter(|case| case.stage == Stage::Observed || self.is_released(case));

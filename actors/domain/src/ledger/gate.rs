@@ -1,4 +1,5 @@
-//! Enforces the release gate (P19) on rulings, and raises the alarms about what passed it or came too late.
+//! Enforces the release gate (P19) on rulings, handles emergency overrides, and raises alarms for information that
+//! arrives after a container has left.
 
 use super::{Decision, Ledger};
 use crate::base::id::{CommandNo, InspectionNo, Principal};
@@ -15,15 +16,15 @@ use crate::screening::policy::Tier;
 use crate::screening::ruling::Awaited;
 
 impl Ledger {
-    /// What is still open before a container may leave, most important first. Before cluster version 4, only the entries
-    /// that those versions enforce.
+    /// Returns the blockers that prevent a container from leaving, most important first. Before cluster version 4,
+    /// returns only those that the active version enforces.
     pub fn release_gate(&self, case: &Inspection) -> Vec<Blocker> {
         let mut open = self.own_entries(case);
         open.extend(self.freezes(case.stage).then_some(Blocker::Frozen));
         open
     }
 
-    /// The release gate without the freeze.
+    /// Like `release_gate`, but ignores the freeze.
     pub(super) fn own_entries(&self, case: &Inspection) -> Vec<Blocker> {
         if case.stage == Stage::Released && self.reconciles() && !case.is_simulated() {
             return self.opened_since_release(case);
@@ -47,17 +48,18 @@ impl Ledger {
         open
     }
 
-    /// Whether customs lets a container go. Barriers, webhooks, CUSRES and the check at its departure all ask this.
+    /// Returns whether customs allows the container to leave. Used by barriers, webhooks, CUSRES and the departure
+    /// check.
     pub fn may_leave(&self, case: &Inspection) -> bool {
         self.is_released(case) && !self.is_frozen()
     }
 
-    /// Whether a container's release stands, frozen or not.
+    /// Returns whether the container has a valid release, ignoring the freeze.
     pub(super) fn is_released(&self, case: &Inspection) -> bool {
         case.stage == Stage::Released && self.own_entries(case).is_empty()
     }
 
-    /// The entries that the release of a container did not close. There are none unless a revocation was missed.
+    /// Returns the blockers that the container's release did not resolve. Empty unless a revocation was missed.
     fn opened_since_release(&self, case: &Inspection) -> Vec<Blocker> {
         let accepted = self
             .reconciliation
@@ -72,7 +74,7 @@ impl Ledger {
         case.causes().filter(is_new).map(|(blocker, _)| blocker).collect()
     }
 
-    /// Records the entries that an officer's release has closed, or one under the rules of an earlier cluster version.
+    /// Records the blockers resolved by an officer's release, or by a release under an earlier cluster version.
     pub(super) fn accept_causes(&mut self, no: InspectionNo) {
         let released = self
             .cases
@@ -86,14 +88,15 @@ impl Ledger {
         };
     }
 
-    /// An inspection that has changed since a command, and is released although an entry of its gate is open.
+    /// Finds an inspection changed after command `since` that is released despite a blocker.
     pub(super) fn missed_revocation(&self, since: CommandNo) -> Option<(InspectionNo, Vec<Blocker>)> {
         let mut released = self.changed_since(since).filter(|case| case.stage == Stage::Released);
         let case = released.find(|case| !self.is_released(case))?;
         Some((case.no, self.release_gate(case)))
     }
 
-    /// Whether a container's selection waits for its goods to be declared, so that it is ranked by them. A hold does not wait.
+    /// Returns whether selection is deferred until the container's goods are declared, so that it can be ranked by
+    /// them. A hold ends the wait.
     pub fn awaits_manifest(&self, case: &Inspection) -> bool {
         (self.may_defer(case) && case.lacks_goods())
             || (self.awaits_selection(case) && self.awaits_announcement(case))
@@ -101,7 +104,8 @@ impl Ledger {
             || self.awaits_house_bills(case)
     }
 
-    /// Whether an export's scans wait for its declaration. Concluding on them would make that declaration a late change of goods.
+    /// Returns whether a scanned export is waiting for its declaration. Concluding earlier would make the declaration
+    /// count as a late change of goods.
     pub(super) fn is_undeclared_export(&self, case: &Inspection) -> bool {
         self.holds(Rule::ExportsAwaitDeclaration)
             && matches!(case.stage, Stage::Profiled | Stage::Queued)
@@ -113,18 +117,20 @@ impl Ledger {
             && self.hold_on(&case.equipment).is_none()
     }
 
-    /// Whether only a scan has opened its visit, and no hold asks for a selection without documents.
+    /// Returns whether the visit is known only from a scan, and no hold forces a selection without documents.
     pub(super) fn awaits_announcement(&self, case: &Inspection) -> bool {
         case.is_unannounced() && case.targeting.selection.is_none() && self.hold_on(&case.equipment).is_none()
     }
 
-    /// Whether an export's selection waits for its gate-in, so that nobody learns of a control while the load can still be changed.
+    /// Returns whether an export's selection is deferred until gate-in, so that no control is revealed while the load
+    /// can still be changed.
     pub fn awaits_arrival(&self, case: &Inspection) -> bool {
         mutant!(GateOverlooksArrival, return false);
         case.targeting.selection.is_none() && self.may_defer(case) && self.expects_gate_in(case) && !case.manifest.empty
     }
 
-    /// Whether a container's selection waits for its manifest, its arrival, or the comparison of a scan with its documents.
+    /// Returns whether selection is waiting for the container's manifest, its arrival, or the comparison of a scan with
+    /// its documents.
     pub fn defers_selection(&self, case: &Inspection) -> bool {
         self.awaits_manifest(case)
             || self.awaits_arrival(case)
@@ -139,7 +145,7 @@ impl Ledger {
             && self.hold_on(&case.equipment).is_none()
     }
 
-    /// Refuses an officer's release while an entry is open that has to be closed first.
+    /// Refuses an officer's release if a blocker must be resolved first.
     pub(super) fn check_release(&self, case: &Inspection, emergency: bool) -> Result<(), Refusal> {
         let refusing = self
             .release_gate(case)
@@ -159,7 +165,7 @@ impl Ledger {
                 let each = refusing.iter().map(|one| [one.description(), one.next_step()]);
                 format!("cannot be released. {}", Vec::from_iter(each.flatten()).join(" "))
             }
-            // Snapshots hold these responses, so replicas of earlier versions have to word them alike.
+            // These responses are stored in snapshots, so the text must match that of replicas on earlier versions.
             Some(Blocker::Hold) => "is on hold; two officers have to lift the hold first (`hold lift`)".to_owned(),
             Some(_) => {
                 "is selected for an examination; record it (`inspection examine`), or have two officers waive it \
@@ -171,14 +177,15 @@ impl Ledger {
         Err(Refusal::new(RefusalReason::ControlOutstanding, "ruling", why))
     }
 
-    /// The entries that only two officers, or one in an emergency, can release a container past.
+    /// Returns the blockers that can be overridden only by two officers, or by one in an emergency.
     pub(super) fn overridable(&self, case: &Inspection) -> Vec<Blocker> {
         let mut open = self.release_gate(case);
         open.retain(|one| one.emergency_overrides());
         open
     }
 
-    /// An emergency release that overrides entries. It must not discard what another officer has decided.
+    /// Decides an emergency release that overrides blockers. Fails if it would discard another officer's pending
+    /// ruling.
     pub(super) fn override_gate(&self, by: &Principal, case: &Inspection, reason: String) -> Result<Decision, Refusal> {
         let own = |awaited: &Awaited| matches!(awaited, Awaited::Second { by: first, .. } if first == by);
         if case.awaited(self.now).is_some_and(|awaited| !own(awaited)) {
@@ -197,15 +204,17 @@ impl Ledger {
         })
     }
 
-    /// Whether a new contradiction takes a container's clearance away, or the one that a clear verdict would give it.
+    /// Returns whether a new contradiction would revoke the container's clearance, including a clearance that only
+    /// awaits an image analyst's verdict.
     pub(super) fn is_revocable(&self, case: &Inspection) -> bool {
         case.stage == Stage::Released
             || case.awaits_only_analyst()
             || (case.stage == Stage::Observed && self.holds(Rule::ReleasesAreGated))
     }
 
-    /// Raises an alarm if an event, which is not applied yet, brings a hit or a contradiction about a container that has left.
-    /// A document that follows a departure, and is not filed with the ended visit, opens another inspection.
+    /// Raises an alarm if `event` adds a watch-list hit or a contradiction for a container that has left. Must be
+    /// called before the event is applied. A document that arrives after a departure opens a new inspection, unless it
+    /// is filed with the ended visit.
     pub(super) fn note_late(&mut self, spot: Spot, no: InspectionNo, event: &Event) {
         let Some(case) = self.cases.get(no).filter(|_| self.holds(Rule::ReleasesAreGated)) else {
             return;

@@ -1,4 +1,5 @@
-//! A consolidated container waits for its house bills under every policy, until the leader finds them overdue.
+//! Defers selection of a consolidated container until its house bills arrive or the leader marks them overdue. Applies
+//! under every policy.
 
 use super::{Decision, Ledger};
 use crate::base::finding::{Finding, FindingCode};
@@ -15,7 +16,8 @@ fn overdue() -> Finding {
 }
 
 impl Ledger {
-    /// Whether a container's selection waits for house bills. A hold or a scan that calls for an examination ends the wait.
+    /// Returns whether selection is waiting for house bills. The wait ends on a hold, or on a scan that calls for an
+    /// examination.
     pub(crate) fn awaits_house_bills(&self, case: &Inspection) -> bool {
         case.lacks_house_bills()
             && self.awaits_selection(case)
@@ -24,7 +26,8 @@ impl Ledger {
             && self.hold_on(&case.equipment).is_none()
     }
 
-    /// Ends the wait. The container goes through its controls, and the release gate then takes it to an officer.
+    /// Stops waiting for house bills. The container goes through its controls, and the release gate then requires an
+    /// officer's decision.
     pub(super) fn expire_house_bills(&self, no: InspectionNo) -> Result<Decision, Refusal> {
         let case = self.known_inspection(no)?;
         if !self.awaits_house_bills(case) {

@@ -15,8 +15,8 @@ use crate::base::id::{CommandNo, Digest, EntryNo, InspectionNo, RequestId, Times
 use crate::log::command::{Command, CommandBody, ExternalBody, ExternalCommand};
 use crate::log::outcome::{Answer, Applied, Outcome, Refusal, RefusalReason};
 
-/// The most responses that one command evicts: more than it can add, so that the cache shrinks, and few enough to keep every
-/// command fast, even after an idle day.
+/// Maximum number of responses evicted per command. It exceeds the number that a command can add, so the cache shrinks,
+/// but is small enough to keep every command fast after an idle day.
 const EVICTIONS_MAX: usize = 64;
 
 /// A request's idempotency key.
@@ -40,9 +40,9 @@ canonical!(struct CachedResponse { body, outcome });
 /// The compact form of a cached outcome: there may be millions, nearly all of one kind.
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum CompactOutcome {
-    /// An announcement opened the inspection of its own number.
+    /// An announcement opened an inspection whose number equals the command number.
     Opened { inspection: InspectionNo, entry: EntryNo },
-    /// Anything else.
+    /// Any other outcome.
     Other(Arc<Outcome>),
 }
 
@@ -79,7 +79,7 @@ impl CompactOutcome {
         }
     }
 
-    /// The inspection that it names, if it answers an announcement.
+    /// Returns the inspection number, if this is the outcome of an announcement.
     fn inspection(&self) -> Option<InspectionNo> {
         match self {
             Self::Opened { inspection, .. } => Some(*inspection),
@@ -101,7 +101,7 @@ impl Canonical for CompactOutcome {
     }
 }
 
-/// Identifies a request: half the digest of its source and id, and half that of its body.
+/// Identifies a request by two truncated digests: one of its source and id, and one of its body.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Fingerprint {
     key: IdempotencyKey,
@@ -109,7 +109,7 @@ pub(super) struct Fingerprint {
 }
 
 impl Fingerprint {
-    /// The fingerprint of a document step, as [`Self::each`] computes it.
+    /// Returns the fingerprint of a document command, consistent with [`Self::for_batch`].
     pub(super) fn of_document(request: &RequestId) -> Self {
         let mut key = Vec::new();
         put_document_key(request, &mut key);
@@ -119,7 +119,7 @@ impl Fingerprint {
         }
     }
 
-    /// The fingerprint of each command; `None` for those that are not external.
+    /// Returns the fingerprint of each command, or `None` for those that are not external.
     pub(super) fn each(commands: &[Command]) -> Vec<Option<Self>> {
         let mut bytes = Vec::with_capacity(512 * commands.len());
         let mut ends = Vec::with_capacity(2 * commands.len());
@@ -155,7 +155,7 @@ impl Ledger {
         std::hint::black_box(self.answers.known(keys()) + self.spent.known(keys()));
     }
 
-    /// The cached response to an earlier request.
+    /// Returns the cached response to an earlier request, or a refusal if its id was reused or has expired.
     pub(super) fn cached_response(&self, fingerprint: Fingerprint, request: &RequestId) -> Option<Outcome> {
         if let Some(known) = self.answers.get(&fingerprint.key) {
             return Some(match mutant!(BodiesNotCompared, true, known.body == fingerprint.body) {
@@ -184,7 +184,7 @@ impl Ledger {
         if !pinned {
             let now = self.now;
             if self.expiring.back().is_some_and(|(last, _)| *last > now) {
-                // Log time went back: clamp later timestamps, or their responses would expire late by as much.
+                // Log time was corrected backwards. Clamp future timestamps, which would otherwise delay expiry.
                 self.expiring.iter_mut().for_each(|(since, _)| *since = now.min(*since));
             }
             self.expiring.push_back((now, key));
@@ -192,7 +192,7 @@ impl Ledger {
         self.answers.insert(key, CachedResponse { body, outcome });
     }
 
-    /// Derives from the cached responses which of them are pinned to an open inspection.
+    /// Rebuilds the links from open inspections to their pinned responses.
     pub(super) fn restore_pinned_responses(&mut self) {
         for (key, cached) in self.answers.iter() {
             if let Some(no) = cached.outcome.inspection() {
@@ -224,7 +224,8 @@ fn as_external(command: &Command) -> Option<&ExternalCommand> {
     }
 }
 
-/// No source is empty, so no caller's key can collide with that of a document step.
+/// Encodes a document command's key with an empty source. Real sources are never empty, so it cannot collide with a
+/// caller's key.
 fn put_document_key(request: &RequestId, out: &mut Vec<u8>) {
     String::new().put(out);
     request.put(out);

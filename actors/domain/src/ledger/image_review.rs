@@ -22,11 +22,11 @@ use crate::screening::image_review::{
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::policy::{CERTAIN_PPM, Policy, Tier};
 
-/// The most analysts on duty.
+/// Maximum number of analysts on duty.
 const DUTIES_MAX: usize = 1000;
 
 impl Ledger {
-    /// The active policy's terms for image review, or the defaults if it has none.
+    /// Returns the active policy's image review settings, or the defaults if it has none.
     pub fn image_review_policy(&self) -> ImageReviewPolicy {
         self.review_section().cloned().unwrap_or_default()
     }
@@ -35,7 +35,8 @@ impl Ledger {
         self.policy()?.1.image_review.as_ref()
     }
 
-    /// A misspelt rule would have no image read. A return to an earlier policy is not checked: its rules may be long gone.
+    /// Checks that the targeting rules named for image review exist, since a misspelt name would select no images.
+    /// Skipped for a rollback to an earlier policy, whose rules may have been deleted.
     pub(super) fn check_review_rules(&self, policy: &Policy) -> Result<(), Refusal> {
         let mut named = policy.image_review.iter().flat_map(|section| &section.rules);
         match named.find(|name| self.rules().all(|(_, rule)| rule.spec.name != **name)) {
@@ -54,7 +55,7 @@ impl Ledger {
             ImageReviewCommand::Read { review, report, lot } => {
                 let (open, round) = self.awaited_reading(review)?;
                 let duty = self.duty(by).filter(|duty| duty.held.first() == Some(&review));
-                // The work on an image is not lost to its take-back, as long as nobody else has it.
+                // Accept a verdict on a review that was reclaimed from this analyst, unless it has been reallocated.
                 let was_current = open.holder.is_none() && self.room.returned_by(by).first() == Some(&review);
                 if round == Round::Arbitration || (duty.is_none() && !was_current) {
                     let why = format!(
@@ -124,7 +125,8 @@ impl Ledger {
     ) -> Result<Decision, Refusal> {
         check_report(&report, &open.review.task)?;
         let review = open.review.id;
-        // A reader settles a disagreement by sending the case to the officers, or by conceding that the other's "clear" is right.
+        // One of the disagreeing readers may arbitrate, but only by referring the case to the officers or by accepting
+        // the other reader's "clear".
         let is_cleared_by_other =
             |one: &ImageReading| one.report.verdict == ImageVerdict::Clear && self.shared_origin(&one.by, by).is_none();
         let may_settle = round == Round::Arbitration
@@ -159,7 +161,7 @@ impl Ledger {
         })
     }
 
-    /// The entry that ends a review, once its readings give a verdict or it has become pointless.
+    /// Returns the event that settles a review, if its readings yield a verdict or it is no longer needed.
     fn settlement_due(&self, open: &OpenReview) -> Option<Event> {
         let is_detached = |case: &Inspection| match open.review.task.source {
             ImageSource::Scan(id) => case.scan(id).is_some_and(|scan| scan.detached),

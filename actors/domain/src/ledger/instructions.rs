@@ -11,9 +11,10 @@ use crate::screening::policy::Tier;
 use crate::sensing::lane::Lane;
 
 impl Ledger {
-    /// The instruction for a container at `now`.
+    /// Returns the instruction for a container at `now`.
     ///
-    /// None if its visit has ended, if an observe-only lane leaves it to the port's own procedure, or if a scanner has only seen it.
+    /// Returns `None` if the visit has ended, an observe-only lane defers to the port's own procedure, or the container
+    /// is known only from a scan.
     pub fn instruction(&self, case: &Inspection, now: Timestamp) -> Option<Instruction> {
         let to_lane = match case.second_look.is_some() || case.awaits_rescan() {
             true => Instruction::ScanAgain,
@@ -37,7 +38,7 @@ impl Ledger {
         })
     }
 
-    /// Whether its terminal has a scheduled lane that can scan a container.
+    /// Returns whether the container's terminal has a scheduled lane that can scan it.
     fn will_be_scheduled(&self, case: &Inspection) -> bool {
         let needs = self
             .policy()
@@ -47,27 +48,31 @@ impl Ledger {
         scheduled.any(|lane| lane.spec.terminal == case.terminal && self.lane_has(lane, &needs))
     }
 
-    /// The entry that last released or stopped a container after its pass, as long as that is the last pass of the lane.
+    /// Returns the log entry that last released or stopped the container after its pass, provided that this is still
+    /// the lane's latest pass.
     pub fn clearance_change_at_barrier(&self, lane: LaneId, no: InspectionNo) -> Option<EntryNo> {
         let (last, change) = self.scans.traffic.at_barrier.get(&lane)?;
         change.filter(|_| *last == no)
     }
 
-    /// Notes that a live pass on `lane`, if there was one, has got its result.
+    /// Records that the container's live pass has a result, so it is now at the barrier. Does nothing if `lane` is
+    /// `None`.
     pub(super) fn note_at_barrier(&mut self, lane: Option<LaneId>, no: InspectionNo) {
         if let Some(lane) = lane.filter(|_| self.holds(Rule::BarriersFollowClearance)) {
             self.scans.traffic.at_barrier.insert(lane, (no, None));
         }
     }
 
-    /// Whether a lane has a controller, and all its sensors deliver files. Its barrier then follows their records.
+    /// Returns whether scanner records drive the lane's barrier. This is the case if the lane has a controller and all
+    /// its sensors deliver files.
     pub fn barrier_follows_records(&self, lane: &Lane) -> bool {
         !lane.spec.devices.is_empty()
             && lane.spec.modalities().is_empty()
             && self.scanners_of(lane.spec.id).next().is_some()
     }
 
-    /// Notes an event, which is not applied yet, if it changes the clearance of a container at a barrier.
+    /// Records `event` if it changes the clearance of a container at a barrier. Must be called before the event is
+    /// applied.
     pub(super) fn note_clearance(&mut self, spot: Spot, no: InspectionNo, event: &Event) {
         let Some(may_leave) = event.clearance() else { return };
         let was_measured = |case: &Inspection| case.conclusion.is_some() || !case.scans.is_empty();
@@ -88,7 +93,8 @@ impl Ledger {
     }
 }
 
-/// Whether a held container is to be opened. A hold or a radiation alarm keeps it where it is until an officer orders that.
+/// Returns whether a held container should go to examination. Under a hold or a radiation alarm, it stays in place
+/// until an officer orders the examination.
 fn needs_examination(case: &Inspection) -> bool {
     let targeting = &case.targeting;
     if case.radiation_alarm().is_some() {

@@ -10,11 +10,11 @@ use crate::log::outcome::RefusalReason::{InvalidArgument, JobConflict, UnknownJo
 use crate::log::outcome::{Answer, Refusal};
 use crate::log::transitions::Spot;
 
-/// More frequent progress is accepted without a log entry.
+/// Minimum interval between logged progress updates. More frequent updates are accepted but not logged.
 const PROGRESS_INTERVAL_MS: u64 = 5_000;
 
 impl Ledger {
-    /// The recent jobs.
+    /// Returns the recent jobs.
     pub fn jobs(&self) -> &Jobs {
         &self.jobs
     }

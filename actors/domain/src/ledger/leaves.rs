@@ -1,4 +1,4 @@
-//! What one round of commands adds to the decision log.
+//! A buffer for the leaves that one batch of commands appends to the decision log.
 
 use super::LogEntry;
 use crate::base::codec::Canonical;
@@ -6,8 +6,8 @@ use crate::base::id::{Digest, EntryNo};
 use crate::base::merkle::leaf_hashes;
 use crate::log::event::Leaf;
 
-/// New leaves of the decision log in a row, in one piece of memory: keeping, copying and dropping thousands of small ones costs
-/// more than what is in them.
+/// Consecutive new leaves of the decision log. They share one buffer, because the overhead of thousands of small
+/// allocations would dominate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Leaves {
     first: EntryNo,
@@ -17,23 +17,23 @@ pub struct Leaves {
 }
 
 impl Leaves {
-    /// None yet; the first will have this number. `room` is a guess at how many there will be.
+    /// Creates an empty buffer whose first leaf will be entry `first`. `capacity` is the expected number of leaves.
     pub(super) fn after(first: EntryNo, room: usize) -> Self {
         Self {
             first,
-            // What most leaves need.
+            // Most leaves fit in 512 bytes.
             bytes: Vec::with_capacity(512 * room),
             ends: Vec::with_capacity(room),
             hashes: Vec::new(),
         }
     }
 
-    /// The number of the next leaf.
+    /// Returns the entry number of the next leaf.
     pub(super) fn next(&self) -> EntryNo {
         EntryNo(self.first.0 + self.ends.len() as u64)
     }
 
-    /// Adds a leaf and says how many bytes it has.
+    /// Appends a leaf and returns its encoded size in bytes.
     pub(super) fn push(&mut self, leaf: &Leaf) -> usize {
         let start = self.bytes.len();
         leaf.put(&mut self.bytes);
@@ -41,32 +41,32 @@ impl Leaves {
         self.bytes.len() - start
     }
 
-    /// Takes the last leaf back.
+    /// Removes the last leaf.
     pub(super) fn pop(&mut self) {
         self.ends.pop();
         self.bytes.truncate(self.ends.last().copied().unwrap_or(0));
     }
 
-    /// Takes back the leaves from this number on.
+    /// Removes the leaves numbered `next` or higher.
     pub(super) fn truncate(&mut self, next: EntryNo) {
         while self.next() > next {
             self.pop();
         }
     }
 
-    /// The canonical bytes of each leaf, in order.
+    /// Returns the canonical bytes of each leaf, in order.
     pub fn iter(&self) -> impl Iterator<Item = &[u8]> {
         let starts = std::iter::once(0).chain(self.ends.iter().copied());
         starts.zip(&self.ends).map(|(start, end)| &self.bytes[start..*end])
     }
 
-    /// Once all are there: the [`leaf_hash`](crate::merkle::leaf_hash) of each, in order.
+    /// Computes the [`leaf_hash`](crate::merkle::leaf_hash) of each leaf, in order. Call this after the last push.
     pub(super) fn hash(&mut self) -> &[Digest] {
         self.hashes = leaf_hashes(&self.iter().collect::<Vec<_>>());
         &self.hashes
     }
 
-    /// The leaves one by one.
+    /// Returns each leaf as an owned log entry.
     pub(super) fn entries(&self) -> impl Iterator<Item = LogEntry> {
         (self.first.0..).zip(self.iter()).map(|(no, bytes)| LogEntry {
             no: EntryNo(no),
@@ -74,7 +74,7 @@ impl Leaves {
         })
     }
 
-    /// The bytes of all leaves, one after the other; and of each, where it ends and its
+    /// Returns the concatenated bytes of all leaves, and each leaf's end offset and
     /// [`leaf_hash`](crate::merkle::leaf_hash).
     pub fn into_parts(self) -> (Vec<u8>, impl Iterator<Item = (usize, Digest)>) {
         (self.bytes, self.ends.into_iter().zip(self.hashes))

@@ -1,4 +1,5 @@
-//! The keys that sign checkpoints of the log. The ledger has their public halves; the secrets are in the personal data store.
+//! The keys that sign log checkpoints. The ledger stores the public keys, and the personal data store holds the private
+//! keys.
 
 use super::validation::check_reason;
 use super::{Decision, Ledger};
@@ -10,31 +11,32 @@ use crate::log::outcome::{Answer, Refusal, RefusalReason};
 /// A signing key of the log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LogKey {
-    /// The cluster that it signs for. A restored cluster needs a new key.
+    /// The cluster that the key belongs to. A restored cluster needs a new key.
     pub cluster: ClusterId,
     /// The Ed25519 public key.
     pub public: [u8; 32],
-    /// The commitment to the record that has the secret key.
+    /// The commitment to the record that contains the private key.
     pub secret: Digest,
-    /// The previous key's signature over this one. Verifiers check it; the ledger does not.
+    /// The previous key's signature over this key. Checked by verifiers, not by the ledger.
     pub endorsement: Option<[u8; 64]>,
-    /// The entry that published it.
+    /// The log entry that published the key.
     pub entry: EntryNo,
-    /// An administrator has ordered its replacement.
+    /// Whether an administrator has ordered the key's replacement.
     pub retired: bool,
-    /// That administrator accepts a successor without an endorsement.
+    /// Whether the key was declared lost, so that its successor needs no endorsement.
     pub lost: bool,
 }
 
 canonical!(struct LogKey { cluster, public, secret, endorsement, entry, retired, lost });
 
 impl Ledger {
-    /// All signing keys, oldest first.
+    /// Returns all signing keys, oldest first.
     pub fn log_keys(&self) -> impl DoubleEndedIterator<Item = &LogKey> {
         self.log_keys.iter()
     }
 
-    /// The key that may sign now. There is none before the first checkpoint, and none for a moment after a rotation or restore.
+    /// Returns the active signing key. There is none before the first checkpoint, or briefly after a rotation or
+    /// restore.
     pub fn signing_key(&self) -> Option<&LogKey> {
         let newest = self.log_keys.last();
         newest.filter(|key| !key.retired && Some(key.cluster) == self.cluster)

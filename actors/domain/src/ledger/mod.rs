@@ -1,11 +1,11 @@
-//! The ledger: the one state machine of the cluster.
+//! The ledger, the cluster's replicated state machine.
 //!
-//! Applying a command has two halves. *Deciding* reads the state and says either which event follows or why not; it
-//! changes nothing. *Evolving* takes an event into the state; it cannot fail. So a refused command has no effect by
-//! construction, and an auditor who has only the decision log can replay the events and arrive at the same state.
+//! A command is applied in two steps. *Deciding* reads the state and returns an event or a refusal, without changing
+//! anything. *Evolving* applies the event to the state and cannot fail. A refused command therefore has no effect by
+//! construction, and an auditor can rebuild the state by replaying the decision log.
 //!
-//! Every structure is an ordered persistent map: cloning the ledger is O(1), which is how snapshots and readers get a
-//! consistent cut without stopping anyone.
+//! All state is held in ordered persistent maps, so cloning the ledger is O(1). This gives snapshots and readers a
+//! consistent view without blocking writes.
 
 mod access;
 mod accounts;
@@ -86,30 +86,31 @@ pub use targeting::{CARRIED_MS, HOLDS_MAX};
 pub use upgrade::Behind;
 pub use visits::{LiftRequest, StopRecord};
 
-/// How long answers to external requests are kept at least, milliseconds of log time: from the answer on, or, to an
-/// announcement, from the departure of its container.
+/// Minimum time for which responses to external requests are cached, in milliseconds of log time. It starts at the
+/// response or, for an announcement, at the container's departure.
 pub const ANSWERS_KEPT_MS: u64 = 24 * 3600 * 1000;
 
-/// Log time that is further ahead of the leader's clock, milliseconds, was stamped by a wrong one: it comes back. Anything less is what
-/// clocks differ by when leaders change, also where the port's clock runs a few hundred times faster than real time.
+/// If log time is more than this many milliseconds ahead of the leader's clock, it came from a faulty clock and is
+/// reset. Smaller differences are normal clock skew between leaders, even if the port's clock runs a few hundred times
+/// faster than real time.
 pub const TIME_AHEAD_MS: u64 = 30 * 60 * 1000;
 
-/// How many outcomes of an actor are remembered, which is also how many commands it may have in flight.
+/// Number of outcomes cached per actor, which also limits its in-flight commands.
 pub const OUTCOMES_KEPT: u64 = 64;
 
-/// What applying a command did.
+/// The result of applying a command.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Application {
-    /// For whoever asked.
+    /// The response for the caller.
     pub outcome: Outcome,
-    /// For the decision log, if anything changed.
+    /// The command's log entry, if the state changed.
     pub entry: Option<LogEntry>,
-    /// For the decision log, right after it: its further entries, such as drift alarms or the containers that a hold stops.
+    /// The log entries that follow `entry`, such as drift alarms or one for each container that a hold stops.
     pub alarms: Vec<LogEntry>,
 }
 
 impl Application {
-    /// Everything for the decision log, in order.
+    /// Returns all new log entries, in order.
     pub fn into_entries(self) -> impl Iterator<Item = LogEntry> {
         self.entry.into_iter().chain(self.alarms)
     }
@@ -118,20 +119,20 @@ impl Application {
 /// A new leaf of the decision log.
 #[derive(Debug, Clone, PartialEq)]
 pub struct LogEntry {
-    /// Its position.
+    /// The position in the log.
     pub no: EntryNo,
-    /// Its canonical bytes.
+    /// The leaf's canonical encoding.
     pub bytes: Vec<u8>,
 }
 
 impl LogEntry {
-    /// What it says.
+    /// Decodes the leaf.
     pub fn leaf(&self) -> Leaf {
-        from_bytes(&self.bytes).expect("these are the bytes of a leaf")
+        from_bytes(&self.bytes).expect("entry bytes should decode")
     }
 }
 
-/// What follows from a command: an event if anything changes, and what the caller is told.
+/// The result of deciding a command: an event if the state changes, and the response for the caller.
 struct Decision {
     event: Option<Event>,
     answer: Answer,
@@ -157,7 +158,7 @@ impl Decision {
     }
 }
 
-/// The last outcomes of an actor under its present epoch.
+/// An actor's most recent outcomes in its current epoch.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct SequenceWindow {
     epoch: Epoch,
@@ -179,8 +180,8 @@ impl Ledger {
         }
     }
 
-    /// Applies commands that came together, each as [`apply`](Self::apply) does, and faster: an outcome for each, and what they
-    /// add to the decision log.
+    /// Applies a batch of commands. Equivalent to calling [`apply`](Self::apply) for each, but faster. Returns one
+    /// outcome per command and the new leaves.
     pub fn apply_all(&mut self, commands: Vec<Command>) -> (Vec<Outcome>, Leaves) {
         let fingerprints = Fingerprint::each(&commands);
         self.prefetch(&fingerprints);
@@ -189,12 +190,12 @@ impl Ledger {
         let outcomes = both.map(|(command, fingerprint)| {
             let before = self.number;
             let outcome = self.decide_and_evolve(command, fingerprint, &mut leaves);
-            // An active mutant is left for the simulation's own checks to find.
+            // Skip this assertion in mutation tests, where the simulation's own checks must detect the mutant.
             if cfg!(debug_assertions) && !crate::mutation::is_any_active() {
                 assert_eq!(
                     self.missed_revocation(before),
                     None,
-                    "a release outlasts a new entry of its gate (P19)"
+                    "a new blocker did not revoke a release (P19)"
                 );
             }
             outcome
@@ -204,7 +205,8 @@ impl Ledger {
         (outcomes, leaves)
     }
 
-    /// A request from outside comes with its fingerprint. The new leaves are not in the log's tree yet.
+    /// Applies one command of a batch. `fingerprint` must be set for external commands. The caller adds the new leaves
+    /// to the Merkle tree.
     fn decide_and_evolve(
         &mut self,
         command: Command,
@@ -215,12 +217,12 @@ impl Ledger {
         self.now = mutant!(ClockGoesBack, command.at, self.time_at(command.at));
         self.evict_expired_responses();
         if let Err(refusal) = self.admits(&command.body) {
-            // Not kept as the answer: the same request is right once the cluster is upgraded.
+            // Not cached, because the same request becomes valid once the cluster is upgraded.
             return Outcome::Refused(refusal);
         }
         match command.body {
             CommandBody::External(external) => {
-                let fingerprint = fingerprint.expect("every request from outside has one");
+                let fingerprint = fingerprint.expect("external commands have a fingerprint");
                 let outcome = self.apply_external(external, fingerprint, leaves);
                 self.shown_outcome(outcome)
             }
@@ -257,7 +259,7 @@ impl Ledger {
         }
     }
 
-    /// Log time once a command was stamped with `at`.
+    /// Returns the log time after a command with timestamp `at`.
     fn time_at(&self, at: Timestamp) -> Timestamp {
         let was_wrong = self.holds(Rule::TimeComesBack) && self.now.millis_since(at) > TIME_AHEAD_MS;
         if was_wrong { at } else { self.now.max(at) }
@@ -268,7 +270,7 @@ impl Ledger {
             return outcome;
         }
         if let Err(refusal) = self.founded() {
-            // Not kept as the answer: the caller is told to ask again, and does so under the same id.
+            // Not cached, because the caller retries with the same request id.
             return Outcome::Refused(refusal);
         }
         let ExternalCommand {
@@ -324,7 +326,7 @@ impl Ledger {
         outcome
     }
 
-    /// Turns a decision into an outcome, and its event into a leaf and into state.
+    /// Logs and applies a decision's event and any follow-up events, and returns the outcome.
     fn carry_out(&mut self, by: Actor, decision: Result<Decision, Refusal>, leaves: &mut Leaves) -> Outcome {
         let decision = match decision {
             Ok(decision) => decision,
@@ -384,16 +386,16 @@ impl Ledger {
         self.evolve(entry, leaf);
     }
 
-    /// Takes in a leaf of an existing decision log: how an auditor rebuilds the state from the log alone. Answers that
-    /// only the log's writers need (to repeated requests and actor commands) are not rebuilt. Returns the drift alarms that
-    /// must follow in the log, right after this leaf and in this order.
+    /// Applies a leaf from an existing decision log, which lets an auditor rebuild the state from the log alone. Cached
+    /// responses to requests and actor commands are not rebuilt, because only a live cluster needs them. Returns the
+    /// drift alarms that must directly follow this leaf in the log, in order.
     pub fn replay(&mut self, leaf: Leaf) -> Vec<DriftAlarm> {
         let no = EntryNo(self.log.size());
         self.number = leaf.number;
         self.now = leaf.at;
         self.log.append(leaf_hash(&leaf.bytes()));
         let alarms = self.evolve(no, leaf);
-        // The log has these entries; asking for them forgets the inspections that need none.
+        // The log already contains the follow-up events. This call only dequeues the inspections that need none.
         self.stop_entry_due();
         alarms
     }

@@ -1,7 +1,7 @@
-//! Policies and the models that they name: what is on the shelf, which one is active since when and through whom, and which one may become active.
+//! Stores policies and their models, and validates and records policy activations.
 //!
-//! An inspection is judged by the policy that is active when its conclusion is applied, unless a canary takes it. A conclusion that was proposed under
-//! another one is refused, and the engine judges again.
+//! An inspection is assessed under the policy that is active when its conclusion is applied, unless it is assigned to a
+//! canary. A conclusion proposed under another policy is refused, and the engine reassesses the inspection.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -18,16 +18,16 @@ use crate::screening::policy::{InvalidPolicy, Policy, Scope};
 use crate::sensing::evidence::Modality;
 use crate::sensing::model::{MODELS_MAX, Model};
 
-/// When something became active for the last time, and through whom: a policy, or a cluster version.
+/// When and by whom a setting, such as a policy or cluster version, was last activated.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Activation {
-    /// The log entry that says so.
+    /// The log entry of the activation.
     pub entry: EntryNo,
     /// Log time.
     pub at: Timestamp,
-    /// Who did it; the cluster itself when it was founded.
+    /// The actor responsible. At bootstrap, this is the cluster itself.
     pub by: Actor,
-    /// Why, for people; empty if nobody said.
+    /// A human-readable reason. Empty if none was given.
     pub reason: String,
 }
 
@@ -45,7 +45,7 @@ impl Activation {
 }
 
 impl Ledger {
-    /// When a policy became the active one for the last time; none if it never was.
+    /// Returns the policy's latest activation, or `None` if it was never active.
     pub fn activation(&self, policy: &Digest) -> Option<&Activation> {
         self.activations.get(policy)
     }
@@ -68,14 +68,14 @@ impl Ledger {
         })
     }
 
-    /// Keeps the bytes of a model that was taken in. They are no part of the log, so a replay of the log does without.
+    /// Stores the bytes of an accepted model. They are not in the log, so a replayed ledger does not have them.
     pub(super) fn keep_model(&mut self, model: Option<Model>, outcome: &Outcome) {
         if let (Some(model), Outcome::Applied(_)) = (model, outcome) {
             self.models.insert(model.digest(), model);
         }
     }
 
-    /// A policy that names a model which nobody brought in could not be followed.
+    /// Checks that every model that the policy refers to has been added.
     pub(super) fn check_models(&self, policy: &Policy) -> Result<(), Refusal> {
         let of_manifests = policy.manifest_models.iter();
         let of_manifests = of_manifests.map(|one| (format!("manifest_models.{}", one.family), one.model));
@@ -91,7 +91,8 @@ impl Ledger {
         }
     }
 
-    /// Policies were put on the shelf first and activated later. Logs of version 1 may say so, and nothing else does.
+    /// Refuses the legacy commands that add and activate a policy in separate steps. They occur only in logs of cluster
+    /// version 1.
     fn only_adopted(&self) -> Result<(), Refusal> {
         match self.holds(Rule::PoliciesAreAdopted) {
             false => Ok(()),
@@ -193,7 +194,8 @@ impl Ledger {
         Ok(())
     }
 
-    /// Refuses further sensors unless each terminal has scheduled lanes with them and all that any scan needs.
+    /// Checks that every terminal's scheduled lanes have the `additional` sensors, as well as those that every scan
+    /// needs.
     pub(super) fn check_sensors(&self, policy: &Policy, further: &[Modality], field: &str) -> Result<(), Refusal> {
         let required = policy
             .required
@@ -207,7 +209,7 @@ impl Ledger {
             .map(|modality| policy.sensor_for(*modality))
             .collect();
         let mut equipped = self.equipped();
-        // A terminal without scheduled lanes has only those that containers drive up to.
+        // For a terminal without scheduled lanes, check its drive-up lanes instead.
         let scheduled: BTreeSet<&TerminalId> = equipped.keys().copied().collect();
         for lane in self
             .lanes
@@ -235,7 +237,8 @@ impl Ledger {
         }
     }
 
-    /// Whether lanes with these sensors can measure all that is wanted: together, or before cluster version 6 in one pass.
+    /// Returns whether the lanes together have all `wanted` sensors. Before cluster version 6, a single lane must have
+    /// them all.
     fn can_measure_all(&self, lanes: &BTreeSet<BTreeSet<Modality>>, wanted: &BTreeSet<Modality>) -> bool {
         if self.holds(Rule::AllPassesCount) {
             wanted.iter().all(|sensor| lanes.iter().any(|has| has.contains(sensor)))
@@ -244,10 +247,11 @@ impl Ledger {
         }
     }
 
-    /// What the scheduled lanes of each terminal can measure; lanes that can measure the same are one.
+    /// Returns the distinct sensor sets of each terminal's scheduled lanes.
     fn equipped(&self) -> BTreeMap<&TerminalId, BTreeSet<BTreeSet<Modality>>> {
         let mut equipped: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
-        // A scanner need not declare its sensors, so a terminal that has nothing else limits no policy.
+        // Installed scanners need not declare their sensors, so a terminal with only such scanners does not constrain
+        // the policy.
         let scheduled = || self.lanes.values().filter(|lane| lane.spec.scheduled);
         let live = scheduled().filter(|lane| !self.has_only_scanners(lane));
         let terminals = BTreeSet::from_iter(live.map(|lane| &lane.spec.terminal));
@@ -258,12 +262,12 @@ impl Ledger {
         equipped
     }
 
-    /// Makes a policy of the shelf the active one.
+    /// Activates a stored policy.
     pub(super) fn activate(&mut self, spot: Spot, policy: Digest, by: Actor, reason: String) {
         self.note_coverage(spot, policy, &by);
         self.note_review_policy(spot, policy, &by);
         self.policy = Some(policy);
-        // What was counted was compared with what another policy expects.
+        // The drift charts were relative to the previous policy's baselines.
         self.charts.reset_all();
         self.forget_settled_drift();
         let activation = Activation::at(spot, by, reason);
@@ -277,7 +281,7 @@ fn words(modalities: &BTreeSet<Modality>) -> String {
     words.join(", ")
 }
 
-/// A policy that breaks a rule, with the field seen from the command.
+/// Converts a policy validation error to a refusal, prefixing the field with `policy.`.
 pub(super) fn invalid(error: InvalidPolicy) -> Refusal {
     Refusal::new(
         RefusalReason::InvalidArgument,

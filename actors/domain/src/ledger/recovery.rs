@@ -1,4 +1,5 @@
-//! The list of what a restore may have lost: reports add to it, holds resolve it, and two officers confirm it.
+//! Tracks possible data loss after a restore. Reports add entries to the recovery list, holds resolve them, and two
+//! officers confirm the recovery.
 
 mod checks;
 mod exits;
@@ -21,24 +22,25 @@ use crate::screening::inspection::Stage;
 use crate::screening::ruling::WAITS_MS;
 use crate::screening::visit::{Agency, StopKey, StopTarget};
 
-/// The most reporters that are remembered.
+/// Maximum number of reporters recorded.
 const REPORTERS_MAX: usize = 1000;
-/// The most entries that a refusal or an alarm names.
+/// Maximum number of entries listed in a refusal or an alarm.
 const NAMED_MAX: usize = 10;
 
 impl Ledger {
-    /// The latest recovery, if the cluster was ever frozen.
+    /// Returns the latest recovery, if the cluster was ever frozen.
     pub fn recovery(&self) -> Option<&Recovery> {
         self.recovery.as_deref()
     }
 
-    /// What may be lost, with numbers and states.
+    /// Returns each possible loss with its entry number and state.
     pub fn recovery_entries(&self) -> impl Iterator<Item = (u16, &Entry, EntryState)> {
         self.recovery().into_iter().flat_map(move |recovery| {
             (1..=u16::MAX).zip(&recovery.entries).map(move |(number, entry)| {
                 let state = match recovery.ended.and(recovery.confirmations.back()) {
                     Some(second) if second.accepted.binary_search(&number).is_ok() => EntryState::Accepted,
-                    // Its hold was in force at the confirmation, or was placed with its late report.
+                    // The entry's hold was either in force at the confirmation, or placed automatically when it was
+                    // reported late.
                     Some(_) if entry.lost.target().is_some() => EntryState::Resolved,
                     _ if self
                         .recovery_check(number)
@@ -54,7 +56,8 @@ impl Ledger {
         })
     }
 
-    /// The confirmations that count. A first one lapses with time, and when an entry opens that it has not accepted.
+    /// Returns the valid confirmations. A first confirmation expires after a timeout, or when an entry that it did not
+    /// accept becomes open.
     pub fn recovery_confirmations(&self) -> impl Iterator<Item = &Confirmation> {
         let all = self.recovery().into_iter().flat_map(|one| &one.confirmations);
         all.filter(|one| {
@@ -80,7 +83,7 @@ impl Ledger {
                 StopTarget::Container(equipment) => detains(equipment) || self.has_stop(key),
                 StopTarget::Bill(_) => self.has_stop(key) || self.has_stop(&of_customs(key.target.clone())),
             },
-            // A review here may have a lesser cause than the one that was lost.
+            // Being under review again is not enough, because the lost review may have had a more serious cause.
             Lost::Review(equipment) => detains(equipment),
             Lost::Webhook(name) => self
                 .webhooks
@@ -129,7 +132,7 @@ impl Ledger {
         }
     }
 
-    /// The loss that a hold for this entry would make good.
+    /// Returns the loss that a hold for this entry would resolve.
     fn loss_to_hold(&self, number: u16, entry: &Entry) -> Lost {
         let equipment = self.recovery_check(number).and_then(Check::equipment);
         equipment.map_or_else(|| entry.lost.clone(), |one| Lost::hold(one.clone()))
@@ -176,7 +179,8 @@ impl Ledger {
         )
     }
 
-    /// Applies a command with all the holds that it places, or nothing. They are customs' holds, whichever agency's was lost.
+    /// Atomically applies a recovery command and all the holds that it places. These are always customs holds, even if
+    /// the lost hold belonged to another agency.
     pub(super) fn apply_recovery(&mut self, request: &mut Request<'_>, command: RecoveryCommand) -> Outcome {
         let mut wanted = Vec::new();
         if let RecoveryCommand::PlaceHolds(numbers) = &command {
@@ -297,7 +301,7 @@ impl Ledger {
     }
 }
 
-/// Logs only what is new, so a repeated report cannot bring back a hold that was lifted.
+/// Decides a loss report. Only new losses are logged, so a repeated report cannot reinstate a lifted hold.
 fn report(
     recovery: &Recovery,
     by: &Principal,

@@ -1,4 +1,5 @@
-//! Rejecting a request for four-eyes approval. That leaves every control in place, so the requester may do it too.
+//! Rejects pending four-eyes approval requests. A rejection leaves all controls in place, so requesters may reject
+//! their own requests.
 
 use std::sync::Arc;
 

@@ -1,7 +1,8 @@
-//! Re-deriving a decision log (P8): each event is turned back into its command, decided again, and compared.
+//! Verifies a decision log by replay (P8): converts each event back to its command, decides it again, and compares the
+//! result.
 //!
-//! The decisions are the ledger's own, so an entry is judged by the rules of the cluster version that was active when it was
-//! written.
+//! Replay uses the ledger's own decision code, so each entry is checked against the cluster version that was active
+//! when it was written.
 
 mod excerpt;
 mod inverse;
@@ -23,8 +24,8 @@ use crate::sensing::model::Model;
 
 pub use excerpt::Excerpt;
 
-/// A leaf whose random draw, if it has one, follows from its proof. That check is the slowest and needs no state, so callers can
-/// run it in parallel.
+/// A leaf whose random draw, if any, has been verified against its proof. This is the slowest check and is stateless,
+/// so callers can run it in parallel.
 #[derive(Debug, Clone)]
 pub struct Proved(Leaf);
 
@@ -32,7 +33,7 @@ impl Proved {
     /// Verifies the draw of a leaf.
     ///
     /// # Errors
-    /// When the proof is invalid or gives other numbers.
+    /// Fails if the proof is invalid or yields a different draw.
     pub fn new(leaf: Leaf) -> Result<Self, String> {
         if let Event::Selected {
             equipment, selection, ..
@@ -45,22 +46,22 @@ impl Proved {
         Ok(Self(leaf))
     }
 
-    /// The leaf.
+    /// Returns the verified leaf.
     pub fn leaf(&self) -> &Leaf {
         &self.0
     }
 }
 
-/// Follows a whole log from entry 0. It keeps what a ledger keeps: open inspections, and no closed ones.
+/// Replays and verifies a whole log from entry 0. Like a live ledger, it holds only open inspections in memory.
 #[derive(Debug, Clone, Default)]
 pub struct Replay {
     ledger: Ledger,
-    /// Consequences of the last command that must come next.
+    /// Follow-up events of the last command, which must come next in the log.
     due: VecDeque<Event>,
 }
 
 impl Replay {
-    /// The state after the entries so far.
+    /// Returns the state after the entries replayed so far.
     pub fn ledger(&self) -> &Ledger {
         &self.ledger
     }
@@ -68,7 +69,7 @@ impl Replay {
     /// Checks the next entry and applies it. `hash` is its [`leaf_hash`](crate::merkle::leaf_hash).
     ///
     /// # Errors
-    /// Why the ledger would not have written it. The replay is of no further use then.
+    /// Fails if the ledger would not have written this entry. The replay cannot continue after an error.
     pub fn follow(&mut self, Proved(leaf): Proved, hash: Digest) -> Result<(), String> {
         let ledger = &mut self.ledger;
         let entry = EntryNo(ledger.log.size());
@@ -108,7 +109,7 @@ impl Replay {
 impl Ledger {
     fn rederive(&mut self, leaf: &Leaf) -> Result<(), String> {
         if self.cluster.is_none() && !matches!(leaf.event, Event::Founded { .. }) {
-            return Err("a log begins with the founding of its cluster".to_owned());
+            return Err("the first log entry must bootstrap the cluster".to_owned());
         }
         match &leaf.event {
             Event::DriftAlarmed { .. } | Event::CanaryRolledBack { .. } => Err(NO_CAUSE.to_owned()),
@@ -130,10 +131,10 @@ impl Ledger {
             Event::Restored { former, size, root, .. } => {
                 match (Some(*former), *size, *root) == (self.cluster, self.log.size(), self.log.root()) {
                     true => Ok(()),
-                    false => Err("the restore names another log than the one before it".to_owned()),
+                    false => Err("the restore does not match the preceding log".to_owned()),
                 }
             }
-            // It follows the restore, or the activation of the version after that.
+            // This event must directly follow the restore, or the version activation after the restore.
             Event::RecoveryStarted { size, .. }
                 if leaf.actor != Actor::Cluster || !(1..=2).contains(&self.log.size().saturating_sub(*size)) =>
             {
@@ -142,7 +143,8 @@ impl Ledger {
             Event::VersionActivated { version } if *version <= self.version => {
                 Err(format!("cluster version {version} follows version {}", self.version))
             }
-            // Its bytes are not in the log, and decisions only ask whether it exists.
+            // The model's bytes are not in the log. A placeholder suffices, because decisions only check that the model
+            // exists.
             Event::ModelAdded { model, .. } => {
                 self.models
                     .extend(Model::new([0].as_slice()).ok().map(|placeholder| (*model, placeholder)));
@@ -152,7 +154,7 @@ impl Ledger {
         }
     }
 
-    /// The checks that an [`Excerpt`] shares.
+    /// Runs the checks shared with [`Excerpt`].
     fn rederive_of_case(&mut self, leaf: &Leaf) -> Result<(), String> {
         match &leaf.event {
             Event::Announced {
@@ -187,11 +189,12 @@ impl Ledger {
                 return match case.awaited(self.now).is_none() && *ends == self.now.plus_millis(WAITS_MS) {
                     true => Ok(()),
                     false => {
-                        Err("it replaces a pending ruling, or has another deadline than the rules give".to_owned())
+                        Err("it replaces a pending ruling, or its deadline does not match the rules".to_owned())
                     }
                 };
             }
-            // Otherwise one entry would put any container before an officer, past its selection or its seizure.
+            // Without this check, a single entry could send any container to an officer, bypassing its selection or
+            // seizure.
             Event::Disputed { inspection, .. }
             | Event::Amended {
                 inspection,
@@ -221,7 +224,7 @@ impl Ledger {
                     false => Err("it ends a visit that has more than clean scans".to_owned()),
                 };
             }
-            // An excerpt lacks the recovery that has settled this exit.
+            // An excerpt does not include the recovery that settled this exit.
             Event::VisitClosed {
                 inspection,
                 closure: Closure::LeftEarly,
@@ -296,7 +299,8 @@ impl Ledger {
         }
     }
 
-    /// The first officer's ruling is in the log only as a hash, until the second officer's entry opens it.
+    /// Verifies a revealed first ruling against its seal and stores it. The log has only the hash of that ruling until
+    /// the second officer's entry reveals it.
     fn open_seal(&mut self, no: InspectionNo, opened: Option<&FirstRuling>) -> Result<(), String> {
         let awaited = self.cases.get(no).and_then(|case| case.awaited(self.now));
         let first = match (awaited, opened) {
@@ -311,7 +315,7 @@ impl Ledger {
                     "the log has no pending sealed ruling of {by} that this one opens"
                 ));
             }
-            // Any content will do: it makes the rules ask for a second officer's entry.
+            // Any placeholder ruling makes the rules require a second officer's entry.
             (Some(Awaited::Second { by, .. }), None) => {
                 self.first_ruling(by, crate::screening::inspection::Ruling::Hold, String::new(), [0; 16])
             }

@@ -1,6 +1,7 @@
-//! Record first, then reconcile (P22): every report is kept with its visit, and compared with what that visit knew.
+//! Records and reconciles reports (P22): every report is first stored with its visit, then compared with the visit's
+//! existing data.
 //!
-//! Everything here needs cluster version 5.
+//! This module requires cluster version 5.
 
 mod calls;
 mod declarations;
@@ -38,25 +39,26 @@ use crate::screening::report::{RecordedReport, Report};
 
 pub use permits::StandingPermit;
 
-/// The most reports that a visit keeps. A further one is logged by itself, and stops the container.
+/// Maximum number of reports stored per visit. Further reports are logged without a visit and stop the container.
 const REPORTS_MAX: usize = 256;
 
-/// Cloning is O(1).
+/// The ledger's report reconciliation state. Cloning is O(1).
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(super) struct Reconciliation {
-    /// For each container that an officer has released: the entries of the gate that this closed, with their number of causes.
+    /// For each container released by an officer, the blockers that the release resolved and the number of causes of
+    /// each.
     pub(super) accepted: OrdMap<InspectionNo, Vec<(String, u64)>>,
     discharged: calls::Discharged,
     permits: permits::Permits,
     withdrawals: withdrawals::Withdrawals,
     deliveries: deliveries::Deliveries,
-    /// Snapshots have it from cluster version 6 on.
+    /// Included in snapshots from cluster version 6.
     pub(super) releases: releases::Releases,
 }
 
 canonical!(struct Reconciliation { accepted, discharged, permits, withdrawals, deliveries } besides { releases });
 
-/// A request that is being applied.
+/// The caller and output buffer of the request being applied.
 pub(super) struct Request<'a> {
     pub(super) by: Actor,
     pub(super) source: &'a SourceId,
@@ -69,7 +71,7 @@ impl Ledger {
         self.holds(Rule::ReportsAreReconciled)
     }
 
-    /// Applies a request with all that it implies, or nothing.
+    /// Atomically applies a request and all the events that it implies.
     pub(super) fn apply_request(&mut self, request: &mut Request<'_>, body: ExternalBody) -> Outcome {
         if !self.reconciles() {
             return self.apply_plainly(request, body);
@@ -117,19 +119,20 @@ impl Ledger {
         )
     }
 
-    /// Logs an event that precedes the request's own.
+    /// Logs an event before the request's main event.
     fn log_before(&mut self, request: &mut Request<'_>, event: Event) {
         self.log_beside(request, event);
         self.take_number();
     }
 
-    /// Logs an event that follows the request's own.
+    /// Logs an event after the request's main event.
     fn log_after(&mut self, request: &mut Request<'_>, event: Event) {
         self.take_number();
         self.log_beside(request, event);
     }
 
-    /// The request stands even if its report is too large for the log, so customs is told instead.
+    /// Logs an additional event for a request. If a report is too large for the log, raises an alarm instead of failing
+    /// the request.
     fn log_beside(&mut self, request: &mut Request<'_>, event: Event) {
         let subject = match &event {
             Event::Reported { equipment, report, .. } => Some((equipment.clone(), report.terminal.clone())),
@@ -163,7 +166,8 @@ impl Ledger {
         })
     }
 
-    /// The findings that the table of differences gives, those that stop first. `late`: the goods were already judged.
+    /// Converts differences to findings according to the policy's table of differences, with blocking findings first.
+    /// `late` means that the goods were already assessed.
     pub(super) fn findings_for(&self, found: Vec<Found>, late: bool) -> Vec<Finding> {
         let (mut stops, mut notes) = (Vec::new(), Vec::new());
         for Found {
@@ -184,7 +188,7 @@ impl Ledger {
         [stops, notes].concat()
     }
 
-    /// Whether the table of differences lets one document take the place of another without an officer.
+    /// Returns whether the table of differences allows `new` to replace `old` without an officer's review.
     pub(super) fn only_corrects(&self, new: &PackedManifest, old: &PackedManifest) -> bool {
         let known = Known {
             declarations: std::slice::from_ref(old),
@@ -199,7 +203,8 @@ impl Ledger {
                 .all(|one| self.response_to(one.kind) != Response::Stop)
     }
 
-    /// The findings about a document's unread text. That an officer has read the same place in another document does not count.
+    /// Returns the findings for a document's unread text. A finding that an officer already reviewed for another
+    /// document is tagged with this document's digest, so that it counts as new.
     pub(super) fn unread_in(
         &self,
         case: &Inspection,
@@ -220,7 +225,8 @@ impl Ledger {
         unread_text(of_document).map(distinguished).collect()
     }
 
-    /// The event that adds findings to an open inspection, and revokes its release if one needs a review; none if all are known.
+    /// Returns the event that adds findings to an open inspection, or `None` if none is new. The event revokes the
+    /// release if a finding needs a review.
     pub(super) fn learn(&self, case: &Inspection, mut findings: Vec<Finding>) -> Option<Event> {
         findings.retain(|one| !case.findings.contains(one));
         let revokes = self.is_revocable(case) && findings.iter().any(needs_review);
@@ -241,7 +247,8 @@ impl Ledger {
         }
     }
 
-    /// The events that keep a report with an open visit. `news` are the findings that it has brought.
+    /// Returns the events that store a report with an open visit. `new_findings` are the findings that the report
+    /// caused.
     fn keep(&self, case: &Inspection, report: Report, news: &[Finding]) -> Vec<Event> {
         if case.reports.len() >= REPORTS_MAX && !report.kind.is_exit() {
             let detail = format!(
@@ -312,7 +319,7 @@ impl Ledger {
     }
 }
 
-/// The event for a report about an ended visit, or about none.
+/// Returns the event for a report that belongs to an ended visit or to no visit.
 fn reported(inspection: Option<InspectionNo>, equipment: &EquipmentId, report: Report) -> Event {
     Event::Reported {
         inspection,
@@ -322,7 +329,7 @@ fn reported(inspection: Option<InspectionNo>, equipment: &EquipmentId, report: R
     }
 }
 
-/// Whether a document says nothing that a known one does not.
+/// Returns whether `new` has the same cargo, parties and routing as `known`.
 fn repeats(new: &PackedManifest, known: &PackedManifest) -> bool {
     new == known || (new.same_cargo(known) && new.parties == known.parties && new.routing == known.routing)
 }

@@ -1,7 +1,7 @@
-//! A manifest as it travels: its canonical bytes, read when somebody looks into them.
+//! A manifest stored as canonical bytes and decoded lazily.
 //!
-//! Every node takes in every announcement, and most never look at what is declared. So the bytes are checked and kept, and what
-//! the ledger itself needs of a manifest is read from them.
+//! Every node receives every announcement, but most never read the declared data. The bytes are therefore validated and
+//! stored, and the ledger reads the few fields it needs directly from them.
 
 use std::fmt;
 use std::ops::{Deref, DerefMut, Range};
@@ -14,11 +14,10 @@ use crate::base::text::Text;
 use crate::freight::document::MANIFEST_FORMAT;
 use crate::freight::routing::{Details, Routing};
 
-/// A [`Manifest`] together with its canonical bytes, each made from the other when it is first needed. Clones are cheap and share
-/// both.
+/// A [`Manifest`] and its canonical bytes, each computed lazily from the other. Clones are cheap and share both.
 #[derive(Clone, Default)]
 pub struct PackedManifest {
-    /// At least one of the two is there, or it is the empty manifest.
+    /// If neither `packed` nor `decoded` is set, this is the default manifest.
     packed: OnceLock<Packed>,
     open: OnceLock<Arc<Manifest>>,
 }
@@ -29,12 +28,12 @@ struct Packed {
     outline: Outline,
 }
 
-/// Where in the bytes the parts are that the ledger looks at.
+/// Offsets and flags that the ledger needs, extracted from the encoded manifest.
 #[derive(Clone, Copy)]
 struct Outline {
-    /// Everything but the routing, the document and the parties.
+    /// Byte range of all fields except the routing, the document and the parties.
     cargo: (u32, u32),
-    /// Within every limit for sure; if not, only a closer look can tell.
+    /// True if the manifest is definitely within all size limits. Otherwise it needs a full check.
     small: bool,
     documented: bool,
     has_manifest_format: bool,
@@ -43,7 +42,8 @@ struct Outline {
 }
 
 impl Outline {
-    /// Passes over the manifest at the front. The order is that of its fields.
+    /// Advances `reader` past one manifest and returns its outline. Must follow the order in which the fields are
+    /// encoded.
     fn skip(from: &mut Reader<'_>) -> Result<Self, CodecError> {
         let all = from.remaining();
         let mut here = Reader::new(from.rest());
@@ -91,7 +91,7 @@ impl PackedManifest {
     fn packed(&self) -> &Packed {
         self.packed.get_or_init(|| {
             let bytes = to_bytes(&**self);
-            let outline = Outline::skip(&mut Reader::new(&bytes)).expect("these are the bytes of a manifest");
+            let outline = Outline::skip(&mut Reader::new(&bytes)).expect("the manifest was just encoded");
             Packed {
                 bytes: bytes.into(),
                 outline,
@@ -99,7 +99,7 @@ impl PackedManifest {
         })
     }
 
-    /// Refuses what is too large to be a manifest.
+    /// Validates the routing and the manifest's size limits.
     pub(crate) fn check(&self) -> Result<(), InvalidId> {
         match self.packed().outline.small {
             true => Ok(()),
@@ -107,34 +107,34 @@ impl PackedManifest {
         }
     }
 
-    /// Whether it is valid only because the limit of a goods description counts characters, not bytes.
+    /// Returns whether the manifest is valid only because goods descriptions are limited in characters, not bytes.
     pub(crate) fn has_long_description(&self) -> bool {
         !self.packed().outline.small
             && self.check().is_ok()
             && self.goods.iter().any(|item| item.description.len() > TEXT_MAX)
     }
 
-    /// Whether it calls the container empty, without decoding the rest.
+    /// Returns whether the container is declared empty, without decoding the manifest.
     pub(crate) fn is_empty_container(&self) -> bool {
         self.packed().outline.empty
     }
 
-    /// Was it read from a document?
+    /// Returns whether the manifest has a source document.
     pub(crate) fn is_documented(&self) -> bool {
         self.packed().outline.documented
     }
 
-    /// Whether its format begins with [`MANIFEST_FORMAT`], without decoding the rest.
+    /// Returns whether the format starts with [`MANIFEST_FORMAT`], without decoding the manifest.
     pub(crate) fn has_manifest_format(&self) -> bool {
         self.packed().outline.has_manifest_format
     }
 
-    /// Whether it marks a bill as consolidated, without decoding the rest.
+    /// Returns whether any bill is marked as consolidated, without decoding the manifest.
     pub(crate) fn is_consolidated(&self) -> bool {
         self.packed().outline.consolidated
     }
 
-    /// How the container comes and goes, without its details, and without decoding the rest.
+    /// Returns the routing without its details. Does not decode the other fields.
     pub(crate) fn routing(&self) -> Routing {
         Routing {
             details: Details::default(),
@@ -142,7 +142,7 @@ impl PackedManifest {
         }
     }
 
-    /// Whether its routing has details, and so needs cluster version 5.
+    /// Returns whether the routing has details, which require cluster version 5.
     pub(crate) fn has_details(&self) -> bool {
         match self.open.get() {
             Some(open) => open.routing.details != Details::default(),
@@ -152,18 +152,18 @@ impl PackedManifest {
 
     fn whole_routing(&self) -> Routing {
         match (self.open.get(), self.packed.get()) {
-            (None, Some(packed)) => take_routing(&mut Reader::new(&packed.bytes)).expect("it was passed over before"),
+            (None, Some(packed)) => take_routing(&mut Reader::new(&packed.bytes)).expect("the bytes were validated"),
             _ => self.routing.clone(),
         }
     }
 
-    /// Who is involved.
+    /// Decodes only the parties.
     pub(crate) fn parties(&self) -> Vec<Party> {
         let Packed { bytes, outline } = self.packed();
-        from_bytes(&bytes[outline.cargo().end..]).expect("they were passed over before")
+        from_bytes(&bytes[outline.cargo().end..]).expect("the bytes were validated")
     }
 
-    /// The same manifest with every personal field sealed.
+    /// Replaces every personal field with its salted hash.
     #[must_use]
     pub fn sealed(self) -> Self {
         let parties = self.parties();
@@ -183,13 +183,13 @@ impl PackedManifest {
         }
     }
 
-    /// Everything but the parties, in a form that is only good for comparing.
+    /// Encodes everything except the parties. The output is only suitable for comparisons.
     pub(crate) fn put_without_parties(&self, out: &mut Vec<u8>) {
         let Packed { bytes, outline } = self.packed();
         out.extend_from_slice(&bytes[..outline.cargo().end]);
     }
 
-    /// Whether it says the same about the cargo, whoever is involved and whichever document says it.
+    /// Returns whether both manifests declare the same cargo, ignoring the parties, routing and source document.
     pub(crate) fn same_cargo(&self, other: &Self) -> bool {
         let (one, other) = (self.packed(), other.packed());
         one.bytes[one.outline.cargo()] == other.bytes[other.outline.cargo()]
@@ -210,7 +210,7 @@ impl Deref for PackedManifest {
 
     fn deref(&self) -> &Manifest {
         self.open.get_or_init(|| match self.packed.get() {
-            Some(packed) => from_bytes(&packed.bytes).expect("it was passed over before"),
+            Some(packed) => from_bytes(&packed.bytes).expect("the bytes were validated"),
             None => Arc::default(),
         })
     }
@@ -220,7 +220,7 @@ impl DerefMut for PackedManifest {
     fn deref_mut(&mut self) -> &mut Manifest {
         let _: &Manifest = self;
         self.packed.take();
-        Arc::make_mut(self.open.get_mut().expect("it was looked into"))
+        Arc::make_mut(self.open.get_mut().expect("decoded by the deref above"))
     }
 }
 
@@ -238,12 +238,12 @@ impl fmt::Debug for PackedManifest {
     }
 }
 
-/// As the manifest.
+/// Uses the same encoding as `Manifest`.
 impl Canonical for PackedManifest {
     fn put(&self, out: &mut Vec<u8>) {
         match self.packed.get() {
             Some(packed) => out.extend_from_slice(&packed.bytes),
-            // Whoever makes an announcement sends it off, and needs the bytes once.
+            // The sender of an announcement encodes it only once, so the bytes are not cached.
             None => (**self).put(out),
         }
     }
@@ -332,7 +332,7 @@ mod tests {
         }
     }
 
-    /// As it comes out of a command.
+    /// Returns the manifest in packed form, as if read from a command.
     fn received(manifest: &Manifest) -> PackedManifest {
         from_bytes(&to_bytes(manifest)).unwrap()
     }
@@ -350,7 +350,7 @@ mod tests {
                 == Manifest { document: None, parties: vec![], routing: Routing::default(), ..other.clone() };
             prop_assert_eq!(packed.same_cargo(&other.into()), same);
             let sealed = packed.clone().sealed();
-            prop_assert_eq!(&sealed, &received(&sealed), "its parts are where they are said to be");
+            prop_assert_eq!(&sealed, &received(&sealed), "the outline must survive sealing");
             let parties = one.parties.iter().map(Party::sealed).collect();
             prop_assert_eq!(&*sealed, &Manifest { parties, ..one.clone() });
             prop_assert_eq!(&*packed, &one);
@@ -383,7 +383,7 @@ mod tests {
             assert_eq!(received(&large).check(), large.check());
             assert!(large.check().is_err());
         }
-        // A long name of a document is no reason.
+        // The length limit does not apply to the document's format.
         let named = Manifest {
             document: Some(Document {
                 digest: Digest::of(b""),

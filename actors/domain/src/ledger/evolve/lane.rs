@@ -61,7 +61,7 @@ impl Ledger {
                         self.devices.remove(&device.id);
                     }
                 }
-                // Its epoch stays, for a lane that gets the same number.
+                // Retain the placement's epoch, in case a new lane reuses the number.
                 if let Some(placement) = self.placements.get_mut(&ActorKey::Lane(lane)) {
                     placement.live = false;
                 }

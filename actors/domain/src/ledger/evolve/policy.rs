@@ -10,7 +10,7 @@ impl Ledger {
             Event::PolicyAdded { policy } => {
                 self.policies.insert(policy.digest(), policy);
             }
-            // `keep_model` takes the bytes of the model from the command.
+            // `store_model` stores the model's bytes, which are in the command but not in the event.
             Event::ModelAdded { .. } => {}
             Event::PolicyActivated { policy } => self.activate(spot, policy, actor, String::new()),
             Event::PolicyAdopted { policy, reason } => {

@@ -55,7 +55,7 @@ impl Ledger {
         }
     }
 
-    /// The clause that names the gate entries which an emergency ruling overrides; empty if there are none.
+    /// Formats the release blockers that an emergency ruling overrides, for the alarm text. Empty if there are none.
     fn overridden(&self, no: InspectionNo, ruling: Ruling) -> String {
         let released = self.cases.get(no).filter(|_| ruling == Ruling::Release);
         let entries = released.into_iter().flat_map(|case| self.overridable(case));

@@ -110,7 +110,8 @@ impl Ledger {
         }
     }
 
-    /// Removes an inspection from the state, which must not grow with the number of visits. The decision log keeps it.
+    /// Removes an inspection from the state, which must not grow with the number of visits. Its history remains in the
+    /// decision log.
     pub(in crate::ledger) fn close(&mut self, no: InspectionNo, counts: bool) {
         let Some(requests) = self.cases.close(no) else {
             return;

@@ -1,4 +1,5 @@
-//! Allocating reviews at random among the analysts on duty, taking them back, and the alarms when nobody can take one.
+//! Allocates reviews at random to the analysts on duty, reclaims them on timeout, and reports alarms when no analyst is
+//! eligible.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,15 +14,17 @@ use crate::log::command::{AllocationCommand, ClusterCommand};
 use crate::log::event::Event;
 use crate::screening::image_review::{Duty, DutyEnd, HELD_MAX, ImageSource};
 
-/// An analyst gets one of this many oldest reviews, so that timing a verdict does not choose the next image.
+/// Each review is drawn from this many oldest reviews, so that analysts cannot choose their next image by timing a
+/// verdict.
 const DRAWN_AMONG: usize = 8;
-/// The review of a visit that has ended expires this long after it was opened, in milliseconds: 30 days.
+/// A review whose visit has ended expires 30 days after it was opened.
 const EXPIRES_MS: u64 = 30 * 24 * 3600 * 1000;
-/// The most reviews that one plan lets expire.
+/// Maximum number of reviews expired per plan.
 const EXPIRIES_MAX: usize = 64;
 
 impl Ledger {
-    /// The take-backs, allocations and expiries that are due, in order. `seed` must be fresh and secret.
+    /// Returns the commands that are due to reclaim, allocate and expire reviews, in that order. `seed` must be fresh
+    /// and secret.
     pub fn plan_allocation(&self, now: Timestamp, seed: [u8; 32]) -> Vec<ClusterCommand> {
         let (absent, mut present): (Vec<_>, Vec<_>) =
             self.duties().partition(|(_, duty)| self.has_timed_out(duty, now));
@@ -33,7 +36,7 @@ impl Ledger {
         present.sort_by_cached_key(|(analyst, _)| Digest::of(&to_bytes(&(seed, (*analyst).clone()))));
         let mut taken = BTreeSet::new();
         let mut planned = BTreeMap::<&Principal, EntryNo>::new();
-        // Nobody gets a next image while a colleague has none.
+        // Allocate in rounds, so that no analyst gets a second image while another has none.
         for place in 0..HELD_MAX {
             for &(analyst, duty) in present.iter().filter(|(_, duty)| duty.held.len() <= place) {
                 let previous = planned.get(&analyst).or(duty.held.last()).copied();
@@ -61,12 +64,12 @@ impl Ledger {
         taken: &BTreeSet<EntryNo>,
         seed: [u8; 32],
     ) -> Option<EntryNo> {
-        // Or signing off and on again would skip an image.
+        // Reallocate the analyst's returned reviews first, so that signing off and on again cannot skip an image.
         let mut returned = self.room.returned_by(analyst).iter().copied();
         if let again @ Some(_) = returned.find(|id| !taken.contains(id) && self.may_take(analyst, duty, *id)) {
             return again;
         }
-        // The containers of one image go to one analyst, who can then read it once.
+        // Containers that share an image go to the same analyst, who then needs to read it only once.
         if let Some(open) = previous.and_then(|id| self.open_review(id))
             && let ImageSource::Scan(scan) = open.review.task.source
         {
@@ -92,7 +95,7 @@ impl Ledger {
             });
             oldest.extend(free.take(DRAWN_AMONG).map(|id| (queue.ended, *id)));
         }
-        // Containers that wait go before those that have left.
+        // Waiting containers take priority over those that have left.
         oldest.sort_unstable();
         let (first_ended, _) = *oldest.first()?;
         let drawn = oldest
@@ -104,7 +107,8 @@ impl Ledger {
             .min_by_key(|id| Digest::of(&to_bytes(&(seed, *id))))
     }
 
-    /// Somebody who may be the first reader under another name reads again only if no independent analyst is on duty.
+    /// Returns whether `analyst` may take reviews from `queue`. An analyst who could be the first reader under another
+    /// name is eligible only if no independent analyst is on duty.
     fn serves(&self, analyst: &Principal, duty: &Duty, queue: &Queue) -> bool {
         let covers = |duty: &Duty| {
             duty.terminals.is_empty() || queue.terminal.as_ref().is_some_and(|one| duty.terminals.contains(one))
@@ -148,7 +152,7 @@ impl Ledger {
         }
     }
 
-    /// The alarms about reviews that nobody can take, or that have waited too long at `now`.
+    /// Returns the alarms for reviews that no analyst can take, or that are overdue at `now`.
     pub(crate) fn review_alarms(&self, now: Timestamp) -> Vec<(AlarmKey, String)> {
         let is_unserved = |queue: &&Queue| self.duties().all(|(analyst, duty)| !self.serves(analyst, duty, queue));
         let mut alarms = Vec::new();

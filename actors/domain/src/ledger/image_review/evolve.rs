@@ -1,4 +1,4 @@
-//! Applies events about image review, and raises the alarms about verdicts that come too late.
+//! Applies image review events, and raises alarms for verdicts that arrive too late.
 
 use std::sync::Arc;
 
@@ -122,7 +122,7 @@ impl Ledger {
             }
             _ => {}
         }
-        // Overruling an analyst takes two people (P15).
+        // Overruling an analyst requires two people (P15).
         if let [first, second, senior] = Vec::from_iter(open.review.all_readings())[..]
             && outcome == Some(ImageVerdict::Clear)
         {

@@ -1,4 +1,5 @@
-//! Which images get a review. The ledger opens and settles reviews by itself, before it takes the next command.
+//! Determines which images need a review. The ledger opens and settles reviews automatically, before applying the next
+//! command.
 
 use std::sync::Arc;
 
@@ -19,14 +20,15 @@ use crate::sensing::evidence::{Evidence, Weights};
 use crate::sensing::scan::{Order, Origin, Scan};
 
 impl Ledger {
-    /// Queues an inspection that has changed for [`Self::review_entry_due`].
+    /// Queues a changed inspection for [`Self::next_review_event`].
     pub(in crate::ledger) fn recheck_reviews(&mut self, no: InspectionNo) {
         if !self.room.is_empty() || self.review_section().is_some() {
             self.room.unchecked.insert(no);
         }
     }
 
-    /// A policy that is becoming active applies to the images of all unreleased containers. One that reads fewer raises an alarm.
+    /// Applies a policy that is being activated to the images of all unreleased containers. Raises an alarm if it
+    /// reviews fewer images than the current policy.
     pub(in crate::ledger) fn note_review_policy(&mut self, spot: Spot, policy: Digest, by: &Actor) {
         let new = self
             .policies
@@ -51,7 +53,8 @@ impl Ledger {
         }
     }
 
-    /// The next entry that opens or settles a review. Opening comes first, so that no release precedes it.
+    /// Returns the next event that opens or settles a review. Openings come first, so that a container cannot be
+    /// released before its review opens.
     pub(in crate::ledger) fn review_entry_due(&mut self) -> Option<Event> {
         if let Some((no, equipment, task)) = self.room.due.front() {
             return Some(self.opening(*no, equipment, Arc::clone(task)));
@@ -61,7 +64,7 @@ impl Ledger {
                 .cases
                 .get(no)
                 .and_then(|case| Some(self.opening(no, &case.equipment, self.task_due(case)?)));
-            // Interpreting a waiting record queues the inspection again.
+            // Defer a release while a scanner record is pending. Interpreting the record requeues the inspection.
             let is_timely = |event: &Event| event.clearance() != Some(true) || !self.has_record_in_inbox(no);
             let settlement = || {
                 self.room
@@ -93,7 +96,7 @@ impl Ledger {
         mutant!(ImageNotReviewed, return None);
         self.review_section()
             .filter(|_| !case.is_known_exercise() && case.stage != Stage::Seized)?;
-        // A new policy revokes no release.
+        // Activating a policy must not revoke existing releases.
         let is_cleared = matches!(case.stage, Stage::Released | Stage::Observed);
         let activated = self.activations.get(&self.policy?).map(|one| one.entry);
         let mut images = case
@@ -117,8 +120,8 @@ impl Ledger {
         })
     }
 
-    /// Whether a released container keeps its release while this image is read. Never if the release rests on the image's scan,
-    /// or if a restore may have lost its verdict.
+    /// Returns whether a released container stays released while this image is reviewed. False if the release depends
+    /// on the image's scan, or if a restore may have lost its verdict.
     fn drives_on(&self, case: &Inspection, image: &Image) -> bool {
         let is_extra =
             matches!(image.source, ImageSource::Scan(id) if case.scan(id).is_some_and(|scan| !case.rests_on(scan)));
@@ -130,7 +133,8 @@ impl Ledger {
             && !self.is_resubmitted(case, image.source)
     }
 
-    /// Why the active policy has an image read. `case` is none if its visit has ended.
+    /// Returns the reason why the active policy requires a review of `image`, if any. `case` is `None` if the visit has
+    /// ended.
     fn ground_for(&self, case: Option<&Inspection>, image: &Image) -> Option<ReviewGround> {
         let (section, (_, policy)) = (self.review_section()?, self.policy()?);
         if section.share_ppm >= CERTAIN_PPM {
@@ -149,7 +153,7 @@ impl Ledger {
                 Some(conclusion) => conclusion.verdict.scores,
                 None => self.verdict_of(case, policy).scores,
             });
-            // Until an image is part of the evidence set, the fused scores say nothing about it.
+            // The fused scores do not reflect an image until it is in the evidence set.
             let is_weighed = |case: &Inspection| {
                 let weighed = views_of(case.evidence_at(&case.evidence_set()));
                 image.views.iter().any(|view| weighed.contains(view))
@@ -162,16 +166,17 @@ impl Ledger {
                 return Some(ReviewGround::Score);
             }
         }
-        // The former cluster's draw is lost, and may have led to a verdict.
+        // The former cluster's random draw was lost and may have led to a verdict, so always review the image.
         if section.share_ppm > 0 && case.is_some_and(|case| self.is_resubmitted(case, image.source)) {
             return Some(ReviewGround::Random);
         }
-        // Nobody knows the image's bytes, and the millisecond of its entry, before the container is scanned.
+        // The draw is unpredictable, because it depends on the image's bytes and its entry's timestamp in milliseconds.
         let [a, b, c, d, ..] = Digest::of(&to_bytes(&(image.key, image.at))).0;
         (u32::from_be_bytes([a, b, c, d]) % CERTAIN_PPM < section.share_ppm).then_some(ReviewGround::Random)
     }
 
-    /// Queues the review of a scan that is about to be recorded, if it comes from another visit or its own has ended.
+    /// Queues a review for a scan that is about to be recorded, if it was reassigned from another visit or its visit
+    /// has ended.
     pub(in crate::ledger) fn note_image(
         &mut self,
         spot: Spot,
@@ -204,7 +209,7 @@ impl Ledger {
                 let mut uncleared = kept.filter(|one| one.outcome > Some(ImageVerdict::Clear)).chain(open);
                 Some((other, uncleared.find(|one| one.task.image == image.key)?))
             });
-        // The verdicts of an ended visit have left the ledger, so its image is read again.
+        // The ledger does not retain an ended visit's verdicts, so its image is reviewed again.
         let mut others = self.scans.visits_of(scan.id).into_iter().map(|(other, _)| other);
         let ended = others.find(|other| self.cases.get(*other).is_none() && self.scans.has_image(scan, *other));
         let (ground, inherited) = match earlier {
@@ -225,7 +230,7 @@ impl Ledger {
         self.room.due.extend(due);
     }
 
-    /// If a record does not say which container is which, a suspicious image stops each of them.
+    /// Propagates a suspicious verdict to all containers in a scan whose container order is unknown.
     pub(super) fn share_suspicion(&mut self, spot: Spot, open: &OpenReview) {
         let ReviewTask {
             source,
@@ -238,7 +243,7 @@ impl Ledger {
         };
         let visits = self.scans.visits_of(id);
         let mut scans = visits.iter().filter_map(|(no, _)| self.cases.get(*no)?.scan(id));
-        // Only an open visit still has the order.
+        // The container order is stored only with open visits.
         let is_any_open = visits.iter().any(|(no, _)| self.cases.get(*no).is_some());
         if is_any_open && !scans.any(|one| one.scan.containers > 1 && one.scan.setup.order == Order::Unknown) {
             return;
@@ -273,7 +278,8 @@ fn is_cancelled(review: &ImageReview) -> bool {
     review.settled.is_some() && review.outcome.is_none()
 }
 
-/// The readings that follow an image to another container. A clear one does not: it was compared with other goods.
+/// Returns the readings that another container inherits with the image. Readings that are all clear are not inherited,
+/// because they were based on different declared goods.
 fn heritage(review: &ImageReview) -> Vec<ImageReading> {
     let is_doubted = review
         .all_readings()

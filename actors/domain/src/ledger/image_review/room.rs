@@ -1,4 +1,4 @@
-//! The open reviews and the analysts on duty, indexed so that no command reads the backlog.
+//! The open reviews and the analysts on duty, indexed so that no command has to scan the backlog.
 
 use std::sync::Arc;
 
@@ -10,42 +10,42 @@ use crate::freight::equipment::EquipmentId;
 use crate::ledger::Ledger;
 use crate::screening::image_review::{Duty, ImageReview, ReviewTask, Round};
 
-/// A review without a final verdict. It outlives its visit.
+/// A review without a final verdict. It can outlive its visit.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OpenReview {
-    /// Its inspection, open or closed.
+    /// The inspection, which may be closed.
     pub inspection: InspectionNo,
     /// The container.
     pub equipment: EquipmentId,
     /// The task and its readings so far.
     pub review: ImageReview,
-    /// The analyst who has it.
+    /// The analyst to whom the review is allocated.
     pub holder: Option<Principal>,
-    /// Its visit has ended, so no container waits for it.
+    /// Whether the visit has ended, so that no container is waiting for the review.
     pub ended: bool,
-    /// It is an exercise, another review has taken its image over, or a recovery has settled its exit.
-    /// It ends with its visit, or when its scan is detached.
+    /// Whether to cancel the review when its visit ends or its scan is detached. Set for exercises, when another review
+    /// takes over the image, and when a recovery settles the container's exit.
     pub(super) dispensable: bool,
 }
 
 canonical!(struct OpenReview { inspection, equipment, review, holder, ended, dispensable });
 
-/// How many reviews are open, by what they wait for.
+/// The number of open reviews in each state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct ReviewBacklog {
-    /// Their allocation to a first reader.
+    /// Waiting for a first reader.
     pub first: usize,
-    /// Their allocation to a second reader.
+    /// Waiting for a second reader.
     pub second: usize,
-    /// The verdict of the analyst who has them.
+    /// Allocated to an analyst and waiting for a verdict.
     pub allocated: usize,
-    /// A senior officer.
+    /// Waiting for arbitration by a senior officer.
     pub disputed: usize,
-    /// When the oldest of all was opened.
+    /// When the oldest open review was opened.
     pub oldest: Option<Timestamp>,
 }
 
-/// What decides who may take a waiting review, and how soon.
+/// Identifies a queue of unallocated reviews. Determines their priority and which analysts are eligible.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Queue {
     pub(super) ended: bool,
@@ -53,12 +53,12 @@ pub(super) struct Queue {
     pub(super) first_reader: Option<Principal>,
 }
 
-/// Empty before cluster version 5. Cloning is O(1).
+/// The ledger's image review state. Empty before cluster version 5. Cloning is O(1).
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(in crate::ledger) struct ReadingRoom {
     open: OrdMap<EntryNo, Arc<OpenReview>>,
     pub(super) duties: OrdMap<Principal, Duty>,
-    /// What each analyst held at the end of a duty.
+    /// The reviews allocated to each analyst when their duty ended.
     pub(super) returned: OrdMap<Principal, Vec<EntryNo>>,
     // Derived from `open`.
     pub(super) queues: OrdMap<Queue, OrdSet<EntryNo>>,
@@ -67,14 +67,14 @@ pub(in crate::ledger) struct ReadingRoom {
     by_inspection: OrdSet<(InspectionNo, EntryNo)>,
     /// Inspections that may need a review opened or settled. Empty between commands.
     pub(super) unchecked: OrdSet<InspectionNo>,
-    /// Reviews to open that do not follow from their own inspection. Empty between commands.
+    /// Reviews to open that cannot be derived from their own inspection. Empty between commands.
     pub(super) due: Vector<(InspectionNo, EquipmentId, Arc<ReviewTask>)>,
 }
 
 canonical!(struct ReadingRoom { open, duties, returned } besides { queues, ended, disputed, by_inspection, unchecked, due });
 
 impl OpenReview {
-    /// None unless it waits for its allocation.
+    /// Returns the review's queue, or `None` if it is not waiting for allocation.
     pub(super) fn queue(&self) -> Option<Queue> {
         let waits = self.holder.is_none() && matches!(self.review.awaits(), Some(Round::First | Round::Second));
         waits.then(|| Queue {
@@ -86,14 +86,14 @@ impl OpenReview {
 }
 
 impl ReadingRoom {
-    /// Rebuilds what a snapshot leaves out.
+    /// Rebuilds the indexes, which snapshots omit.
     pub(in crate::ledger) fn reindex(&mut self) {
         for (_, open) in std::mem::take(&mut self.open) {
             self.insert(Arc::unwrap_or_clone(open));
         }
     }
 
-    /// Keeps the reviews of a visit that has ended.
+    /// Marks the inspection's reviews as belonging to an ended visit. They stay open.
     pub(in crate::ledger) fn end_visit(&mut self, no: InspectionNo) {
         for id in Vec::from_iter(self.of_inspection(no).map(|open| open.review.id)) {
             self.change(id, |open| open.ended = true);
@@ -101,7 +101,7 @@ impl ReadingRoom {
         }
     }
 
-    /// Has a review cancelled once its visit has ended.
+    /// Marks a review to be cancelled once its visit has ended.
     pub(in crate::ledger) fn cancel_with_visit(&mut self, no: InspectionNo, review: EntryNo) {
         self.change(review, |open| open.dispensable = true);
         self.unchecked.insert(no);
@@ -158,7 +158,7 @@ impl ReadingRoom {
         }
     }
 
-    /// Takes a review from its holder, whose next one becomes the current one.
+    /// Removes a review from its analyst. If it was their current review, restarts the timer for the next.
     pub(super) fn deallocate(&mut self, id: EntryNo, at: Timestamp) {
         let mut holder = None;
         self.change(id, |open| holder = open.holder.take());
@@ -172,32 +172,32 @@ impl ReadingRoom {
 }
 
 impl Ledger {
-    /// The analysts on duty, by name.
+    /// Returns the analysts on duty, sorted by name.
     pub fn duties(&self) -> impl Iterator<Item = (&Principal, &Duty)> {
         self.room.duties.iter()
     }
 
-    /// The duty of an analyst.
+    /// Returns the analyst's duty, if they are on duty.
     pub fn duty(&self, analyst: &Principal) -> Option<&Duty> {
         self.room.duties.get(analyst)
     }
 
-    /// An open review.
+    /// Returns the open review with this id.
     pub fn open_review(&self, id: EntryNo) -> Option<&OpenReview> {
         self.room.open.get(&id).map(Arc::as_ref)
     }
 
-    /// The open reviews, oldest first.
+    /// Returns the open reviews, oldest first.
     pub fn open_reviews(&self) -> impl Iterator<Item = &OpenReview> {
         self.room.open.values().map(Arc::as_ref)
     }
 
-    /// The reviews that wait for a senior officer, oldest first.
+    /// Returns the reviews waiting for a senior officer, oldest first.
     pub fn disputed_reviews(&self) -> impl Iterator<Item = &OpenReview> {
         self.room.disputed.iter().filter_map(|id| self.open_review(*id))
     }
 
-    /// How many reviews are open.
+    /// Counts the open reviews by state.
     pub fn review_backlog(&self) -> ReviewBacklog {
         let waiting = |second: bool| {
             let queues = self

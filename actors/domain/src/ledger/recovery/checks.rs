@@ -1,4 +1,5 @@
-//! The entries that the ledger adds to a recovery for scanners' gateways and for verdicts that may be lost.
+//! Recovery entries that the ledger adds automatically, for scanner gateways and for image verdicts that may have been
+//! lost.
 
 use std::sync::Arc;
 
@@ -10,12 +11,13 @@ use crate::log::event::Event;
 use crate::screening::image_review::{ImageReview, ImageSource};
 use crate::screening::inspection::{Inspection, Stage};
 
-/// With the entries of reports, their numbers still fit into 16 bits. Beyond it, images still take two readings, and each exit
-/// raises its own alarm.
+/// Maximum number of checks, chosen so that entry numbers fit in 16 bits together with the reported entries. Beyond the
+/// limit, images still need two readings, and each exit raises its own alarm.
 const CHECKS_MAX: usize = 20_000;
 
 impl Ledger {
-    /// None unless the latest freeze lasted into cluster version 6.
+    /// Returns the latest recovery and its checks, or `None` unless its freeze was active under cluster version 6 or
+    /// later.
     pub(super) fn checks(&self) -> Option<(&Recovery, &Checks)> {
         let recovery = self.recovery()?;
         Some((recovery, recovery.checks.as_ref()?))
@@ -25,13 +27,14 @@ impl Ledger {
         Arc::make_mut(self.recovery.as_mut()?).checks.as_mut()
     }
 
-    /// Whether the port has scanners or analysts, and a cluster version whose freeze does not cover them.
+    /// Returns whether the port has scanners or image analysts that recovery does not cover at the active cluster
+    /// version.
     pub fn recovery_needs_upgrade(&self) -> bool {
         let has_analysts = self.policy().is_some_and(|(_, policy)| policy.image_review.is_some());
         (has_analysts || self.scanners().next().is_some()) && !self.holds(Rule::RecoveryCoversScans)
     }
 
-    /// The check behind an entry of the recovery, if it is one.
+    /// Returns the check for recovery entry `number`, if that entry is a check.
     pub fn recovery_check(&self, number: u16) -> Option<&Check> {
         self.checks()?.1.by_number.get(&number)
     }
@@ -56,7 +59,7 @@ impl Ledger {
         }
     }
 
-    /// Lists the scanners and open reviews of a frozen cluster that have no entry yet.
+    /// Adds checks for the scanners and open reviews of a frozen cluster that have no entry yet.
     pub(in crate::ledger) fn list_checks(&mut self) {
         let applies = self.holds(Rule::RecoveryCoversScans);
         let Some(recovery) = self.recovery.as_mut().filter(|one| applies && one.ended.is_none()) else {
@@ -74,7 +77,7 @@ impl Ledger {
         }
     }
 
-    /// Lists the container of an open review if the former cluster may have had its verdict.
+    /// Adds a check for an open review whose verdict may have been lost with the former cluster.
     pub(in crate::ledger) fn list_review(&mut self, id: EntryNo) {
         let Some(open) = self.open_review(id).filter(|open| self.may_have_lost_verdict(open)) else {
             return;
@@ -89,7 +92,7 @@ impl Ledger {
     pub(super) fn is_check_resolved(&self, check: &Check) -> bool {
         match check {
             Check::Scanner(id) => self.scanner(id).is_none() || self.caught_up_at(id).is_some(),
-            // A container that does not wait for its readers would leave with the confirmation.
+            // A cleared container with an unread image would leave as soon as the recovery is confirmed.
             Check::Verdict { inspection, .. } => self.cases.get(*inspection).is_none_or(|case| {
                 let is_unread = |one: &ImageReview| one.settled.is_none() && self.predates_restore(case, one);
                 !matches!(case.stage, Stage::Released | Stage::Observed) || !case.image_reviews.iter().any(is_unread)
@@ -98,7 +101,8 @@ impl Ledger {
         }
     }
 
-    /// Whether the confirmation would let this entry's container drive on, although its lost verdict may have stopped it.
+    /// Returns whether confirming the recovery would let this entry's container leave, although a lost verdict may have
+    /// stopped it.
     pub(super) fn would_drive_on_unread(&self, number: u16) -> bool {
         let Some(Check::Verdict { inspection, .. }) = self.recovery_check(number) else {
             return false;
@@ -114,12 +118,13 @@ impl Ledger {
         self.checks()?.1.caught_up.get(scanner).copied()
     }
 
-    /// Whether the freeze waits for this scanner's gateway.
+    /// Returns whether the recovery is waiting for this scanner's gateway to catch up.
     pub fn awaits_gateway(&self, scanner: &DeviceId) -> bool {
         self.is_frozen() && self.checks().is_some() && self.caught_up_at(scanner).is_none()
     }
 
-    /// The event that resolves a scanner's entry, once every record from before the restore is delivered and interpreted.
+    /// Returns the event that resolves a scanner's entry, once all records from before the restore are delivered and
+    /// interpreted.
     pub(in crate::ledger) fn catch_up_event(
         &self,
         scanner: &DeviceId,
@@ -131,7 +136,8 @@ impl Ledger {
         })
     }
 
-    /// Whether the former cluster may have had a verdict on this review's container, whose visit is still open.
+    /// Returns whether the former cluster may have had a verdict on this review's container. False if the visit has
+    /// ended.
     pub(in crate::ledger) fn may_have_lost_verdict(&self, open: &OpenReview) -> bool {
         self.cases
             .get(open.inspection)
@@ -144,14 +150,15 @@ impl Ledger {
         };
         review.id < recovery.since
             || match review.task.source {
-                // A live lane cannot resubmit, so this pass may repeat one that is lost with its verdict.
+                // A live lane cannot resubmit scans, so this pass may repeat a pass that was lost along with its
+                // verdict.
                 ImageSource::Pass(_) => case.announced_at < recovery.at,
                 source @ ImageSource::Scan(_) => self.is_resubmitted(case, source),
             }
     }
 
-    /// Whether a scan was recorded after the restore, and may have been made before it. A scanner's clock can be ahead, so this
-    /// includes everything that arrived before its gateway had caught up.
+    /// Returns whether a scan was recorded after the restore but may have been captured before it. A scanner's clock
+    /// can run ahead, so this includes all scans that arrived before its gateway caught up.
     pub(in crate::ledger) fn is_resubmitted(&self, case: &Inspection, source: ImageSource) -> bool {
         let (Some((recovery, _)), ImageSource::Scan(id)) = (self.checks(), source) else {
             return false;
@@ -167,13 +174,13 @@ impl Ledger {
         })
     }
 
-    /// Whether a container that a terminal reported as under review shows no other cause here than the reading of its image.
-    /// Terminals are not told causes, so officers accept such an entry, or hold it by its number.
+    /// Returns whether an image review is the only known reason why a terminal reported this container as under review.
+    /// Terminals do not receive reasons, so officers must accept such an entry or hold it explicitly by number.
     pub fn is_explained_by_reading(&self, lost: &Lost) -> bool {
         let (Lost::Review(equipment), Some(recovery)) = (lost, self.recovery()) else {
             return false;
         };
-        // A new pass says nothing about what the sensors found in a lost one.
+        // Ignore new live passes, which do not show what the sensors found in a lost pass.
         let is_original =
             |one: &ImageReview| one.id < recovery.since || matches!(one.task.source, ImageSource::Scan(_));
         self.open_inspection(equipment).is_some_and(|case| {

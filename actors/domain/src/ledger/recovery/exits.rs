@@ -1,4 +1,5 @@
-//! Containers that left after the backup, on a release that is lost. The confirmation of the recovery ends their visits together.
+//! Handles containers that left after the backup, under a release that the restore lost. Confirming the recovery closes
+//! all their visits.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +19,7 @@ use crate::screening::inspection::{Inspection, Ruling, Stage};
 use crate::screening::policy::Tier;
 use crate::screening::visit::{Closure, StopTarget};
 
-/// Gate reports give whole minutes, by the terminal's clock.
+/// Tolerance for gate report times, which come from the terminal's clock in whole minutes.
 const GATE_CLOCK_MARGIN_MS: u64 = 5 * 60 * 1000;
 const DATED: &str = "left between the backup and the restore";
 const UNDATED: &str = "left at an unknown time; check that it was before the restore";
@@ -43,7 +44,7 @@ fn is_among(case: &Inspection, stopped: &BTreeSet<StopTarget>) -> bool {
 }
 
 impl Ledger {
-    /// Whether nothing is recorded against a container, apart from routine steps and an exit.
+    /// Returns whether nothing is recorded against a container, apart from routine steps and an exit.
     pub(super) fn is_unsuspected(&self, case: &Inspection) -> bool {
         use Blocker::{ImageReview, Scan, Screening, UnreleasedExit};
         let is_harmless = |reason: &Reason| match reason {
@@ -78,20 +79,21 @@ impl Ledger {
                 .all(|(blocker, _)| matches!(blocker, ImageReview | Scan | Screening | UnreleasedExit))
     }
 
-    /// The containers and bills that somebody has reported as stopped by the former cluster.
+    /// Returns the containers and bills reported as stopped by the former cluster.
     fn reported_stops(&self) -> BTreeSet<StopTarget> {
         let entries = self.recovery().into_iter().flat_map(|one| &one.entries);
         entries.filter_map(|entry| entry.lost.target()).collect()
     }
 
-    /// Whether the cluster is frozen, and a move at this time was between the backup and the restore.
+    /// Returns whether the cluster is frozen and `at` lies between the backup and the restore.
     pub(in crate::ledger) fn is_in_lost_period(&self, at: Timestamp) -> bool {
         self.checks().is_some_and(|(recovery, _)| {
             self.is_frozen() && at < recovery.at && recovery.restored_until.millis_since(at) <= GATE_CLOCK_MARGIN_MS
         })
     }
 
-    /// Lists an exit without a release, which is not applied yet. Returns false if it needs its own alarm.
+    /// Adds a recovery check for an unreleased exit. Must be called before the exit is applied. Returns false if the
+    /// exit needs its own alarm instead.
     pub(in crate::ledger) fn list_exit(&mut self, spot: Spot, by: &Actor, no: InspectionNo, gate: &str) -> bool {
         let Some(case) = self.cases.get(no).filter(|_| self.is_frozen()).cloned() else {
             return false;
@@ -113,7 +115,8 @@ impl Ledger {
         self.is_listed(&check)
     }
 
-    /// None unless the exit that is being reported may have been between the backup and the restore.
+    /// Describes the exit being reported, or returns `None` if it cannot have occurred between the backup and the
+    /// restore.
     fn describe_lost_exit(&self, by: &Actor, case: &Inspection) -> Option<&'static str> {
         let ((recovery, _), Actor::External { principal, .. }) = (self.checks()?, by) else {
             return None;
@@ -125,7 +128,8 @@ impl Ledger {
         if let Some(at) = report.and_then(|last| last.report.moved_at()) {
             return self.is_in_lost_period(at).then_some(DATED);
         }
-        // People enter past exits, whereas a gate's system reports what happens now. Without access control, names have no kind.
+        // People enter past exits, whereas gate systems report in real time. Without access control, names have no
+        // `person/` or `system/` prefix.
         let may_be_past = match principal.as_str().split_once('/') {
             Some((kind, _)) => kind == "person",
             None => !case.scans.is_empty(),
@@ -133,7 +137,8 @@ impl Ledger {
         (may_be_past && case.scans.iter().all(|one| one.scan.captured_at < recovery.at)).then_some(UNDATED)
     }
 
-    /// Lists a released container whose resent exit has ended its visit, if one of its images would be read again.
+    /// Adds a recovery check for a released container whose resent exit ended its visit, if one of its images would
+    /// otherwise be reviewed again.
     pub(in crate::ledger) fn list_departure(&mut self, no: InspectionNo, equipment: &EquipmentId) {
         let Some((recovery, _)) = self.checks().filter(|_| self.is_frozen()) else {
             return;
@@ -147,8 +152,9 @@ impl Ledger {
         }
     }
 
-    /// Whether the container could leave only after this image was cleared. Under drive-on and on an observe-only lane, trucks
-    /// leave before the verdict. An ended visit no longer says which applied, so its image is read if either may have.
+    /// Returns whether the container could have left only after this image was cleared. With the drive-on setting or on
+    /// an observe-only lane, trucks leave before the verdict. An ended visit does not record whether either applied, so
+    /// its image is reviewed if that is possible.
     fn exit_implies_verdict(&self, open: &OpenReview) -> bool {
         let case = self.cases.get(open.inspection);
         let may_drive_on = open.review.task.ground == ReviewGround::DriveOn
@@ -174,7 +180,7 @@ impl Ledger {
         is_routine && !self.has_record_in_inbox(no) && !self.alarms.stands(&AlarmKey::Late(equipment.clone()))
     }
 
-    /// Whether the confirmation is going to cancel this review, so that no analyst should get it.
+    /// Returns whether confirming the recovery will cancel this review, in which case it should not be allocated.
     pub(in crate::ledger) fn awaits_settlement(&self, review: EntryNo) -> bool {
         self.is_frozen()
             && self.open_review(review).is_some_and(|open| {
@@ -184,7 +190,8 @@ impl Ledger {
             })
     }
 
-    /// At the second confirmation, queues the end of each accepted visit. A container with a suspicion by now gets its own alarm.
+    /// Queues each accepted visit for closing, at the second confirmation. A container that has since become suspect
+    /// gets its own alarm instead.
     pub(super) fn settle_exits(&mut self, spot: Spot) {
         let Some((_, checks)) = self.checks() else {
             return;
@@ -217,7 +224,7 @@ impl Ledger {
         }
     }
 
-    /// The next entry that ends a settled visit. It releases nothing.
+    /// Returns the next event that closes a settled visit. The event does not release the container.
     pub(in crate::ledger) fn settled_exit_entry_due(&mut self) -> Option<Event> {
         loop {
             let inspection = *self.checks()?.1.settling.get_min()?;

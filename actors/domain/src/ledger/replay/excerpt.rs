@@ -1,6 +1,6 @@
-//! Re-deriving one case from its own entries and the configuration around it.
+//! Verifies a single case by replaying its entries and the relevant configuration entries.
 //!
-//! The scan budget, the drift charts and the share of a canary depend on other containers. They are taken from the entries.
+//! The scan budget, drift charts and canary share depend on other containers, so their logged values are trusted.
 
 use super::{Proved, compare, refused};
 use crate::base::id::{Digest, EntryNo, InspectionNo};
@@ -14,14 +14,14 @@ use crate::screening::selection::{Channel, Ground, Selection, manifest_risk};
 use crate::screening::targeting::Evaluation;
 use crate::sensing::evidence::Weights;
 
-/// Follows the entries of one case and of its configuration, in the order of the log.
+/// Replays the entries of one case and its configuration, in log order.
 #[derive(Debug, Clone, Default)]
 pub struct Excerpt {
     ledger: Ledger,
 }
 
 impl Excerpt {
-    /// The state that the entries so far give.
+    /// Returns the state after the entries replayed so far.
     pub fn ledger(&self) -> &Ledger {
         &self.ledger
     }
@@ -29,7 +29,7 @@ impl Excerpt {
     /// Checks the next entry and applies it.
     ///
     /// # Errors
-    /// Why it does not follow from the entries before it.
+    /// Fails if the entry does not follow from the preceding entries.
     pub fn follow(&mut self, entry: EntryNo, Proved(leaf): Proved) -> Result<(), String> {
         let ledger = &mut self.ledger;
         if leaf.number <= ledger.number {
@@ -37,7 +37,8 @@ impl Excerpt {
         }
         (ledger.number, ledger.now) = (leaf.number, leaf.at);
         ledger.check_in_excerpt(&leaf)?;
-        // These only supply gateways' keys. Applied, they would describe a lane without its other scanners.
+        // These events are included only for the gateways' keys. Applying them would define a lane without its other
+        // scanners.
         if !matches!(
             leaf.event,
             Event::ScannerDefined { .. } | Event::ScannerInstalled { .. }
@@ -89,7 +90,7 @@ impl Ledger {
                 verdict,
                 ..
             } => self.check_verdict(*inspection, Some((*policy, evidence)), verdict),
-            // Whether its image is a copy depends on other containers.
+            // Duplicate image detection depends on other containers, so trust the logged `copy_of`.
             Event::ScanRecorded {
                 inspection,
                 equipment,
@@ -99,7 +100,8 @@ impl Ledger {
             } => {
                 let (no, copy_of) = (*inspection, result.copy_of);
                 let mut derived = self.scan_event(no, equipment.clone(), scan.clone(), analysis.clone(), copy_of);
-                // Whether a quiet record without a number needs an officer depends on the other scanners of its lane.
+                // Trust the logged stage of an unsuspicious record without a container number. Whether it needs an
+                // officer depends on the lane's other scanners.
                 if let Ok(Decision {
                     event: Some(Event::ScanRecorded { result: due, .. }),
                     ..
@@ -119,7 +121,7 @@ impl Ledger {
                 evidence,
                 ..
             } => self.check_completion(*inspection, (verdict, evidence), &leaf.event),
-            // Whether a review may be cancelled depends on other containers.
+            // Cancellations are not verified, because they depend on other containers.
             Event::ImageReviewSettled { review, .. } => {
                 let derived = self
                     .open_review(*review)
@@ -176,7 +178,7 @@ impl Ledger {
         }
     }
 
-    /// A selection that the cluster did not make can only add a control to its own.
+    /// Checks an officer's referral, which may only add a control to the cluster's selection.
     fn check_referral(&self, case: &Inspection, selection: &Selection, stage: Stage) -> Result<(), String> {
         let referred = selection.grounds.iter().any(|one| matches!(one, Ground::Referral(_)));
         let keeps_earlier = match &case.targeting.selection {
@@ -190,7 +192,8 @@ impl Ledger {
         }
     }
 
-    /// The invariant checks of [`crate::audit`] cover the rates of the draw.
+    /// Checks a selection by the cluster. Draw rates are verified separately, by the invariant checks in
+    /// [`crate::audit`].
     fn check_selection(&self, case: &Inspection, selection: &Selection) -> Result<(), String> {
         let Some((_, policy)) = self.policy().filter(|(digest, _)| *digest == selection.policy) else {
             return Err("no entry before it puts its policy into effect".to_owned());
@@ -238,7 +241,8 @@ impl Ledger {
         }
     }
 
-    /// An excerpt does not say which lanes were observe-only, so the scans that the entry has weighed are taken to count.
+    /// Checks an `EvidenceCompleted` event. An excerpt does not show which lanes were observe-only, so the scans that
+    /// the event used are assumed to be eligible.
     fn check_completion(
         &self,
         no: InspectionNo,

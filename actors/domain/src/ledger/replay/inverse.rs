@@ -1,4 +1,4 @@
-//! From an event back to the command that caused it.
+//! Reconstructs the command that caused an event.
 
 use std::sync::Arc;
 
@@ -21,10 +21,11 @@ use crate::screening::visit::{Closure, Collector};
 type Decided = Result<Decision, Refusal>;
 
 impl Ledger {
-    /// What the ledger decides on the command behind a leaf. None for an event that only records an input or a setting.
+    /// Reconstructs the leaf's command and decides it again. Returns `None` for an event that only records an input or
+    /// a setting.
     ///
     /// # Errors
-    /// When such an event cannot come from the leaf's actor.
+    /// Fails if the leaf's actor cannot produce this kind of event.
     pub(super) fn decide_again(&self, leaf: &Leaf) -> Result<Option<Decided>, String> {
         let event = &leaf.event;
         let decided = if let Some(body) = self.actor_command(event, &leaf.actor) {
@@ -239,7 +240,7 @@ impl Ledger {
                 DutyEnd::Revoked => AllocationCommand::Revoke(analyst.clone()),
                 DutyEnd::SignedOff => return None,
             }),
-            // Every other settlement follows from an earlier entry.
+            // This must be an expiry, because all other settlements are follow-up events of an earlier entry.
             Event::ImageReviewSettled { review, .. } => ClusterCommand::Allocation(AllocationCommand::Expire(review)),
             Event::NodeDown { node, boot, .. } => ClusterCommand::NodeDown { node, boot },
             Event::Placed {
@@ -572,7 +573,8 @@ fn targeting_command(event: &Event) -> Option<TargetingCommand> {
     })
 }
 
-/// A closed inspection is no longer in memory, so what an event says about it is taken as given. An open one ignores this.
+/// Returns a blank summary to fill in from the event. A closed inspection is no longer in memory, so the event's data
+/// is trusted. The summary is ignored for an open inspection.
 fn closed(equipment: &EquipmentId) -> Summary {
     Summary {
         equipment: equipment.clone(),

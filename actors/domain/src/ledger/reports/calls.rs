@@ -1,4 +1,4 @@
-//! A vessel call as a whole: its discharge, its move to another terminal, and its cancellation.
+//! Operations on a whole vessel call: discharge, a move to another terminal, and cancellation.
 
 use imbl::OrdMap;
 
@@ -15,14 +15,15 @@ use crate::log::outcome::{Answer, Outcome};
 use crate::screening::inspection::{Inspection, Stage};
 use crate::screening::report::ReportKind;
 
-/// The calls with a reported discharge, by terminal and voyage, each with the time of its first.
+/// The calls with a reported discharge, by terminal and voyage, each with the time of its first discharge.
 pub(super) type Discharged = OrdMap<(TerminalId, String), Vec<(VesselCall, Timestamp)>>;
 
-/// The most vessels that share a voyage number at one terminal.
+/// Maximum number of vessels tracked per terminal and voyage number.
 const VESSELS_MAX: usize = 64;
 
 impl Ledger {
-    /// Whether a container has not been seen, although its vessel's discharge is reported or it was reported missing.
+    /// Returns whether a container has not been seen and is either reported missing or on a vessel whose discharge was
+    /// reported.
     pub fn is_shortlanded(&self, case: &Inspection) -> bool {
         let is_missing = || {
             case.reports
@@ -69,7 +70,7 @@ impl Ledger {
         }
     }
 
-    /// Moves or withdraws the containers that a call still expects. Holds, draws and controls stay with each (P15).
+    /// Moves or withdraws the containers still expected for a call. Each keeps its holds, draws and controls (P15).
     pub(super) fn change_call(&mut self, request: &mut Request<'_>, change: &CallChange) -> Outcome {
         let CallChange {
             call,
@@ -89,7 +90,7 @@ impl Ledger {
             let routing = case.routing();
             let brings = routing.inbound.as_ref().is_some_and(is_it);
             (brings || routing.outbound.as_ref().is_some_and(is_it)).then(|| match to {
-                // A transhipment still comes where its inbound vessel calls.
+                // A transhipment arrives at its inbound vessel's terminal, even if its outbound call changes.
                 _ if case.was_seen() || (!brings && routing.inbound.is_some()) => None,
                 Some(to) => Some(self.moved_with_call(case, to)),
                 None => self.withdraw(case.equipment.clone(), reason.clone()).ok()?.event,
@@ -114,7 +115,8 @@ impl Ledger {
         self.carry_out(request.by.clone(), Ok(Decision { event, answer }), request.leaves)
     }
 
-    /// The new terminal's discharge report counts now, if it was refused before.
+    /// Returns the event that moves a container to terminal `to` with its call. A previously refused discharge report
+    /// from that terminal now takes effect.
     fn moved_with_call(&self, case: &Inspection, to: &TerminalId) -> Event {
         let mut there = case.reports.iter().filter(|one| one.report.terminal == *to);
         let arrived: Option<ArrivalMode> = there.find_map(|one| one.report.content.routing.arrived);

@@ -1,4 +1,5 @@
-//! Plans, manifests, declarations and arrivals: which of them become declarations, and that the others are kept.
+//! Decides which plans, manifests, declarations and arrivals are stored as a visit's declarations. The rest are stored
+//! as reports.
 
 use std::collections::BTreeSet;
 
@@ -31,7 +32,8 @@ use crate::screening::policy::Difference;
 use crate::screening::report::{Report, ReportKind};
 
 impl Ledger {
-    /// Applies an announcement to the visit that it names, and keeps what that leaves out of the declarations.
+    /// Applies an announcement to its visit. Any document that does not end up among the declarations is stored as a
+    /// report.
     pub(super) fn apply_declaration(&mut self, request: &mut Request<'_>, body: ExternalBody) -> Outcome {
         let (announcement, revision) = match &body {
             ExternalBody::Announce(announcement) => (announcement, None),
@@ -90,8 +92,9 @@ impl Ledger {
         outcome
     }
 
-    /// Whether an arrival changes neither the place nor the declarations of an open visit: it was before the last transfer, or it is
-    /// the return of the empty container, before this visit or ahead of the report of its exit.
+    /// Returns whether an arrival must not change an open visit's terminal or declarations. This applies if it predates
+    /// the last transfer, or if it is an empty return that either predates this visit or is reported before the visit's
+    /// exit.
     pub(in crate::ledger) fn leaves_visit_alone(&self, open: &Inspection, announcement: &Announcement) -> bool {
         let (report, terminal) = (Report::of(announcement), &announcement.terminal);
         let is_ahead = || {
@@ -110,7 +113,8 @@ impl Ledger {
             && (is_stale_arrival(open, announcement) || is_return())
     }
 
-    /// The events that keep a document which has not become a declaration, or the declaration that it has displaced.
+    /// Returns the events that store a report for a document that did not become a declaration, or for the declaration
+    /// that it displaced.
     fn left_out(&self, before: &Inspection, after: &Inspection, report: Report) -> Vec<Event> {
         let new = &report.content;
         let is_revised = |old: &PackedManifest| is_revision_of(old, new) || reference(old) == reference(new);
@@ -131,7 +135,8 @@ impl Ledger {
         });
         let is_stored = before.each_declaration() != after.each_declaration();
         let is_new = !is_stored && has_facts(new) && !after.documents().any(|known| repeats(new, known));
-        // Rules see the route of a declaration without details only where it is that of the visit.
+        // For a declaration without routing details, rules see only the visit's route, so a differing route needs a
+        // report.
         let port = &new.routing.discharge_port;
         let is_hidden = is_stored && !new.has_details() && !port.is_empty() && after.routing().discharge_port != *port;
         if is_new || is_hidden || (before.open_refusal().is_some() && new.is_documented()) {
@@ -141,7 +146,7 @@ impl Ledger {
         events
     }
 
-    /// Decides on a further document about an open visit.
+    /// Decides how an additional document changes an open visit.
     pub(in crate::ledger) fn file(
         &self,
         open: &Inspection,
@@ -211,7 +216,7 @@ impl Ledger {
         Ok(Decision { event, answer })
     }
 
-    /// What suggests that a container has left unreported and come back, in a document that could not open its next visit.
+    /// Detects signs that a container left unreported and returned, in a document that could not open a new visit.
     fn misfit(&self, open: &Inspection, announcement: &Announcement) -> Option<Found> {
         let (new, terminal) = (&announcement.manifest, &announcement.terminal);
         if is_of_another_voyage(open, new) {
@@ -276,7 +281,7 @@ impl Ledger {
     }
 }
 
-/// Whether the terminal that a container has since left reports its arrival there.
+/// Returns whether the announcement reports an arrival at a terminal that the container has since left.
 pub(super) fn is_stale_arrival(open: &Inspection, announcement: &Announcement) -> bool {
     let new = &announcement.manifest;
     let is_origin = open
@@ -296,7 +301,7 @@ pub(super) fn is_stale_arrival(open: &Inspection, announcement: &Announcement) -
         }
 }
 
-/// What a message makes of the earlier one with its reference.
+/// Applies a revision to the earlier message with the same reference, and returns the result.
 pub(super) fn revised_by(old: &PackedManifest, new: PackedManifest, revision: Revision) -> PackedManifest {
     let rest = match revision {
         Revision::Original | Revision::Replacement => None,
@@ -309,7 +314,7 @@ pub(super) fn revised_by(old: &PackedManifest, new: PackedManifest, revision: Re
     }
 }
 
-/// Whether a plan would only hide what another one says.
+/// Returns whether `new` is a plan that would only lose information by replacing `earlier`.
 fn says_less(new: &PackedManifest, earlier: &PackedManifest) -> bool {
     let omits = omits_dangerous_goods(new, earlier) && !is_revision_of(earlier, new);
     let confirms = new.routing.arrived.is_some() && !corrects_plan(new, earlier);

@@ -1,4 +1,4 @@
-//! Whether revoked releases have reached the terminals that have an EDI gateway.
+//! Tracks the delivery of holds and revoked releases to terminals that have an EDI gateway.
 
 use imbl::{OrdMap, Vector};
 
@@ -13,13 +13,13 @@ use crate::log::event::Event;
 use crate::log::outcome::Answer;
 use crate::log::transitions::Spot;
 
-/// A hold has to reach its terminal within this time, in milliseconds: 5 minutes.
+/// A hold must reach its terminal within 5 minutes.
 const DELIVERY_MS: u64 = 5 * 60 * 1000;
-/// The most holds that are remembered for one terminal: the oldest, and the latest.
+/// Maximum number of pending holds per terminal. At the limit, a new hold replaces the most recent entry.
 const PENDING_MAX: usize = 1000;
 const TERMINALS_MAX: usize = 1000;
 
-/// For each terminal whose gateway has ever confirmed a delivery, the holds since, oldest first.
+/// The undelivered holds, oldest first, of each terminal whose gateway has ever confirmed a delivery.
 pub(super) type Deliveries = OrdMap<TerminalId, Vector<Pending>>;
 
 #[derive(Debug, Clone, PartialEq)]
@@ -36,7 +36,8 @@ impl Ledger {
         self.reconciliation.deliveries.keys()
     }
 
-    /// Whether a confirmation would change anything, so that a node need not propose the others.
+    /// Returns whether confirming delivery up to `log_size` would change the state, so that nodes can skip redundant
+    /// proposals.
     pub fn awaits_delivery(&self, terminal: &TerminalId, log_size: u64) -> bool {
         let pending = self.reconciliation.deliveries.get(terminal);
         pending.is_none_or(|all| all.front().is_some_and(|first| first.entry.0 < log_size))
@@ -90,7 +91,7 @@ impl Ledger {
         }
     }
 
-    /// The alarms about holds that are overdue at `now`.
+    /// Returns the alarms for holds whose delivery is overdue at `now`.
     pub(crate) fn undelivered(&self, now: Timestamp) -> impl Iterator<Item = (AlarmKey, String)> {
         self.reconciliation.deliveries.iter().filter_map(move |(terminal, pending)| {
             pending.front().filter(|first| now.millis_since(first.at) > DELIVERY_MS)?;

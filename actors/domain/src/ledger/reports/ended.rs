@@ -1,4 +1,5 @@
-//! Reports that come after their visit has ended. They release nothing, and what would have stopped the container raises an alarm.
+//! Handles reports that arrive after their visit has ended. They never release a container, and raise an alarm if they
+//! would have stopped it.
 
 use super::declarations::revised_by;
 use super::exits::by_land;
@@ -28,18 +29,18 @@ use crate::screening::report::{RecordedReport, Report, ReportKind, accepted};
 use crate::screening::targeting::Evaluation;
 use crate::screening::visit::{StopKey, StopTarget};
 
-/// A report's local time may be this far behind log time if the port's time zone is not set: 12 hours, in milliseconds.
+/// If the port's time zone is not set, a report's local time can be up to 12 hours behind log time.
 pub(super) const ZONE_MS: u64 = 12 * 3600 * 1000;
 
 impl Ended {
-    /// The report of its departure.
+    /// Returns the report of the visit's departure, if any.
     pub(super) fn exit(&self) -> Option<&RecordedReport> {
         let mut exits = self.reports.iter().filter(|one| one.report.kind.is_exit());
         let last_in_time = exits.clone().rfind(|one| one.at == self.at);
         last_in_time.or_else(|| exits.find(|one| one.at > self.at))
     }
 
-    /// Whether a move was before its departure; none if the times do not tell.
+    /// Returns whether a move happened before the visit's departure, or `None` if the timestamps are inconclusive.
     pub(super) fn includes(&self, moved_at: Option<Timestamp>) -> Option<bool> {
         let moved_at = moved_at?;
         match self.exit().and_then(|exit| exit.report.moved_at()) {
@@ -55,15 +56,15 @@ impl Ended {
 }
 
 impl Ledger {
-    /// The ended visit that a document or an arrival names, by its event time, or else its call, bill or reference. If the open visit
-    /// fits too, that one counts.
+    /// Finds the ended visit that a document or arrival refers to. Matches by event time, or else by call, bill or
+    /// reference, in which case a matching open visit takes precedence.
     pub(super) fn ended_visit_of(&self, equipment: &EquipmentId, report: &Report) -> Option<Ended> {
         let new = &report.content;
         let fits_open = || {
             let open = self.open_inspection(equipment);
             open.is_some_and(|case| names(new, &case.routing(), case.accepted_documents()))
         };
-        // An empty container comes back between two laden visits.
+        // An empty return falls between two laden visits and belongs to neither.
         let is_return = report.kind == ReportKind::GateIn && is_really_empty(new);
         let mut visits = self
             .ended_visits(equipment)
@@ -79,8 +80,8 @@ impl Ledger {
         })
     }
 
-    /// Whether an announcement is about an ended visit at its own terminal, wherever the container is now. A reference alone
-    /// does not show that: callers of `Announce` reuse theirs.
+    /// Returns whether an announcement refers to an ended visit at the announcing terminal, wherever the container is
+    /// now. A matching reference is not enough, because callers of `Announce` reuse references.
     pub(in crate::ledger) fn is_filed_late(&self, announcement: &Announcement) -> bool {
         let ended = || self.ended_visit_of(&announcement.equipment, &Report::of(announcement));
         self.reconciles()
@@ -89,7 +90,7 @@ impl Ledger {
             && ended().is_some_and(|visit| visit.may_be_at(&announcement.terminal))
     }
 
-    /// Keeps a report with an ended visit, and raises the `late` alarm if it would have stopped the container.
+    /// Stores a report with an ended visit, and raises the `late` alarm if it would have stopped the container.
     pub(super) fn file_late(
         &mut self,
         request: &mut Request<'_>,
@@ -131,7 +132,8 @@ impl Ledger {
         outcome
     }
 
-    /// Why a late report would have stopped its container. The leader screens it against the watch lists.
+    /// Returns the reason why a late report would have stopped its container, if any. The leader screens it against the
+    /// watch lists separately.
     fn objection(&self, visit: &Ended, report: &Report, revision: Revision, source: &SourceId) -> Option<String> {
         let (new, all) = (&report.content, &visit.declarations);
         let known = Known {
@@ -200,7 +202,8 @@ impl Ledger {
         matching.map(|(no, _)| no).collect()
     }
 
-    /// A hold within a day of a reported exit opens a visit, so that the terminal is told: the report may have been a mistake.
+    /// Opens a new visit for a hold placed within a day of a reported exit, so that the terminal is notified. The exit
+    /// report may have been a mistake.
     pub(super) fn reopen_for_hold(&self, body: &ExternalBody) -> Option<Event> {
         let (ExternalBody::Targeting(TargetingCommand::PlaceHold { equipment, .. })
         | ExternalBody::Visit(VisitCommand::PlaceStop {
@@ -251,7 +254,7 @@ fn is_version(old: &PackedManifest, new: &PackedManifest) -> bool {
     reference(new).is_some_and(|wanted| reference(old) == Some(wanted) || is_revision_of(old, new))
 }
 
-/// Whether a document names a visit: by a voyage, or, if no call tells them apart, by a bill or its reference.
+/// Returns whether a document refers to a visit: by voyage or, unless their calls differ, by bill or reference.
 fn names<'a>(new: &PackedManifest, routing: &Routing, documents: impl Iterator<Item = &'a PackedManifest>) -> bool {
     let (own, documents) = (&new.routing, Vec::from_iter(documents));
     let routings = || documents.iter().map(|one| &one.routing).chain([routing]);

@@ -26,7 +26,7 @@ use crate::screening::inspection::Inspection;
 use crate::screening::policy::Difference;
 use crate::screening::report::{RecordedReport, Report, ReportKind, possible_bills};
 
-/// Two systems give one move times that are this far apart, in milliseconds.
+/// Maximum difference between the times that two systems report for the same move, in milliseconds.
 const SAME_MOVE_MS: u64 = 5 * 60 * 1000;
 
 impl Ledger {
@@ -53,7 +53,7 @@ impl Ledger {
         }
         let mut answer = Answer::Done;
         let open = self.real_visit(&equipment);
-        // Another terminal must not use up the room for reports.
+        // Another terminal must not be able to exhaust the visit's report limit.
         let has_room = |case: &Inspection| report.kind == ReportKind::Refused && case.reports.len() < REPORTS_MAX / 2;
         match open.filter(|case| has_room(case) || !self.is_of_other_terminal(request.principal, case)) {
             None => self.log_before(request, reported(None, &equipment, report)),
@@ -99,7 +99,7 @@ impl Ledger {
         self.carry_out(request.by.clone(), Decision::nothing_new(answer), request.leaves)
     }
 
-    /// Shows customs that a document was refused, in whole or in part.
+    /// Raises an alarm to notify customs that a document was refused, in whole or in part.
     pub(in crate::ledger) fn note_refusal(
         &self,
         by: &Principal,
@@ -127,7 +127,8 @@ impl Ledger {
             .cloned()
     }
 
-    /// Logs a report with its findings. Those are the cluster's, so the sender does not become a source of the visit.
+    /// Logs a report and its findings. The findings are attributed to the cluster, so that the sender does not become a
+    /// source of the visit.
     pub(super) fn log_report(
         &mut self,
         request: &mut Request<'_>,
@@ -195,7 +196,7 @@ impl Ledger {
         self.carry_out(request.by.clone(), decision, request.leaves)
     }
 
-    /// Whether an exit is the one that ended a visit, or an earlier one of that visit.
+    /// Returns whether `report` describes the exit that ended `visit`, or an earlier exit during that visit.
     fn is_exit_of(&self, visit: &Ended, report: &Report) -> bool {
         let open = self.real_visit(&visit.equipment);
         let is_unclaimed = open.is_none() && !self.is_wanted(&visit.equipment);
@@ -205,7 +206,7 @@ impl Ledger {
         } else if visit.exit().is_some() || !visit.may_be_at(&report.terminal) {
             return false;
         }
-        // A gate's own system, or the next arrival, has ended the visit before this report came.
+        // The visit was ended by a gate system or by the next arrival before this report came in.
         match (report.moved_at(), open) {
             (Some(at), Some(next)) => self.precedes(&next, report) || visit.at.millis_since(at) > ZONE_MS,
             (Some(at), None) => at.min(self.now) <= visit.at.plus_millis(if is_unclaimed { SEEN_AGAIN_MS } else { 0 }),
@@ -213,7 +214,7 @@ impl Ledger {
         }
     }
 
-    /// Whether a move was before a visit began, as when an exporter fetches the empty container.
+    /// Returns whether a move predates the visit, as when an exporter collects the empty container.
     pub(super) fn precedes(&self, case: &Inspection, report: &Report) -> bool {
         let arrivals = case.accepted_documents().filter(|one| one.routing.arrived.is_some());
         let arrived_at = arrivals.filter_map(|one| one.routing.details.moved_at).min();
@@ -235,7 +236,8 @@ impl Ledger {
             && !self.is_wanted(&case.equipment)
     }
 
-    /// The gate-out of a transfer can be reported after the arrival at its destination.
+    /// Returns whether `report` is the gate-out of a completed transfer, which can be reported after the arrival at the
+    /// destination.
     fn is_transfer(&self, case: &Inspection, report: &Report) -> bool {
         let Some((at, origin)) = case
             .visit
@@ -253,7 +255,7 @@ impl Ledger {
         *origin == report.terminal && in_time
     }
 
-    /// Whether a move is of an empty container, and names no held bill.
+    /// Returns whether the container is empty and the document refers to no held bill.
     pub(in crate::ledger) fn is_plain_empty(&self, content: &PackedManifest) -> bool {
         is_really_empty(content) && possible_bills(content).all(|bill| self.holds_on_bill(&bill).next().is_none())
     }
@@ -287,7 +289,8 @@ impl Ledger {
         })
     }
 
-    /// Keeps the report of an exit. What would have stopped the container revokes its release, so that the exit raises an alarm.
+    /// Stores an exit report and compares it with the visit. A blocking difference revokes the release, so that the
+    /// exit raises an alarm.
     fn compare_exit(
         &mut self,
         request: &mut Request<'_>,
@@ -360,7 +363,8 @@ impl Ledger {
         }
     }
 
-    /// The cause of an alarm if a container leaves while nobody has looked at a refused document that names it.
+    /// Returns the alarm text for a container that leaves while the alarm for one of its refused documents is
+    /// unacknowledged.
     pub(in crate::ledger) fn unnoticed_refusal(&self, case: &Inspection) -> Option<String> {
         let alarm = AlarmKey::Refused(case.open_refusal()?.terminal.clone());
         let is_unnoticed = self.alarms.get(&alarm).is_some_and(|one| one.acknowledged.is_none());
@@ -373,7 +377,7 @@ impl Ledger {
     }
 }
 
-/// The difference if a load that was to sail leaves through the gate.
+/// Returns a difference if a load that should leave by sea leaves through the gate.
 pub(super) fn by_land(routing: &Routing, report: &Report) -> Option<Found> {
     match routing
         .direction
@@ -388,8 +392,8 @@ pub(super) fn by_land(routing: &Routing, report: &Report) -> Option<Found> {
     }
 }
 
-/// Whether a report repeats or corrects a known exit. `now` is given if nothing waits for the container, so that a copy without a
-/// time can pass for a repetition.
+/// Returns whether a report repeats or corrects a known exit. Pass `now` only if the container has no open visit or
+/// pending control; a matching report without a time then counts as a duplicate.
 fn is_same_move(known: &RecordedReport, new: &Report, now: Option<Timestamp>) -> bool {
     let old = &known.report;
     let seals = |report: &Report| Vec::from_iter(report.content.seals.iter().map(|seal| search_key(seal)));

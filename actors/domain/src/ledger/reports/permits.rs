@@ -1,4 +1,5 @@
-//! Standing permits between two terminals, and the cancellation of permits that new facts have overtaken.
+//! Standing permits between two terminals, and the automatic cancellation of permits when a new reason to stop the
+//! container arises.
 
 use imbl::{OrdMap, OrdSet};
 
@@ -17,19 +18,19 @@ use crate::screening::gate::Blocker;
 use crate::screening::inspection::Inspection;
 use crate::screening::visit::TRANSIT_MAX_MS;
 
-/// The most standing permits.
+/// Maximum number of standing permits.
 const PERMITS_MAX: usize = 1000;
 
-/// Lets transhipments and exports that no officer has to see move from one terminal to another.
+/// Allows transhipments and exports that need no officer's review to move from one terminal to another.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StandingPermit {
-    /// The transit time that is allowed, in milliseconds.
+    /// The allowed transit time, in milliseconds.
     pub within_ms: u64,
-    /// The officer.
+    /// The issuing officer.
     pub by: Principal,
-    /// When it was issued.
+    /// The time of issue.
     pub at: Timestamp,
-    /// Why.
+    /// The officer's reason.
     pub reason: String,
 }
 
@@ -40,14 +41,14 @@ pub(super) struct Permits {
     standing: OrdMap<(TerminalId, TerminalId), StandingPermit>,
     /// The inspections whose unused permit has to be cancelled. Empty between commands.
     overtaken: OrdSet<InspectionNo>,
-    /// The inspections whose permit a scan has ended, until an entry says so. Empty between commands.
+    /// The inspections whose permit was voided by a scan, until the cancellation is logged. Empty between commands.
     voided: OrdSet<InspectionNo>,
 }
 
 canonical!(struct Permits { standing } besides { overtaken, voided });
 
 impl Ledger {
-    /// The standing permits, by origin and destination.
+    /// Returns the standing permits, keyed by origin and destination.
     pub fn standing_permits(&self) -> impl Iterator<Item = (&(TerminalId, TerminalId), &StandingPermit)> {
         self.reconciliation.permits.standing.iter()
     }
@@ -112,7 +113,8 @@ impl Ledger {
         };
     }
 
-    /// The standing permit that covers a container, to this terminal or any. An import's gate-out is its departure, so it has none.
+    /// Returns the standing permit that covers a move to `to`, or to any terminal if `None`. Imports are never covered,
+    /// because their gate-out is a departure.
     pub(in crate::ledger) fn standing_permit_for(
         &self,
         case: &Inspection,
@@ -138,7 +140,8 @@ impl Ledger {
         .then_some((to, permit))
     }
 
-    /// The container's own permit under a standing one, unless it has one.
+    /// Returns the event that issues an individual permit under a standing permit, unless the container already has a
+    /// valid permit.
     pub(super) fn permit_under_standing(&self, case: &Inspection, to: Option<&TerminalId>) -> Option<Event> {
         let (to, permit) = self.standing_permit_for(case, to)?;
         case.visit
@@ -154,7 +157,8 @@ impl Ledger {
             })
     }
 
-    /// The same for a gate's request. A gate-in may be reported before its gate-out.
+    /// Applies `permit_under_standing` to a gate report. Also handles gate-ins, which may be reported before the
+    /// matching gate-out.
     pub(super) fn use_standing_permit(&self, by: &Principal, body: &ExternalBody) -> Option<Event> {
         self.standing_permits().next()?;
         let (equipment, to) = match body {
@@ -179,12 +183,13 @@ impl Ledger {
             .filter(|_| to.is_some() || !self.is_of_other_terminal(by, case))
     }
 
-    /// Marks an unused permit for cancellation: its issuer did not know of a new reason to keep the container.
+    /// Marks an unused permit for cancellation, because a new reason to stop the container arose after it was issued.
     pub(in crate::ledger) fn overtake_permit(&mut self, no: InspectionNo) {
         self.reconciliation.permits.overtaken.insert(no);
     }
 
-    /// Returns whether an event, which is not applied yet, may end a permit in a way that terminals cannot see.
+    /// Returns whether `event` may void a permit without the terminals being notified. Must be called before the event
+    /// is applied.
     pub(in crate::ledger) fn track_permit(&mut self, no: InspectionNo, event: &Event) -> bool {
         if let Event::PermitCancelled { .. } = event {
             self.reconciliation.permits.voided.remove(&no);
@@ -194,7 +199,7 @@ impl Ledger {
             && self.cases.get(no).is_some_and(|case| case.visit.permit.is_some())
     }
 
-    /// Queues the cancellation for both terminals if such an event has ended the permit.
+    /// Queues a cancellation to notify both terminals, if the event flagged by `track_permit` did void the permit.
     pub(in crate::ledger) fn note_voided_permit(&mut self, no: InspectionNo) {
         if self.cases.get(no).is_some_and(|case| case.visit.permit.is_none()) {
             self.reconciliation.permits.voided.insert(no);

@@ -1,4 +1,5 @@
-//! A release covers one load and one exit. Tracks both for each open visit, from cluster version 6 on.
+//! Tracks each open visit's load and exits, so that a release covers only one load and one exit. Applies from cluster
+//! version 6.
 
 use std::sync::Arc;
 
@@ -19,10 +20,10 @@ use crate::screening::scans::RecordedScan;
 use crate::screening::visit::Closure;
 use crate::sensing::evidence::Modality;
 
-/// Cloning is O(1).
+/// The load baselines and early exits of open visits. Cloning is O(1).
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(in crate::ledger) struct Releases {
-    /// Omits those that are [`Baseline::UNCHANGED`].
+    /// Baselines equal to [`Baseline::UNCHANGED`] are omitted.
     baselines: OrdMap<InspectionNo, Arc<Baseline>>,
     early_exits: OrdMap<InspectionNo, EarlyExit>,
     /// The inspections with an early exit that may have been released. Empty between commands.
@@ -31,7 +32,8 @@ pub(in crate::ledger) struct Releases {
 
 canonical!(struct Releases { baselines, early_exits } besides { changed });
 
-/// A reported exit without a release. It counts until the container is back, and has been scanned or examined again.
+/// A reported exit without a release. It is tracked until the container has returned and been scanned or examined
+/// again.
 #[derive(Debug, Clone, Copy, PartialEq)]
 struct EarlyExit {
     at: Timestamp,
@@ -55,19 +57,19 @@ impl Releases {
 }
 
 impl Ledger {
-    /// None before cluster version 6.
+    /// Returns the inspection's load baseline, or `None` before cluster version 6.
     pub(in crate::ledger) fn baseline(&self, no: InspectionNo) -> Option<&Baseline> {
         let own = self.reconciliation.releases.baselines.get(&no);
         self.holds(Rule::ReleasesCoverOneLoad)
             .then(|| own.map_or(Baseline::UNCHANGED, Arc::as_ref))
     }
 
-    /// When the exit was reported that spends any release of an open visit.
+    /// Returns when the open visit's early exit was reported, if it has one. That exit consumes any later release.
     pub(in crate::ledger) fn early_exit_at(&self, no: InspectionNo) -> Option<Timestamp> {
         self.reconciliation.releases.early_exits.get(&no).map(|exit| exit.at)
     }
 
-    /// Whether a container has left without a release, and has not been reported back.
+    /// Returns whether a container has left without a release and has not been reported as returned.
     pub(in crate::ledger) fn is_outside(&self, no: InspectionNo) -> bool {
         self.reconciliation
             .releases
@@ -76,13 +78,13 @@ impl Ledger {
             .is_some_and(|exit| !exit.is_back)
     }
 
-    /// Whether a container left without a release so recently that another report is about the same exit.
+    /// Returns whether a container left without a release so recently that another exit report is a duplicate.
     pub(in crate::ledger) fn is_same_exit(&self, no: InspectionNo) -> bool {
         let exit = self.reconciliation.releases.early_exits.get(&no);
         exit.is_some_and(|exit| !exit.is_back && self.now.millis_since(exit.at) <= SEEN_AGAIN_MS)
     }
 
-    /// Starts from the current state of the visits that are open when cluster version 6 is activated.
+    /// Initialises tracking from the current state of the open visits when cluster version 6 is activated.
     pub(in crate::ledger) fn start_tracking_releases(&mut self) {
         let is_exit = |one: &Finding| one.code == FindingCode::LeftUnreleased && !one.detail.contains(UNREPORTED_GATE);
         for case in Vec::from_iter(self.cases.from(InspectionNo(0)).cloned()) {
@@ -102,7 +104,7 @@ impl Ledger {
         }
     }
 
-    /// Updates the baseline for an event that is not applied yet.
+    /// Updates the load baseline. Must be called before `event` is applied.
     pub(in crate::ledger) fn track_load(&mut self, no: InspectionNo, event: &Event) {
         let known = || Some(self.known(self.cases.get(no)?));
         let baseline = match event {
@@ -129,7 +131,7 @@ impl Ledger {
         }
     }
 
-    /// Updates the early exit for an event that is not applied yet.
+    /// Updates the early exit state. Must be called before `event` is applied.
     pub(in crate::ledger) fn track_exit(&mut self, no: InspectionNo, event: &Event) {
         let is_tracked = self.holds(Rule::ExitsSpendReleases);
         let Releases {
@@ -178,7 +180,7 @@ impl Ledger {
         None
     }
 
-    /// The event that ends a visit whose container is free to leave, and has left already.
+    /// Returns the event that closes the visit, if its container is now cleared but has already left.
     pub(in crate::ledger) fn end_if_spent(&self, case: &Inspection) -> Option<Event> {
         let exit = self.reconciliation.releases.early_exits.get(&case.no)?;
         let is_free =

@@ -1,4 +1,5 @@
-//! The screening rules that nodes apply for the ledger, which can read neither personal data nor watch lists.
+//! Screening helpers that nodes run outside the state machine, because the ledger cannot read personal data or watch
+//! lists.
 
 use std::ops::Range;
 
@@ -12,20 +13,22 @@ use crate::screening::inspection::Inspection;
 use crate::screening::report::Report;
 use crate::screening::visit::StopTarget;
 
-/// The longest code of a carrier or terminal, such as a SCAC or a UN/LOCODE.
+/// Maximum length of a carrier or terminal code, such as a SCAC or a UN/LOCODE.
 const CODE_MAX: usize = 5;
-/// A new leader does not know how far the last one got. It repeats this much of the log around each import and before its term.
+/// The previous leader's progress is unknown, so a new leader rescreens this period around each watch-list import and
+/// before its own term.
 const MARGIN_MS: u64 = 3600 * 1000;
-/// Older imports are not repeated.
+/// Older watch-list imports do not trigger rescreening.
 const IMPORT_AGE_MAX_MS: u64 = 7 * 24 * 3600 * 1000;
 
 impl Ledger {
-    /// The periods, in order, whose departures a new leader screens again. The last one has no end.
+    /// Returns the periods whose departures a new leader must rescreen, in order. The last period is open-ended.
     pub fn rescreening_periods(&self, now: Timestamp) -> Vec<Range<Timestamp>> {
         periods(self.watch_lists().map(|one| one.at).collect(), now)
     }
 
-    /// The held bills that parties are searched for, each with the time of its hold. None before cluster version 5.
+    /// Returns the held bills to search for in party fields, each with the time of its hold. Empty before cluster
+    /// version 5.
     pub fn held_bills(&self) -> impl Iterator<Item = (&BillNo, Timestamp)> {
         self.stops().filter_map(|record| match &record.stop.key.target {
             StopTarget::Bill(number) if self.reconciles() => Some((number, record.stop.at)),
@@ -33,7 +36,8 @@ impl Ledger {
         })
     }
 
-    /// The held bills in a party's value that its inspection lacks. They are spelled as in their holds, so they may enter the log.
+    /// Returns the held bills that appear in a party's `value` but are not yet linked to the inspection. The spelling
+    /// comes from the holds, not from personal data, so the result is safe to log.
     pub fn held_bills_in(&self, case: &Inspection, value: &str) -> Vec<BillNo> {
         let numbers = references_in(value)
             .into_iter()
@@ -46,7 +50,8 @@ impl Ledger {
         }))
     }
 
-    /// The parties of the ended visit that a request is about. Unless it reuses their commitments, a copy seems to name others.
+    /// Returns the parties of the ended visit that a request refers to. The request must reuse their commitments, or a
+    /// duplicate document would appear to have different parties.
     pub fn parties_of_ended_visit(&self, body: &ExternalBody) -> Vec<Party> {
         let visit = match body {
             _ if !self.reconciles() => None,
@@ -86,7 +91,8 @@ fn periods(mut imports: Vec<Timestamp>, now: Timestamp) -> Vec<Range<Timestamp>>
 }
 
 impl PartyRole {
-    /// The role in which routine text is kept for later lists and holds, if it is a name or has a reference. It is never a trader's.
+    /// Returns the party role under which to store routine text for matching against later watch lists and holds. Only
+    /// names and text that contains a reference are stored, and never under a trader's role.
     pub fn of_routine_text(role: Option<Self>, value: &str) -> Option<Self> {
         let is_code = value.len() <= CODE_MAX && !value.contains(' ');
         let is_kept = (role.is_some() && !is_code) || !references_in(value).is_empty();
@@ -95,19 +101,21 @@ impl PartyRole {
 }
 
 impl Manifest {
-    /// Adds routine text as parties. Returns the finding that stops the release if some is `listed` or does not fit.
+    /// Adds routine text as parties. Returns a finding that blocks the release if any text is on a watch list
+    /// (`listed`) or exceeds the party limit.
     pub fn add_routine_text(&mut self, listed: Vec<Party>, others: Vec<Party>) -> Option<Finding> {
         let room = PARTIES_MAX.saturating_sub(self.parties.len());
         let stops = !listed.is_empty() || others.len() > room;
         self.parties.extend(listed.into_iter().chain(others).take(room));
-        // The sender can read it, so it does not mention the lists.
+        // The sender can read this text, so it must not mention watch lists.
         let detail = "check the carriers, terminals, contacts, instructions and labels in the original";
         stops.then(|| Finding::new(FindingCode::TextUnread, "routine text", detail))
     }
 }
 
 impl Finding {
-    /// Adds it to a sender's findings, if need be in place of one that changes nothing, so that they cannot crowd it out.
+    /// Adds this finding to a sender's findings. If the list is full, replaces an informational finding, so that the
+    /// sender cannot crowd this one out.
     pub fn add_to(self, findings: &mut Vec<Self>) {
         let stays = [FindingCode::TextUnread, FindingCode::Simulated];
         let spare = findings.iter().rposition(|one| !stays.contains(&one.code));

@@ -1,4 +1,5 @@
-//! Two officers withdraw a wrong find or watch list once, with all that it stopped.
+//! Withdraws a mistaken find or watch list. A single four-eyes approval removes it from every container that it
+//! stopped.
 
 use std::sync::Arc;
 
@@ -21,20 +22,20 @@ use crate::screening::visit::Cause;
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(super) struct Withdrawals {
     requests: OrdMap<Cause, LiftRequest>,
-    /// Until a list is imported again, or an inspection has another find.
+    /// A cause stays withdrawn until its list is imported again, or its inspection has another find.
     withdrawn: OrdMap<Cause, ()>,
 }
 
 canonical!(struct Withdrawals { requests, withdrawn });
 
 impl Ledger {
-    /// The withdrawals that wait for a second officer.
+    /// Returns the withdrawal requests waiting for a second officer.
     pub fn withdrawal_requests(&self) -> impl Iterator<Item = (&Cause, &LiftRequest)> {
         let all = self.reconciliation.withdrawals.requests.iter();
         all.filter(|(_, request)| self.now < request.ends)
     }
 
-    /// The open inspections that a find or list stops.
+    /// Returns the open inspections stopped by a find or watch list.
     pub fn stopped_by(&self, cause: &Cause) -> impl Iterator<Item = &Arc<Inspection>> {
         self.cases
             .from(InspectionNo(0))
@@ -119,13 +120,14 @@ impl Ledger {
         self.reconciliation.withdrawals.withdrawn.insert(cause, ());
     }
 
-    /// A new find or list version ends its withdrawal, and any request for one.
+    /// Clears the withdrawal of `cause` and any pending request for it. Called on a new find or list version.
     pub(in crate::ledger) fn reinstate(&mut self, cause: &Cause) {
         self.reconciliation.withdrawals.withdrawn.remove(cause);
         self.reconciliation.withdrawals.requests.remove(cause);
     }
 
-    /// A hit is raised once for each list name, so a true one in the corrected list would stay withdrawn.
+    /// Refuses to reimport a withdrawn list while open inspections have hits from it. Hits are raised once per list
+    /// name, so a true hit in the corrected list would stay withdrawn.
     pub(in crate::ledger) fn check_not_withdrawn(&self, name: &ListName) -> Result<(), Refusal> {
         let mut selections = self
             .cases
@@ -146,7 +148,7 @@ impl Ledger {
         self.reconciliation.withdrawals.withdrawn.contains_key(cause)
     }
 
-    /// The entry that takes a withdrawn cause from an inspection.
+    /// Returns the event that removes a withdrawn cause from an inspection, if any.
     pub(in crate::ledger) fn withdrawal_entry_for(&self, case: &Inspection) -> Option<Event> {
         let mut withdrawn = self.reconciliation.withdrawals.withdrawn.keys();
         let cause = withdrawn.find(|cause| is_stopped_by(case, cause))?.clone();
@@ -163,7 +165,7 @@ impl Ledger {
             case.stage != Stage::Announced && !self.awaits_selection(case),
         );
         let stage = match &targeting.selection {
-            // Another find on its bills takes the place of this one.
+            // Keep the stage if another find on the container's bills replaces the withdrawn one.
             _ if self.find_entry_for(&after).is_some() || !is_selected || case.awaited(self.now).is_some() => None,
             Some(selection) if is_changeable(case) => {
                 let seen = case.passes.0 > 0 || !case.adjudications.is_empty() || targeting.found().is_some();
@@ -187,7 +189,8 @@ impl Ledger {
         })
     }
 
-    /// The controls that the other grounds require; none if one of them may have asked for the document check too.
+    /// Returns the controls that the remaining grounds require, or `None` if one of those grounds may also require the
+    /// document check.
     fn controls_without_withdrawn(&self, case: &Inspection, selection: &Selection) -> Option<Controls> {
         let mut scan = case.stage.lane().is_some() || case.conclusion.is_some() || self.owes_scan(case, selection);
         for ground in &selection.grounds {
