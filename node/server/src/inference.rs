@@ -1,4 +1,4 @@
-//! This node's model servers: routing, metrics, a circuit breaker, and the alarm about them.
+//! Calls this node's model servers, with routing, metrics, a circuit breaker and an availability alarm.
 
 mod health;
 
@@ -29,7 +29,7 @@ use crate::telemetry::metric::{Figure, Kind};
 const PROBE_EVERY: Duration = Duration::from_secs(2);
 const WARN_EVERY: Duration = Duration::from_secs(60);
 
-/// The model servers of this node. Clones share everything.
+/// A handle to this node's model servers. Clones share state.
 #[derive(Debug, Clone)]
 pub struct Inference {
     shared: Arc<Shared>,
@@ -38,7 +38,8 @@ pub struct Inference {
 
 #[derive(Debug)]
 struct Shared {
-    /// Each server with the models that it lists, and a client each for lanes and for background work, so that they share no slots.
+    /// Each server's model names and two clients: one for lanes, one for background work, with separate concurrency
+    /// limits.
     servers: Vec<(Vec<String>, [Client; 2])>,
     health: Mutex<BTreeMap<Model, Health>>,
     background_slot: Semaphore,
@@ -57,10 +58,10 @@ pub fn settings(section: &ModelServerSection) -> Settings {
 }
 
 impl Inference {
-    /// Does not connect yet, so a node starts while its model servers are down.
+    /// Creates the clients without connecting, so a node can start while its model servers are down.
     ///
     /// # Errors
-    /// When a URL, a CA file or a token file is unusable.
+    /// Fails if a URL, a CA file or a token file is unusable.
     pub fn new(sections: &[ModelServerSection]) -> anyhow::Result<Self> {
         let servers = sections.iter().enumerate().map(|(index, section)| {
             let client = || Client::new(settings(section)).with_context(|| format!("model_servers[{index}]"));
@@ -78,7 +79,7 @@ impl Inference {
         })
     }
 
-    /// The same servers for work that no lane waits for. It sends one request at a time.
+    /// Returns a handle for background work, which sends one request at a time.
     #[must_use]
     pub fn background(&self) -> Self {
         Self {
@@ -107,7 +108,7 @@ impl Inference {
         self.client(model)?.infer(model, input).await
     }
 
-    /// Probes the models that policies name, and raises or clears this node's alarm, until `stop`.
+    /// Probes the models that policies use and raises or clears this node's alarm, until `stop` is cancelled.
     pub async fn watch(self, node: NodeId, consensus: Consensus, stop: CancellationToken) {
         let watching = async {
             loop {
@@ -115,7 +116,7 @@ impl Inference {
                 let models = consensus.peek(|ledger| models_for(ledger, node));
                 let problems = self.probe(&models).await;
                 if let Some(command) = consensus.peek(|ledger| alarm_change(ledger, node, &problems)) {
-                    // The next round repeats a proposal that fails.
+                    // A failed proposal is retried in the next iteration.
                     let command = unstamped(CommandBody::Cluster(command), String::new());
                     consensus.propose(vec![command]).await;
                 }
@@ -124,7 +125,7 @@ impl Inference {
         stop.run_until_cancelled(watching).await;
     }
 
-    /// The models that are out of order, with the reason.
+    /// Probes `models` and returns the unhealthy ones with their failures.
     async fn probe(&self, models: &BTreeSet<Model>) -> Vec<(Model, Failure)> {
         let probes = models
             .iter()
@@ -144,7 +145,7 @@ impl Inference {
         problems.collect()
     }
 
-    /// The metrics of every model that was named since the process started.
+    /// Returns metrics for every model used since the process started.
     pub fn figures(&self) -> [Figure; 3] {
         let mut up = Figure::gauge(
             "portcullis_algorithm_up",
@@ -191,7 +192,8 @@ impl Algorithms for Inference {
     }
 }
 
-/// The models that this node may be asked for. A node without capacity runs no lane, but as leader it assesses a candidate.
+/// Returns the models that `node` may need. A node with zero capacity runs no lanes, but evaluates the candidate policy
+/// if it is the leader.
 fn models_for(ledger: &Ledger, node: NodeId) -> BTreeSet<Model> {
     if ledger.is_standby(node) {
         return BTreeSet::new();

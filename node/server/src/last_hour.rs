@@ -1,4 +1,4 @@
-//! What lanes did in the last hour of the port's clock, counted from the decision log.
+//! Lane throughput and queue wait times over the last hour of port time, derived from the decision log.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -15,12 +15,12 @@ use crate::projection::{self, Projection};
 
 const MINUTE_MS: u64 = 60_000;
 const HOUR_MS: u64 = 60 * MINUTE_MS;
-/// Waits that are kept. Far more than any port has in an hour.
+/// Far more than any port produces in an hour.
 const WAITS_MAX: usize = 20_000;
-/// The index that knows where an hour ago was may still be opening.
+/// The log's time index may still be opening at startup.
 const AGAIN_AFTER: Duration = Duration::from_secs(1);
 
-/// What was counted. Clones are the same.
+/// Lane statistics for the last hour. Clones share state.
 #[derive(Debug, Clone, Default)]
 pub struct LastHour(Arc<Mutex<Counted>>);
 
@@ -29,11 +29,11 @@ struct Counted {
     exercises: HashSet<InspectionNo>,
     queued: HashMap<InspectionNo, Timestamp>,
     called_up: HashMap<InspectionNo, LaneId>,
-    /// By the minute in which they were concluded.
+    /// Scan counts, keyed by the minute of completion and the lane.
     scanned: BTreeMap<(u64, LaneId), u32>,
     /// The containers that each lane's installed scanners have recorded, by the minute of capture.
     recorded: BTreeSet<(u64, LaneId, InspectionNo)>,
-    /// When a container was called up, to which lane, and how long it had waited, milliseconds.
+    /// Assignment time, lane and queue wait in milliseconds, for each assigned container.
     waits: VecDeque<(Timestamp, LaneId, u64)>,
 }
 
@@ -44,7 +44,7 @@ impl Projection for LastHour {
 }
 
 impl LastHour {
-    /// Counts until `stop`, beginning with what happened in the hour before `now`.
+    /// Consumes the log, starting one hour before `now`, until `stop` is cancelled.
     pub async fn follow(self, consensus: Consensus, now: Timestamp, stop: CancellationToken) {
         let begin = Timestamp(now.0.saturating_sub(HOUR_MS));
         let from = loop {
@@ -59,7 +59,7 @@ impl LastHour {
         let (exercises, queued) = consensus.peek(|ledger| {
             let open = || ledger.inspections_from(InspectionNo(0));
             let exercises = open().filter(|case| case.is_simulated()).map(|case| case.no);
-            // The log is read from an hour ago on; whoever had been waiting then came earlier.
+            // Replay covers only the last hour, so take containers that were queued earlier from the ledger.
             let waited = open().filter(|case| case.ready_at < begin);
             (
                 exercises.collect(),
@@ -73,7 +73,7 @@ impl LastHour {
         projection::project(self, &consensus, from, &stop).await;
     }
 
-    /// Containers that the lane has scanned. Exercises are not counted.
+    /// Returns the number of containers that `lane` scanned in the last hour, excluding exercises.
     pub fn scanned(&self, lane: LaneId, now: Timestamp) -> u32 {
         let counted = self.lock();
         let hour = counted.scanned.range((first_minute(now), LaneId(0))..);
@@ -86,7 +86,7 @@ impl LastHour {
         passes + recorded.len() as u32
     }
 
-    /// How long half of the containers had waited at most when one of these lanes called them up, milliseconds.
+    /// Returns the median queue wait of containers assigned to `lanes`, in milliseconds.
     pub fn usual_wait(&self, lanes: &[LaneId], now: Timestamp) -> Option<u64> {
         let counted = self.lock();
         let of_hour = counted.waits.iter().filter(|(at, ..)| now.millis_since(*at) < HOUR_MS);
@@ -169,7 +169,7 @@ impl Counted {
                     *self.scanned.entry((leaf.at.0 / MINUTE_MS, lane)).or_default() += 1;
                 }
             }
-            // A record without a valid number is usually of a truck that another record names.
+            // Skip records without a valid container number: another record usually covers the same truck.
             Event::ScanRecorded {
                 inspection,
                 equipment,
@@ -189,7 +189,7 @@ impl Counted {
             }
             _ => {}
         }
-        // Log time may come back, so that what lies ahead of it is left alone.
+        // Log time can move backwards, so entries with later timestamps are retained.
         self.scanned = self.scanned.split_off(&(first_minute(leaf.at), LaneId(0)));
         self.recorded = self
             .recorded

@@ -1,4 +1,5 @@
-//! What runs at a port: one node of a Portcullis cluster.
+//! The Portcullis server: one node of the cluster that runs a port's screening lanes. Start reading at `process`, which
+//! wires the other modules together.
 //!
 //! | module | purpose |
 //! |---|---|
@@ -6,10 +7,10 @@
 //! | [`platform`], [`clock`] | the node's interface to its machine |
 //! | [`peer`] | the identity of a connection's peer |
 //! | [`log_throttle`] | rate-limits repeated log messages |
-//! | [`applied_config`] | settings that a node's configuration applies to the cluster, once |
+//! | [`applied_config`] | applies settings from a node's configuration to the cluster once |
 //! | [`access`] | authentication, authorization (RBAC) and rate limits |
 //! | [`login`] | user login |
-//! | [`access_log`] | the access log: who was shown what |
+//! | [`access_log`] | records which user viewed which data |
 //! | [`services`] | the gRPC services for clients and devices |
 //! | [`heartbeat`], [`link`], [`neighbours`] | node-to-node communication outside Raft |
 //! | [`clock_guard`] | clock skew: whether this node may timestamp the log |
@@ -19,7 +20,7 @@
 //! | [`last_hour`] | recent lane activity |
 //! | [`closed`] | closed inspections, which are only in the decision log |
 //! | `tasks`, `projection` | supervised background tasks; consumers of the decision log |
-//! | `search` | the search index, one of those consumers |
+//! | `search` | the search index, built from the decision log |
 //! | `scrub`, `store_health` | finds damaged and full stores; the faults that heartbeats report |
 //! | `personal` | the replicated, erasable personal data store |
 //! | `selector` | computes the inputs of each selection on the leader |
@@ -27,31 +28,31 @@
 //! | `fairness` | checks for lasting disparities and checks candidate policies, on the leader |
 //! | `webhooks` | delivers events to HTTP endpoints, on the leader |
 //! | [`retention`] | which raw readings have expired under the port's retention rules |
-//! | [`archive`] | the object store that they are moved to |
+//! | [`archive`] | the object store for archived raw readings |
 //! | [`inference`] | the model servers of external algorithms |
 //! | [`actor_ports`] | implements the interfaces that the actors depend on |
 //! | [`backup`] | backs up a stopped node's data directory, and restores a backup as a new cluster |
 //! | [`telemetry`] | logs, metrics and traces |
 //!
-//! Consensus is beside it in `portcullis-consensus`, and the rules of screening in `portcullis-domain`.
+//! Consensus is implemented in `portcullis-consensus`, and the screening rules in `portcullis-domain`.
 #![allow(clippy::missing_errors_doc)]
 #![cfg_attr(not(test), warn(clippy::disallowed_methods))]
 
 pub mod access;
 #[allow(
     clippy::disallowed_methods,
-    reason = "only names that a real machine has proved are written"
+    reason = "only logs authenticated identities, which need a real machine"
 )]
 pub mod access_log;
 pub mod actor_ports;
 pub mod alarms;
 mod allocator;
 pub mod applied_config;
-#[allow(clippy::disallowed_methods, reason = "the environment of a real machine")]
+#[allow(clippy::disallowed_methods, reason = "reads the process environment")]
 pub mod archive;
-#[allow(clippy::disallowed_methods, reason = "works on folders of stopped nodes")]
+#[allow(clippy::disallowed_methods, reason = "works on data directories of stopped nodes")]
 pub mod backup;
-#[allow(clippy::disallowed_methods, reason = "the clock of a real machine")]
+#[allow(clippy::disallowed_methods, reason = "wraps the system clock")]
 pub mod clock;
 pub mod clock_guard;
 pub mod closed;
@@ -70,7 +71,7 @@ pub mod neighbours;
 mod overdue;
 pub mod peer;
 mod personal;
-#[allow(clippy::disallowed_methods, reason = "a real machine")]
+#[allow(clippy::disallowed_methods, reason = "wraps the operating system")]
 pub mod platform;
 pub mod process;
 mod projection;
@@ -81,7 +82,7 @@ mod search;
 mod selector;
 pub mod services;
 mod store_health;
-#[allow(clippy::disallowed_methods, reason = "it works on real disks only")]
+#[allow(clippy::disallowed_methods, reason = "only runs on real disks")]
 mod succession;
 mod tasks;
 pub mod telemetry;

@@ -1,4 +1,5 @@
-//! Hands what `cluster restore` found in newer backups to the new cluster, through a file in its first data directory.
+//! Reports the changes lost in a restore to the new cluster. `cluster restore` finds them in newer backups and writes
+//! them to a file in the first node's data directory.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -14,9 +15,9 @@ use tokio_util::sync::CancellationToken;
 use crate::applied_config::configured;
 use crate::platform::Platform;
 
-/// So many of the longest entries fit into one leaf.
+/// The number of maximum-length entries that fit in one leaf.
 const BATCH: usize = 100;
-/// The other half is left for the gateways' reports.
+/// Leaves half of the ledger's capacity for the gateways' reports.
 const KEPT_MAX: usize = ENTRIES_MAX / 2;
 const RETRY_DELAY: Duration = Duration::from_millis(50);
 
@@ -27,7 +28,7 @@ pub(crate) fn path(data_dir: &Path) -> PathBuf {
 /// Stores the losses in a restored data directory, whose node has not started yet.
 ///
 /// # Errors
-/// When the file cannot be written.
+/// Fails if the file cannot be written.
 pub fn store(data_dir: &Path, mut lost: Vec<Lost>) -> io::Result<()> {
     if lost.len() > KEPT_MAX {
         let more = lost.split_off(KEPT_MAX).len();
@@ -67,7 +68,7 @@ pub(crate) async fn report(path: PathBuf, platform: Platform, consensus: Consens
     }
 }
 
-/// Whether the ledger has responded.
+/// Proposes one batch. Returns true if the ledger applied or refused it, and false if it must be retried.
 async fn propose(consensus: &Consensus, lost: &[Lost]) -> bool {
     if consensus.peek(|ledger| ledger.cluster().is_none()) {
         return false;

@@ -1,4 +1,4 @@
-//! How much memory a node has left for watch lists.
+//! Checks whether a node has enough free memory for a watch list.
 
 use std::fmt;
 use std::path::Path;
@@ -8,16 +8,16 @@ use std::time::Duration;
 use portcullis_wire::heartbeat::NodeLoad;
 use tokio::time::Instant;
 
-/// The share of the limit that an import leaves free, in percent.
+/// The share of the memory limit that must remain free after an import.
 pub(crate) const IMPORT_RESERVE: u64 = 25;
-/// The same for a list that is already imported. It is smaller, so that a list that was accepted also loads.
+/// The reserve when loading an imported list. Smaller than the import reserve, so that an accepted list also loads.
 pub(crate) const LOAD_RESERVE: u64 = 10;
-/// A limit can be changed while the node runs, so it is read again after this time.
+/// The memory limit can change at run time, so it is only cached briefly.
 const LIMIT_KEPT: Duration = Duration::from_secs(5);
-/// So little is granted even from the reserve: a node that is short of memory gains nothing by not screening.
+/// Requests up to this size may use the reserve. Refusing them would disable screening and save little memory.
 const ALWAYS: u64 = 8 << 20;
 
-/// Memory that is needed and not there, in bytes.
+/// A failed memory check. Sizes are in bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Shortage {
     needed: u64,
@@ -34,12 +34,12 @@ impl fmt::Display for Shortage {
     }
 }
 
-/// Checks that `needed` more bytes leave `reserve` percent of the limit free. Passes where the system does not state a limit.
+/// Checks that allocating `needed` bytes leaves `reserve` percent of the limit free. Succeeds if the limit is unknown.
 pub(crate) fn check(needed: u64, reserve: u64) -> Result<(), Shortage> {
     fit(needed, room(read_kernel, reserve))
 }
 
-/// The same for an import on another node, by its heartbeat.
+/// Checks that a peer has memory for an import, using the load in its heartbeat.
 pub(crate) fn check_peer(needed: u64, load: &NodeLoad) -> Result<(), Shortage> {
     let limit = Some(load.memory_limit_bytes).filter(|limit| *limit > 0);
     fit(
@@ -48,7 +48,7 @@ pub(crate) fn check_peer(needed: u64, load: &NodeLoad) -> Result<(), Shortage> {
     )
 }
 
-/// This node's limit in bytes, for its heartbeats; 0 if the system states none.
+/// Returns this node's memory limit in bytes for its heartbeats, or 0 if unknown.
 pub(crate) fn own_limit() -> u64 {
     static LAST: Mutex<Option<(Instant, u64)>> = Mutex::new(None);
     let mut last = LAST.lock().unwrap_or_else(PoisonError::into_inner);
@@ -70,13 +70,13 @@ fn spare(limit: u64, reserve: u64, resident: u64) -> u64 {
 
 #[allow(
     clippy::disallowed_methods,
-    reason = "the kernel's figures, which no simulated list comes near"
+    reason = "reads kernel memory limits, which simulated lists never approach"
 )]
 fn read_kernel(path: &Path) -> Option<String> {
     std::fs::read_to_string(path).ok()
 }
 
-/// The bytes of a line such as `MemTotal: 16384000 kB`.
+/// Parses a line such as `MemTotal: 16384000 kB` and returns the value in bytes.
 fn bytes_of(read: &impl Fn(&Path) -> Option<String>, file: &str, key: &str) -> Option<u64> {
     let text = read(Path::new(file))?;
     let value = text.lines().find_map(|line| line.strip_prefix(key))?;

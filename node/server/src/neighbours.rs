@@ -1,4 +1,4 @@
-//! The other nodes: those that the cluster counts as members, or, before this node was part of it, those it was told of.
+//! Tracks the other nodes of the cluster. Uses the Raft membership, or an initial list until this node has joined.
 
 use std::collections::BTreeMap;
 
@@ -9,17 +9,17 @@ use tokio_util::sync::CancellationToken;
 
 use crate::tasks::{Tasks, supervise};
 
-/// Who is there and who votes, as this node knows it now.
+/// This node's current view of its peers and the voters.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Neighbours {
-    /// Where the others are reached.
+    /// The addresses of the other nodes.
     pub others: BTreeMap<NodeId, String>,
-    /// Who votes, this node included if it does. Empty as long as this node waits to be taken in.
+    /// All voters, which may include this node. Empty while this node is waiting to join.
     pub voters: Vec<NodeId>,
 }
 
 impl Neighbours {
-    /// As a configuration or another node says.
+    /// Builds the view from a member list, such as the one in the configuration or a join response.
     pub fn told(me: NodeId, members: impl IntoIterator<Item = (NodeId, String)>, voters: Vec<NodeId>) -> Self {
         let others = members.into_iter().filter(|(node, _)| *node != me).collect();
         Self { others, voters }
@@ -34,7 +34,7 @@ impl Neighbours {
     }
 }
 
-/// The neighbours, each time they change: `told` until the cluster has said who its members are.
+/// Returns a channel of the current neighbours. It holds `initial` until the Raft membership is known.
 pub fn follow(
     me: NodeId,
     told: Neighbours,
@@ -75,7 +75,8 @@ pub fn follow(
     receiver
 }
 
-/// Tasks or connections, one for each neighbour: started when it comes or moves, ended when it goes.
+/// One task or connection per neighbour. Each is restarted when its neighbour's address changes and cancelled when the
+/// neighbour leaves.
 #[derive(Debug)]
 pub struct PerNeighbour<T> {
     kept: BTreeMap<NodeId, (String, CancellationToken, T)>,
@@ -83,7 +84,7 @@ pub struct PerNeighbour<T> {
 }
 
 impl<T> PerNeighbour<T> {
-    /// None yet. All of them end with `stop`.
+    /// Creates an empty set. Cancelling `stop` cancels all entries.
     pub fn new(stop: &CancellationToken) -> Self {
         Self {
             kept: BTreeMap::new(),
@@ -91,7 +92,7 @@ impl<T> PerNeighbour<T> {
         }
     }
 
-    /// Brings what runs in line with who is there.
+    /// Starts and cancels entries to match `others`.
     pub fn follow(
         &mut self,
         others: &BTreeMap<NodeId, String>,
@@ -113,7 +114,7 @@ impl<T> PerNeighbour<T> {
         }
     }
 
-    /// What was started for a neighbour.
+    /// Returns the entry for `node`.
     pub fn get(&self, node: NodeId) -> Option<&T> {
         self.kept.get(&node).map(|(_, _, started)| started)
     }

@@ -21,7 +21,7 @@ const INTERVAL: Duration = Duration::from_secs(10);
 /// Heartbeats expire while the cluster has no leader, so a new leader gives gateways this long to send another.
 const GATEWAY_GRACE: Duration = Duration::from_secs(25);
 
-/// Works whenever this node leads, until `stop`.
+/// Runs the checks while this node leads, until `stop` is cancelled.
 pub(crate) async fn watch(consensus: Consensus, port_time: PortTime, deadlines: Deadlines, stop: CancellationToken) {
     let work = |ended| check(&consensus, &port_time, deadlines, ended);
     while_leader(consensus.node(), consensus.leadership(), &stop, work).await;
@@ -42,7 +42,7 @@ fn reports_silent_gateway(ledger: &Ledger, change: &ClusterCommand, now: Timesta
 async fn check(consensus: &Consensus, port_time: &PortTime, deadlines: Deadlines, stop: CancellationToken) {
     let elected_at = Instant::now();
     while tokio::time::timeout(INTERVAL, stop.cancelled()).await.is_err() {
-        // Log time stands still while nothing is written.
+        // Use port time, because log time only advances on writes.
         let (ledger, now) = (Arc::clone(&consensus.view().ledger), port_time.now());
         let mut changes = alarm_changes(&ledger, deadlines, now);
         if elected_at.elapsed() < GATEWAY_GRACE {

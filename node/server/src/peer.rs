@@ -1,36 +1,36 @@
-//! Who is at the other end of a connection, as far as it is known.
+//! The address and identity of a connection's peer.
 
 use std::net::SocketAddr;
 
 use portcullis_domain::access::Name;
 
-/// Who is at the other end of a connection.
+/// The remote end of a connection.
 #[derive(Debug, Clone, Default)]
 pub struct Peer {
-    /// From where.
+    /// The remote address.
     pub address: Option<SocketAddr>,
-    /// Under which name.
+    /// The peer's authentication state.
     pub proof: Proof,
-    /// Nobody else can read what goes over it.
+    /// Whether the connection is encrypted.
     pub encrypted: bool,
 }
 
 impl Peer {
-    /// Whether a secret may be said here.
+    /// Whether the connection is safe for secrets: it is encrypted, on loopback, or has no network address.
     pub fn is_private(&self) -> bool {
         let near = |address: SocketAddr| address.ip().to_canonical().is_loopback();
         self.encrypted || self.address.is_none_or(near)
     }
 }
 
-/// What is known of a name.
+/// The authentication state of a peer.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum Proof {
-    /// Names are taken as callers claim them.
+    /// No authentication: the name that the caller claims is trusted.
     #[default]
     Claimed,
-    /// Nobody has shown a certificate.
+    /// Anonymous: the peer presented no certificate.
     Nobody,
-    /// A certificate or a session says who it is.
+    /// Authenticated by a certificate or a session.
     Proved(Name),
 }

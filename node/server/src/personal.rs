@@ -1,8 +1,8 @@
 //! The replicated, erasable personal data store. Commands and the log hold only commitments to its records.
 //!
-//! A record is durable on a quorum before a command refers to it. Each node follows the log to link records to inspections and
-//! to erase them (`follow`), and fetches those that it lacks (`refill`). `replica_status` says what each node lacks.
-//! `docs/adr/personal-data.md` explains the design.
+//! A record is durable on a quorum before a command refers to it. Each node follows the log to link records to
+//! inspections and to erase them (`follow`), and fetches missing records (`refill`). `replica_status` reports the
+//! missing records per node. `docs/adr/personal-data.md` explains the design.
 
 mod commitments;
 mod expiry;
@@ -57,16 +57,16 @@ use crate::heartbeat::Heartbeats;
 use crate::store_health::StoreHealth;
 use crate::tasks::supervise;
 
-/// The reason of an error after which the call can be retried.
+/// The reason code for retryable errors.
 const UNAVAILABLE: &str = "PERSONAL_DATA_UNAVAILABLE";
 const RETRY_AFTER: Duration = Duration::from_millis(200);
 /// How long a query waits for the replica to catch up with the log.
 const CATCH_UP_WITHIN: Duration = Duration::from_secs(2);
 
-/// Returns the watch lists that have one of the names, and whether any list could not be checked.
+/// Returns the watch lists that match any of the names, and whether any list could not be checked.
 type Screen = Box<dyn Fn(&Ledger, &[&str]) -> (Vec<portcullis_domain::id::ListName>, bool) + Send + Sync>;
 
-/// The store, as one node uses it. Clones share it.
+/// This node's handle to the store. Clones share state.
 #[derive(Clone)]
 pub(crate) struct PersonalData(Arc<Shared>);
 
@@ -74,26 +74,26 @@ struct Shared {
     consensus: Consensus,
     replica: Replica,
     peers: Peers,
-    /// The timeout of a call.
     call: Duration,
-    /// Records that this node stored for a command that may still be in flight, each until a time.
+    /// Records pinned for commands that may still be in flight, with each pin's expiry time.
     pins: Mutex<BTreeMap<Digest, Instant>>,
-    /// The parties of the commands that this node has sealed and not answered yet.
+    /// The parties in commands that this node has sealed but not yet responded to.
     in_flight: Mutex<InFlight>,
     /// The watch lists that collectors are checked against.
     lists: OnceLock<Screen>,
     vague_goods: VagueGoods,
-    /// When a history last waited for the replica.
+    /// When a history query last waited for the replica to catch up.
     history_synced: Mutex<Option<Instant>>,
-    /// How many log entries the replica has applied, and the most that a query has waited for.
+    /// The number of log entries applied to the replica. `awaited` is the highest number that a query has waited for.
     consumed: watch::Sender<u64>,
     awaited: watch::Sender<u64>,
-    /// How many batches with erasures this process has applied, and that count when the last completed purge began.
+    /// The number of batches with erasures applied by this process. `purged` is its value at the start of the last
+    /// completed purge.
     erasures: watch::Sender<u64>,
     purged: watch::Sender<Option<u64>>,
-    /// The log has referred to a record that is not here.
+    /// Signalled when a referenced record is missing locally.
     lacking: Notify,
-    /// Somebody waits for missing records, so the next attempt to fetch them is due now.
+    /// Signalled to skip the refill delay, because a caller is waiting for missing records.
     hurry: Notify,
     shortfall: Mutex<Shortfall>,
     writes: writes::Queue,
@@ -168,7 +168,8 @@ impl PersonalData {
         personal
     }
 
-    /// Sets the watch lists, which are loaded from this store and so start after it. Until then collectors count as unscreened.
+    /// Installs watch-list screening. This happens after startup because the lists are loaded from this store. Until
+    /// then, collectors count as unscreened.
     pub(crate) fn screen_collectors_with(&self, screen: Screen) {
         let _ = self.0.lists.set(screen);
     }
@@ -178,16 +179,17 @@ impl PersonalData {
         self.put_record(Record::new(kind, rand::random(), &content)).await
     }
 
-    /// Like [`Self::put`], for a hit of the party or container `name` on the list entry `entry`. It is erased with that name.
+    /// Like [`Self::put`], for a match between the party or container `name` and the watch-list `entry`. Erasing `name`
+    /// also erases the record.
     pub(crate) async fn put_hit(&self, name: &str, entry: &str, content: Vec<u8>) -> Result<Digest, Status> {
         self.put_record(Record::hit(rand::random(), name, entry, &content))
             .await
     }
 
-    /// Like [`Self::put`], for a record that the caller has made.
+    /// Like [`Self::put`], for a prebuilt record.
     pub(crate) async fn put_record(&self, record: Record) -> Result<Digest, Status> {
         if record.bytes().len() > CONTENT_MAX + portcullis_personal::SALT_BYTES {
-            let why = format!("it has more than {} MiB", CONTENT_MAX >> 20);
+            let why = format!("exceeds {} MiB", CONTENT_MAX >> 20);
             return Err(status::invalid(&InvalidField::new("content", why)));
         }
         self.learn_version().await?;
@@ -196,12 +198,12 @@ impl PersonalData {
         self.store(vec![Arc::new(record)]).await.map(|()| id)
     }
 
-    /// The content of a record, from another node if this one lacks it. `Missing` means that no member has it.
+    /// Returns a record's content, fetching it from a peer if necessary. `Missing` means that no member has it.
     pub(crate) async fn get(&self, id: Digest) -> Result<Lookup, Status> {
         Ok(self.record(id).await?.map(Record::into_content))
     }
 
-    /// The same with its salt and kind.
+    /// Like `get`, but returns the whole record, including its salt and kind.
     pub(crate) async fn record(&self, id: Digest) -> Result<Lookup<Record>, Status> {
         let (mut found, responded) = self.records(vec![id]).await?;
         match found.pop().unwrap_or(Lookup::Missing) {
@@ -212,7 +214,7 @@ impl PersonalData {
         }
     }
 
-    /// An original by its digest. The id of another kind of record, such as a key, finds nothing.
+    /// Returns an original document by digest. Other kinds of record, such as keys, are reported as `Missing`.
     pub(crate) async fn document(&self, id: Digest) -> Result<Lookup, Status> {
         let (mut found, responded) = self.records(vec![id]).await?;
         match found.pop() {
@@ -225,7 +227,7 @@ impl PersonalData {
         }
     }
 
-    /// A note, for display.
+    /// Returns a note's text for display, or a placeholder if it is erased or unavailable.
     pub(crate) async fn text(&self, id: Option<Digest>) -> Result<String, Status> {
         let Some(id) = id else { return Ok(String::new()) };
         if id == HOLD_NOTE {
@@ -236,7 +238,7 @@ impl PersonalData {
             Ok(Some(Lookup::Found(note))) => text(&note),
             Ok(Some(Lookup::Erased)) => "(erased)".to_owned(),
             Err(status) if self.fault().is_none() => return Err(status),
-            // Officers must see their holds while the store waits for its repair.
+            // Officers must still see their holds while the store is faulty.
             _ => self
                 .0
                 .backlog
@@ -245,7 +247,7 @@ impl PersonalData {
         })
     }
 
-    /// One result for each id, and whether every node that was asked has responded.
+    /// Returns one result per id, and whether every queried peer responded.
     async fn records(&self, ids: Vec<Digest>) -> Result<(Vec<Lookup<Record>>, bool), Status> {
         if ids.is_empty() {
             return Ok((Vec::new(), true));
@@ -275,7 +277,7 @@ impl PersonalData {
         Ok((found.into_iter().map(|(_, record)| record).collect(), responded))
     }
 
-    /// Runs a query on this node's replica as it is.
+    /// Runs a query on the local replica without waiting for it to catch up.
     pub(crate) async fn read<T: Send + 'static>(
         &self,
         query: impl FnOnce(&mut Store) -> Result<T, Error> + Send + 'static,
@@ -295,7 +297,7 @@ impl PersonalData {
         })
     }
 
-    /// Like [`Self::caught_up`], and fetches the records that the replica lacks. Returns how many no node has returned.
+    /// Like [`Self::wait_caught_up`], but also fetches missing records. Returns the number that are still missing.
     pub(crate) async fn completed(&self, log_size: u64) -> Result<u64, Status> {
         self.caught_up(log_size).await?;
         let refilled = timeout(2 * CATCH_UP_WITHIN, Box::pin(self.refill())).await;
@@ -321,7 +323,7 @@ fn is_enabled(ledger: &Ledger) -> bool {
     ledger.holds(Rule::PersonalDataIsErasable)
 }
 
-/// Refuses unless the cluster version has the store.
+/// Fails unless the active cluster version supports the store.
 pub(crate) fn check_enabled(ledger: &Ledger) -> Result<(), Status> {
     let why = "this needs cluster version 3; upgrade every node, then run `portcullis cluster upgrade finish`";
     match is_enabled(ledger) {
@@ -330,12 +332,12 @@ pub(crate) fn check_enabled(ledger: &Ledger) -> Result<(), Status> {
     }
 }
 
-/// A read that failed.
+/// Returns the status for a failed read.
 fn unavailable(why: impl fmt::Display) -> Status {
     status::unavailable(UNAVAILABLE, &why.to_string(), RETRY_AFTER)
 }
 
-/// A write that failed before its command was proposed.
+/// Returns the status for a write that failed before its command was proposed.
 fn not_stored(why: impl fmt::Display) -> Status {
     status::not_applied(UNAVAILABLE, &why.to_string(), RETRY_AFTER)
 }
@@ -344,7 +346,7 @@ fn no_quorum(why: &str) -> Status {
     status::not_applied("NO_QUORUM", why, RETRY_AFTER)
 }
 
-/// The error of a write whose read from the store failed before anything was proposed.
+/// Converts a read error into the status for a write that failed before its command was proposed.
 pub(crate) fn not_applied(read: Status) -> Status {
     not_stored(
         read.message()

@@ -1,5 +1,5 @@
-//! What a node has of the machine it runs on: where it listens, how it reaches others, its disk and its clock. A simulation
-//! gives it another machine, and nothing else of a node differs.
+//! Abstracts the machine that a node runs on: network, disk and clock. Simulations replace the platform and run the
+//! rest of the node unchanged.
 
 pub mod faults;
 
@@ -33,71 +33,70 @@ use crate::peer::Peer;
 
 use self::faults::Faults;
 
-/// Connections as they come in.
+/// A stream of accepted connections.
 pub type Incoming = BoxStream<'static, io::Result<Connection>>;
-/// Listens on an address. The address is taken when the future resolves.
+/// Listens on an address. The address is bound when the future resolves.
 pub type Listen = Arc<dyn Fn(SocketAddr) -> BoxFuture<'static, io::Result<Incoming>> + Send + Sync>;
 
-/// File descriptors that a node keeps for its files and for connections that it makes itself.
+/// File descriptors reserved for files and outbound connections.
 const KEPT: u64 = 256;
-/// After a connection could not be taken.
 const PAUSE: Duration = Duration::from_millis(100);
-/// What is said of connections that could not be taken is said this often.
 const SAID_EVERY: Duration = Duration::from_secs(60);
 
-/// A disk: how many bytes are free on it, and how many it has. Both 0 where nobody knows.
+/// Disk space in bytes. Both fields are 0 if unknown.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Space {
-    /// Free for this process.
+    /// The space available to this process.
     pub free: u64,
-    /// In all.
+    /// The size of the disk.
     pub total: u64,
 }
 
-/// Says how full the disk of a folder is.
+/// Returns the space on the disk that contains a directory.
 pub type HowFull = Arc<dyn Fn(&Path) -> Space + Send + Sync>;
 
-/// The machine under a node.
+/// The machine resources that a node uses.
 #[derive(Clone)]
 pub struct Platform {
-    /// Takes connections.
+    /// Accepts inbound connections.
     pub listen: Listen,
     /// Makes connections to other nodes.
     pub connector: Connector,
-    /// Holds everything but the indexes.
+    /// Stores all data except the indexes.
     pub disk: Arc<dyn Disk>,
-    /// How the Raft log is cut into files.
+    /// Segment settings of the Raft log.
     pub log: LogSettings,
-    /// Opens the store of indexes.
+    /// Opens the index store.
     pub open_store: OpenStore,
-    /// Where disk work is done.
+    /// Runs blocking disk I/O.
     pub blocking: Blocking,
-    /// The clock on the wall.
+    /// The wall clock.
     pub wall: WallClock,
-    /// Memory that this process has resident, bytes; 0 where nobody knows.
+    /// Returns the process's resident memory in bytes, or 0 if unknown.
     pub memory: fn() -> u64,
-    /// How full the disk of a folder is.
+    /// Reports disk space.
     pub space: HowFull,
-    /// What drills do to all that.
+    /// The faults that drills inject into these resources.
     pub faults: Faults,
     /// Opens the port's archive.
     pub open_archive: OpenArchive,
-    /// What this node shows in a browser.
+    /// Builds the web console.
     pub pages: Pages,
 }
 
-/// Makes pages of the services of this node: they know no more than what everybody can ask for, under the name of whoever looks.
+/// Builds the web console's routes on top of this node's services. The console only uses the public API, with the
+/// viewer's identity.
 pub type Pages = Arc<dyn Fn(Backend) -> axum::Router + Send + Sync>;
-/// For a node that nobody looks at in a browser.
+/// Returns a factory for a node without a web console.
 pub fn no_pages() -> Pages {
     Arc::new(|_| axum::Router::new())
 }
 
-/// The services of this node, as they are called over the network. A request has the [`Peer`] in it that asks.
+/// This node's services, exactly as served over the network. Each request carries the calling [`Peer`].
 pub type Backend = BoxCloneSyncService<Request<Body>, Response<Body>, Infallible>;
 
 impl Platform {
-    /// The machine itself.
+    /// Returns the platform backed by the operating system.
     pub fn real() -> Self {
         let faults = Faults::default();
         Self {
@@ -144,7 +143,7 @@ async fn listen(address: SocketAddr) -> io::Result<Incoming> {
     Ok(connections.boxed())
 }
 
-/// Takes connections as long as there are places for them.
+/// Accepts connections up to a limit, and closes the excess.
 struct Door {
     listener: TcpListener,
     places: Arc<Semaphore>,
@@ -157,7 +156,7 @@ impl Door {
             match self.listener.accept().await {
                 Ok((stream, address)) => match Arc::clone(&self.places).try_acquire_owned() {
                     Ok(place) => {
-                        // Without it answers are only later.
+                        // A failure only adds latency.
                         let _ = stream.set_nodelay(true);
                         let peer = Peer {
                             address: Some(address),
@@ -165,13 +164,13 @@ impl Door {
                         };
                         return Connection::new(Taken { stream, _place: place }, peer);
                     }
-                    // What is dropped is closed: the other side hears at once that it has to go elsewhere.
+                    // Dropping the stream closes it, so the client can fail over immediately.
                     Err(_) => self.say("the file descriptor limit is reached"),
                 },
                 Err(error) if error.kind() == io::ErrorKind::ConnectionAborted => {}
                 Err(error) => {
                     self.say(&error.to_string());
-                    // Without a pause it would fail again at once, and over and over.
+                    // Back off to avoid spinning on a persistent error.
                     tokio::time::sleep(PAUSE).await;
                 }
             }
@@ -189,7 +188,7 @@ impl Door {
     }
 }
 
-/// A connection that has one of the places.
+/// A TCP stream that counts against the connection limit until it is dropped.
 struct Taken {
     stream: TcpStream,
     _place: OwnedSemaphorePermit,
@@ -227,7 +226,7 @@ impl AsyncWrite for Taken {
     }
 }
 
-/// Lets this process open as many files as it may.
+/// Raises the soft limit on open files to the hard limit.
 pub fn raise_file_limit() {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
     if current != maximum {
@@ -254,7 +253,7 @@ fn space(folder: &Path) -> Space {
     }
 }
 
-/// Memory that this process has resident, as the kernel says; 0 where it does not.
+/// Returns the process's resident memory, or 0 if the kernel does not report it.
 fn resident_bytes() -> u64 {
     let pages = std::fs::read_to_string("/proc/self/statm")
         .ok()
@@ -262,22 +261,22 @@ fn resident_bytes() -> u64 {
     pages.unwrap_or(0) * rustix::param::page_size() as u64
 }
 
-/// Bytes in both directions.
+/// A bidirectional byte stream.
 pub(crate) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
 
-/// A connection that was taken, of whatever network, and who is at its other end.
+/// An accepted connection on any transport, with its peer.
 pub struct Connection {
     stream: Box<dyn Stream>,
     peer: Peer,
-    /// Free again when the connection ends.
+    /// Released when the connection is dropped.
     _place: Option<OwnedSemaphorePermit>,
-    /// Ends it when it resolves.
+    /// Aborts the connection when it resolves.
     end: BoxFuture<'static, ()>,
 }
 
 impl Connection {
-    /// Of a stream of bytes in both directions.
+    /// Wraps a bidirectional byte stream.
     pub fn new(stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static, peer: Peer) -> Self {
         Self {
             stream: Box::new(stream),
@@ -287,19 +286,19 @@ impl Connection {
         }
     }
 
-    /// Ended by this node once `end` resolves.
+    /// Aborts the connection once `abort` resolves.
     #[must_use]
     pub fn until(self, end: BoxFuture<'static, ()>) -> Self {
         Self { end, ..self }
     }
 
-    /// With the place that it takes while it is open.
+    /// Holds `permit` for the lifetime of the connection.
     #[must_use]
     pub fn in_place(self, place: Option<OwnedSemaphorePermit>) -> Self {
         Self { _place: place, ..self }
     }
 
-    /// Who is at its other end.
+    /// Returns the remote peer.
     pub fn peer(&self) -> &Peer {
         &self.peer
     }
@@ -374,7 +373,7 @@ mod tests {
         let held = door.next().await;
         let mut second = TcpStream::connect(address).await.unwrap();
         let taking = tokio::spawn(async move { door.next().await });
-        assert_eq!(second.read(&mut [0]).await.unwrap(), 0, "it is closed");
+        assert_eq!(second.read(&mut [0]).await.unwrap(), 0, "the excess connection must be closed");
         drop(held);
         let _third = TcpStream::connect(address).await.unwrap();
         taking.await.unwrap();

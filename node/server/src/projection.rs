@@ -1,4 +1,4 @@
-//! Consumers of the decision log. Each gets every entry once and in order, whatever fails in between.
+//! Drives consumers of the decision log. Each consumer receives every entry once and in order, even across failures.
 
 use std::time::Duration;
 
@@ -13,9 +13,8 @@ use tokio_util::sync::CancellationToken;
 use crate::tasks;
 
 const RETRY: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(10));
-/// The most entries in a batch.
 const BATCH: usize = 2048;
-/// Beside a busy log, a projection in memory wakes this often instead of at every commit.
+/// While the log is busy, an in-memory projection wakes at this interval instead of on every commit.
 const BUSY_PAUSE: Duration = Duration::from_millis(25);
 /// The time over which the load is measured.
 const LOAD_WINDOW: Duration = Duration::from_millis(100);
@@ -23,17 +22,19 @@ const LOAD_WINDOW: Duration = Duration::from_millis(100);
 /// Consecutive entries with their numbers.
 pub(crate) type Batch = Vec<(u64, Bytes)>;
 
-/// State that is derived from the decision log, in batches. One that is stored keeps its own cursor.
+/// Derives state from batches of log entries. A persistent consumer stores its own cursor.
 pub(crate) trait Consumer: Send {
-    /// Says where to continue, at the start and after each error. `next` follows the last batch that succeeded. To rebuild, return 0.
+    /// Returns the entry to resume from, or 0 to rebuild. Called at startup and after each error. `next` is the entry
+    /// after the last successful batch.
     fn resume(&mut self, next: u64) -> impl Future<Output = anyhow::Result<u64>> + Send {
         std::future::ready(Ok(next))
     }
 
-    /// Takes a batch, whole or not at all.
+    /// Applies a batch atomically.
     fn consume(&mut self, batch: Batch) -> impl Future<Output = anyhow::Result<()>> + Send;
 
-    /// Resolves when the state was found lost, so that it is rebuilt even if the log is idle.
+    /// Resolves if the stored state is found to be missing or damaged, so that it is rebuilt even while the log is
+    /// idle.
     fn lost(&self) -> impl Future<Output = ()> + Send {
         std::future::pending()
     }
@@ -41,7 +42,7 @@ pub(crate) trait Consumer: Send {
 
 /// A consumer that keeps its state in memory and cannot fail.
 pub(crate) trait Projection: Send {
-    /// Takes the next entry. If this panics, that entry is skipped: a retry would panic again.
+    /// Applies the next entry. If this panics, the entry is skipped, because a retry would panic again.
     fn apply(&mut self, entry: EntryNo, leaf: &Leaf) -> impl Future<Output = ()> + Send;
 }
 
@@ -80,7 +81,7 @@ impl<P: Projection> Consumer for Projecting<P> {
         if self.measured.0.elapsed() >= LOAD_WINDOW {
             self.measured = (Instant::now(), self.load.busy(next));
         }
-        // After a large batch it is catching up, and does not pause.
+        // A large batch means that the projection is catching up, so do not pause.
         if self.measured.1 && count < BATCH / 4 {
             tasks::set_cursor(next);
             tokio::time::sleep(BUSY_PAUSE).await;
@@ -89,13 +90,13 @@ impl<P: Projection> Consumer for Projecting<P> {
     }
 }
 
-/// Feeds a projection from entry `from` on, until `stop`.
+/// Runs a projection, starting at entry `from`, until `stop` is cancelled.
 pub(crate) async fn project(projection: impl Projection, consensus: &Consensus, from: u64, stop: &CancellationToken) {
     let consumer = Projecting::new(projection, consensus.leaf_cache().clone(), from);
     follow(consumer, consensus, from, stop).await;
 }
 
-/// Feeds a consumer from entry `from` on, until `stop`.
+/// Runs a consumer, starting at entry `from`, until `stop` is cancelled.
 pub(crate) async fn follow(consumer: impl Consumer, consensus: &Consensus, from: u64, stop: &CancellationToken) {
     let read = |next: u64| async move {
         if consensus.changes().wait_for(|size| *size > next).await.is_err() {
@@ -106,7 +107,7 @@ pub(crate) async fn follow(consumer: impl Consumer, consensus: &Consensus, from:
     stop.run_until_cancelled(feed(consumer, read, from)).await;
 }
 
-/// `read` waits for entries from a number on. Ends when it says that the node has stopped.
+/// Feeds `consumer` until `read` returns `ReadError::Stopped`. `read(n)` waits for a batch that starts at entry `n`.
 async fn feed<F>(mut consumer: impl Consumer, mut read: impl FnMut(u64) -> F, mut next: u64)
 where
     F: Future<Output = Result<Batch, ReadError>>,

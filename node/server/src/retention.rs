@@ -1,6 +1,7 @@
-//! Raw readings that the port's rules no longer keep. The leader goes through the decision log for containers that left long enough
-//! ago, puts their readings into the archive if the port has one, and says whose readings go; each node deletes what it has of
-//! them as it comes to that entry.
+//! Deletes raw readings that have expired under the port's retention rules.
+//!
+//! The leader scans the decision log for containers that left before the cutoff, archives their readings if archiving
+//! is enabled, and proposes the deletion. Each node deletes its copies when it reaches that log entry.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -23,26 +24,23 @@ use crate::closed::{self, CourseError, deletion};
 use crate::heartbeat::Heartbeats;
 use crate::tasks::while_leader;
 
-/// Between two looks.
 const LOOK: Duration = Duration::from_secs(10);
-/// Entries that are read at once.
 const ENTRIES: usize = 1024;
-/// Entries that are gone through in one look, so that a long log does not keep the disk busy.
+/// Limits the disk load of scanning a long log.
 const ENTRIES_MAX: u64 = 64 * 1024;
-/// So many containers give their readings for lack of space at once.
+/// Containers per deletion when reclaiming disk space.
 const SPACE_STEP: usize = 100;
-/// So many containers are put into the archive at once, as long as their readings may be in memory.
+/// Containers per deletion when archiving. Limited because their readings may be held in memory.
 const ARCHIVE_STEP: usize = 50;
-/// Readings that go there at the same time.
 const UPLOADS: usize = 8;
-/// Before more go, the node whose disk is short has carried that out and has had time to say what is free now.
+/// The minimum time between deletions for space, so that the affected node can apply one and report its new free space.
 const SPACE_REST: Duration = Duration::from_secs(30);
-/// After so many steps that freed nothing something else fills the disk, and deleting more would not help.
+/// If this many deletions in a row free no space, other data is filling the disk and deleting more would not help.
 const USELESS_MAX: u32 = 3;
-/// How long a node may take to say how far it is.
+/// The timeout for querying a node's deletion progress.
 const ANSWER: Duration = Duration::from_secs(1);
 
-/// Works whenever this node leads, until `stop`.
+/// Runs retention sweeps while this node leads, until `stop` is cancelled.
 pub async fn watch(consensus: Consensus, heartbeats: Heartbeats, archive: Option<Archive>, stop: CancellationToken) {
     let work = |ended: CancellationToken| {
         let mut sweep = Sweep::new(consensus.clone(), Some(heartbeats.clone()), archive.clone());
@@ -55,48 +53,46 @@ pub async fn watch(consensus: Consensus, heartbeats: Heartbeats, archive: Option
     while_leader(consensus.node(), consensus.leadership(), &stop, work).await;
 }
 
-/// Readings that may go.
+/// The result of scanning the log for expired readings.
 #[derive(Debug, Default)]
 struct Due {
-    /// Nothing before this entry stays.
+    /// The scan covered all entries before this one.
     until: u64,
-    /// Whose, and which.
+    /// Each expired inspection with the digests of its readings.
     inspections: Vec<(InspectionNo, Vec<Digest>)>,
-    /// There are no others.
+    /// Whether the scan found all expired readings, instead of stopping at a limit.
     all: bool,
 }
 
-/// What came of looking for readings that may go.
 #[derive(Debug, PartialEq, Eq)]
 enum Step {
-    /// This entry deletes some.
+    /// A deletion was committed at this entry.
     Deleted(EntryNo),
-    /// There are none.
     Nothing,
-    /// It is not known yet.
+    /// The scan is incomplete, or a step failed.
     Later,
 }
 
-/// Readings went for lack of space.
+/// A deletion that was made to reclaim disk space.
 #[derive(Debug)]
 struct MadeRoom {
     at: Instant,
     entry: EntryNo,
-    /// On the disk that was short, bytes, before that.
+    /// The free space on the affected disk before the deletion.
     free: u64,
-    /// How often that did not change it.
+    /// The number of consecutive earlier deletions that freed no space.
     useless: u32,
 }
 
-/// Finds readings that are not kept any longer, and has them deleted.
+/// Finds expired readings and proposes their deletion.
 pub struct Sweep {
     consensus: Consensus,
-    /// Without them nothing is known of other nodes' disks.
+    /// Provides the nodes' disk usage. If `None`, readings only expire by age.
     heartbeats: Option<Heartbeats>,
     archive: Option<Archive>,
-    /// Why the archive did not take readings, as it was last told.
+    /// Used to avoid logging the same error repeatedly.
     said: Option<String>,
-    /// Up to which entry there was nothing to delete, besides what the ledger knows.
+    /// Scan progress beyond the ledger's cursor: there was nothing to delete before these entries.
     nothing_before: BTreeMap<Fate, u64>,
     made_room: Option<MadeRoom>,
 }
@@ -108,7 +104,7 @@ impl fmt::Debug for Sweep {
 }
 
 impl Sweep {
-    /// Nothing was looked at yet.
+    /// Creates a sweep that starts at the ledger's cursor.
     pub fn new(consensus: Consensus, heartbeats: Option<Heartbeats>, archive: Option<Archive>) -> Self {
         Self {
             consensus,
@@ -126,7 +122,8 @@ impl Sweep {
         }
     }
 
-    /// Has the oldest deleted if this node leads. Returns the rules that the port has, if any.
+    /// Deletes a batch of readings that exceed their retention period. Returns the retention rules, or `None` if there
+    /// are none or this node is not the leader.
     pub async fn by_age(&mut self) -> Option<Retention> {
         if !self.consensus.leads() {
             self.nothing_before.clear();
@@ -147,7 +144,8 @@ impl Sweep {
         Some(rules)
     }
 
-    /// Deletes some readings early if a disk has less free than the port wants, as long as that helps.
+    /// Deletes readings early while a disk has less free space than the rules require, unless deleting has stopped
+    /// helping.
     async fn make_room(&mut self, rules: &Retention) {
         let Some((node, free)) = self.shortest(rules) else {
             self.made_room = None;
@@ -195,7 +193,7 @@ impl Sweep {
         }
     }
 
-    /// The node that keeps readings, is up and has the least free of those that have less than the port wants.
+    /// Among live replicas below the free-space threshold, returns the node with the least space, and its free bytes.
     fn shortest(&self, rules: &Retention) -> Option<(NodeId, u64)> {
         let keepers = self.consensus.keepers().into_iter();
         let heartbeats = self.heartbeats.as_ref()?;
@@ -207,7 +205,8 @@ impl Sweep {
             .min_by_key(|(_, free)| *free)
     }
 
-    /// Has the readings of such containers that left before a time deleted, at most `max` of them; puts them into the archive before.
+    /// Proposes deleting the readings of up to `max` containers with this `fate` that left before `cutoff`. Archives
+    /// them first if `archived` is set.
     async fn delete(
         &mut self,
         archived: bool,
@@ -287,7 +286,7 @@ async fn put_into(
     match consensus.reading(digest).await {
         Ok(Some(content)) => archive.put(fate, digest, content).await,
         Ok(None) => {
-            // Nobody will ever have them: the others need not wait for that.
+            // This reading is permanently lost, so it must not block the rest of the batch.
             tracing::error!(%inspection, %digest, "readings are on no node any more and cannot be archived");
             Ok(())
         }
@@ -295,7 +294,8 @@ async fn put_into(
     }
 }
 
-/// Goes through the log from an entry on for closed inspections whose container had this fate and left before a time.
+/// Scans the log, starting at entry `from`, for closed inspections with this `fate` whose container left before
+/// `cutoff`.
 async fn due(
     consensus: &Consensus,
     fate: Fate,
@@ -316,7 +316,8 @@ async fn due(
         }
         for (entry, leaf) in entries {
             if let Some(Mention::Closed(inspection, at)) = mentioned(&leaf).map_err(|error| error.to_string())? {
-                // What was stamped in the future by a wrong clock would hold everything up until then: it is kept.
+                // A future timestamp from a skewed clock would block the sweep until that time. Skip the inspection and
+                // retain its readings.
                 let stamped_right = at <= now;
                 if stamped_right && at >= before {
                     due.all = true;
@@ -339,7 +340,7 @@ async fn due(
     Ok(due)
 }
 
-/// The readings of a closed inspection that are kept, if its container had this fate.
+/// Returns the digests of a closed inspection's readings. Empty if its fate differs or they were already deleted.
 async fn readings(consensus: &Consensus, inspection: InspectionNo, fate: Fate) -> Result<Vec<Digest>, String> {
     let (closed, course) = match closed::read(consensus, inspection).await {
         Ok(Some(closed)) => closed,
@@ -353,7 +354,7 @@ async fn readings(consensus: &Consensus, inspection: InspectionNo, fate: Fate) -
     if Fate::of(&closed) != fate || deletion(&course).is_some() {
         return Ok(Vec::new());
     }
-    // The log also names the files that an update of a scan has replaced.
+    // Collect digests from the log, which also lists files that a scan update replaced.
     let mut digests = Vec::new();
     for (_, leaf) in &course {
         digests.extend(

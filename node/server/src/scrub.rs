@@ -1,4 +1,5 @@
-//! Finds damaged and full stores before a request meets them. The personal data store has its own scrub, which erasures wait for.
+//! Detects damaged and full stores in the background, before requests fail on them. The personal data store has a
+//! separate scrub, which erasures wait for.
 
 use std::io::{self, ErrorKind, Write as _};
 use std::os::unix::fs::MetadataExt as _;
@@ -15,12 +16,12 @@ use crate::access_log::Looks;
 use crate::search::SearchIndex;
 use crate::store_health::{FIRST_SCRUB_AFTER, StoreHealth, scrub_interval};
 
-/// Between two probes of the volumes, and two checks of known damage.
+/// How often volumes are probed and known damage is rechecked.
 const PROBE_INTERVAL: Duration = Duration::from_secs(5);
 /// A store is writable again once no write has failed for this long, which is more than any task waits before a retry.
 const WRITABLE_AFTER: Duration = Duration::from_secs(12);
 
-/// The stores of a node on a real file system.
+/// Checks a node's stores. Requires a real file system.
 #[derive(Clone)]
 pub(crate) struct Scrubber {
     pub(crate) data_dir: PathBuf,
@@ -48,7 +49,7 @@ impl Scrubber {
         stop.run_until_cancelled(Box::pin(all)).await;
     }
 
-    /// Checks a store at intervals. A damaged one is checked sooner, to notice its repair.
+    /// Checks a store periodically, and more often while it is damaged so that a repair is noticed quickly.
     async fn watch<F: Future<Output = Option<String>>>(&self, store: StoreKind, check: impl Fn() -> F) {
         loop {
             let (began, damage) = (Instant::now(), check().await);
@@ -67,7 +68,7 @@ impl Scrubber {
         self.consensus.snapshot_damage().await
     }
 
-    /// Looks for absent readings at intervals, and as soon as a damaged one was met.
+    /// Repairs missing readings periodically, and whenever a damaged reading is detected.
     async fn repair_readings(&self) {
         let (mut known, mut due) = (0, Instant::now());
         loop {
@@ -116,7 +117,7 @@ impl Scrubber {
             }
             _ => self.health.clear(store, StoreCondition::Unwritable, WRITABLE_AFTER),
         }
-        // The volume of the data directory has the alarm `disk:ID`.
+        // Only check separate volumes. The `disk:ID` alarm covers the data directory's volume.
         let volume = |path: &Path| path.metadata().ok().map(|metadata| metadata.dev());
         let space = StdDisk
             .space(&directory)
@@ -131,7 +132,7 @@ impl Scrubber {
     }
 }
 
-/// Writes a block to a file without a name, which is gone before it reaches the disk.
+/// Writes a block to an unnamed temporary file, which is deleted before the data reaches the disk.
 fn try_write(directory: &Path) -> io::Result<()> {
     tempfile::tempfile_in(directory)?.write_all(&[1; 4096])
 }

@@ -1,4 +1,5 @@
-//! Keeps this node's search index up to date with the decision log, and runs queries on it. Nothing that decides waits for it.
+//! Maintains this node's search index from the decision log, and runs queries on it. Screening decisions never wait for
+//! the index.
 
 use std::any::Any;
 use std::path::Path;
@@ -18,26 +19,27 @@ use crate::projection::{self, Batch, Consumer};
 use crate::store_health::StoreHealth;
 use crate::tasks;
 
-/// Within the data directory.
+/// Relative to the data directory.
 const DIRECTORY: &str = "search";
-/// Queries that run at once; others wait.
+/// Maximum number of concurrent queries.
 const READERS: usize = 4;
-/// So many of them can be reports, which take seconds.
+/// How many of the concurrent readers may run reports, which take seconds.
 const REPORTS: usize = 2;
-/// How long a query waits for the index to catch up, and then for its turn.
+/// How long a query waits for the index to catch up, and again for a reader permit.
 const WAIT: Duration = Duration::from_secs(2);
-/// The pause between batches while no query waits, which lets changes to one inspection be written together.
+/// The pause between batches, which groups writes to the same inspection. Skipped while a query is waiting.
 const PAUSE: Duration = Duration::from_secs(1);
-/// Beside a busy log the pause is so many times as long as the batch took, up to [`PAUSE_MAX`]: commits come first.
+/// While the log is busy, the pause is this multiple of the batch's duration, up to [`MAX_BATCH_PAUSE`], to give
+/// commits priority.
 const BUSY_PAUSE: u32 = 100;
 const PAUSE_MAX: Duration = Duration::from_secs(5);
-/// An index that is so many entries behind a quiet log catches up without pauses.
+/// If the index lags by more entries and the log is not busy, it catches up without pausing.
 const FAR_BEHIND: u64 = 1024;
 
-/// Why a query has no result.
+/// A failed search query.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum QueryError {
-    /// It is being rebuilt, or lags.
+    /// The index is lagging or being rebuilt.
     #[error(
         "the search index of this node is catching up with the decision log ({indexed} of {size} entries); retry, or use another node"
     )]
@@ -50,7 +52,7 @@ pub(crate) enum QueryError {
     Index(#[from] Error),
 }
 
-/// A node's search index. Clones share it.
+/// A handle to a node's search index. Clones share state.
 #[derive(Debug, Clone)]
 pub(crate) struct SearchIndex(Arc<Shared>);
 
@@ -58,7 +60,7 @@ pub(crate) struct SearchIndex(Arc<Shared>);
 struct Shared {
     index: Index,
     health: StoreHealth,
-    /// How many entries it holds; 0 until it is known to be of this log.
+    /// The number of indexed entries. 0 until the index is verified to match this log.
     indexed: watch::Sender<u64>,
     /// The largest log size that a query has waited for.
     wanted: watch::Sender<u64>,
@@ -100,7 +102,7 @@ impl SearchIndex {
         projection::follow(indexer, &consensus, 0, &stop).await;
     }
 
-    /// Reads every page of the index, once it is open. A damaged one is rebuilt.
+    /// Waits for the index to open, checks every page, and triggers a rebuild if any is damaged.
     pub(crate) async fn scrub(&self) {
         let _ = self.0.indexed.subscribe().wait_for(|indexed| *indexed > 0).await;
         let shared = Arc::clone(&self.0);
@@ -133,7 +135,7 @@ impl SearchIndex {
         let result = blocking(shared, move |index| {
             let _permit = permit;
             index.read(|reader| match reader.entries()? {
-                // It was reset since.
+                // The index was reset after the wait above.
                 indexed if indexed < size => Ok(Err(QueryError::Behind { indexed, size })),
                 _ => query(reader).map(Ok),
             })
@@ -146,7 +148,7 @@ impl SearchIndex {
         result?
     }
 
-    /// The same for a report, which is cancelled when the future is dropped.
+    /// Like `read`, but runs a report. Dropping the future cancels the report.
     pub(crate) async fn report<T: Send + 'static>(
         &self,
         size: u64,
@@ -188,7 +190,7 @@ impl Indexer {
     /// False if the index was made from another log, as after a restore into an old data directory.
     async fn is_of_this_log(&self, cursor: Cursor) -> anyhow::Result<bool> {
         if self.consensus.view().log_size <= cursor.entry {
-            // After a restart the node may not have applied its log again yet.
+            // After a restart, the node may not have replayed its log yet.
             self.consensus.read_within(Consistency::Quorum, WAIT).await?;
         }
         let entries = self.consensus.entries(cursor.entry, 1).await?;
@@ -222,7 +224,7 @@ impl Consumer for Indexer {
         let appended = blocking(&self.shared, move |index| index.append(&batch)).await;
         appended.inspect_err(|error| self.shared.report(error))?;
         self.shared.indexed.send_replace(next);
-        // Before the pause, which is not lag.
+        // Publish the cursor now, so that the pause does not count as lag.
         tasks::set_cursor(next);
         let size = *self.consensus.changes().borrow();
         if size <= next + FAR_BEHIND {

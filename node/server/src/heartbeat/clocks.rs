@@ -1,4 +1,4 @@
-//! Clocks of the nodes, by the answers to heartbeats: how far each is off, and who leads by a clock that is right.
+//! Measures clock skew from heartbeat responses, and transfers leadership away from a node that is unfit to lead.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -10,11 +10,10 @@ use tokio::time::Instant;
 use super::Heartbeats;
 use crate::clock_guard::{Shown, Standing};
 
-/// How long handing leadership over may take.
 const HAND_OVER: Duration = Duration::from_secs(2);
 
 impl Heartbeats {
-    /// How far another node's clock is ahead of this one's, milliseconds.
+    /// Returns how far `node`'s clock is ahead of the local clock, in milliseconds.
     pub fn clock_offset_ms(&self, node: NodeId) -> Option<i64> {
         let unix_ms = self.inner.port_time.unix_ms();
         let table = self.table();
@@ -24,7 +23,7 @@ impl Heartbeats {
             .map(|answered| answered.clock.ahead_of(unix_ms))
     }
 
-    /// How far a node's clock is ahead of those that the cluster goes by, milliseconds, if that is known.
+    /// Returns how far `node`'s clock is ahead of the cluster's reference time, in milliseconds, if known.
     pub fn clock_error_ms(&self, node: NodeId) -> Option<i64> {
         let offset = match node == self.inner.node {
             true => 0,
@@ -33,7 +32,7 @@ impl Heartbeats {
         Some(offset.saturating_sub(self.right_clock_ms()?))
     }
 
-    /// How far the clocks that the cluster goes by are ahead of this one, milliseconds.
+    /// Returns how far the cluster's reference time is ahead of the local clock.
     fn right_clock_ms(&self) -> Option<i64> {
         match *self.inner.standing.borrow() {
             Standing::Right => Some(0),
@@ -42,7 +41,7 @@ impl Heartbeats {
         }
     }
 
-    /// Whether the cluster goes by a node's clock, as far as anybody can tell.
+    /// Returns true unless `node`'s clock is known to be skewed from the cluster's reference time.
     pub(super) fn has_right_clock(&self, node: NodeId) -> bool {
         let error = self.clock_error_ms(node);
         error.is_none_or(|error| error.unsigned_abs() <= CLOCK_OFF_MS)
@@ -53,7 +52,7 @@ impl Heartbeats {
         let inner = &self.inner;
         let members = inner.consensus.membership();
         let voters: Vec<NodeId> = members.borrow().voters.keys().copied().map(NodeId).collect();
-        // Before the members are applied here nobody can say what a majority is.
+        // The quorum size is unknown until this node has applied the membership.
         if voters.is_empty() {
             return;
         }
@@ -80,8 +79,8 @@ impl Heartbeats {
         }
     }
 
-    /// Hands leadership over, in a task of its own, when the cluster does not go by this node's clock or refuses its certificate.
-    /// The leader screens names, so it also yields to a node with a working personal data store.
+    /// Transfers leadership in the background if this node's clock is skewed or its certificate is invalid. Because the
+    /// leader screens names, it also steps down if its personal data store is impaired and the successor's is not.
     pub(super) fn yield_if_unfit(&self) {
         let off = matches!(*self.inner.standing.borrow(), Standing::Off(_)) || self.has_invalid_certificate();
         let unfit = off || self.is_impaired(self.inner.node);
@@ -109,10 +108,10 @@ impl Heartbeats {
         });
     }
 
-    /// What another node's clock showed in its answer to a heartbeat that was sent at a moment.
+    /// Builds a clock sample from the response to a heartbeat that was sent at `sent_at`.
     pub(super) fn shown(sent: Instant, unix_ms: u64) -> Shown {
         Shown {
-            // Halfway there and back.
+            // Assume that the peer read its clock halfway through the round trip.
             at: sent + sent.elapsed() / 2,
             unix_ms,
         }

@@ -1,4 +1,4 @@
-//! Whether this node can serve, by what heartbeats tell. The rule is [`Vitals::readiness`].
+//! Collects this node's health and readiness from heartbeats. [`Vitals::readiness`] makes the decision.
 
 use std::time::UNIX_EPOCH;
 
@@ -14,19 +14,19 @@ use crate::archive::Archive;
 use crate::store_health::StoreHealth;
 use crate::tasks::Tasks;
 
-/// Measures in time how far this node is behind the leader: a count of entries would mean something else at every load.
+/// Tracks replication lag as a duration, because the meaning of an entry count depends on the load.
 #[derive(Debug, Default)]
 pub(super) struct Lag {
-    /// The oldest report of the leader that this node has not reached yet.
+    /// The oldest position reported by the leader that this node has not applied yet, and when it was reported.
     target: Option<(CommandNo, Instant)>,
-    /// When the leader was where this node has been since.
+    /// When the leader reported the last position that this node has caught up with.
     level_at: Option<Instant>,
-    /// The oldest report of any node that this node has not reached yet.
+    /// Like `leader_target`, but reported by any peer.
     overtaken: Option<(CommandNo, Instant)>,
 }
 
 impl Lag {
-    /// The leader reports what it has applied.
+    /// Records the leader's applied position.
     pub(super) fn leader_at(&mut self, leader: CommandNo, own: CommandNo) {
         self.applied(own);
         match own >= leader {
@@ -35,7 +35,8 @@ impl Lag {
         }
     }
 
-    /// Any node reports what it has applied. Followers commit without the leader's disk, so they can overtake it.
+    /// Records a peer's applied position. A commit does not wait for the leader's disk, so followers can be ahead of
+    /// it.
     pub(super) fn peer_at(&mut self, peer: CommandNo, own: CommandNo) {
         self.overtaken_ms(own);
         if peer > own {
@@ -43,14 +44,14 @@ impl Lag {
         }
     }
 
-    /// Returns for how long this node has lacked an entry that another has applied, milliseconds.
+    /// Returns how long this node has been missing an entry that a peer has applied.
     fn overtaken_ms(&mut self, own: CommandNo) -> u64 {
         self.overtaken.take_if(|(target, _)| own >= *target);
         self.overtaken
             .map_or(0, |(_, at)| u64::try_from(at.elapsed().as_millis()).unwrap_or(u64::MAX))
     }
 
-    /// Returns how long ago the leader was where this node is now, milliseconds.
+    /// Returns the age of the last leader position that this node has caught up with, if any.
     fn applied(&mut self, own: CommandNo) -> Option<u64> {
         if let Some((_, at)) = self.target.take_if(|(target, _)| own >= *target) {
             self.level_at = Some(at);
@@ -61,10 +62,10 @@ impl Lag {
 }
 
 impl Heartbeats {
-    /// Whether this node can serve. One that cannot stops saying so within `liveness.down_ms`.
+    /// Checks whether this node can serve requests. A loss of readiness is detected within `liveness.down_ms`.
     ///
     /// # Errors
-    /// Why not.
+    /// Returns the reason if the node is not ready.
     pub fn readiness(&self) -> Result<(), NotReady> {
         let inner = &self.inner;
         let (applied, registered) = inner.consensus.peek(|ledger| {
@@ -123,7 +124,8 @@ impl Heartbeats {
         self.inner.identity.as_ref().is_some_and(Identity::is_invalid)
     }
 
-    /// Whether another node's last heartbeat gives no reason against making it the leader. One that only lags catches up first.
+    /// Whether `node`'s clock and certificate allow it to become leader. Lag is ignored, because the node catches up
+    /// before a transfer.
     pub(super) fn may_lead(&self, node: NodeId) -> bool {
         let invalid = NotReady::Certificate.to_string();
         self.has_right_clock(node)

@@ -1,4 +1,4 @@
-//! The rules that heartbeats are judged by, as pure functions.
+//! Pure functions that evaluate heartbeats.
 
 use portcullis_domain::id::{CommandNo, Incarnation, NodeId};
 use portcullis_domain::outcome::Refusal;
@@ -9,7 +9,7 @@ pub(crate) fn is_quorum(count: usize, voters: usize) -> bool {
     2 * count > voters
 }
 
-/// Whether a node learns what the cluster decides. Its own heartbeats may get through while nobody can reach it.
+/// Whether a node receives the cluster's updates. Successful outbound heartbeats do not prove that it is reachable.
 pub(super) fn is_in_touch(has_quorum: bool, is_reached: bool, leads: bool) -> bool {
     has_quorum && (is_reached || leads)
 }
@@ -19,18 +19,19 @@ pub(super) fn has_diverged(voters: &[NodeId], differs: impl Fn(NodeId) -> bool) 
     is_quorum(voters.iter().filter(|node| differs(**node)).count(), voters.len())
 }
 
-/// Whether a node is behind a one-way partition: its heartbeats arrive, but it cannot be reached, and its log has stopped short of
-/// `own` since its heartbeat before. It gets no log and its lanes stand still, so it counts as silent.
+/// Detects a one-way partition: a peer's heartbeats arrive, but it is unreachable, and its log is behind `own` and has
+/// not advanced since its previous heartbeat. Such a peer receives no log entries and its lanes stall, so it is treated
+/// as unresponsive.
 pub(super) fn is_deaf(reachable: bool, applied_before: Option<CommandNo>, applied: CommandNo, own: CommandNo) -> bool {
     !reachable && applied < own && applied_before == Some(applied)
 }
 
-/// What the cluster knows of a heartbeat's sender.
+/// The cluster state that a heartbeat's sender is checked against.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Known {
-    /// The ledger has removed it, and it has left the Raft group.
+    /// The sender was removed from the ledger and has left the Raft group.
     pub(super) has_left: bool,
-    /// The data directory that its id belongs to.
+    /// The data directory registered for the sender's node id.
     pub(super) incarnation: Option<Incarnation>,
     /// The active cluster version.
     pub(super) version: u32,
@@ -49,14 +50,14 @@ pub(super) fn admit(node: NodeId, incarnation: Incarnation, version: u32, known:
     }
 }
 
-/// A voter that could take over leadership. The greatest is the best: fields compare in this order.
+/// A candidate for leadership transfer. The best candidate compares greatest, so field order matters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Successor<T> {
-    /// Its clock is right and its certificate valid.
+    /// The node's clock is synchronized and its certificate is valid.
     pub(super) may_lead: bool,
-    /// It is not drained.
+    /// The node is not drained.
     pub(super) in_service: bool,
-    /// When its last heartbeat came.
+    /// When the node's last heartbeat arrived.
     pub(super) heard_at: T,
     pub(super) node: NodeId,
 }

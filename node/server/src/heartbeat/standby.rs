@@ -1,4 +1,4 @@
-//! The replication lag of standbys, which each measures itself and reports in its heartbeats.
+//! Standby replication lag. Each standby measures its own lag and reports it in heartbeats.
 
 use portcullis_domain::id::NodeId;
 use portcullis_wire::heartbeat::StandbyLag;
@@ -23,7 +23,7 @@ impl Heartbeats {
         Some((leader.heartbeat.head.size, leader.at))
     }
 
-    /// Records that this node has all `data` that the leader had `at` that time.
+    /// Records that this node has replicated all `data` that the leader had at time `at`.
     pub(crate) fn note_replicated(&self, data: Data, at: Instant) {
         self.table().replicated.insert(data, at);
     }

@@ -1,4 +1,4 @@
-//! What a node has seen of one model: probes, requests and their latency.
+//! Tracks one model's health from probe results, request outcomes and latency.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,16 +8,16 @@ use tokio::time::Instant;
 
 use crate::telemetry::metric::Spread;
 
-/// Consecutive failures after which a model is out of order.
+/// Consecutive failures after which a model is unhealthy.
 const PROBES_FAILED: u32 = 2;
 const REQUESTS_FAILED: u32 = 3;
-/// Failed requests stop counting after this time, because a node whose lanes have moved sends none that could succeed.
+/// Request failures must expire: once a node's lanes have moved away, no successful request would reset them.
 const REMEMBERED: Duration = Duration::from_secs(600);
 const LATENCY_BOUNDS_S: &[f64] = &[0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 30.0, 60.0];
 
 #[derive(Debug)]
 pub(super) struct Health {
-    /// A policy names the model now.
+    /// Whether a policy currently uses the model.
     pub(super) in_use: bool,
     pub(super) outcomes: BTreeMap<&'static str, u64>,
     pub(super) latency: Spread,
@@ -25,7 +25,6 @@ pub(super) struct Health {
     requests: Option<Streak>,
 }
 
-/// Consecutive failures, and the last of them.
 #[derive(Debug)]
 struct Streak {
     count: u32,
@@ -70,12 +69,12 @@ impl Health {
         extend(&mut self.requests, outcome.err().cloned());
     }
 
-    /// No policy names the model any more.
+    /// Marks the model as unused and clears its failures.
     pub(super) fn retire(&mut self) {
         (self.in_use, self.probes, self.requests) = (false, None, None);
     }
 
-    /// Why the model is out of order, if it is.
+    /// Returns the latest failure if the model is unhealthy.
     pub(super) fn problem(&self) -> Option<&Failure> {
         let requests = self.requests.as_ref();
         let requests = requests.filter(|streak| streak.count >= REQUESTS_FAILED && streak.at.elapsed() < REMEMBERED);

@@ -1,4 +1,4 @@
-//! The dialling side: keeps one stream to a peer up, spends the credits the peer grants.
+//! The client side of a link. Maintains one stream to a peer and sends frames within the credits that the peer grants.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -21,17 +21,17 @@ use super::{
     ACTOR_WINDOW, DEVICE_WINDOW, GREET_EVERY, HELLO_WITHIN, IDLE, RemotePort, Speaker, check_hello, close, hello,
 };
 
-/// Redial delays: quick at first, since a peer usually comes back or was only restarted.
+/// Reconnect delays. They start short because most outages are brief, such as a restart.
 const BACKOFF: [Duration; 4] = [
     Duration::from_millis(50),
     Duration::from_millis(100),
     Duration::from_millis(250),
     Duration::from_millis(500),
 ];
-/// Frames that may wait for the socket; credits keep the number lower.
+/// Maximum number of queued outbound frames. Flow control keeps the queue below this.
 const OUTBOX: usize = (ACTOR_WINDOW + DEVICE_WINDOW + 64) as usize;
 
-/// One peer and the stream to it.
+/// A reconnecting stream to one peer.
 #[derive(Clone)]
 pub(super) struct Dialer {
     inner: Arc<Inner>,
@@ -43,7 +43,7 @@ struct Inner {
     next: AtomicU64,
 }
 
-/// One life of the stream.
+/// The state of one connection. Replaced on reconnect.
 struct Stream {
     outbox: mpsc::Sender<pb::LinkFrame>,
     actor_credit: Semaphore,
@@ -109,7 +109,7 @@ impl Dialer {
             .outbox
             .try_send(encode_frame(&Frame::Tell(tell)))
             .map_err(|_| LinkError::Overloaded)?;
-        // The peer gives the credit back once the message is handled.
+        // The peer returns the credit after handling the message.
         permit.forget();
         Ok(())
     }
@@ -173,7 +173,7 @@ impl Dialer {
         if let Ok(stream) = self.stream()
             && lock(&stream.attachments).remove(&attachment).is_some()
         {
-            // If there is no room for this frame, the stream is in trouble and its end closes the attachment too.
+            // A full outbox means that the stream is failing, and the attachment closes with the stream.
             let _ = stream.outbox.try_send(close(attachment, reason));
         }
     }
@@ -193,7 +193,7 @@ impl Inner {
     }
 }
 
-/// One life of the stream: dial, greet, then take in what comes back. Ends with the reason.
+/// Connects, exchanges hellos and handles incoming frames. Returns the reason for the disconnect.
 async fn run(me: Speaker, inner: &Inner, channel: Channel) -> String {
     let (outbox, frames) = mpsc::channel(OUTBOX);
     if outbox.try_send(hello(me, inner.peer)).is_err() {
@@ -233,7 +233,7 @@ async fn run(me: Speaker, inner: &Inner, channel: Channel) -> String {
         let next = tokio::select! {
             next = tokio::time::timeout(IDLE, incoming.message()) => next,
             _ = greetings.tick() => {
-                // A full outbox is no silence.
+                // If the outbox is full, the queued frames make a keep-alive unnecessary.
                 let _ = stream.outbox.try_send(hello(me, inner.peer));
                 continue;
             }
@@ -278,7 +278,7 @@ fn take_in(inner: &Inner, stream: &Stream, frame: Frame) {
             tracing::debug!(peer = %inner.peer, %reason, "the lane released the device");
             detach(stream, attachment, reason);
         }
-        // The peer greets again so that the stream does not fall silent.
+        // Repeated hellos are keep-alives.
         Frame::Hello(_) => {}
         Frame::Tell(_) | Frame::DeviceOpen(_) | Frame::DeviceIn { .. } => {
             tracing::warn!(peer = %inner.peer, "the accepting side sent a frame that only the dialling side may send");
@@ -286,7 +286,7 @@ fn take_in(inner: &Inner, stream: &Stream, frame: Frame) {
     }
 }
 
-/// A peer cannot grant more than the window that this side is prepared for.
+/// Adds `count` credits, capped at the local `window`.
 fn grant(credit: &Semaphore, count: u32, window: u32) {
     let room = (window as usize).saturating_sub(credit.available_permits());
     credit.add_permits((count as usize).min(room));

@@ -1,9 +1,9 @@
-//! The link: one bidirectional stream for each ordered pair of nodes.
+//! Node-to-node links: one bidirectional stream for each ordered pair of nodes.
 //!
-//! The node that dials sends its actors' messages and the frames of devices that attached to it; the node that answers
-//! sends back credits, refusals and what its lanes tell those devices. Credits bound what may be under way (HTTP/2 windows
-//! count bytes, not messages, and would let one class starve the other). A message is told at most once; whatever must not
-//! be lost is ledger state.
+//! The dialling node sends actor messages and frames from its attached devices. The accepting node returns credits,
+//! refusals and its lanes' messages for those devices. Credits limit the messages in flight per class (HTTP/2 windows
+//! count bytes, not messages, and would let one class starve the other). Delivery is at most once, so anything that
+//! must not be lost belongs in the ledger.
 
 mod dial;
 mod serve;
@@ -26,31 +26,29 @@ pub use serve::LinkServer;
 use crate::neighbours::{Neighbours, PerNeighbour};
 use crate::tasks::{Tasks, supervise};
 
-/// The version of the link's frames that this program speaks.
 const PROTO: u32 = 1;
-/// Messages of actors that may be under way to one node.
+/// Maximum number of actor messages in flight to one node.
 const ACTOR_WINDOW: u32 = 512;
-/// Frames of devices that may be under way to one node.
+/// Maximum number of device frames in flight to one node.
 const DEVICE_WINDOW: u32 = 512;
-/// Both sides greet again this often, so that a stream never falls silent.
+/// Both sides resend their hello as a keep-alive.
 const GREET_EVERY: Duration = Duration::from_secs(5);
-/// A stream on which nothing came for so long is given up.
 const IDLE: Duration = Duration::from_secs(20);
-/// How long the first frame of either side may take.
+/// Timeout for each side's first frame.
 const HELLO_WITHIN: Duration = Duration::from_secs(2);
 
-/// Who speaks on a link.
+/// Identifies one end of a link.
 #[derive(Debug, Clone, Copy)]
 pub struct Speaker {
     /// The cluster; links between clusters are refused.
     pub cluster: ClusterId,
     /// The node.
     pub node: NodeId,
-    /// Its process.
+    /// The boot id of the node's process.
     pub boot: BootId,
 }
 
-/// Where the actors of this process are found: none before they start and while they start again.
+/// Holds this process's actor host. Empty before the actors start and while they restart.
 pub type HostSlot = Arc<ArcSwapOption<Host>>;
 
 /// All links that this node dials.
@@ -69,7 +67,7 @@ pub struct RemotePort {
 }
 
 impl Links {
-    /// Dials every neighbour and keeps the streams up until `stop`.
+    /// Dials every neighbour and maintains the streams until `stop` is cancelled.
     pub fn start(
         me: Speaker,
         neighbours: watch::Receiver<Neighbours>,
@@ -108,10 +106,10 @@ impl Links {
         self.dialers().get(node).cloned().ok_or(LinkError::Unreachable)
     }
 
-    /// Brings a device to its lane's owner.
+    /// Attaches a local device to a lane that runs on `node`.
     ///
     /// # Errors
-    /// When there is no link to that node right now.
+    /// Fails if the link to `node` is down or overloaded.
     pub fn open_device(
         &self,
         node: NodeId,
@@ -132,15 +130,15 @@ impl Link for Links {
 }
 
 impl RemotePort {
-    /// Sends one frame, waiting for room.
+    /// Sends one frame, waiting for a flow-control credit.
     ///
     /// # Errors
-    /// When the link has gone; the device has to attach again.
+    /// Fails if the link is down. The device must then reattach.
     pub async fn deliver(&self, message: FromDevice) -> Result<(), LinkError> {
         self.dialer.device_in(self.attachment, message).await
     }
 
-    /// Resolves with the reason when the link or the lane gave the device up.
+    /// Waits until the link fails or the lane detaches the device, and returns the reason.
     pub async fn gone(&self) -> DeviceReason {
         self.gone.cancelled().await;
         self.reason.get().cloned().unwrap_or(DeviceReason::LaneHostLost)
@@ -165,7 +163,7 @@ fn hello(me: Speaker, to: NodeId) -> pb::LinkFrame {
     }))
 }
 
-/// Whether the other side is who we expect; the text says what is wrong.
+/// Validates the cluster, destination node and protocol version in a peer's hello.
 fn check_hello(me: Speaker, hello: &Hello) -> Result<(), String> {
     if hello.cluster != me.cluster {
         return Err(format!(

@@ -1,4 +1,4 @@
-//! The answering side: hands messages to the actors here, grants credits as they are handled.
+//! The server side of a link. Delivers messages to local actors and returns credits as they are handled.
 
 use std::collections::BTreeMap;
 use std::pin::Pin;
@@ -24,14 +24,13 @@ use super::{
 };
 use crate::access::Caller;
 
-/// Frames that may wait for the socket.
 const OUTBOX: usize = 1024;
-/// Messages of a lane to one of its devices that may wait here.
+/// Maximum number of queued messages from a lane to one device.
 const TO_DEVICE: usize = 64;
-/// A peer whose greeting is two seconds late is gone, and the devices that it relays are detached.
+/// If a keep-alive is two seconds late, the peer is considered down and its devices are detached.
 const IDLE_TIMEOUT: Duration = GREET_EVERY.saturating_add(Duration::from_secs(2));
 
-/// Answers the links that other nodes dial.
+/// Accepts links from other nodes.
 #[derive(Clone)]
 pub struct LinkServer {
     me: Speaker,
@@ -40,7 +39,7 @@ pub struct LinkServer {
 }
 
 impl LinkServer {
-    /// Serves the actors in `host` until `stop`.
+    /// Creates a server that delivers to the actors in `host` until `stop` is cancelled.
     pub fn new(me: Speaker, host: HostSlot, stop: CancellationToken) -> Self {
         Self { me, host, stop }
     }
@@ -92,7 +91,6 @@ impl LinkService for LinkServer {
     }
 }
 
-/// One link that is served.
 struct Serving {
     me: Speaker,
     peer: NodeId,
@@ -107,7 +105,7 @@ impl Serving {
         let mut greetings = tokio::time::interval(GREET_EVERY);
         greetings.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
-            // A full outbox is no silence.
+            // If the outbox is full, the queued frames make a keep-alive unnecessary.
             let greet = || drop(self.outbox.try_send(Ok(hello(self.me, self.peer))));
             let next = receive(incoming.message(), &mut greetings, greet).await;
             let next = match next {
@@ -132,7 +130,7 @@ impl Serving {
                 }
                 Ok(Frame::Hello(_) | Frame::Credit { .. } | Frame::Nack(_) | Frame::DeviceOut { .. }) => true,
                 Err(invalid) => {
-                    // Whatever it was, its credit is spent on the other side; only a new stream sets that right.
+                    // The peer spent a credit of an unknown class on this frame. Only a new stream resets the counts.
                     tracing::warn!(%invalid, "cannot decode a frame; restarting the link");
                     return;
                 }
@@ -148,7 +146,7 @@ impl Serving {
     }
 
     async fn tell(&mut self, tell: Tell) -> bool {
-        // Credits go back in halves of the window, not one by one.
+        // Return credits in batches of half a window.
         self.handled += 1;
         if self.handled >= ACTOR_WINDOW / 2 {
             let count = std::mem::take(&mut self.handled);
@@ -191,7 +189,7 @@ impl Serving {
                 return self.send(close(attachment, refused.reason)).await;
             }
         };
-        // Credits bound what is under way over all devices, so this queue never overflows.
+        // Credits limit the frames in flight across all devices, so this queue never overflows.
         let (queue, mut queued) = mpsc::channel::<FromDevice>(DEVICE_WINDOW as usize);
         self.devices.insert(attachment, queue);
         let outbox = self.outbox.clone();
@@ -204,7 +202,8 @@ impl Serving {
                         let Some(message) = message else { break };
                         let taken = port.deliver(message, String::new()).await.is_ok();
                         given += 1;
-                        // A lone device must not wait for half a window of others; small steps cost little here.
+                        // Return credits in small, cheap batches, so that a single device never waits for half a
+                        // window.
                         if (given >= 16 || queued.is_empty())
                             && outbox.send(Ok(credit(Class::Device, std::mem::take(&mut given)))).await.is_err()
                         {
@@ -224,7 +223,7 @@ impl Serving {
                     }
                 }
             }
-            // What is still queued will not be handled; its credits go back all the same.
+            // Discard the remaining messages, but still return their credits.
             queued.close();
             while queued.recv().await.is_some() {
                 given += 1;
@@ -245,13 +244,13 @@ impl Serving {
         {
             return true;
         }
-        // Nobody will handle it: its credit goes back at once.
+        // The message is undeliverable, so return its credit immediately.
         self.devices.remove(&attachment);
         self.send(credit(Class::Device, 1)).await && self.send(close(attachment, DeviceReason::LaneGaveUp)).await
     }
 }
 
-/// Waits for the next frame and greets meanwhile.
+/// Waits for the next frame while sending keep-alives.
 async fn receive<F: Future>(frame: F, greetings: &mut Interval, mut greet: impl FnMut()) -> Result<F::Output, Elapsed> {
     let mut frame = std::pin::pin!(tokio::time::timeout(IDLE_TIMEOUT, frame));
     loop {

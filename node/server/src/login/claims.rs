@@ -1,29 +1,31 @@
-//! Who somebody is, by what an identity provider says: an ID token that comes straight from it, over the connection on which we have
-//! proved who it is. So its signature tells nothing more (OpenID Connect Core 3.1.3.7, 6.), and everything else in it is looked at.
+//! Validates ID tokens and extracts the user's name.
+//!
+//! The token comes directly from the identity provider over an authenticated connection, so its signature is not
+//! verified (OpenID Connect Core 3.1.3.7, step 6). The issuer, audience, expiry and nonce are checked.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use portcullis_domain::access::{Name, NameKind};
 use serde_json::Value;
 
-/// Clocks may differ by so much, seconds.
+/// Allowed clock skew, in seconds.
 const LEEWAY_S: u64 = 60;
 
-/// What an ID token has to say.
+/// The values that an ID token is validated against.
 #[derive(Debug)]
 pub(super) struct Expected<'a> {
     pub(super) issuer: &'a str,
     pub(super) client: &'a str,
-    /// What was sent with the request; empty where nothing could be.
+    /// The nonce of the authorization request. Empty in the device flow, which has none.
     pub(super) nonce: &'a str,
-    /// Seconds since 1970.
+    /// The current Unix time, in seconds.
     pub(super) now_s: u64,
 }
 
-/// The claims of an ID token.
+/// Validates an ID token and returns its claims.
 ///
 /// # Errors
-/// Why it does not count.
+/// Fails if the token is malformed, has expired or does not match `expected`.
 pub(super) fn of_token(token: &str, expected: &Expected<'_>) -> Result<Value, String> {
     let payload = token
         .split('.')
@@ -58,18 +60,18 @@ pub(super) fn of_token(token: &str, expected: &Expected<'_>) -> Result<Value, St
     Ok(claims)
 }
 
-/// The name that a claim stands for.
+/// Parses the value of `claim` as a person's name.
 ///
 /// # Errors
-/// What is wrong with it.
+/// Fails if the claim is missing or is not a valid name.
 pub(super) fn name(claims: &Value, claim: &str) -> Result<Name, String> {
     let id = claims[claim].as_str().ok_or_else(|| {
         format!(
-            "it says nothing about {claim:?}; configure it to send that claim to this client, or set login.claim to \
+            "it did not return {claim:?}; configure it to send that claim to this client, or set login.claim to \
          another claim"
         )
     })?;
-    Name::new(NameKind::Person, id).map_err(|error| format!("{claim} is no name here: {error}"))
+    Name::new(NameKind::Person, id).map_err(|error| format!("{claim} is not a valid name: {error}"))
 }
 
 #[cfg(test)]
@@ -105,7 +107,7 @@ mod tests {
             ("exp", json!(null), "has expired"),
             ("nonce", json!("n-2"), "another login"),
             ("preferred_username", json!(null), "login.claim"),
-            ("preferred_username", json!("Ana Lopez"), "no name here"),
+            ("preferred_username", json!("Ana Lopez"), "not a valid name"),
         ] {
             let mut odd = good.clone();
             odd[claim] = value;

@@ -1,10 +1,10 @@
-//! How people log in: the port's identity provider, and how long their sessions last.
+//! User login through the port's identity provider, and session lifetimes.
 //!
-//! | file | idea |
+//! | module | purpose |
 //! |---|---|
-//! | `provider` | what is said to an identity provider, by OpenID Connect |
-//! | `claims` | who somebody is, by what it answers |
-//! | `request` | one request over the web |
+//! | `provider` | the OpenID Connect client |
+//! | `claims` | ID token validation |
+//! | `request` | HTTP requests to the provider |
 
 mod claims;
 mod provider;
@@ -17,7 +17,7 @@ use portcullis_config::{LoginSection, PortClock};
 
 pub use self::provider::{Account, Begun, Failed, Finished, Provider};
 
-/// How people log in at this node. Clones are the same.
+/// This node's identity provider and session settings. Clones share state.
 #[derive(Debug, Clone)]
 pub struct Logins(Arc<Inner>);
 
@@ -30,7 +30,7 @@ struct Inner {
 }
 
 impl Logins {
-    /// As configured.
+    /// Builds the settings from the `login` configuration section.
     pub fn new(section: &LoginSection, clock: PortClock) -> anyhow::Result<Self> {
         let provider = section.provider.clone().map(Provider::new).transpose()?;
         Ok(Self(Arc::new(Inner {
@@ -46,12 +46,12 @@ impl Logins {
         self.0.provider.as_ref()
     }
 
-    /// How long a session lasts in any case, and how long without being used: milliseconds of the port's clock.
+    /// Returns a session's maximum lifetime and idle timeout, in milliseconds of port time.
     pub fn lasts(&self) -> (u64, u64) {
         (self.port_ms(self.0.longest), self.port_ms(self.0.idle))
     }
 
-    /// How long a real time is on the port's clock, milliseconds.
+    /// Converts a wall-clock duration to milliseconds of port time.
     pub fn port_ms(&self, real: Duration) -> u64 {
         self.0.clock.port_ms(real)
     }

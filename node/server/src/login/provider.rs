@@ -1,5 +1,5 @@
-//! What is said to an identity provider, by OpenID Connect: the code flow with PKCE for browsers (RFC 7636), the device flow for command
-//! lines (RFC 8628). Nothing is kept between the steps: whoever logs in carries it, so that any node can go on.
+//! An OpenID Connect client: the authorization code flow with PKCE for browsers (RFC 7636), and the device flow for the
+//! CLI (RFC 8628). The user's client holds all state between steps, so any node can finish a login.
 
 use std::fmt;
 use std::sync::Mutex;
@@ -21,7 +21,7 @@ use url::form_urlencoded::{Serializer, byte_serialize, parse};
 use super::claims::{Expected, name, of_token};
 use super::request::{Answer, client, send};
 
-/// What a provider says about itself is asked for again after so long.
+/// How long the provider's discovery document is cached.
 const DESCRIBED_FOR: Duration = Duration::from_secs(600);
 const DEVICE_GRANT: &str = "urn:ietf:params:oauth:grant-type:device_code";
 
@@ -39,49 +39,49 @@ impl fmt::Debug for Provider {
     }
 }
 
-/// A login that has begun: where the person goes, and what is needed to finish it.
+/// A login in progress: the URL for the user and the state needed to finish.
 #[derive(Debug, Default)]
 pub struct Begun {
-    /// Address to open.
+    /// The URL that the user must open.
     pub url: String,
-    /// What to type there.
+    /// The code that the user enters in the device flow.
     pub code: String,
-    /// A secret of whoever logs in.
+    /// Secret state that the client sends back to finish the login.
     pub pending: String,
-    /// Seconds between two tries.
+    /// The polling interval, in seconds.
     pub interval_s: u32,
-    /// Seconds until it is too late.
+    /// The time until the login expires, in seconds.
     pub expires_s: u32,
 }
 
-/// How a login stands.
+/// The result of an attempt to finish a login.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Finished {
-    /// This account has logged in.
+    /// The user has authenticated with this account.
     Account(Account),
-    /// The person is still busy.
+    /// Authorization is still pending.
     NotYet,
-    /// The same, and the provider wants to be asked less often.
+    /// Authorization is still pending, and the client must poll less often.
     SlowDown,
 }
 
 /// An account at the provider.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Account {
-    /// Its id in the cluster, from issuer and subject.
+    /// The account's id in the cluster, derived from the issuer and subject.
     pub id: Digest,
-    /// Its `sub` claim.
+    /// The subject claim, `sub` by default.
     pub subject: String,
-    /// Its user name as the name of a person, or why it is none. It identifies nobody.
+    /// The user name parsed as a person's name. Only a suggestion: it does not identify the account.
     pub name: Result<Name, String>,
 }
 
-/// Why nobody logs in.
+/// A login failure.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Failed {
-    /// The provider cannot be asked, or is not set up for this.
+    /// The provider is unreachable or misconfigured.
     Provider(String),
-    /// This login does not count.
+    /// This login attempt was rejected.
     Login(String),
 }
 
@@ -96,15 +96,15 @@ impl Provider {
         })
     }
 
-    /// Which one it is.
+    /// Returns the issuer URL.
     pub fn issuer(&self) -> &str {
         &self.section.issuer
     }
 
-    /// Begins a login in a browser, which comes back to this address.
+    /// Starts the authorization code flow, which returns the browser to `redirect_uri`.
     ///
     /// # Errors
-    /// When the provider does not answer as one does.
+    /// Fails if the provider is unreachable or its response is invalid.
     pub async fn begin_in_browser(&self, redirect_uri: &str) -> Result<Begun, Failed> {
         let described = self.describe().await?;
         let [state, nonce, verifier] = std::array::from_fn(|_| encode_secret(rand::random()));
@@ -134,10 +134,10 @@ impl Provider {
         })
     }
 
-    /// Begins a login in a browser elsewhere.
+    /// Starts the device flow.
     ///
     /// # Errors
-    /// As [`begin_in_browser`](Self::begin_in_browser).
+    /// See [`begin_in_browser`](Self::begin_in_browser).
     pub async fn begin_elsewhere(&self) -> Result<Begun, Failed> {
         let described = self.describe().await?;
         let endpoint = match &self.section.device_endpoint {
@@ -172,10 +172,11 @@ impl Provider {
         })
     }
 
-    /// Asks who it is that has logged in. `code` and `state`: what the browser brought back. `now_s`: seconds since 1970.
+    /// Exchanges the grant for tokens and identifies the user. `code` and `state` come from the browser's redirect.
+    /// `now_s` is the Unix time in seconds.
     ///
     /// # Errors
-    /// Why it is nobody.
+    /// Fails if the login is rejected, or the provider is unreachable or returns an invalid response.
     pub async fn finish(&self, pending: &str, code: &str, state: &str, now_s: u64) -> Result<Finished, Failed> {
         let known = |key: &str| {
             let found = parse(pending.as_bytes()).find(|(name, _)| name == key);
@@ -229,7 +230,7 @@ impl Provider {
         };
         let claims = match answer.json["id_token"].as_str() {
             Some(token) => Some(of_token(token, &expected).map_err(|why| self.failed(&why))?),
-            // Some give none to devices, and say it when they are asked.
+            // Some providers omit the ID token in the device flow. The claims then come from the userinfo endpoint.
             None if !device.is_empty() => None,
             None => return Err(self.failed("it returned no ID token: OpenID Connect is not enabled for this client")),
         };
@@ -244,7 +245,7 @@ impl Provider {
         let subject = claims.as_ref().and_then(subject_of);
         let claims = match claims {
             Some(claims) if subject.is_some() && claims.get(&self.section.claim).is_some() => claims,
-            // The user name is only a suggestion, so the ID token is enough if there is no more.
+            // The user name is only a suggestion, so fall back to the ID token if the userinfo request fails.
             Some(claims) => match self.more_claims(&described, &answer, Some(&claims)).await {
                 Err(Failed::Provider(_)) => claims,
                 more => more?,
@@ -272,7 +273,7 @@ impl Provider {
         }
     }
 
-    /// What it says about the owner of an access token.
+    /// Fetches the claims of an access token's owner from the userinfo endpoint.
     async fn more_claims(&self, described: &Value, token: &Answer, known: Option<&Value>) -> Result<Value, Failed> {
         let url = endpoint(described, "userinfo_endpoint")?;
         let request = self
@@ -317,7 +318,7 @@ impl Provider {
         send(request.form(&fields)).await.map_err(|why| self.failed(&why))
     }
 
-    /// What the provider says about itself.
+    /// Returns the provider's discovery document, from the cache if it is fresh.
     async fn describe(&self) -> Result<Value, Failed> {
         let locked = || self.described.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
         let known = locked().clone();
@@ -348,7 +349,7 @@ fn form(fields: &[(&str, &str)]) -> String {
     Serializer::new(String::new()).extend_pairs(fields).finish()
 }
 
-/// What of a person is asked for, as far as the provider knows it.
+/// Returns the scopes to request, limited to those that the provider supports.
 fn scope(described: &Value) -> String {
     let known = described["scopes_supported"].as_array();
     let has = |scope: &&str| *scope == "openid" || known.is_none_or(|known| known.iter().any(|one| one == scope));
@@ -356,7 +357,7 @@ fn scope(described: &Value) -> String {
     scopes.join(" ")
 }
 
-/// An address that the provider names, encrypted like its own.
+/// Returns an endpoint from the discovery document. It must use HTTPS unless the issuer uses plain HTTP.
 fn endpoint(described: &Value, key: &str) -> Result<String, Failed> {
     let missing = || Failed::Provider(format!("the identity provider does not publish its {key}"));
     let endpoint = described[key].as_str().ok_or_else(missing)?;
@@ -369,7 +370,7 @@ fn endpoint(described: &Value, key: &str) -> Result<String, Failed> {
     }
 }
 
-/// An error in a provider's words, for people.
+/// Formats the provider's error response for display.
 fn said(answer: &Answer) -> String {
     let word = |key: &str| {
         answer.json[key]
@@ -398,13 +399,14 @@ mod tests {
 
     use super::*;
 
-    /// Nothing listens there: it is reached through the proxy alone.
+    /// A closed port, so requests succeed only through the proxy.
     const ISSUER: &str = "http://127.0.0.1:1";
 
-    /// The fields of each POST, with `authorization` among them.
+    /// The form fields and `authorization` header of each POST.
     type Posted = Arc<Mutex<Vec<BTreeMap<String, String>>>>;
 
-    /// A provider behind a proxy that grants the code `good`, with a subject for each client, and answers any other with `slow_down`.
+    /// Starts a mock provider behind a proxy. It accepts the code `good` and issues a different subject per client. Any
+    /// other code gets `slow_down`.
     async fn provider(device_client: Option<&str>) -> (Provider, Posted) {
         let posted = Posted::default();
         let seen = Arc::clone(&posted);

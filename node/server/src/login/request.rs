@@ -1,4 +1,4 @@
-//! One request to the identity provider, with an answer in JSON. Follows no redirect.
+//! Sends HTTP requests to the identity provider and parses the JSON responses. Redirects are not followed.
 
 use std::error::Error;
 use std::time::Duration;
@@ -11,19 +11,17 @@ use reqwest::redirect::Policy;
 use reqwest::{Client, Proxy, RequestBuilder};
 use serde_json::Value;
 
-/// How long an answer may take. The call that waits for it has ten seconds.
+/// Shorter than the ten-second deadline of the calling RPC.
 const TIMEOUT: Duration = Duration::from_secs(8);
-/// An answer has at most so many bytes.
 const ANSWER_BYTES: usize = 1 << 20;
 
-/// What came back.
 #[derive(Debug)]
 pub(super) struct Answer {
     pub(super) status: u16,
     pub(super) json: Value,
 }
 
-/// A client for a provider.
+/// Builds the HTTP client for a provider.
 pub(super) fn client(section: &ProviderSection) -> anyhow::Result<Client> {
     let web = Web::believing(section.authorities.as_deref()).context("login.authorities")?;
     let client = Client::builder()
@@ -32,7 +30,8 @@ pub(super) fn client(section: &ProviderSection) -> anyhow::Result<Client> {
         .timeout(TIMEOUT);
     let client = match &section.proxy {
         Some(proxy) => client.proxy(Proxy::all(proxy).context("login.proxy")?),
-        // It is on this machine, and a proxy of the environment would see the secrets.
+        // A plain HTTP issuer is on this machine. Ignore proxy environment variables, because a proxy would see the
+        // secrets.
         None if section.issuer.starts_with("http://") => client.no_proxy(),
         None => client,
     };
@@ -42,7 +41,7 @@ pub(super) fn client(section: &ProviderSection) -> anyhow::Result<Client> {
 /// Sends a request.
 ///
 /// # Errors
-/// Why there is no answer, without what was sent.
+/// Fails on a transport error or an oversized or non-JSON response. The error never includes request data.
 pub(super) async fn send(request: RequestBuilder) -> Result<Answer, String> {
     let mut answer = request
         .header(ACCEPT, "application/json")
@@ -67,7 +66,7 @@ fn failure(error: reqwest::Error) -> String {
         .map(|url| url.origin().ascii_serialization())
         .unwrap_or_default();
     if error.is_timeout() {
-        return format!("{place} does not answer within {} s", TIMEOUT.as_secs());
+        return format!("{place} did not respond within {} s", TIMEOUT.as_secs());
     }
     let cause = std::iter::successors(Some(&error as &dyn Error), |error| (*error).source()).last();
     format!("{place}: {}", cause.map(ToString::to_string).unwrap_or_default())

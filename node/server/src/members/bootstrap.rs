@@ -18,7 +18,6 @@ use crate::actor_ports::unstamped;
 use crate::applied_config::configured;
 use crate::heartbeat::Heartbeats;
 
-/// The delay before a retry.
 const RETRY_DELAY: Duration = Duration::from_millis(200);
 /// The timeout for a new leader to apply everything that was committed before.
 const QUORUM_READ_TIMEOUT: Duration = Duration::from_secs(5);
@@ -72,7 +71,7 @@ fn common_version(consensus: &Consensus, heartbeats: &Heartbeats) -> Version {
 
 /// The command that continues a restored log as a new, frozen cluster.
 async fn restore_command(cluster: ClusterId, consensus: &Consensus, ledger: &Ledger) -> Command {
-    // Not the ledger's time, which commands that were refused since the start have advanced.
+    // Use the last leaf's time, because commands refused since startup have advanced the ledger's time.
     let last = consensus.entries(ledger.log().size().saturating_sub(1), 1).await;
     let last = last.ok().and_then(|leaves| from_bytes::<Leaf>(&leaves.first()?.1).ok());
     let until = last.map_or(Timestamp::ZERO, |leaf| leaf.at);
@@ -82,7 +81,7 @@ async fn restore_command(cluster: ClusterId, consensus: &Consensus, ledger: &Led
     )
 }
 
-/// An entry that keeps officers from confirming, unaware, a freeze that covers no scans.
+/// Returns a recovery entry that warns officers that the freeze covers no scans until the cluster is upgraded.
 fn upgrade_reminder(cluster: ClusterId, ledger: &Ledger) -> Option<Command> {
     if !ledger.recovery_needs_upgrade() {
         return None;
@@ -109,7 +108,7 @@ fn bootstrap_commands(cluster: ClusterId, ledger: &Ledger, version: Version) -> 
         cluster,
         policy: Policy::first().into(),
     };
-    // A new cluster has nothing to upgrade. An existing one waits for its operator, whichever binaries it runs.
+    // A new cluster activates `version` immediately. An existing cluster is only upgraded by its operator.
     let mut commands = vec![unstamped(CommandBody::Cluster(found), String::new())];
     if version > Version::V1 {
         let upgrade = ExternalBody::FinishUpgrade { version };

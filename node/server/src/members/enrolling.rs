@@ -1,4 +1,4 @@
-//! A member says which data folder it has and where it is reached, and leaves when the cluster has removed it.
+//! Registers this node's data directory and address in the ledger, and stops the node once the cluster has removed it.
 
 use std::time::Duration;
 
@@ -12,10 +12,10 @@ use tokio_util::sync::CancellationToken;
 use super::joining::{Applicant, ask};
 use crate::actor_ports::unstamped;
 
-/// How often a member compares what the ledger says of it with what it is.
+/// How often the node checks its enrolment in the ledger.
 const LOOK: Duration = Duration::from_millis(200);
 
-/// Keeps this node enrolled until `stop`.
+/// Maintains this node's enrolment until `stop` is cancelled.
 pub async fn enrol(
     node: NodeId,
     cluster: ClusterId,
@@ -29,7 +29,7 @@ pub async fn enrol(
         incarnation: consensus.incarnation(),
         address,
         node: Some(node),
-        // A change of address leaves the role as it is.
+        // Ignored for an address change, which preserves the role.
         standby: false,
     };
     let mut said = String::new();
@@ -76,12 +76,12 @@ pub async fn enrol(
     }
 }
 
-/// Tells the cluster where this node is reached now.
+/// Sends this node's new address to the cluster.
 async fn move_to(node: NodeId, me: &Applicant, consensus: &Consensus, connector: &Connector) -> Result<(), String> {
     let members = consensus.members();
     let others = members.iter().filter(|(other, _)| **other != node.0);
-    // The leader still dials the old address, so this node may not know who leads: it asks every member. Itself it asks last,
-    // because it may be the only one.
+    // The leader still dials the old address, so the leader may be unknown here. Try every other member, then this node
+    // in case it is the only one.
     let mut why = Vec::new();
     for address in others.map(|(_, member)| &member.address).chain([&me.address]) {
         match ask(me, address, connector).await {
@@ -101,7 +101,7 @@ enum Look {
 
 fn look(node: NodeId, cluster: ClusterId, me: &Applicant, consensus: &Consensus) -> Look {
     let view = consensus.view();
-    // Before the cluster is founded nothing is written. Until a backup is restored, its roster is that of the former cluster.
+    // Write nothing before bootstrap. Until a restore completes, the roster still belongs to the former cluster.
     if view.ledger.cluster() != Some(cluster) {
         return Look::InOrder;
     }
@@ -112,7 +112,7 @@ fn look(node: NodeId, cluster: ClusterId, me: &Applicant, consensus: &Consensus)
     }
     match view.ledger.enrolment(node) {
         Some(known) if known.removed => match members.voters.contains_key(&node.0) {
-            // Its vote may be needed until it is taken away.
+            // The node may be needed for quorum until it stops being a voter.
             true => Look::InOrder,
             false => Look::Stop(roster::has_left(node).detail),
         },

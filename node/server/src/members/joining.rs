@@ -1,4 +1,4 @@
-//! Being taken into a running cluster: a data folder asks a member for a node id and for who the members are.
+//! Joins a running cluster: requests a node id and the member list from an existing member.
 
 use std::time::Duration;
 
@@ -17,41 +17,40 @@ use tonic::{Code, Request, Status};
 
 use crate::neighbours::Neighbours;
 
-/// How long one member may take to answer.
 const ANSWER: Duration = Duration::from_secs(5);
-/// Between two rounds over all addresses.
+/// The delay after all addresses have been tried.
 const AGAIN: Duration = Duration::from_millis(500);
 
-/// Who asks.
+/// A node that requests to join a cluster.
 #[derive(Debug, Clone)]
 pub struct Applicant {
-    /// The cluster that it is configured for, if it must be a certain one.
+    /// The expected cluster id, if one is configured.
     pub cluster: Option<ClusterId>,
-    /// Its data folder.
+    /// Identifies the node's data directory.
     pub incarnation: Incarnation,
-    /// Where it is reached, `host:port`.
+    /// The advertised address, as `host:port`.
     pub address: String,
-    /// The id that it has or would like.
+    /// The node's current or preferred id.
     pub node: Option<NodeId>,
-    /// It joins as a standby.
+    /// Whether to join as a standby.
     pub standby: bool,
 }
 
-/// What the cluster answered.
+/// The result of a successful join.
 #[derive(Debug, Clone)]
 pub struct Taken {
     /// The cluster.
     pub cluster: ClusterId,
-    /// The id that the folder belongs to.
+    /// The node id assigned to the data directory.
     pub node: NodeId,
-    /// The members. This node does not vote yet.
+    /// The current members. The joining node is not a voter yet.
     pub neighbours: Neighbours,
 }
 
-/// Asks the members at these addresses until one of them gives an answer that counts.
+/// Sends join requests to `seeds` until a member accepts or permanently refuses.
 ///
 /// # Errors
-/// When the cluster refuses, or there is no other node to ask; silence and a missing leader are waited out.
+/// Fails if the cluster refuses, or `seeds` contains no other node. Timeouts and a missing leader are retried.
 pub async fn join(applicant: &Applicant, at: &[PeerAddress], connector: &Connector) -> anyhow::Result<Taken> {
     if at.iter().all(|address| address.to_string() == applicant.address) {
         bail!(
@@ -78,10 +77,10 @@ pub async fn join(applicant: &Applicant, at: &[PeerAddress], connector: &Connect
     }
 }
 
-/// Asks one member.
+/// Sends one join request to the member at `address`.
 ///
 /// # Errors
-/// What it answered instead.
+/// Fails if the request is refused or times out, or the response is invalid.
 pub async fn ask(applicant: &Applicant, address: &str, connector: &Connector) -> Result<Taken, Status> {
     if applicant.standby {
         check_supports_standbys(address, connector).await?;
@@ -115,7 +114,7 @@ pub async fn ask(applicant: &Applicant, address: &str, connector: &Connector) ->
     })
 }
 
-/// An older binary would ignore the flag and make the applicant a voter.
+/// Fails if the member's binary predates standbys, because it would ignore the flag and add a voter.
 async fn check_supports_standbys(address: &str, connector: &Connector) -> Result<(), Status> {
     let mut client = ClusterServiceClient::new(connector(address, None));
     let status = tokio::time::timeout(ANSWER, client.get_node_status(GetNodeStatusRequest {})).await;
@@ -160,7 +159,7 @@ mod tests {
             node: Some(NodeId(1)),
             standby: false,
         };
-        let connector: Connector = std::sync::Arc::new(|_, _| panic!("it called itself"));
+        let connector: Connector = std::sync::Arc::new(|_, _| panic!("the node must not dial itself"));
         let itself = [applicant.address.parse().unwrap()];
         let error = join(&applicant, &itself, &connector).await.unwrap_err();
         assert!(error.to_string().contains("restore a backup"), "{error}");

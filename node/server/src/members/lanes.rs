@@ -1,5 +1,7 @@
-//! Lanes are the cluster's. A node's file is taken over once, when it has changed since it was last taken over; whatever is changed by
-//! command after that holds, whoever leads and whatever stands in the files.
+//! Applies the lanes in a node's configuration file to the cluster.
+//!
+//! Lane definitions are cluster state. Each change to the file is applied once. Later changes made by command take
+//! precedence over all configuration files, regardless of which node leads.
 
 use std::time::Duration;
 
@@ -18,12 +20,10 @@ use tokio_util::sync::CancellationToken;
 use crate::applied_config::{Taken, configured};
 use crate::platform::Platform;
 
-/// Before what could not be done is tried again.
 const AGAIN: Duration = Duration::from_millis(500);
-/// How long a view of everything that was committed may take.
 const UP_TO_DATE: Duration = Duration::from_secs(5);
 
-/// Takes the lanes of a configuration over when it has changed, until `stop`.
+/// Applies the configured lanes whenever the configuration changes, until `stop` is cancelled.
 pub async fn take_over_lanes(
     mut config: watch::Receiver<NodeConfig>,
     consensus: Consensus,
@@ -52,8 +52,10 @@ pub async fn take_over_lanes(
     }
 }
 
-/// Defines lanes as a file has them, and waits for those that have a container. Of a file that was taken over before, or of a node
-/// that is new to the cluster, only lanes that the cluster never had are taken; where others differ, that is said.
+/// Defines `lanes` in the cluster, retrying lanes that are busy with a container.
+///
+/// `changed` is false if the file was already applied or the node is new. In that case only lanes that never existed
+/// are defined, and other differences are logged.
 async fn take_over(consensus: &Consensus, lanes: &[LaneSpec], changed: bool) {
     let mut left: Vec<&LaneSpec> = lanes.iter().collect();
     while !left.is_empty() {
@@ -90,11 +92,11 @@ async fn take_over(consensus: &Consensus, lanes: &[LaneSpec], changed: bool) {
     }
 }
 
-/// Whether the cluster is to have a lane as a file defines it.
+/// Whether the configured `spec` should be applied to the cluster.
 fn is_wanted(ledger: &Ledger, spec: &LaneSpec, changed: bool) -> bool {
     match ledger.lane(spec.id) {
         Some(lane) => changed && lane.spec != *spec,
-        // One that was removed has had a home.
+        // A removed lane still has a placement, which distinguishes it from a new one.
         None => changed || ledger.placement(&ActorKey::Lane(spec.id)).is_none(),
     }
 }
@@ -103,10 +105,10 @@ fn differs(ledger: &Ledger, spec: &LaneSpec) -> bool {
     ledger.lane(spec.id).is_none_or(|lane| lane.spec != *spec)
 }
 
-/// `None` if it is to be asked again.
+/// Proposes a lane definition. Returns `None` if the proposal must be retried.
 async fn define(consensus: &Consensus, ledger: &Ledger, spec: &LaneSpec) -> Option<Outcome> {
     let digest = Digest::of(&to_bytes(spec)).to_string();
-    // The ledger's number keeps a definition that comes back later from being taken for a repetition.
+    // Include the command number so that reverting to an earlier definition is not deduplicated as a retry.
     let request = format!("{}-{}-{}", spec.id, &digest[..16], ledger.number().0);
     let command = configured(request, None, ExternalBody::DefineLane(spec.clone()))?;
     consensus.propose(vec![command]).await.pop()?.ok()

@@ -1,5 +1,5 @@
-//! Who belongs to the cluster: founding it, taking a new node in, binding its data folder to its id, finding it when it
-//! has moved, taking over the lanes of its file, and bringing the members of the Raft group in line with the ledger.
+//! Cluster membership: bootstrap, joining, binding data directories to node ids, peer discovery, applying configured
+//! lanes, and reconciling the Raft membership with the ledger.
 
 mod bootstrap;
 mod discovery;

@@ -26,7 +26,7 @@ const STEP_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The timeout for another node to report its replication progress.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
-/// A leaving node that is unreachable for longer is no longer waited for. A node that only restarts is back sooner.
+/// Stop waiting for a leaving node that has been unreachable this long. A restart takes less.
 const UNREACHABLE_AFTER: Duration = Duration::from_secs(5);
 /// A learner that lags by at most this many Raft entries has caught up.
 const CAUGHT_UP_LAG_MAX: u64 = 1_000;
@@ -43,12 +43,12 @@ enum Step {
     HandOver,
 }
 
-/// Reconciles whenever this node leads, until `stop`. For a process without a personal data store.
+/// Reconciles the membership while this node leads, in a process without a personal data store.
 pub async fn bring_in_line(me: NodeId, consensus: Consensus, heartbeats: Heartbeats, stop: CancellationToken) {
     reconcile(me, consensus, heartbeats, None, stop).await;
 }
 
-/// Reconciles whenever this node leads, until `stop`.
+/// Reconciles the membership while this node leads, until `stop` is cancelled.
 pub(crate) async fn reconcile(
     me: NodeId,
     consensus: Consensus,
@@ -87,10 +87,10 @@ struct Departures(BTreeMap<NodeId, Departure>);
 
 #[derive(Debug)]
 struct Departure {
-    /// The other nodes need the readings and personal records that this many decision log entries refer to.
+    /// The log size when the departure began. Other nodes must copy the readings and personal records up to this point.
     entries: u64,
     last_seen: Instant,
-    /// Why it cannot be removed yet; `None` once it can.
+    /// The reason the node cannot be removed yet, or `None` once it can.
     waits_for: Option<String>,
 }
 
@@ -123,7 +123,7 @@ impl Departures {
             match moved {
                 Ok(()) => departure.waits_for = None,
                 Err(why) if departure.last_seen.elapsed() > UNREACHABLE_AFTER => {
-                    tracing::warn!(%node, why, "removing a node that does not answer: readings and personal data stored only on it are lost");
+                    tracing::warn!(%node, why, "removing an unresponsive node: readings and personal data stored only on it are lost");
                     departure.waits_for = None;
                 }
                 Err(why) if *logged != why => {

@@ -1,11 +1,11 @@
-//! When a node can be removed safely.
+//! Checks that removing a node preserves the quorum.
 
 use portcullis_domain::id::NodeId;
 use portcullis_domain::outcome::{Refusal, RefusalReason};
 
 use crate::heartbeat::rules::is_quorum;
 
-/// Refuses to remove a voter unless a quorum of the remaining voters is available. A learner can always go.
+/// Refuses to remove a voter unless a quorum of the remaining voters is available. A learner can always be removed.
 pub(crate) fn keeps_quorum(node: NodeId, voters: &[NodeId], available: impl Fn(NodeId) -> bool) -> Result<(), Refusal> {
     let rest = || voters.iter().filter(|other| **other != node);
     let (left, up) = (rest().count(), rest().filter(|other| available(**other)).count());

@@ -1,4 +1,5 @@
-//! A standby measures its replication lag: it notes the leader's log size, and waits until it has all data up to there.
+//! Measures a standby's replication lag: samples the leader's log size, then waits until all data up to that size is
+//! local.
 
 use std::time::Duration;
 
@@ -15,7 +16,7 @@ use crate::personal::PersonalData;
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// How often a voter checks whether it was demoted.
 const ROLE_INTERVAL: Duration = Duration::from_secs(1);
-/// How long a count of personal records waits for those in flight.
+/// How long a replica report waits for personal records that are in flight.
 const COUNT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Measures the lag once this node is a standby, until `stop`.
@@ -49,7 +50,7 @@ async fn measure(data: Data, consensus: &Consensus, heartbeats: &Heartbeats, per
     }
 }
 
-/// Whether this node has all `data` of the first `size` log entries, except what no node has.
+/// Whether this node has all `data` for the first `size` log entries, ignoring data that is lost on every node.
 async fn is_complete(data: Data, size: u64, consensus: &Consensus, personal: &PersonalData) -> bool {
     match data {
         Data::Log => consensus.peek(|ledger| ledger.log().size()) >= size && consensus.holding().is_whole(),
@@ -59,7 +60,7 @@ async fn is_complete(data: Data, size: u64, consensus: &Consensus, personal: &Pe
         }
         Data::Readings => {
             let copies = consensus.copies();
-            // Until it has learnt of its role, it counts only a voter's share.
+            // Until reading replication has picked up the standby role, the counts cover only a voter's share.
             copies.keepers == [NodeId(consensus.node())] && copies.checked >= size && copies.missing == 0
         }
     }

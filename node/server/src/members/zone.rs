@@ -1,4 +1,4 @@
-//! A member tells the cluster which zone its configuration names.
+//! Registers this node's configured zone in the ledger.
 
 use std::time::Duration;
 
@@ -11,10 +11,9 @@ use tokio_util::sync::CancellationToken;
 
 use crate::actor_ports::unstamped;
 
-/// Between two comparisons with the ledger.
 const LOOK: Duration = Duration::from_millis(200);
 
-/// Keeps this node's zone in the ledger until `stop`.
+/// Updates this node's zone in the ledger whenever it differs from `zone`, until `stop` is cancelled.
 pub async fn report_zone(node: NodeId, zone: Option<String>, consensus: Consensus, stop: CancellationToken) {
     let zone = zone.unwrap_or_default();
     let differs = |ledger: &Ledger| {
@@ -27,7 +26,7 @@ pub async fn report_zone(node: NodeId, zone: Option<String>, consensus: Consensu
                 node,
                 zone: zone.clone(),
             };
-            // Retried with the next look.
+            // A failed proposal is retried in the next iteration.
             let _ = consensus
                 .propose(vec![unstamped(CommandBody::Cluster(command), String::new())])
                 .await;

@@ -1,5 +1,5 @@
-//! Chooses the commitment of each declared party. An unchanged party keeps its commitment, because the ledger compares commitments
-//! and sends a container to review if a repeated declaration seems to name somebody new.
+//! Chooses the commitment for each declared party. An unchanged party must reuse its commitment: the ledger compares
+//! commitments, and sends a container to review if a repeated declaration appears to name a new party.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use portcullis_personal::{Kind, Lookup, Record};
 
 use super::NamedParty;
 
-/// The new party records of the commands that are being proposed, by container, with the number of requests that use them.
+/// New party records of in-flight commands, by container, with a count of the requests that share them.
 #[derive(Default)]
 pub(super) struct InFlight(BTreeMap<EquipmentId, (usize, Vec<Arc<Record>>)>);
 
@@ -22,7 +22,7 @@ impl InFlight {
         self.0.entry(equipment.clone()).or_default().0 += 1;
     }
 
-    /// The records of a container that the caller has joined.
+    /// Returns the in-flight records of a container. Call `acquire` first.
     pub(super) fn records(&mut self, equipment: &EquipmentId) -> &mut Vec<Arc<Record>> {
         &mut self.0.entry(equipment.clone()).or_default().1
     }
@@ -35,12 +35,12 @@ impl InFlight {
     }
 }
 
-/// What one request knows about the parties of a container.
+/// A container's parties as seen by one request.
 #[derive(Default)]
 pub(super) struct Known {
-    /// Those of its open inspection, and those that the request has sealed.
+    /// The parties of the open inspection, and those that this request has already sealed.
     pub(super) parties: Vec<NamedParty>,
-    /// The declarations of its open inspection, if that is older than the active cluster version.
+    /// The open inspection's declarations, if the inspection predates the active cluster version.
     pub(super) declarations: Vec<PackedManifest>,
 }
 
@@ -75,7 +75,7 @@ impl Known {
                     in_flight.push(Arc::clone(&record));
                     record
                 });
-                // Also a shared one: the other request may fail to store it.
+                // Store shared records too, because the other request may fail to.
                 let (id, name) = (record.id(), Lookup::Found(value.clone().into_bytes()));
                 records.push(record);
                 self.parties.push(NamedParty { role, id, name });
@@ -86,8 +86,8 @@ impl Known {
         *packed = manifest.into();
     }
 
-    /// The parties of the stored copy of this very document, if it may date from before cluster version 4 and so lack addresses
-    /// and newer roles. Any other document gets new records, so that its addresses are not lost.
+    /// If `new` duplicates a stored declaration that may predate cluster version 4, returns that declaration's parties,
+    /// which lack addresses and newer roles. Any other document gets new records, so that its addresses are not lost.
     fn repeated(&self, new: &Manifest) -> Vec<NamedParty> {
         let reference = |one: &Manifest| one.document.as_ref().and_then(|document| document.reference.clone());
         let is_copy = |old: &&PackedManifest| {
@@ -110,7 +110,7 @@ fn is(known: &NamedParty, role: PartyRole, value: &str) -> bool {
     known.role == role && matches!(&known.name, Lookup::Found(name) if name == value.as_bytes())
 }
 
-/// Reduces parties to what nodes before cluster version 4 can store: a name, and one of their roles.
+/// Reduces parties to the format before cluster version 4: a name only, and a version 3 role.
 pub(super) fn simplify(packed: &mut PackedManifest) {
     let mut manifest = Manifest::clone(packed);
     for party in &mut manifest.parties {
@@ -140,7 +140,7 @@ mod tests {
         .into()
     }
 
-    /// The commitment, and the records to store.
+    /// Returns the party's commitment and the records to store.
     fn seal(
         known: &mut Known,
         manifest: &mut PackedManifest,

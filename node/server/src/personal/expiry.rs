@@ -1,4 +1,4 @@
-//! Retention: the leader has records erased once their retention period has passed.
+//! Retention: the leader proposes erasing records whose retention period has passed.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -17,15 +17,15 @@ use super::{PersonalData, is_enabled};
 use crate::actor_ports::unstamped;
 use crate::tasks::{self, while_leader};
 
-/// Between two searches, unless the retention periods change.
+/// A change to the retention periods triggers a sweep earlier.
 const EVERY: Duration = Duration::from_secs(60);
 const POLL: Duration = Duration::from_secs(1);
 /// A superseded watch list is kept for this many days at most. Lists are large, and may be imported daily.
 const LIST_DAYS_MAX: u32 = 7;
 const DAY_MS: u64 = 24 * 3600 * 1000;
 
-/// The record lists of the commands that erase `records`. A record is named with each of its inspections, so that the ledger
-/// checks every legal hold.
+/// Splits `records` into batches, one per erase command. Each record is listed once per linked inspection, so that the
+/// ledger checks every legal hold.
 pub(crate) fn erasures(records: &[Linked]) -> Vec<Vec<Record>> {
     let mut commands: Vec<Vec<Record>> = Vec::new();
     for record in records {
@@ -49,7 +49,7 @@ pub(crate) fn erasures(records: &[Linked]) -> Vec<Vec<Record>> {
     commands
 }
 
-/// The records of lists, rules and holds that are in force, and the key of the draw.
+/// Returns the records that must not expire: those of active lists, rules and holds, and the secrets and keys in use.
 fn in_force(ledger: &Ledger) -> BTreeSet<Digest> {
     let rules = ledger
         .rules()
@@ -70,7 +70,7 @@ fn in_force(ledger: &Ledger) -> BTreeSet<Digest> {
 }
 
 impl PersonalData {
-    /// Works whenever this node leads, until `stop`.
+    /// Erases expired records while this node leads, until `stop` is cancelled.
     pub(super) async fn expire(self, stop: CancellationToken) {
         let (consensus, personal) = (&self.0.consensus, &self);
         let work = |ended: CancellationToken| async move {
@@ -100,14 +100,14 @@ impl PersonalData {
             .await
     }
 
-    /// Returns whether more records may be due.
+    /// Erases one batch of expired records. Returns whether more may remain.
     async fn expire_some(&self) -> Result<bool, portcullis_personal::Error> {
         let consensus = &self.0.consensus;
         let view = consensus.view();
         self.consumed(view.log_size).await;
         let due = self.0.replica.with(move |store| {
             let (ledger, retention) = (&view.ledger, view.ledger.privacy_retention());
-            // One millisecond more, so that a period of 0 days includes the newest entry.
+            // Add one millisecond, so that a period of 0 days includes the newest entry.
             let before = |days: u32| Timestamp((ledger.now().0 + 1).saturating_sub(u64::from(days) * DAY_MS));
             let cutoffs = Cutoffs {
                 ordinary: before(retention.days),
@@ -128,7 +128,7 @@ impl PersonalData {
                 CommandBody::Cluster(ClusterCommand::ExpirePersonalData { records }),
                 String::new(),
             );
-            // A legal hold may have come in between, or the term may have ended.
+            // The proposal can fail if a legal hold was just placed or the leader's term has ended.
             if !matches!(
                 consensus.propose(vec![command]).await.pop(),
                 Some(Ok(Outcome::Applied(_)))

@@ -1,5 +1,5 @@
-//! What happens when the store cannot be used. A write that stops a container takes effect without its text. Any other write is
-//! refused, and an alarm names the open containers that it was about.
+//! Fallback behaviour while the personal data store is unavailable. A write that stops a container takes effect without
+//! its text. Any other write is refused, and an alarm lists the affected open containers.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -20,22 +20,21 @@ use super::parties::redacted;
 use super::{PersonalData, UNAVAILABLE, check_enabled};
 use crate::actor_ports::unstamped;
 
-/// Stands in the log for a text that could not be checked for names.
+/// The placeholder logged instead of a text that could not be checked for names.
 pub(crate) const WITHHELD: &str = "[withheld: the personal data store was unavailable]";
-/// The most notes that wait in memory. Further ones count as lost records.
+/// Deferred notes are held in memory. Notes beyond this limit count as lost records.
 const NOTES_MAX: usize = 1024;
 const RETRY: Duration = Duration::from_secs(3);
-/// The containers in one entry of an alarm.
 const NAMED_MAX: usize = 16;
-/// A write that stops a container gives each use of the store this fraction of its time.
+/// For a write that stops a container, each store operation gets the request timeout divided by this.
 const TIME_SHARE: u32 = 4;
 
-/// What the store could not take.
+/// Writes that were deferred or refused while the store was unavailable.
 #[derive(Default)]
 pub(super) struct Backlog {
     notes: Mutex<BTreeMap<Digest, Arc<Record>>>,
     added: Notify,
-    /// The open inspections that an alarm has named, so that a sender's retries do not renew it.
+    /// Open inspections already listed in an alarm, so that client retries do not raise it again.
     reported: Mutex<BTreeSet<InspectionNo>>,
 }
 
@@ -54,7 +53,7 @@ impl Backlog {
 }
 
 impl PersonalData {
-    /// Stores the note of a write that stops containers, now or else later, and returns its commitment.
+    /// Stores the note of a write that stops containers, deferring it on failure. Returns the note's commitment.
     pub(crate) async fn put_or_defer(
         &self,
         text: Vec<u8>,
@@ -112,7 +111,8 @@ impl PersonalData {
         names.is_none().then_some(WriteWarning::TextWithheld)
     }
 
-    /// Tells customs that a faulty store has refused news of these containers: it might have stopped them.
+    /// Raises an alarm if a store fault caused a message about `containers` to be refused, because the message might
+    /// have stopped them.
     pub(crate) async fn report_refused(&self, containers: &[EquipmentId], refusal: &Status) {
         let (shared, view) = (&*self.0, self.0.consensus.view());
         if !refusal.message().contains(UNAVAILABLE) || !shared.peers.any_impaired() {

@@ -24,11 +24,11 @@ use super::PersonalData;
 use crate::projection::{self, Batch, Consumer};
 use crate::tasks;
 
-/// The pause between batches while nothing waits, which lets changes be written together.
+/// The pause between batches, which groups writes. Skipped while a query is waiting.
 const PAUSE: Duration = Duration::from_millis(50);
 /// A replica that is this many entries behind does not pause.
 const FAR_BEHIND: u64 = 256;
-/// Without changes, the cursor is written only once in this many entries.
+/// The cursor is saved after this many entries even if nothing changed.
 const UNSAVED_MAX: u64 = 50_000;
 
 impl PersonalData {
@@ -85,7 +85,7 @@ impl Consumer for Linker {
         };
         cursor.next = next;
         for (entry, bytes) in batch {
-            // Never skipped: it could be an erasure.
+            // An undecodable entry must not be skipped, because it could be an erasure.
             let leaf = shared.consensus.leaf_cache().decode(entry, &bytes);
             let leaf = leaf.with_context(|| format!("decoding entry {entry}"))?;
             match &leaf.event {
@@ -103,7 +103,7 @@ impl Consumer for Linker {
             let erases = changes.iter().any(|(_, change)| matches!(change, Change::Erased(_)));
             let apply = move |store: &mut Store| store.apply(&changes, cursor).and_then(|()| store.wanted(0, 1));
             let wanted = shared.replica.with(apply).await;
-            // Also after an error, which may have come after the commit.
+            // Count the erasure even on error, because the transaction may have committed.
             if erases {
                 shared.erasures.send_modify(|count| *count += 1);
             }
@@ -122,7 +122,7 @@ impl Consumer for Linker {
     }
 }
 
-/// What an event means for the store, from cluster version 3 on.
+/// Returns the store changes that an event causes. Applies from cluster version 3.
 pub(crate) fn changes_of(event: &Event) -> Vec<Change> {
     let visit = |no: &InspectionNo, container: &EquipmentId, exercise| Change::Visit {
         no: *no,
@@ -298,7 +298,7 @@ pub(crate) fn changes_of(event: &Event) -> Vec<Change> {
     changes
 }
 
-/// Names a stop as the owner of its note. Stores keep the name, so it must not change.
+/// Returns the owner key for a stop's note. The key is persisted, so its format must not change.
 fn owner_of(key: &StopKey) -> String {
     match &key.target {
         StopTarget::Container(equipment) => format!("stop/{}/{equipment}", key.agency),
@@ -306,12 +306,13 @@ fn owner_of(key: &StopKey) -> String {
     }
 }
 
-/// A declaration gives a party's number and name as exactly two adjacent entries of one role. Two notify or other parties are
-/// different people as often as not, and an erasure must not reach the wrong one.
+/// Pairs each party's identification number with its name, which a declaration lists as exactly two adjacent entries
+/// with the same role. `Notify` and `Other` entries are often different people and are never paired, so that an erasure
+/// cannot affect the wrong person.
 fn pairs(document: &Manifest) -> Vec<Change> {
     let runs = document.parties.chunk_by(|one, next| one.role == next.role);
     let pair = |run: &[Party]| match run {
-        // The operators of the vessel and of the container.
+        // In a plan, the two carriers are distinct: the vessel operator and the container operator.
         [one, _] if one.role == PartyRole::Carrier && DocumentKind::of(document) == DocumentKind::Plan => None,
         [one, other] if !matches!(one.role, PartyRole::Notify | PartyRole::Other) => {
             match (one.identity.sealed(), other.identity.sealed()) {

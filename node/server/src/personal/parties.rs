@@ -1,4 +1,4 @@
-//! The parties of an inspection, and what is known about them.
+//! Looks up the names, history and watch-list hits of an inspection's parties, and redacts their names from text.
 
 use std::collections::BTreeSet;
 use std::sync::PoisonError;
@@ -17,7 +17,7 @@ use tonic::Status;
 use super::{Kind, KnownHit, Lookup, PersonalData, not_applied, not_stored, unavailable};
 use crate::closed;
 
-/// A history may miss what was logged this recently, so that a run of selections does not wait for the replica each time.
+/// History queries may be this stale, so that consecutive selections do not each wait for the replica.
 const HISTORY_LAG: Duration = Duration::from_millis(50);
 /// Selections do not wait for a replica that is this many entries behind: it is being rebuilt.
 const FAR_BEHIND: u64 = 100_000;
@@ -30,7 +30,7 @@ pub(crate) struct NamedParty {
     pub(crate) role: PartyRole,
     /// The commitment in the manifest.
     pub(crate) id: Digest,
-    /// UTF-8: the name, and perhaps an address and a country, as `PartyDetails` splits them.
+    /// The UTF-8 name with an optional address and country, in the format of `PartyDetails`.
     pub(crate) name: Lookup,
 }
 
@@ -40,13 +40,13 @@ impl PersonalData {
         self.find_parties(case, false).await.map(|(parties, _)| parties)
     }
 
-    /// The same, followed by those who collected its container.
+    /// Returns the parties of an inspection, followed by the collectors of its container.
     pub(crate) async fn parties_and_collectors(&self, case: &Inspection) -> Result<Vec<NamedParty>, Status> {
         self.find_parties(case, true).await.map(|(parties, _)| parties)
     }
 
-    /// The same after the erasures of the first `log_size` entries. While the store is faulty or being rebuilt, the names may be
-    /// missing, so that officers can still open the case.
+    /// Returns the parties and collectors, after applying the erasures in the first `log_size` entries. While the store
+    /// is faulty or being rebuilt, names may be omitted so that officers can still open the case.
     pub(crate) async fn parties_to_show(&self, case: &Inspection, log_size: u64) -> Result<Vec<NamedParty>, Status> {
         let named = async {
             self.caught_up(log_size).await?;
@@ -59,14 +59,15 @@ impl PersonalData {
         Ok(distinct(&parties_in(case, true), &[]))
     }
 
-    /// Also returns whether every node that was asked has responded.
+    /// Returns the parties, and whether every queried peer responded.
     async fn find_parties(&self, case: &Inspection, with_collectors: bool) -> Result<(Vec<NamedParty>, bool), Status> {
         // Names from before cluster version 3 are in the ledger while their inspection is open.
         let old = self.0.consensus.peek(|ledger| ledger.personal(case.no).to_vec());
         self.look_up(&parties_in(case, with_collectors), &old).await
     }
 
-    /// The same for any parties. `old` has the names that are not in the store.
+    /// Resolves the names of `declared` parties, and returns whether every queried peer responded. `legacy` supplies
+    /// names that predate the store.
     pub(crate) async fn look_up(&self, all: &[Party], old: &[Party]) -> Result<(Vec<NamedParty>, bool), Status> {
         let (mut parties, mut responded) = (distinct(all, old), true);
         if self.0.consensus.peek(super::is_enabled) {
@@ -83,7 +84,7 @@ impl PersonalData {
         Ok((parties, responded))
     }
 
-    /// Every name that an inspection has or had. Fails if one may be on a node that does not respond.
+    /// Returns all current and former parties of an inspection. Fails if a missing name may be on an unresponsive node.
     pub(super) async fn names_to_redact(&self, case: &Inspection) -> Result<Vec<NamedParty>, Status> {
         let (mut parties, responded) = self.find_parties(case, true).await.map_err(not_applied)?;
         if !responded && parties.iter().any(|party| party.name == Lookup::Missing) {
@@ -108,7 +109,8 @@ impl PersonalData {
         Ok(parties)
     }
 
-    /// The records that an inspection's events refer to, without documents and examination photos. It needs no local store.
+    /// Returns the records that an inspection's events refer to, except documents and examination photos. Works without
+    /// the local store.
     async fn logged_records(&self, no: InspectionNo) -> Result<Vec<Record>, Status> {
         let mut ids = Vec::new();
         for (_, bytes) in closed::course(&self.0.consensus, no).await.map_err(not_stored)? {
@@ -126,7 +128,8 @@ impl PersonalData {
         Ok(redacted(&self.names_to_redact(case).await?, text))
     }
 
-    /// The earlier visits of the trader that a party names. Fails while this node is behind, or lacks that party's record.
+    /// Returns the earlier visits of the trader identified by `party`. Fails while this node lags or lacks the party's
+    /// record.
     pub(crate) async fn history(&self, party: Digest) -> Result<History, Status> {
         let synced = &self.0.history_synced;
         let last = *synced.lock().unwrap_or_else(PoisonError::into_inner);
@@ -155,7 +158,8 @@ impl PersonalData {
         }
     }
 
-    /// What is known about a hit of the party or container `name` on the list entry `entry`. In doubt it is new.
+    /// Looks up earlier hits of the party or container `name` on the watch-list `entry`. If in doubt, the hit counts as
+    /// new.
     pub(crate) async fn known_hits(
         &self,
         name: &str,
@@ -167,7 +171,7 @@ impl PersonalData {
         self.read(move |store| store.known_hit(&name, &entry, inspection)).await
     }
 
-    /// Whether a working replica is still behind the log after a brief wait. One that is being rebuilt does not count.
+    /// Whether the replica is still behind the log after a brief wait. False if it is faulty or being rebuilt.
     pub(crate) async fn is_lagging(&self) -> bool {
         let log_size = *self.0.consensus.changes().borrow();
         let consumed = *self.0.consumed.borrow();
@@ -188,7 +192,7 @@ fn parties_in(case: &Inspection, with_collectors: bool) -> Vec<Party> {
     all
 }
 
-/// Each party once, with its name if `old` has it.
+/// Deduplicates parties, and fills in the names found in `legacy`.
 fn distinct(all: &[Party], old: &[Party]) -> Vec<NamedParty> {
     let (mut parties, mut seen) = (Vec::new(), BTreeSet::new());
     for party in all {

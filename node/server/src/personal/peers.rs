@@ -1,4 +1,4 @@
-//! Calls to the other nodes' replicas.
+//! The client for the personal data replicas on other nodes.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -25,15 +25,14 @@ use crate::heartbeat::Heartbeats;
 
 /// The metadata key with the sender's cluster id.
 pub(super) const CLUSTER: &str = "portcullis-cluster";
-/// The most ids in one request.
 pub(super) const IDS_MAX: usize = 1024;
-/// Writes in flight to one node.
+/// Maximum number of writes in flight to one node.
 const WRITES_MAX: usize = 256;
-/// A larger write gets a call of its own.
+/// Larger writes are not batched.
 const BATCHED_BYTES_MAX: usize = 64 << 10;
-/// A write that has its quorum checks this often whether a node in another zone is still worth waiting for.
+/// After reaching a quorum, how often a write rechecks whether to keep waiting for another zone.
 const ZONE_CHECK: Duration = Duration::from_millis(100);
-/// How long a node may be silent during a fetch, if it is up and if it seems down.
+/// Idle timeout of a fetch. A peer that appears to be down gets `DOWN_PEER_TIMEOUT` to start responding.
 const RECORD_WITHIN: Duration = Duration::from_secs(10);
 const DOWN_WITHIN: Duration = Duration::from_millis(500);
 
@@ -118,7 +117,7 @@ impl Peers {
         }
     }
 
-    /// The other members, learners included; those that are up come first, and standbys last among them.
+    /// Returns the other members, including learners. Live nodes sort first, and standbys sort last within each group.
     fn all(&self) -> Vec<Peer> {
         let mut members = self.consensus.members();
         members.remove(&self.consensus.node());
@@ -154,8 +153,11 @@ impl Peers {
         self.heartbeats.is_up(node)
     }
 
-    /// Sends records to every member. Returns once a quorum has them, with this node, and as many nodes and zones as keep a raw
-    /// reading. A node that fails, is down or takes half of `within` does not delay a quorum. The other writes go on until `within`.
+    /// Sends records to every member. Returns once they are on a quorum (counting this node), and on as many nodes and
+    /// zones as raw readings require.
+    ///
+    /// Once there is a quorum, this does not wait for nodes that fail, are down or take more than half of `time_limit`.
+    /// The remaining writes continue in the background until `time_limit`.
     pub(super) async fn replicate(&self, records: &[Arc<Record>], within: Duration) -> Result<(), String> {
         mutant!(PersonalDataOnOneNode, return Ok(()));
         let voters: Vec<u64> = self.consensus.membership().borrow().voters.keys().copied().collect();
@@ -163,11 +165,11 @@ impl Peers {
         let (done, mut results) = mpsc::channel(peers.len().max(1));
         let mut pending = Vec::new();
         for peer in peers {
-            // A standby fetches a record once the log names it, so a push that is still in flight then would be a second copy.
+            // A standby fetches a record once the log refers to it, so a slow push would transfer the record twice.
             if !voters.contains(&peer.node.0) && self.is_standby(peer.node) && !is_small(records) {
                 continue;
             }
-            // Writes do not queue up for a standby or a node that is down: it fetches what it lacks later.
+            // Do not queue writes for a standby or a node that is down. Both fetch missing records later.
             if peer.writes.available_permits() > 0 || (self.is_up(peer.node) && !self.is_standby(peer.node)) {
                 pending.push(peer.node);
                 let (done, cluster, records) = (done.clone(), self.cluster, records.to_vec());
@@ -185,7 +187,7 @@ impl Peers {
             let result = if 2 * votes <= voters.len() {
                 results.recv().await.ok_or_else(|| {
                     let voters = voters.len();
-                    format!("only {votes} of {voters} nodes stored the personal data, which is no quorum{failures}")
+                    format!("only {votes} of {voters} nodes stored the personal data, which is not a quorum{failures}")
                 })?
             } else if Instant::now() >= spread_until
                 || is_spread(self.consensus.layout(), &stored, |node| {
@@ -208,8 +210,8 @@ impl Peers {
         }
     }
 
-    /// Asks one node after the other for records, until about `max_bytes` have come. Those that no node returned are left out.
-    /// Also returns whether every node that was asked has responded in full.
+    /// Fetches records from each peer in turn, up to about `max_bytes`. Returns the records found, and whether every
+    /// queried peer responded in full.
     pub(super) async fn fetch(&self, ids: &[Digest], max_bytes: usize) -> (BTreeMap<Digest, Lookup<Record>>, bool) {
         let (mut found, mut bytes, mut responded) = (BTreeMap::new(), 0, true);
         for mut peer in self.all() {
@@ -247,7 +249,7 @@ impl Peers {
         (found, responded)
     }
 
-    /// The other members that do not confirm in time that they have carried out all erasures up to `log_size`, each with whether
+    /// Returns the peers that do not confirm all erasures up to `log_size` in time, each with a flag that is true if
     /// its store is faulty.
     pub(super) async fn unconfirmed(&self, log_size: u64, within: Duration) -> Vec<(NodeId, bool)> {
         let asked = self.all().into_iter().map(|mut peer| async move {
@@ -263,7 +265,8 @@ impl Peers {
         join_all(asked).await.into_iter().flatten().collect()
     }
 
-    /// The report of each other member that is up and responds `within`. It may `wait` for the log and for records on their way.
+    /// Requests each peer's replica report, which is `None` if the peer is down or fails to respond within
+    /// `time_limit`. A peer may wait up to `wait` for the log and for records in flight.
     pub(super) async fn holdings(
         &self,
         log_size: u64,
@@ -290,7 +293,7 @@ impl Peers {
     }
 }
 
-/// Whether the nodes that have `stored` a record are as many, and in as many zones, as they can be with those that `may_follow`.
+/// Whether `stored` already meets the replica and zone targets, as far as the stored and pending nodes allow.
 fn is_spread(layout: Layout, stored: &[NodeId], may_follow: impl Fn(NodeId) -> bool) -> bool {
     let layout = layout.only(|node| stored.contains(&node) || may_follow(node));
     let mut holders = layout.nodes();

@@ -1,4 +1,4 @@
-//! Records as a stream of pieces that each fit into a gRPC message.
+//! Splits records into pieces that fit in a gRPC message, and reassembles them.
 
 use std::sync::Arc;
 
@@ -40,7 +40,7 @@ pub(super) fn erased(id: Digest) -> PersonalPiece {
 pub(super) fn decode_id(id: &[u8]) -> Result<Digest, Status> {
     id.try_into()
         .map(Digest)
-        .map_err(|_| Status::invalid_argument("a record's id has 32 bytes"))
+        .map_err(|_| Status::invalid_argument("a record id must be 32 bytes"))
 }
 
 /// Like [`next`], for a stream that must have no tombstones.

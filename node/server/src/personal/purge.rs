@@ -1,4 +1,4 @@
-//! Purges this node's files of erased and unreferenced records.
+//! Purges erased and unreferenced records from this node's files.
 
 use std::collections::BTreeSet;
 use std::sync::PoisonError;
@@ -12,15 +12,16 @@ use tokio::time::{Instant, sleep, timeout};
 use super::PersonalData;
 use crate::tasks;
 
-/// Between two searches for unreferenced records.
+/// How often to look for unreferenced records.
 const SWEEP_EVERY: Duration = Duration::from_secs(60);
-/// How long a record stays unreferenced before it is deleted: normally, and after a start or an erasure.
+/// How long a record must be unreferenced before it is deleted. `URGENT_GRACE_PERIOD` applies after startup or an
+/// erasure.
 const GRACE: Duration = Duration::from_secs(60);
 const URGENT_GRACE: Duration = Duration::from_secs(2);
 const RETRY: Duration = Duration::from_millis(500);
 
 impl PersonalData {
-    /// Purges the files at the start, after each erasure and at intervals, for as long as the node runs.
+    /// Purges at startup, after each erasure and periodically. Never returns.
     pub(super) async fn keep_purged(&self) {
         let mut erasures = self.0.erasures.subscribe();
         loop {
@@ -49,7 +50,7 @@ impl PersonalData {
         }
     }
 
-    /// Deletes the records of commands that were refused, retried or lost. One of them may be a copy of an erased name.
+    /// Deletes records orphaned by refused, retried or lost commands. An orphan may contain a copy of an erased name.
     async fn purge(&self, urgent: bool) -> Result<(), Error> {
         if urgent {
             self.checkpoint().await?;
@@ -59,7 +60,7 @@ impl PersonalData {
         if !orphans.is_empty() {
             sleep(if urgent { URGENT_GRACE } else { GRACE }).await;
         }
-        // The node that proposes a command keeps its records, so others can fetch one that they deleted too early.
+        // The proposing node pins a command's records, so peers that deleted them too early can fetch them again.
         while self.any_pinned(&orphans) {
             sleep(RETRY).await;
         }
@@ -79,7 +80,7 @@ impl PersonalData {
         self.checkpoint().await
     }
 
-    /// Waits for a backup that is reading the files.
+    /// Checkpoints the store, retrying while a backup is reading its files.
     async fn checkpoint(&self) -> Result<(), Error> {
         while !self.0.replica.with(|store| store.checkpoint()).await? {
             sleep(RETRY).await;
@@ -96,7 +97,8 @@ impl PersonalData {
         ids.iter().any(|id| pins.contains_key(id))
     }
 
-    /// Resolves when this node's files hold nothing that the first `log_size` entries have erased. Fails if its store is faulty.
+    /// Waits until all records erased by the first `log_size` entries are purged from this node's files. Fails if the
+    /// store is faulty or has deferred notes.
     pub(super) async fn purged(&self, log_size: u64) -> Result<(), String> {
         let confirmed = async {
             self.consumed(log_size).await;
@@ -117,8 +119,8 @@ impl PersonalData {
         }
     }
 
-    /// The members that do not confirm in time that their files hold nothing that the first `log_size` entries have erased, each
-    /// with whether its store is faulty.
+    /// Returns the members that do not confirm in time that they purged all erasures in the first `log_size` entries,
+    /// each with a flag that is true if its store is faulty.
     pub(crate) async fn unconfirmed(&self, log_size: u64, within: Duration) -> Vec<(NodeId, bool)> {
         let (own, mut nodes) = futures::join!(
             timeout(within, self.purged(log_size)),

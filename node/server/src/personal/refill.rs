@@ -1,4 +1,4 @@
-//! Fetches the records that this node lacks, from the other members or from an import, and counts those that are lost.
+//! Restores missing records from peers or from an import, and counts lost records.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, MutexGuard, PoisonError};
@@ -18,26 +18,26 @@ use super::peers::IDS_MAX;
 use super::{CATCH_UP_WITHIN, PersonalData, not_applied, pieces};
 use crate::tasks;
 
-/// While some record is on no node that responds.
+/// Used while no responsive node has a missing record.
 const RETRY: Backoff = Backoff::new(Duration::from_millis(200), Duration::from_secs(20));
-/// Fetched and imported records are stored once they have this size.
+/// Fetched and imported records are written in batches of about this size.
 const BATCH_BYTES: usize = 16 << 20;
 /// A long pass updates the count of missing records this often.
 const COUNT_EVERY: Duration = Duration::from_secs(1);
 
-/// What this node lacked when it last counted.
+/// The latest counts of this node's missing and lost records.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Shortfall {
     /// Records that the log refers to and the store lacks, including the lost ones.
     pub(crate) missing: u64,
-    /// Those that no member had. None until this process has caught up with the log and reached every member.
+    /// Records that no member had. `None` until this process has caught up with the log and reached every member.
     pub(crate) lost: Option<u64>,
 }
 
-/// The result of asking the other members for every missing record.
+/// The result of one attempt to fetch all missing records.
 pub(super) struct Pass {
     pub(super) missing: u64,
-    /// None if a member that may have some did not respond.
+    /// `None` if an unresponsive member may have some of the records.
     lost: Option<u64>,
 }
 
@@ -78,12 +78,12 @@ impl PersonalData {
             } else {
                 let _ = timeout(backoff.next_delay() - RETRY.initial(), self.0.hurry.notified()).await;
             }
-            // The record may be on its way here.
+            // The record may still be in flight to this node.
             sleep(RETRY.initial()).await;
         }
     }
 
-    /// Asks the other members for every missing record.
+    /// Requests every missing record from the other members.
     pub(super) async fn refill(&self) -> Result<Pass, Error> {
         let (replica, mut after, mut lost) = (&self.0.replica, 0, Some(0));
         let (mut count_at, lost_before, mut regained) = (Instant::now(), self.shortfall().lost, false);
@@ -91,7 +91,7 @@ impl PersonalData {
             let page = replica.with(move |store| store.wanted(after, IDS_MAX as u32)).await?;
             let Some((last, _)) = page.last() else {
                 let missing = self.count_missing().await?;
-                // Lost records have turned up, so a silent member may have the rest of them.
+                // Records counted as lost were recovered, so an unresponsive member may have the rest.
                 if lost.is_none() && regained && Some(missing) < lost_before {
                     lost = Some(0);
                 }
@@ -127,7 +127,8 @@ impl PersonalData {
                 replica.put(records).await?;
                 regained = true;
             }
-            // A restored store has tombstones of erasures that its log lacks, so this node would want those records for ever.
+            // A restored store has tombstones for erasures that are not in its log. Copy them, or this node would
+            // request those records forever.
             if !erased.is_empty() {
                 replica.with(move |store| store.apply(&erased, store.cursor()?)).await?;
             }
@@ -141,7 +142,8 @@ impl PersonalData {
         Ok(missing)
     }
 
-    /// An announcement that was in flight when cluster version 3 began has its names in the ledger, and in no store.
+    /// Recovers names from the ledger. For an announcement that was in flight during the upgrade to cluster version 3,
+    /// no store has them.
     fn take_from_ledger(&self, absent: &mut BTreeSet<Digest>) -> Vec<Arc<Record>> {
         if absent.is_empty() {
             return Vec::new();
@@ -157,7 +159,8 @@ impl PersonalData {
         wanted.map(Arc::new).collect()
     }
 
-    /// Replicates those records that the log names and this node lacks, and returns their number. Erased ones stay erased.
+    /// Replicates the `records` that the log refers to and this node lacks, and returns their count. Erased records are
+    /// not restored.
     pub(crate) async fn restore(&self, records: Vec<Arc<Record>>) -> Result<usize, Status> {
         let wanted = self.read(move |store| wanted_among(store, records)).await;
         let wanted = wanted.map_err(not_applied)?;
@@ -169,7 +172,7 @@ impl PersonalData {
         Ok(count)
     }
 
-    /// Replicates those records of a stream that this node lacks, and returns their number.
+    /// Restores missing records from a stream, and returns their count.
     pub(crate) async fn import(
         &self,
         mut incoming: impl Stream<Item = Result<PersonalPiece, Status>> + Unpin,

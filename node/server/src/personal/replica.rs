@@ -24,7 +24,8 @@ pub(super) struct Replica {
     pending: Arc<Mutex<Vec<Pending>>>,
 }
 
-/// SQLite cannot use a simulated disk. There the database is in memory, and a file for each commit lets records survive a restart.
+/// The storage behind a replica. SQLite cannot use a simulated disk, so simulations use an in-memory database plus one
+/// journal file per commit to survive restarts.
 struct Medium {
     disk: Arc<dyn Disk>,
     directory: PathBuf,
@@ -87,7 +88,7 @@ impl Replica {
         self.medium.disk.is_real()
     }
 
-    /// Checks the files, and drops the records that fail their commitment. Returns whether there were any.
+    /// Verifies the files and drops records that do not match their commitment. Returns whether any were dropped.
     pub(super) async fn scrub(&self) -> Result<bool, Error> {
         // The first use creates or migrates the files.
         self.with(|_| Ok(())).await?;
@@ -100,20 +101,21 @@ impl Replica {
             records = mismatched.len(),
             "personal records are damaged; fetching them from the other nodes"
         );
-        // The connection's cache may still have the intact pages.
+        // Reopen the connection, because its cache may still hold the intact pages.
         *self.store.lock().await = None;
         self.with(move |store| mismatched.into_iter().try_for_each(|id| store.get(id).map(drop)))
             .await?;
         Ok(true)
     }
 
-    /// Locks the store and deletes its files if `check` passes. It then stays locked, so that no further write is acknowledged.
+    /// Locks the store and deletes its files if `check` passes. The lock is then never released, so no further write is
+    /// acknowledged.
     pub(super) async fn wipe_if(&self, check: impl Future<Output = Result<(), String>>) -> Result<(), String> {
         let (mut store, medium) = (Arc::clone(&self.store).lock_owned().await, Arc::clone(&self.medium));
         check.await?;
         let delete = move || {
             *store = None;
-            // Also after an error, which may leave half a store.
+            // Leak the lock first, because an error below may leave the store partly deleted.
             std::mem::forget(store);
             let (disk, directory) = (&medium.disk, &medium.directory);
             let names = disk.list(directory)?;
@@ -138,7 +140,7 @@ impl Replica {
             result = &mut result => return result.unwrap_or_else(|_| interrupted()),
             store = Arc::clone(&self.store).lock_owned() => store,
         };
-        // Dropping these, as when the store cannot be opened, tells the other callers.
+        // If the store cannot be opened, dropping the batch's senders fails the other callers too.
         let batch = std::mem::take(&mut *self.pending.lock().unwrap_or_else(PoisonError::into_inner));
         if !batch.is_empty() {
             let medium = Arc::clone(&self.medium);
@@ -164,7 +166,7 @@ impl Replica {
 impl Medium {
     fn report(&self, error: &Error) {
         match error {
-            // Nothing probes a simulated disk, so its fault would never end.
+            // Simulated disks are not probed, so a reported fault would never clear.
             _ if !self.disk.is_real() => {}
             Error::Damaged(cause) => self.health.report(StoreKind::Personal, StoreCondition::Damaged, cause),
             Error::Storage(cause) => self
@@ -194,7 +196,7 @@ impl Medium {
         for name in names {
             let file = self.disk.read(&self.directory.join(name))?;
             let mut from = Reader::new(&file);
-            // What a crash has torn is fetched from other nodes.
+            // Records torn by a crash are skipped here and fetched from other nodes.
             let records: Vec<Record> = std::iter::from_fn(|| take_record(&mut from)).collect();
             store.put(&records)?;
         }

@@ -19,13 +19,13 @@ use super::{PersonalData, UNAVAILABLE, is_enabled, not_stored, unavailable};
 use crate::actor_ports::unstamped;
 use crate::tasks::while_leader;
 
-/// The timeout for the members' counts.
+/// The timeout for collecting the members' reports.
 const COUNT_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long a query waits for records in flight.
 const QUERY_TIMEOUT: Duration = Duration::from_millis(500);
 /// The interval between counts while records are in flight.
 const RECOUNT_INTERVAL: Duration = Duration::from_millis(50);
-/// A loss raises an alarm once two checks this far apart agree.
+/// Two consecutive checks must agree before a loss raises an alarm.
 const ALARM_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// A drill deletes a store only if this many others remain.
 const WIPE_OTHERS_MIN: usize = 2;
@@ -33,11 +33,11 @@ const WIPE_OTHERS_MIN: usize = 2;
 /// One member's report about its replica.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct ReplicaReport {
-    /// Log entries whose records it has counted.
+    /// The number of log entries that the counts cover.
     pub(crate) checked: u64,
-    /// Records that it lacks, including the lost ones.
+    /// The number of missing records, including lost ones.
     pub(crate) missing: u64,
-    /// Records that no member had when it last reached them all.
+    /// The number of records that no member had, as of the last time all members responded.
     pub(crate) lost: u64,
 }
 
@@ -45,14 +45,14 @@ pub(crate) struct ReplicaReport {
 #[derive(Debug)]
 pub(crate) struct ReplicaStatus {
     pub(crate) log_size: u64,
-    /// By id. None for a member that is down, cannot read its store, or did not respond in time.
+    /// Sorted by node id. `None` if the member is down, cannot read its store, or timed out.
     pub(crate) members: Vec<(NodeId, Option<ReplicaReport>)>,
-    /// The loss that an active alarm reports. It survives a restart of all nodes.
+    /// The lost-record count of the active alarm, which survives a restart of all nodes.
     alarmed: u64,
 }
 
 impl ReplicaStatus {
-    /// Records that are known to be on no member. Every member lacks those, so the most complete replica bounds their number.
+    /// Returns the number of records that no member has. The most complete replica's missing count is an upper bound.
     pub(crate) fn lost(&self) -> u64 {
         let reports = || self.members.iter().filter_map(|(_, report)| *report);
         let known = reports().map(|one| one.lost).fold(self.alarmed, u64::max);
@@ -60,7 +60,7 @@ impl ReplicaStatus {
         counted.map(|one| one.missing).fold(known, u64::min)
     }
 
-    /// Checks that these members have every record that is not lost.
+    /// Checks that the members selected by `include` have every record that is not lost.
     fn check(&self, among: impl Fn(NodeId) -> bool) -> Result<(), String> {
         let lost = self.lost();
         let gap = |(node, report): &(NodeId, Option<ReplicaReport>)| match report {
@@ -75,7 +75,7 @@ impl ReplicaStatus {
 }
 
 impl PersonalData {
-    /// This node's report. It waits up to `within` for the log and for records in flight.
+    /// Returns this node's report, waiting up to `time_limit` for the log and for records in flight.
     pub(crate) async fn replica_report(&self, log_size: u64, within: Duration) -> Result<ReplicaReport, Error> {
         let (shared, deadline) = (&self.0, Instant::now() + within);
         let _ = timeout_at(deadline, self.consumed(log_size)).await;
@@ -96,13 +96,14 @@ impl PersonalData {
         }
     }
 
-    /// How many records of the first `log_size` entries a query on this node's replica cannot see.
+    /// Returns how many records of the first `log_size` entries are missing from the local replica.
     pub(crate) async fn unavailable(&self, log_size: u64) -> Result<u64, Status> {
         let report = self.replica_report(log_size, QUERY_TIMEOUT).await;
         Ok(report.map_err(unavailable)?.missing)
     }
 
-    /// Asks every member about the first `log_size` entries, for at most `within`. There are no stores before cluster version 3.
+    /// Collects every member's report on the first `log_size` entries. Empty before cluster version 3, which introduced
+    /// the store.
     pub(crate) async fn replica_status(&self, log_size: u64, within: Duration) -> ReplicaStatus {
         let (consensus, within) = (&self.0.consensus, within.min(COUNT_TIMEOUT));
         let mut members = Vec::new();
@@ -139,7 +140,7 @@ impl PersonalData {
     /// Refuses to remove a node that may have the only copy of a record, whether it is up or down.
     pub(crate) async fn check_removal(&self, leaving: NodeId, within: Duration) -> Result<(), Status> {
         let consensus = &self.0.consensus;
-        // A node that never came up has none.
+        // A node that never started has no records.
         if consensus.peek(|ledger| ledger.node(leaving).is_none()) {
             return Ok(());
         }
@@ -165,7 +166,8 @@ impl PersonalData {
         if last.map_err(|error| error.to_string())? == 0 {
             return Err("its personal data store is empty; announce a container with parties first".to_owned());
         }
-        // This runs while the store is locked, when it reports to nobody. So two nodes cannot each rely on the other.
+        // This check runs with the store locked, which blocks this node's own reports. Two nodes therefore cannot both
+        // wipe their stores, each relying on the other's copy.
         let others_are_complete = async {
             let (log_size, within) = (*consensus.changes().borrow(), within.min(COUNT_TIMEOUT));
             let mut members = self.0.peers.holdings(log_size, within * 2 / 3, within).await;
@@ -225,7 +227,7 @@ fn alarm_changes(ledger: &Ledger, lost: u64) -> Vec<ClusterCommand> {
 mod tests {
     use super::*;
 
-    /// Members 1, 2, ... with their entries checked, of 100, and their missing and lost records.
+    /// Builds the status of a 100-entry log from `(checked, missing, lost)` reports for nodes 1, 2, and so on.
     fn replica_status(alarmed: u64, members: &[Option<(u64, u64, u64)>]) -> ReplicaStatus {
         let report = |(checked, missing, lost)| ReplicaReport { checked, missing, lost };
         let members = (1..).map(NodeId).zip(members.iter().map(|one| one.map(report)));

@@ -1,4 +1,4 @@
-//! Checks this node's replica at intervals, and whenever an erasure relies on it.
+//! Verifies the integrity of this node's replica, periodically and for each erasure.
 
 use std::time::Duration;
 
@@ -14,10 +14,10 @@ use tonic::Status;
 use super::{CATCH_UP_WITHIN, PersonalData, is_enabled, not_stored, unavailable};
 use crate::store_health::{FIRST_SCRUB_AFTER, scrub_interval};
 
-/// A scrub that takes longer does not fit into a request, so its result holds for the retries within [`VALID_FOR`].
+/// A slower scrub does not fit in one request, so retries may reuse its result for [`RESULT_TTL`].
 const QUICK: Duration = Duration::from_secs(1);
 const VALID_FOR: Duration = Duration::from_secs(600);
-/// A scrub that could not read the files is reported this often, or a successful write would end the fault.
+/// A scrub's read failure is reported repeatedly, because a successful write would otherwise clear the fault.
 const REPORT_EVERY: Duration = Duration::from_secs(5);
 
 #[derive(Default)]
@@ -29,7 +29,7 @@ pub(super) struct Scrubs {
 struct Scrub {
     began: Instant,
     took: Duration,
-    /// An erasure asked for it.
+    /// Whether an erasure triggered this scrub.
     requested: bool,
     result: Result<(), Error>,
 }
@@ -47,7 +47,7 @@ impl PersonalData {
         Some(fault.describe(NodeId(self.0.consensus.node())))
     }
 
-    /// Refuses a lookup by name, which a faulty store would answer incompletely.
+    /// Fails if the store is faulty, because a lookup by name could be incomplete.
     pub(crate) fn check_working(&self) -> Result<(), Status> {
         self.fault().map(unavailable).map_or(Ok(()), Err)
     }
@@ -84,7 +84,7 @@ impl PersonalData {
                 Err(Error::Storage(_) | Error::Mismatch(_)) => {}
             }
             if took > QUICK {
-                // This result serves those who asked meanwhile.
+                // This result also satisfies requests that arrived during the scrub.
                 requested |= scrubs.wanted.notified().now_or_never().is_some();
             }
             pause = match result {
@@ -109,7 +109,7 @@ impl PersonalData {
         Ok(())
     }
 
-    /// A store that is wrong about its position in the log would skip erasures.
+    /// Checks the store's cursor against the log. A wrong cursor would skip erasures.
     async fn check_cursor(&self) -> Result<(), Error> {
         let shared = &*self.0;
         let (before, consumed) = (shared.consensus.view(), *shared.consumed.borrow());
@@ -127,7 +127,7 @@ impl PersonalData {
         }
     }
 
-    /// Resolves once a scrub has shown whether lookups by name are complete, and whether erased bytes are gone.
+    /// Waits for a scrub to confirm that lookups by name are complete and that erased bytes are gone.
     pub(super) async fn verified(&self) -> Result<(), String> {
         self.fault().map_or(Ok(()), Err)?;
         if !self.0.replica.has_files() {
@@ -151,7 +151,7 @@ impl PersonalData {
         if let Ok(verified) = timeout(within, self.verified()).await {
             return verified.map_err(not_stored);
         }
-        // This starts the scrubs of the other nodes, so that they can confirm the retry.
+        // Trigger scrubs on the other nodes now, so that they can confirm the erasure when it is retried.
         self.0.peers.unconfirmed(0, within.min(QUICK)).await;
         Err(not_stored(running))
     }

@@ -1,4 +1,4 @@
-//! Takes the names of parties out of commands before they are proposed, from cluster version 3 on.
+//! Replaces party names in commands with commitments before the commands are proposed. Active from cluster version 3.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, PoisonError};
@@ -27,36 +27,36 @@ use super::parties::redacted;
 use super::{PersonalData, is_enabled, no_quorum, not_applied, not_stored};
 use crate::closed;
 
-/// The result of sealing some commands.
+/// The result of sealing a batch of commands.
 #[must_use]
 pub(crate) struct Sealed<'a> {
     personal: &'a PersonalData,
-    /// The records that were stored for them.
+    /// The records stored for the commands.
     pinned: Vec<Digest>,
-    /// The containers whose parties it has put among those in flight.
+    /// The containers registered in `InFlight`. Released on drop.
     containers: Vec<EquipmentId>,
-    /// Why they could not be sealed, and the positions of those that needed it.
+    /// The sealing error, and the indices of the commands that needed sealing.
     failure: Option<(Status, Vec<usize>)>,
-    /// The records of the names that stayed in the commands, because the cluster version had no store.
+    /// Records for names that were left in the commands because the cluster version has no store.
     unsealed: Vec<Arc<Record>>,
-    /// The positions of the commands that stop a container, each with what it goes without.
+    /// The indices of commands that stop a container, each with a warning if its text was withheld.
     stops: BTreeMap<usize, Option<WriteWarning>>,
 }
 
 impl Sealed<'_> {
-    /// The error for the command at this position, if it must not be proposed.
+    /// Returns the error for the command at `index`, if it must not be proposed.
     pub(crate) fn refusal(&self, at: usize) -> Option<Status> {
         let (status, affected) = self.failure.as_ref()?;
         affected.binary_search(&at).is_ok().then(|| status.clone())
     }
 
-    /// What the command at this position goes without.
+    /// Returns the warning for the command at `index`, if its text was withheld.
     pub(crate) fn warning(&self, at: usize) -> Option<WriteWarning> {
         self.stops.get(&at).copied().flatten()
     }
 
-    /// Call this after the proposal and before the response. If the upgrade to cluster version 3 overtook the commands, the ledger
-    /// kept only commitments to their names, so the names are stored now.
+    /// Stores the unsealed names if the cluster reached version 3 while the commands were in flight, because the ledger
+    /// then holds only their commitments. Call this after proposing and before responding.
     pub(crate) async fn store_if_overtaken(&mut self) {
         let (personal, records) = (self.personal, std::mem::take(&mut self.unsealed));
         if records.is_empty() {
@@ -70,7 +70,7 @@ impl Sealed<'_> {
                 false => Ok(()),
             }
         };
-        // A record that the log refers to in vain raises the alarm about lost records.
+        // On failure, the log's dangling references raise the lost-records alarm.
         if !matches!(timeout(personal.0.call, Box::pin(stored)).await, Ok(Ok(())))
             && personal.0.consensus.peek(is_enabled)
         {
@@ -78,7 +78,8 @@ impl Sealed<'_> {
         }
     }
 
-    /// Reports that every command was applied or refused, so that records which the log does not refer to can be deleted.
+    /// Unpins the records so that unreferenced ones can be deleted. Call this once every command was applied or
+    /// refused.
     pub(crate) fn decided(self) {
         for id in &self.pinned {
             self.personal
@@ -100,7 +101,7 @@ impl Drop for Sealed<'_> {
     }
 }
 
-/// How a command names its inspection.
+/// Identifies the inspection that a command applies to.
 pub(crate) enum Target<'a> {
     Number(InspectionNo),
     Container(&'a EquipmentId),
@@ -111,9 +112,9 @@ enum Sensitive<'a> {
     Parties {
         equipment: &'a EquipmentId,
         manifest: &'a mut PackedManifest,
-        /// It is an amendment, and so no repetition of an earlier declaration.
+        /// Whether this is an amendment, which never counts as a duplicate declaration.
         amends: bool,
-        /// The parties of the ended visit that it is about.
+        /// The visit's parties, if the command refers to a visit that has ended.
         ended: Vec<Party>,
     },
     Collector(&'a mut Collector),
@@ -214,7 +215,7 @@ fn container_of(body: &ExternalBody) -> Option<&EquipmentId> {
     }
 }
 
-/// The record that matches the ledger's commitment to a name that was not sealed.
+/// Builds the record for an unsealed party. Its id equals the ledger's commitment.
 fn record_of_open(party: &Party) -> Option<Arc<Record>> {
     match &party.identity {
         Personal::Open { salt, value } => Some(Arc::new(Record::new(Kind::Party(party.role), *salt, value.as_bytes()))),
@@ -223,8 +224,8 @@ fn record_of_open(party: &Party) -> Option<Arc<Record>> {
 }
 
 impl PersonalData {
-    /// Replaces parties by commitments whose records are durable on a quorum, in one round, and redacts reasons. Collectors
-    /// and goods descriptions are screened first. Every command from outside passes through here.
+    /// Replaces parties with commitments, stores their records on a quorum in one round trip, and redacts reasons.
+    /// Collectors and goods descriptions are screened first. All external commands pass through this method.
     pub(crate) async fn seal(&self, commands: &mut [&mut ExternalCommand], within: Duration) -> Sealed<'_> {
         if self.0.consensus.peek(|ledger| ledger.holds(Rule::VisitsAreTracked)) {
             for command in commands.iter_mut() {
@@ -314,7 +315,7 @@ impl PersonalData {
             return Ok(());
         }
         let mut records = Vec::new();
-        // The parties of each container, including those of earlier commands among these.
+        // The parties of each container, including those from earlier commands in this batch.
         let mut known: BTreeMap<&EquipmentId, Known> = BTreeMap::new();
         for part in parts {
             match part {
@@ -364,7 +365,7 @@ impl PersonalData {
                 }
             }
         }
-        // The containers of a document share the records of its routine text.
+        // Containers from the same document share the records of its common text.
         let mut seen = BTreeSet::new();
         records.retain(|record| seen.insert(record.id()));
         if !records.is_empty() {
@@ -387,7 +388,7 @@ impl PersonalData {
         (collector.listed_on, collector.unscreened) = screened.unwrap_or((Vec::new(), true));
         for party in &mut collector.parties {
             if let Personal::Open { value, .. } = &party.identity {
-                // A salt of its own: equal names must not share a record, whoever made the command.
+                // Ignore the caller's salt, so that equal names never share a record.
                 let record = Record::new(Kind::Party(party.role), rand::random(), value.as_bytes());
                 party.identity = Personal::Sealed(record.id());
                 records.push(Arc::new(record));
@@ -395,7 +396,8 @@ impl PersonalData {
         }
     }
 
-    /// A node that is behind must not take the cluster for an older one: it would put names into the Raft log.
+    /// Brings this node's view of the cluster version up to date. With a stale version, it would write names to the
+    /// Raft log.
     pub(super) async fn learn_version(&self) -> Result<(), Status> {
         let consensus = &self.0.consensus;
         if consensus.peek(is_enabled) {
@@ -414,7 +416,8 @@ impl PersonalData {
         Ok(())
     }
 
-    /// The parties of a container's open inspection. Those from before cluster version 3 get records now.
+    /// Returns the parties of a container's open inspection, and creates records for those that predate cluster
+    /// version 3.
     async fn reusable(&self, equipment: &EquipmentId, records: &mut Vec<Arc<Record>>) -> Result<Known, Status> {
         let consensus = &self.0.consensus;
         let Some(open) = consensus.peek(|ledger| ledger.open_inspection(equipment).cloned()) else {
@@ -438,7 +441,8 @@ impl PersonalData {
         }
     }
 
-    /// Finds closed inspections too: a refused command is in the Raft log all the same, and a retry must be redacted as before.
+    /// Finds an open or closed inspection. Closed ones matter because refused commands also enter the Raft log, and a
+    /// retry must be redacted like the original.
     async fn inspection(&self, target: &Target<'_>) -> Result<Option<Arc<Inspection>>, Status> {
         let consensus = &self.0.consensus;
         let open = || {

@@ -1,4 +1,4 @@
-//! The internal service through which other nodes reach this replica. The guard admits only nodes to it.
+//! The internal gRPC service for this node's personal data replica. Only other nodes are authorized to call it.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,11 +13,12 @@ use tonic::{Request, Response, Status, Streaming};
 use super::peers::{CLUSTER, IDS_MAX};
 use super::{PersonalData, pieces, unavailable};
 
-/// Not `PersonalData` itself, whose methods have the same names.
+/// A newtype, because the service's method names clash with those of `PersonalData`.
 pub(crate) struct ReplicaService(pub(crate) PersonalData);
 
 impl ReplicaService {
-    /// An address that now belongs to another cluster must neither receive names nor count towards a quorum.
+    /// Rejects requests from other clusters. A node at a reused address must not receive their names or count towards
+    /// their quorum.
     fn check_cluster<T>(&self, request: &Request<T>) -> Result<(), Status> {
         let own = self.0.0.peers.cluster.to_string();
         match request
@@ -100,7 +101,7 @@ impl PersonalRecords for ReplicaService {
         let pb::RefillRequest { log_size, wait_ms } = request.into_inner();
         let mut response = pb::RefillResponse::default();
         match wait_ms {
-            // From a node of 0.3.0.
+            // Nodes running 0.3.0 do not send `wait_ms`.
             None => response.missing = self.0.completed(log_size).await?,
             Some(wait_ms) => {
                 let holding = self

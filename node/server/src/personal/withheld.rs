@@ -1,5 +1,7 @@
-//! A command that stops a container enters the log with or without its free text, depending on the store at that moment. So a
-//! retry can differ from the first attempt, and has to be compared in both forms.
+//! Deduplicates retries of commands whose free text can be withheld.
+//!
+//! A command that stops a container is logged without its text if the store is unavailable. A retry can therefore
+//! differ from the first attempt, and must be compared in both forms.
 
 use portcullis_domain::command::{ExternalBody, ExternalCommand, TargetingCommand};
 use portcullis_domain::examination::Examination;
@@ -7,7 +9,7 @@ use portcullis_domain::examination::Examination;
 use super::WITHHELD;
 use super::sealing::stop_of;
 
-/// The free texts of an examination record that enter the log.
+/// Returns the free-text fields of an examination that are written to the log.
 pub(crate) fn examination_texts<'a>(
     examination: &'a mut Examination,
     correction: Option<&'a mut String>,
@@ -42,14 +44,14 @@ fn texts_of_stop(body: &mut ExternalBody) -> Vec<&mut String> {
 
 /// The form that an earlier attempt of a command may have had.
 pub(crate) enum OtherForm {
-    /// This one, without its texts.
+    /// The same command with its texts withheld.
     Withheld(Box<ExternalCommand>),
-    /// One with its texts, which this attempt lacks.
+    /// This attempt's texts were withheld, so the form with texts cannot be reconstructed.
     Unknown,
 }
 
 impl OtherForm {
-    /// None for a command whose texts are never withheld. The command stays unchanged.
+    /// Returns `None` if the command's texts are never withheld. Does not modify `command`.
     pub(crate) fn of(command: &mut ExternalCommand) -> Option<Self> {
         if texts_of_stop(&mut command.body).first()?.as_str() == WITHHELD {
             return Some(Self::Unknown);

@@ -11,12 +11,13 @@ use tonic::Status;
 use super::peers::is_small;
 use super::{PersonalData, no_quorum, not_stored};
 
-/// A round that takes longer, as with a slow node in another zone, does not hold up the next one.
+/// The next round starts after this time even if the current one is unfinished, for example because of a slow remote
+/// zone.
 const ROUND_PATIENCE: Duration = Duration::from_millis(100);
 
 type Write = (Vec<Arc<Record>>, oneshot::Sender<Result<(), Status>>);
 
-/// The writes that wait for the next round; none while no round is running. Admission control bounds their number.
+/// Writes queued for the next round, or `None` if no writer task is running. Admission control bounds the length.
 #[derive(Default)]
 pub(super) struct Queue(Mutex<Option<Vec<Write>>>);
 
@@ -25,7 +26,8 @@ impl Queue {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The next round. Without one, the next write has to start the rounds again.
+    /// Takes the next round of writes. If there are none, marks the queue idle so that the next write spawns a new
+    /// task.
     fn take(&self) -> Option<Vec<Write>> {
         let mut queue = self.lock();
         let round = queue.take().filter(|round| !round.is_empty());
@@ -48,7 +50,7 @@ impl PersonalData {
             idle
         };
         if idle {
-            // In a task, so that a caller's timeout does not interrupt the writes of others.
+            // Spawn a task, so that one caller's timeout does not cancel other callers' writes.
             tokio::spawn(self.clone().store_queued());
         }
         result
@@ -85,7 +87,7 @@ impl PersonalData {
         );
         here.map_err(not_stored)?;
         there.map_err(|why| no_quorum(&why))?;
-        // The time for the command starts now.
+        // Renew the pins, so that they last for the command's full timeout.
         pin();
         Ok(())
     }

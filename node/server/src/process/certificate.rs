@@ -1,4 +1,4 @@
-//! The node's certificate: who it is, connections to other nodes by it, and reading it again when its files change.
+//! Loads the node's TLS identity, uses it to connect to other nodes, and reloads it when its files change.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -23,9 +23,8 @@ use crate::platform::faults::Faults;
 
 /// The accepted revocation lists, in the data directory.
 const SAVED_LISTS: &str = "revocation-lists.der";
-/// Between two looks at the files.
 const LOOK: Duration = Duration::from_secs(2);
-/// Between two warnings that the certificate ends soon.
+/// How often certificate warnings, such as an upcoming expiry, are repeated.
 const WARN_EVERY: Duration = Duration::from_secs(6 * 3600);
 
 /// Reads and validates the files of a `[tls]` section, as a node does at its start and at each reload.
@@ -47,10 +46,10 @@ fn read_identity(tls: &TlsSection, data_dir: &Path) -> Result<Identity, FileErro
     )
 }
 
-/// Reads who this node is, if its file names a certificate. A node that joins gets the number that stands there.
+/// Loads this node's identity if TLS is configured. A node without `node.id` takes the id from its certificate.
 ///
 /// # Errors
-/// When the files cannot be used, or are another node's.
+/// Fails if the files are unusable or belong to another node.
 pub fn identify(config: &mut NodeConfig) -> anyhow::Result<Option<Identity>> {
     let Some(tls) = &config.tls else { return Ok(None) };
     let identity = read_identity(tls, &config.node.data_dir).context("tls")?;
@@ -90,7 +89,8 @@ fn adopt_id(config: &mut NodeConfig, id: NodeId) -> anyhow::Result<()> {
         ),
         None => {
             let mut seeds: Vec<_> = config.cluster.peers.iter().map(|peer| peer.address.clone()).collect();
-            // A replacement has the address of its predecessor. An empty list would mean waiting for a bootstrap.
+            // A replacement node reuses its predecessor's address, so skip that seed. Never empty the list, or the node
+            // would wait for a bootstrap.
             if seeds.len() > 1 {
                 seeds.retain(|seed| *seed != address);
             }
@@ -101,8 +101,8 @@ fn adopt_id(config: &mut NodeConfig, id: NodeId) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Completes the advice to join as a new node: with TLS, that takes a new certificate. Other nodes, also those of earlier
-/// releases, send this advice as text.
+/// Extends a "join as a new node" error with the steps for getting a new certificate. Matches on text, because that is
+/// how peers, including older releases, send the advice.
 pub(super) fn with_replacement_advice(error: anyhow::Error, config: &NodeConfig) -> anyhow::Error {
     let text = format!("{error:#}");
     if config.tls.is_none() || !text.contains("join as a new node") {
@@ -115,7 +115,7 @@ pub(super) fn with_replacement_advice(error: anyhow::Error, config: &NodeConfig)
     )
 }
 
-/// Connects to other nodes and nobody else.
+/// Returns a connector that only accepts peers with a node certificate.
 pub(super) fn tls_connector(identity: Identity, faults: &Faults) -> Connector {
     let drilled = faults.clone();
     faults.connector(Arc::new(move |uri, node| {
@@ -133,7 +133,7 @@ pub(super) fn tls_connector(identity: Identity, faults: &Faults) -> Connector {
     }))
 }
 
-/// Follows the files until `stop`, and says when the certificate ends soon.
+/// Reloads changed certificate files and warns about upcoming expiry, until `stop` is cancelled.
 pub(super) async fn reread(identity: Identity, data_dir: PathBuf, stop: CancellationToken) {
     let mut warned = None;
     let mut told = None;
@@ -147,7 +147,7 @@ pub(super) async fn reread(identity: Identity, data_dir: PathBuf, stop: Cancella
         match changed {
             Ok(false) => {}
             Ok(true) => {
-                tracing::info!(name = %identity.name(), "new certificates hold for connections from now on");
+                tracing::info!(name = %identity.name(), "new certificates are in effect for new connections");
                 (warned, told) = (None, None);
             }
             Err(error) => {
@@ -174,11 +174,11 @@ pub(super) async fn reread(identity: Identity, data_dir: PathBuf, stop: Cancella
     }
 }
 
-/// Keeps this node's alarm raised for as long as its file of revocation lists has a problem.
+/// Raises an alarm while this node's revocation list file has a problem, and clears it afterwards.
 pub(super) async fn report_lists(identity: Identity, node: NodeId, consensus: Consensus, stop: CancellationToken) {
     while tokio::time::timeout(LOOK, stop.cancelled()).await.is_err() {
         if let Some(command) = consensus.peek(|ledger| alarm_change(ledger, node, identity.list_problem())) {
-            // The next round repeats a proposal that fails.
+            // A failed proposal is retried in the next iteration.
             let command = unstamped(CommandBody::Cluster(command), String::new());
             stop.run_until_cancelled(consensus.propose(vec![command])).await;
         }
@@ -201,7 +201,7 @@ fn alarm_change(ledger: &Ledger, node: NodeId, problem: Option<FileError>) -> Op
     }
 }
 
-/// What an operator has to see to about files that were accepted.
+/// Returns warnings for the operator about the loaded certificates and revocation lists.
 pub fn warnings(identity: &Identity) -> Vec<String> {
     let mut warnings = Vec::new();
     if let Some(left) = identity.ends_soon() {

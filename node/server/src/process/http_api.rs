@@ -1,4 +1,4 @@
-//! What JSON over HTTP shares with gRPC: the timeout, the size limits, and the guard's view of a connection.
+//! Configures the JSON-over-HTTP API with the same timeout, size limits and encryption check as gRPC.
 
 use std::time::Duration;
 

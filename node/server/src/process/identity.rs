@@ -1,4 +1,4 @@
-//! Which node of which cluster this process is: from the configuration, its data folder, or the cluster that takes it in.
+//! Determines the node and cluster ids from the configuration, the data directory or a join response.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,8 @@ use crate::members::{self, Applicant, Taken};
 use crate::neighbours::Neighbours;
 use crate::platform::Platform;
 
-/// The cluster's id: from the configuration, as `told` by whoever founds it, or made up at the first start.
+/// Returns the cluster id from the configuration, the bootstrap request or the data directory, in that order. A single
+/// node generates one at its first start.
 pub(super) fn cluster_id(
     config: &NodeConfig,
     told: Option<ClusterId>,
@@ -26,12 +27,13 @@ pub(super) fn cluster_id(
             "cluster.id is missing: with several nodes all of them need the same one, for example id = \"{example}\""
         );
     }
-    // What the folder was claimed for at its first start; consensus writes it durably and checks it at each start.
+    // Consensus persists the owner in the data directory at the first start, and verifies it at every start.
     let owner = owner_of(&*platform.disk, &config.node.data_dir);
     Ok(owner.map_or_else(|| ClusterId(rand::random()), |(cluster, _)| cluster))
 }
 
-/// For a node that joins: its id and cluster, from its data folder, or else from the cluster that it asks to be taken in.
+/// Fills in a joining node's id and cluster id from its data directory. If the directory is new, joins the cluster and
+/// returns the response.
 pub(super) async fn settle_identity(config: &mut NodeConfig, platform: &Platform) -> anyhow::Result<Option<Taken>> {
     if config.cluster.join.is_empty() {
         return Ok(None);
@@ -47,7 +49,7 @@ pub(super) async fn settle_identity(config: &mut NodeConfig, platform: &Platform
             (taken.cluster, taken.node, Some(taken))
         }
     };
-    // What is configured beside is compared with the folder when that is opened.
+    // Explicitly configured ids are checked against the data directory when it is opened.
     config.cluster.id.get_or_insert(cluster);
     if config.node.id == NodeId::NONE {
         config.node.id = node;
@@ -71,7 +73,7 @@ pub(super) fn applicant(config: &NodeConfig, incarnation: Incarnation) -> Applic
     }
 }
 
-/// The founders as the configuration names them.
+/// Returns the initial members listed in the configuration.
 pub(super) fn configured(config: &NodeConfig) -> Neighbours {
     let peers = || config.cluster.peers.iter();
     let voters = match config.cluster.join.is_empty() {
@@ -82,7 +84,7 @@ pub(super) fn configured(config: &NodeConfig) -> Neighbours {
     Neighbours::told(config.node.id, members, voters)
 }
 
-/// Where other nodes may be, as the configuration says.
+/// Returns the configured peer and join addresses.
 pub(super) fn places(config: &NodeConfig) -> BTreeSet<String> {
     let peers = config.others().map(|peer| &peer.address);
     peers.chain(&config.cluster.join).map(ToString::to_string).collect()

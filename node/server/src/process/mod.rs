@@ -1,4 +1,4 @@
-//! One node's process: opens what is on disk, wires consensus, actors, link and services, and stops in order.
+//! The node lifecycle: opens storage, wires up consensus, actors, links and services, and shuts down gracefully.
 
 mod background;
 mod certificate;
@@ -29,30 +29,29 @@ use crate::succession::Succession;
 use crate::tasks::Tasks;
 use crate::telemetry::collector::Collector;
 
-/// How long a process that was declared down stays for answers to what it has sent.
+/// How long a process that was declared down waits for responses to its in-flight commands.
 const ANSWERS_WITHIN: Duration = Duration::from_secs(1);
-/// A process that is declared down sooner after its start waits before it starts again.
+/// A process that is declared down within this time of starting waits this long before it restarts.
 const SHORT_LIFE: Duration = Duration::from_secs(5);
-/// How long a leader that stops tries to hand over.
 const HAND_OVER_WITHIN: Duration = Duration::from_secs(1);
-/// How long open calls may take to finish when the node stops. Streams are ended before; what is left are short calls and
-/// the streams of other nodes' consensus, which end only from the other side.
+/// How long open calls may take to finish during shutdown. Other streams are closed first, which leaves short calls and
+/// peers' consensus streams, which only the peer can close.
 const STOP_WITHIN: Duration = Duration::from_secs(1);
 
-/// How a node's run ended in order.
+/// The reason for a graceful shutdown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Ended {
-    /// It was asked to.
+    /// Shutdown was requested.
     Asked,
-    /// The cluster declared the process down while it was away, so that it must start again under a new boot id.
+    /// The cluster declared the process down while it was unreachable. It must restart with a new boot id.
     DeclaredDown,
-    /// It belongs to no cluster yet, and is to be founded with others as a member of this one.
+    /// The node has no cluster yet and received a request to bootstrap with this cluster id.
     Told(ClusterId),
-    /// It is a standby, and `cluster promote` needs its data directory.
+    /// The node is a standby, and `cluster promote` needs its data directory.
     Promoting,
 }
 
-/// A node that runs.
+/// A running node.
 pub struct Process {
     config: NodeConfig,
     told: watch::Receiver<Option<ClusterId>>,
@@ -68,12 +67,13 @@ pub struct Process {
 }
 
 impl Process {
-    /// Starts a node on this machine and returns once it serves. `told`: the cluster that it is to be founded in, if it was told.
+    /// Starts a node and returns once it serves requests. `bootstrap_id` is the cluster id from an earlier bootstrap
+    /// request, if any.
     ///
     /// A simulation seed reproduces a run only while tasks are spawned and random numbers drawn in the same order.
     ///
     /// # Errors
-    /// Everything that keeps it from starting, each with what to do.
+    /// Fails if any startup step fails. The error explains how to fix the problem.
     async fn start(
         configs: watch::Receiver<NodeConfig>,
         told: Option<ClusterId>,
@@ -132,26 +132,26 @@ impl Process {
         })
     }
 
-    /// The replicated core.
+    /// Returns the node's consensus handle.
     pub fn consensus(&self) -> &Consensus {
         &self.consensus
     }
 
-    /// Whether it can serve, as that changes. Ends with the process.
+    /// Subscribes to the node's readiness. The channel closes when the process stops.
     pub fn readiness(&self) -> watch::Receiver<Result<(), NotReady>> {
         self.readiness.clone()
     }
 
-    /// Whether it belongs to no cluster and waits for `cluster init`.
+    /// Whether the node has no cluster and is waiting for `cluster init`.
     pub fn awaits_bootstrap(&self) -> bool {
         let cluster = &self.config.cluster;
         !cluster.bootstrap && cluster.join.is_empty() && self.consensus.members().is_empty()
     }
 
-    /// Runs until `asked` resolves, or until the node must not or cannot go on; then stops in order.
+    /// Runs until `shutdown` resolves or the node has to stop, then shuts down gracefully.
     ///
     /// # Errors
-    /// The reason why the node could not go on.
+    /// Fails on a fatal consensus error, or if the server stops unexpectedly.
     pub async fn run_until(mut self, asked: impl Future<Output = ()>) -> anyhow::Result<Ended> {
         let told = told(self.told.clone());
         let is_standby = || self.consensus.peek(|ledger| ledger.is_standby(self.config.node.id));
@@ -160,7 +160,7 @@ impl Process {
             cluster = told => Ok(Ended::Told(cluster)),
             () = self.succession.promotion_requested(is_standby) => Ok(Ended::Promoting),
             () = self.declared_down() => {
-                // What its actors had in hand gets its answer, which is that they are fenced.
+                // Let the actors' in-flight commands receive their fencing refusals.
                 tokio::time::sleep(ANSWERS_WITHIN).await;
                 Ok(Ended::DeclaredDown)
             }
@@ -175,7 +175,7 @@ impl Process {
         result
     }
 
-    /// Resolves when the cluster declared this process down: it must not go on under this boot id.
+    /// Resolves when the cluster declares this process down, which invalidates its boot id.
     fn declared_down(&self) -> impl Future<Output = ()> + use<> {
         let host = self.host.load_full();
         async move {
@@ -188,7 +188,8 @@ impl Process {
 
     async fn stop(mut self) {
         tracing::info!(node = %self.config.node.id, "node is stopping");
-        // Leadership goes first, while everything still works: commands that come meanwhile go on to the next leader.
+        // Transfer leadership first, while the node still works, so that incoming commands are forwarded to the new
+        // leader.
         if self.consensus.leads()
             && let Some(to) = self.heartbeats.freshest()
             && let Err(error) = self.consensus.transfer_leader(to.0, HAND_OVER_WITHIN).await
@@ -200,7 +201,7 @@ impl Process {
         if let Some(host) = host {
             host.stop().await;
         }
-        // From here on no connection is taken, and those that are open are told to go elsewhere. Calls in flight end.
+        // Stop accepting connections, signal open ones to reconnect elsewhere, and let in-flight calls finish.
         self.stop.cancel();
         if !self.server.is_finished() && tokio::time::timeout(STOP_WITHIN, &mut self.server).await.is_err() {
             self.server.abort();
@@ -213,7 +214,7 @@ impl Process {
     }
 }
 
-/// Resolves with the cluster that this node is told to be founded in.
+/// Waits for a bootstrap request and returns its cluster id.
 async fn told(mut told: watch::Receiver<Option<ClusterId>>) -> ClusterId {
     let cluster = told.wait_for(Option::is_some).await.ok().and_then(|cluster| *cluster);
     match cluster {
@@ -222,19 +223,21 @@ async fn told(mut told: watch::Receiver<Option<ClusterId>>) -> ClusterId {
     }
 }
 
-/// Runs a node on a machine until it is asked to stop. A process that the cluster declared down while it was away starts again
-/// in place, as a new process would, with a new boot id. Of a configuration that changes meanwhile its lanes are taken over; whoever
-/// calls keeps the sender. `started` is shown each process once it serves.
+/// Runs a node on `platform` until `shutdown` is cancelled. If the cluster declares the node down, it restarts
+/// in-process with a new boot id.
+///
+/// Lane changes in `config` are applied while the node runs, so the caller should hold on to the sender. `on_started`
+/// is called after each start, once the node serves requests.
 ///
 /// # Errors
-/// What kept it from starting, or from going on.
+/// Fails if the node cannot start or hits a fatal error.
 pub fn run_on<'a>(
     platform: &'a Platform,
     config: watch::Receiver<NodeConfig>,
     asked: CancellationToken,
     started: &'a (dyn Fn(&Process) + Sync),
 ) -> BoxFuture<'a, anyhow::Result<()>> {
-    // In a box: else everything that a node does would be compiled again with whoever awaits it.
+    // Boxed so that the node's whole future is not compiled again in every caller.
     Box::pin(async move {
         let advise = |error| certificate::with_replacement_advice(error, &config.borrow());
         let mut since;
@@ -243,7 +246,7 @@ pub fn run_on<'a>(
             since = tokio::time::Instant::now();
             let process = tokio::select! {
                 process = Tasks::of_new_process(Process::start(config.clone(), told, platform)) => process.map_err(advise)?,
-                // It may wait for a cluster to take it in.
+                // Startup can block while the node waits to join a cluster.
                 () = asked.cancelled() => return Ok(()),
             };
             started(&process);
@@ -257,7 +260,7 @@ pub fn run_on<'a>(
                 Ended::DeclaredDown => {
                     tracing::warn!("the cluster declared this process down while it was away; starting again");
                     if since.elapsed() < SHORT_LIFE {
-                        // Something keeps it from being heard; starting over and over would not help.
+                        // The node's heartbeats are not getting through, so avoid a tight restart loop.
                         let _ = tokio::time::timeout(SHORT_LIFE, asked.cancelled()).await;
                     }
                 }

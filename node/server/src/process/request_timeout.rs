@@ -1,5 +1,5 @@
-//! Limits the time until a response begins, counted from the latest progress of the upload.
-//! The server applies a shorter `grpc-timeout` of the caller by itself.
+//! Limits the time from a request body's last progress to the start of the response. The server itself enforces a
+//! client's shorter `grpc-timeout`.
 
 use std::task::{Context, Poll};
 use std::time::Duration;
@@ -13,12 +13,12 @@ use tonic::codegen::http::{Request, Response};
 use tonic::{Status, TimeoutExpired};
 use tower::{Layer, Service};
 
-/// The console's forms with files. Each checks the user's role before it reads the body, and ends a stalled transfer.
+/// The console's file upload forms. Each checks the user's role before reading the body, and aborts a stalled transfer.
 const UPLOAD_PATHS: [&str; 3] = ["/examinations/", "/pilot/results/", "/uploads/"];
-/// A form may make many calls after its upload.
+/// Long, because a form handler may make many calls after the upload.
 const UPLOAD_TIMEOUT: Duration = Duration::from_secs(3600);
 
-/// Holds the limit for everything but uploads.
+/// Applies the given timeout to all requests except uploads.
 #[derive(Clone)]
 pub(super) struct TimeoutLayer(pub(super) Duration);
 

@@ -1,4 +1,4 @@
-//! The one port of a node: what listens on it, and what is said of the node's health.
+//! Serves gRPC, HTTP and health checks on the node's single port.
 
 use std::time::Duration;
 
@@ -172,7 +172,8 @@ pub(super) fn serve(
         .max_concurrent_streams(Some(1024))
         .http2_max_pending_accept_reset_streams(Some(64))
         .http2_keepalive_interval(Some(Duration::from_secs(2)))
-        // A ping waits behind a download. Failover, devices and links between nodes have shorter timeouts of their own.
+        // Long, because a ping can queue behind a download. Failover, devices and node links have their own shorter
+        // timeouts.
         .http2_keepalive_timeout(Some(Duration::from_secs(30)))
         .initial_stream_window_size(Some(8 << 20))
         .initial_connection_window_size(Some(32 << 20))
@@ -198,7 +199,7 @@ fn authority_download(identity: Option<Identity>) -> axum::Router {
         .with_state(identity)
 }
 
-/// For supervisors, load balancers and Prometheus.
+/// Returns the liveness, readiness and Prometheus endpoints.
 fn health_pages(gateway: Gateway) -> axum::Router {
     let ready = |State(gateway): State<Gateway>| async move {
         match gateway.is_ready() {
@@ -217,7 +218,7 @@ fn health_pages(gateway: Gateway) -> axum::Router {
         .with_state(gateway)
 }
 
-/// The answer for what is not there, in the words of whoever asks.
+/// Handles unknown paths: `UNIMPLEMENTED` for gRPC, 404 otherwise.
 async fn nothing(headers: HeaderMap) -> axum::response::Response {
     let kind = headers.get(CONTENT_TYPE).map_or(&b""[..], |kind| kind.as_bytes());
     match kind.starts_with(b"application/grpc") {
@@ -226,7 +227,7 @@ async fn nothing(headers: HeaderMap) -> axum::response::Response {
     }
 }
 
-/// Services that answer by themselves on a node that hears nobody.
+/// Services that remain available on an isolated node.
 const ALONE: [&str; 7] = [
     ClusterServiceServer::<Gateway>::NAME,
     LogServiceServer::<Gateway>::NAME,
@@ -236,7 +237,7 @@ const ALONE: [&str; 7] = [
     TargetingServiceServer::<Gateway>::NAME,
     VisitServiceServer::<Gateway>::NAME,
 ];
-/// The node as a whole, and services that are of little use without a majority.
+/// Services that depend on a quorum. The empty name is the node's overall status.
 const TOGETHER: [&str; 26] = [
     "",
     AccessServiceServer::<Gateway>::NAME,
@@ -266,10 +267,9 @@ const TOGETHER: [&str; 26] = [
     WebhookServiceServer::<Gateway>::NAME,
 ];
 
-/// Between two looks at whether the node is ready.
 const READY_EVERY: Duration = Duration::from_millis(100);
 
-/// Tells gRPC health checks and `ready` whether the node is ready.
+/// Publishes the node's readiness to the gRPC health service and to `ready`.
 pub(super) async fn report_health(
     heartbeats: Heartbeats,
     ready: watch::Sender<Result<(), NotReady>>,

@@ -1,4 +1,4 @@
-//! How full the disk of the data folder is, looked at again and again: it is said before it is full.
+//! Monitors free space in the data directory and warns before the disk fills up.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -12,10 +12,9 @@ use tokio_util::sync::CancellationToken;
 use crate::platform::{Platform, Space};
 use crate::tasks::{Tasks, supervise};
 
-/// Between two looks.
 const LOOK: Duration = Duration::from_secs(10);
 
-/// The disk's space, as it was looked at last.
+/// Starts the monitor and returns a channel with the latest measurement.
 pub(super) fn watch(folder: PathBuf, platform: &Platform, stop: CancellationToken) -> watch::Receiver<Space> {
     let look = Arc::clone(&platform.space);
     let (sender, receiver) = watch::channel(look(&folder));

@@ -44,8 +44,8 @@ use crate::telemetry::port::Port;
 use crate::telemetry::trace::Traces;
 use crate::telemetry::{lines, trace_export};
 
-/// The least tolerance for a reading's timestamp, in real time. On an accelerated port clock, minutes pass while a lane fails over and
-/// a device resends its readings.
+/// The minimum tolerance for a reading's timestamp, in real time. On an accelerated port clock, minutes pass while a
+/// lane fails over and a device resends its readings.
 const MIN_CAPTURE_TOLERANCE: Duration = Duration::from_secs(30);
 
 pub(super) type ServerTask = JoinHandle<Result<(), tonic::transport::Error>>;
@@ -53,7 +53,7 @@ pub(super) type ServerTask = JoinHandle<Result<(), tonic::transport::Error>>;
 /// The state that all subsystems of a starting node share.
 pub(super) struct Startup {
     pub(super) config: NodeConfig,
-    /// Its connector uses TLS if the node has a certificate.
+    /// The platform's connector uses TLS if the node has a certificate.
     pub(super) platform: Platform,
     pub(super) identity: Option<portcullis_identity::Identity>,
     pub(super) cluster: ClusterId,
@@ -80,7 +80,7 @@ pub(super) struct Peers {
     attached_devices: Arc<AtomicU32>,
 }
 
-/// The recorders of metrics, and the sampling of traces.
+/// Metric recorders and trace sampling settings.
 pub(super) struct Metrics {
     pub(super) calls: Durations,
     pub(super) traces: Option<Traces>,
@@ -398,7 +398,7 @@ impl Startup {
             .context("bootstrapping the cluster")
     }
 
-    /// Starts the actor host, and the task that tells it of leader changes.
+    /// Starts the actor host, and the task that notifies it of leader changes.
     pub(super) async fn start_actors(
         &self,
         peers: &Peers,
@@ -480,7 +480,7 @@ async fn open_consensus(
         .context("opening the data directory")
 }
 
-/// Tells the actor host who leads, because the placement actor runs on the leader.
+/// Forwards leader changes to the actor host, because the placement actor runs on the leader.
 async fn follow_leadership(consensus: Consensus, host: Host, stop: CancellationToken) {
     let mut leadership = consensus.leadership();
     loop {

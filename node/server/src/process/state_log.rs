@@ -140,7 +140,7 @@ fn log_changes(before: &Ledger, now: &Ledger) {
 
 fn alarm_name(key: &AlarmKey) -> String {
     match key {
-        // Its full name contains a user's.
+        // Log only the kind, because the full key contains a user name.
         AlarmKey::Account(_) => key.kind().to_owned(),
         _ => key.to_string(),
     }

@@ -1,4 +1,4 @@
-//! A canary: assesses each of its containers while that waits for its conclusion.
+//! Runs a canary: assesses its containers under the candidate policy before they are concluded.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -15,11 +15,12 @@ use super::{POLL, Runner};
 /// Bounds the memory for readings when many scanned containers become ready together. Live lanes hold one container each.
 const EXTRA_ASSESSMENTS: usize = 16;
 
-/// Runs one assessment for each lane at a time, and [`EXTRA_ASSESSMENTS`] more.
+/// Runs assessments concurrently, up to the number of lanes plus [`EXTRA_ASSESSMENTS`].
 pub(super) async fn assess_all(runner: &Runner<'_>, clock: &impl portcullis_actors::Clock) {
     let mut changes = runner.consensus.changes();
     let (mut busy, mut running) = (BTreeSet::new(), FuturesUnordered::new());
-    // A container can become ready without a change of its own, such as when the scanner that it waits for is removed.
+    // Track all unconcluded containers, because one can become ready without changing, for example when an awaited
+    // scanner is removed.
     let (mut unconcluded, mut seen) = (BTreeSet::new(), CommandNo(0));
     loop {
         changes.mark_unchanged();
@@ -29,7 +30,7 @@ pub(super) async fn assess_all(runner: &Runner<'_>, clock: &impl portcullis_acto
             unconcluded.retain(|no| ledger.inspection(*no).is_some_and(|case| awaits_conclusion(case)));
             seen = ledger.number();
             let cases = unconcluded.difference(&busy).filter_map(|no| ledger.inspection(*no));
-            // A further record would void the assessment, and count the container twice.
+            // Wait for all scan records: a later one would invalidate the assessment and count the container twice.
             let (incomplete, waiting): (Vec<_>, Vec<_>) = cases
                 .filter(|case| ledger.awaits_assessment(case))
                 .partition(|case| ledger.awaits_records(case, now));

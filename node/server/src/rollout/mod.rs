@@ -1,5 +1,5 @@
-//! Runs the candidate policy of a rollout on the leader. It interprets stored readings with the candidate's models and proposes
-//! the results; the ledger counts and decides. Nothing is kept between terms.
+//! Runs a rollout's candidate policy on the leader. Reinterprets stored readings with the candidate's models and
+//! proposes the results, which the ledger tallies and acts on. No state carries over between terms.
 
 mod canary;
 mod shadow;
@@ -27,12 +27,12 @@ use crate::tasks::{self, Tasks, supervise, while_leader};
 /// How often the leader checks whether a run has started or ended.
 const POLL: Duration = Duration::from_millis(250);
 
-/// One run, on the node that leads.
+/// Executes one shadow or canary run on the leader.
 struct Runner<'a> {
     consensus: &'a Consensus,
     inference: Inference,
     expander: &'a ReadingExpander,
-    /// The entry that started it.
+    /// The log entry that started the run.
     run: EntryNo,
     candidate: Reinterpreter,
 }
@@ -91,13 +91,13 @@ async fn lead(
 }
 
 impl<'a> Runner<'a> {
-    /// The run that is under way, and whether it is a canary.
+    /// Returns a runner for the active run, and whether that run is a canary.
     fn of(consensus: &'a Consensus, inference: &Inference, expander: &'a ReadingExpander) -> Option<(Self, bool)> {
         let ledger = consensus.peek(|ledger| ledger.rollout().running().map(|_| ledger.clone()))?;
         let run = ledger.rollout().running()?;
         let runner = Self {
             consensus,
-            // A container waits for a canary, and never for a shadow run.
+            // Containers wait for canary results, so only shadow runs use background inference.
             inference: match run.canary {
                 Some(_) => inference.clone(),
                 None => inference.background(),
@@ -109,7 +109,7 @@ impl<'a> Runner<'a> {
         Some((runner, run.canary.is_some()))
     }
 
-    /// The first entry that the run has not compared; none once it has ended.
+    /// Returns the first entry that has not been compared yet, or `None` once the run has ended.
     fn cursor(&self) -> Option<EntryNo> {
         self.consensus.peek(|ledger| {
             let run = ledger.rollout().running()?;
@@ -117,7 +117,7 @@ impl<'a> Runner<'a> {
         })
     }
 
-    /// The evidence that differs under the candidate; none if the readings are gone or unusable.
+    /// Returns the evidence that differs under the candidate, or `None` if the readings are missing or unusable.
     async fn evidence(&self, case: &Inspection) -> anyhow::Result<Option<Vec<Evidence>>> {
         let skip = |why: &str| {
             tracing::warn!(inspection = %case.no, why, "the candidate policy cannot judge a container");

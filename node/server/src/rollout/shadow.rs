@@ -1,4 +1,5 @@
-//! A shadow run: a consumer of the decision log that judges each concluded container again. Its cursor is in the ledger.
+//! Runs a candidate policy in shadow: consumes the decision log and re-evaluates each concluded container. The cursor
+//! is stored in the ledger.
 
 use anyhow::Context as _;
 use portcullis_domain::codec;
@@ -53,7 +54,7 @@ impl Consumer for Shadow<'_> {
 }
 
 impl Shadow<'_> {
-    /// None for an exercise.
+    /// Compares the conclusion at `entry` with the candidate's verdict. Returns `None` for an exercise.
     async fn compare(&self, entry: EntryNo, no: InspectionNo) -> anyhow::Result<Option<Comparison>> {
         let case = self.as_concluded(entry, no).await?;
         let conclusion = case.conclusion.as_deref().filter(|one| one.entry == entry);
@@ -80,7 +81,7 @@ impl Shadow<'_> {
         Ok(Some(comparison))
     }
 
-    /// The inspection as it was at an entry. It may have changed or closed since.
+    /// Rebuilds the inspection as of entry `until`, because it may have changed or closed since.
     async fn as_concluded(&self, until: EntryNo, no: InspectionNo) -> anyhow::Result<Inspection> {
         let mut leaves = Vec::new();
         for (entry, bytes) in closed::course(self.0.consensus, no).await? {

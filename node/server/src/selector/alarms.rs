@@ -1,4 +1,5 @@
-//! What the passing of time changes: watch lists become stale, rules begin to apply, and selection counts as stalled.
+//! Periodic selector checks: raises alarms for stale or unusable watch lists and stalled selection, and activates
+//! scheduled rules.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -17,16 +18,16 @@ use tokio::time::Instant;
 use super::{ListState, Selector};
 
 const INTERVAL: Duration = Duration::from_secs(1);
-/// The interval of looking for containers that wait for their selection.
+/// How often to check for containers that are waiting for selection.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
-/// A longer wait for a selection, or for the index of a list, raises an alarm.
+/// An alarm is raised if a selection or the indexing of a list takes longer.
 const STALLED_AFTER: Duration = Duration::from_secs(30);
 
-/// Since when each of some things has been waiting.
+/// Tracks when each key started waiting.
 struct Waiting<K>(BTreeMap<K, Instant>);
 
 impl<K: Ord> Waiting<K> {
-    /// Keeps these and forgets the others.
+    /// Replaces the tracked keys, preserving the start times of those already present.
     fn update(&mut self, keys: impl Iterator<Item = K>, now: Instant) {
         let since = |key: K| {
             let since = self.0.get(&key).copied().unwrap_or(now);
@@ -41,8 +42,8 @@ impl<K: Ord> Waiting<K> {
     }
 }
 
-/// Keeps the alarm for stalled selection. It runs apart from the worker, so that it also notices one that hangs.
-/// `delayed` adds the inspections that a slow store keeps from being screened again.
+/// Raises and clears the alarm for stalled selection. Runs separately from the worker, so that it also detects a hung
+/// worker. `delayed` lists inspections whose rescreening is blocked by a slow store.
 pub(super) async fn watch_progress(selector: &Selector, delayed: Receiver<BTreeSet<InspectionNo>>) {
     let (mut waiting, began) = (Waiting::<(InspectionNo, CommandNo)>(BTreeMap::new()), Instant::now());
     loop {
@@ -60,7 +61,7 @@ pub(super) async fn watch_progress(selector: &Selector, delayed: Receiver<BTreeS
             waiting.update(due.map(|case| (case.no, case.version)), now);
         });
         let (alarm, overdue) = (AlarmKey::Selection, waiting.overdue(now).count());
-        // A new leader does not know yet for how long they have waited.
+        // A new leader has not observed the wait times for long enough to clear the alarm.
         let is_known = waiting.0.is_empty() || now - began > STALLED_AFTER + 2 * PROGRESS_INTERVAL;
         let command = match (overdue, ledger.alarms().stands(&alarm)) {
             (0, true) if is_known => ClusterCommand::ClearAlarm { alarm },
@@ -134,7 +135,8 @@ fn alarm_change(
     }
 }
 
-/// The ledger's clock moves with commands only. In an idle port, a command without effect lets a rule begin on time.
+/// Returns a no-op command if a rule is due to start. The ledger's clock only advances with commands, so the rule would
+/// start late in an idle port.
 fn clock_tick(ledger: &Ledger, now: Timestamp) -> Option<ClusterCommand> {
     let mut rules = ledger.rules();
     let begun = rules.any(|(_, rule)| rule.is_active(now) && !rule.is_active(ledger.now()));

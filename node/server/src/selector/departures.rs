@@ -1,6 +1,7 @@
-//! Screens containers once more after they have left, because one can leave between an import and its screening against the
-//! new version, and screens the reports that come later. A hit or a held bill that nobody has seen raises an alarm.
-//! This runs apart from selection and may wait for an index.
+//! Rescreens containers after departure, and screens reports that arrive after a visit has ended.
+//!
+//! A container can leave after a list is imported but before it is screened against the new version. A new hit or held
+//! bill raises an alarm. This task runs separately from selection, so it can wait for lists to be indexed.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -30,10 +31,10 @@ use crate::personal::Lookup;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 const BATCH: usize = 512;
-/// After failures for this long, a container that cannot be screened raises the alarm too.
+/// If screening a container keeps failing for this long, the alarm is raised anyway.
 const GRACE: Duration = Duration::from_secs(30);
 
-/// What an entry of the log calls for.
+/// The data to screen for a log entry.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Subject<'a> {
     Cargo,
@@ -45,10 +46,11 @@ struct Sweep<'a> {
     selector: &'a Selector,
     /// The next entry of the log.
     next: u64,
-    /// The lists whose import it has passed. They were in force even if they have been imported again since.
+    /// Lists whose import the sweep has seen in the log. They count as active from then on, even if they were
+    /// reimported later.
     imported: BTreeSet<ListName>,
     failing_since: Option<Instant>,
-    /// The latest document with moves outside a visit, and its values that have raised an alarm.
+    /// The digest of the latest document with moves outside a visit, and its values that already raised an alarm.
     alarmed: (Option<Digest>, Vec<Declared>),
 }
 
@@ -60,7 +62,7 @@ pub(super) async fn watch(selector: &Selector) {
         failing_since: None,
         alarmed: (None, Vec::new()),
     };
-    // Without a list or a held bill, nothing before this entry is due.
+    // If there are no lists or held bills, existing entries need no screening.
     let (view, now) = (selector.consensus.view(), selector.port_time.now());
     let periods = view.ledger.rescreening_periods(now);
     if sweep.is_idle() {
@@ -91,7 +93,7 @@ impl Sweep<'_> {
         self.lists().is_empty() && !self.selector.consensus.peek(held_bills::any)
     }
 
-    /// Follows the log to the end of a period.
+    /// Screens log entries up to the end of `period`.
     async fn cover(&mut self, period: &Range<Timestamp>) -> anyhow::Result<()> {
         let consensus = &self.selector.consensus;
         if !self.is_idle() {
@@ -152,7 +154,7 @@ impl Sweep<'_> {
                 }
                 self.next = entry + 1;
             }
-            // Or it would wake at every commit.
+            // Sleep once caught up, to avoid waking on every commit.
             match self.next >= size {
                 true => sleep(INTERVAL).await,
                 false => tokio::task::yield_now().await,
@@ -160,7 +162,8 @@ impl Sweep<'_> {
         }
     }
 
-    /// Waits for the current version of each list that was in force at a time. One that cannot be loaded has its own alarm.
+    /// Waits for the current index of each list that was active at time `at`. A separate alarm covers lists that fail
+    /// to load.
     async fn indexes(&self, at: Timestamp) -> Vec<(ListName, Arc<Indexed>)> {
         loop {
             let mut lists = self.lists();
@@ -207,7 +210,8 @@ impl Sweep<'_> {
         self.raise(alarm, detail, subject == Subject::Collector).await
     }
 
-    /// Screens a move that has no visit, such as an empty that is loaded on a listed vessel. A value raises one alarm for its document.
+    /// Screens a move that has no visit, such as an empty container loaded onto a listed vessel. Each value raises at
+    /// most one alarm per document.
     async fn check_outside_visit(
         &mut self,
         equipment: &EquipmentId,
@@ -245,7 +249,8 @@ impl Sweep<'_> {
 
     async fn raise(&self, alarm: AlarmKey, detail: String, of_collector: bool) -> anyhow::Result<()> {
         let stands = || self.selector.consensus.peek(|ledger| ledger.alarms().stands(&alarm));
-        // The ledger raises the alarm about a collector too. A `late` alarm that stands may have any other cause.
+        // An active collector alarm is enough, because the ledger raises it too. An active `late` alarm may have a
+        // different cause.
         let settles = |event: &Event| match event {
             Event::AlarmRaised {
                 alarm: key,
@@ -269,7 +274,8 @@ impl Sweep<'_> {
         Ok(())
     }
 
-    /// The inspection with only the documents that the current entry calls for; none if there is nothing to screen.
+    /// Loads the inspection with only the documents relevant to `subject`. Returns `None` if there is nothing to
+    /// screen.
     async fn read(&self, no: InspectionNo, subject: Subject<'_>) -> anyhow::Result<Option<Inspection>> {
         let consensus = &self.selector.consensus;
         let found = closed::read(consensus, no).await?;
@@ -278,7 +284,7 @@ impl Sweep<'_> {
             .context("the inspection is not indexed yet")?;
         let mut is_due = !case.is_simulated();
         if let Subject::Report(report) = subject {
-            // An earlier report is screened with the departure.
+            // Reports that arrived before the visit ended are covered by the departure screening.
             let mut has_ended = false;
             for (entry, bytes) in course.iter().filter(|(entry, _)| *entry < self.next) {
                 has_ended |= consensus.leaf_cache().decode(*entry, bytes)?.event.closes().is_some();
@@ -289,7 +295,8 @@ impl Sweep<'_> {
         Ok(is_due.then_some(case))
     }
 
-    /// The text of the alarm, if there is a new hit. It enters the log, so it has no names.
+    /// Returns the alarm text if there is a new hit or held bill. The text is logged, so it must not contain party
+    /// names.
     async fn screen(
         &self,
         no: InspectionNo,
@@ -339,7 +346,7 @@ impl Sweep<'_> {
         }))
     }
 
-    /// Whether the log has such an event after the current entry, as from an earlier leader.
+    /// Whether a matching event follows the current entry, for example one written by a previous leader.
     async fn is_followed_by(&self, wanted: impl Fn(&Event) -> bool) -> anyhow::Result<bool> {
         let consensus = &self.selector.consensus;
         let (mut next, size) = (self.next, *consensus.changes().borrow());

@@ -14,21 +14,22 @@ use crate::personal::{Kind, Lookup};
 use crate::tasks;
 
 const INTERVAL: Duration = Duration::from_millis(250);
-/// A key is lost once no node has had it for this long, with all nodes up.
+/// A key counts as lost once it has been missing for this long while all nodes are up.
 const LOST_AFTER: Duration = Duration::from_secs(30);
 
-/// The key pair that this leader has read.
+/// The key pair that this leader has loaded.
 pub(super) type HeldKey = Option<(PublicKey, SecretKey)>;
 
 enum Search {
     Found(SecretKey),
-    /// Every node is up, and none has it.
+    /// All nodes are up, and none has the key.
     Nowhere,
-    /// A node that may have it does not respond.
+    /// An unresponsive node may have the key.
     Unknown,
 }
 
-/// While the policy is selective, keeps the logged key in `held`, and creates one if there is none.
+/// While the policy uses selection, publishes the ledger's current key to `loaded`. Creates a key if none exists or it
+/// is lost.
 pub(super) async fn keep(selector: &Selector, held: watch::Sender<HeldKey>) {
     let (mut nowhere_since, warning) = (None, LogThrottle::every(Duration::from_secs(60)));
     loop {

@@ -1,4 +1,5 @@
-//! Finds held bills in parties and remarks, which the ledger cannot read. This needs no watch list and no selective policy.
+//! Searches parties and remarks, which the ledger cannot read, for bills of lading that are on hold. Runs even without
+//! watch lists or a selective policy.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -18,15 +19,14 @@ use crate::personal::Lookup;
 
 const INTERVAL: Duration = Duration::from_millis(100);
 const RETRY: Duration = Duration::from_secs(5);
-/// The most inspections that are read at once.
 const BATCH: usize = 128;
 
-/// Whether parties have to be searched at all.
+/// Whether any bill is on hold.
 pub(super) fn any(ledger: &Ledger) -> bool {
     ledger.held_bills().next().is_some()
 }
 
-/// Searches an inspection when its documents change, and all of them after a new hold.
+/// Searches an inspection when its documents change, and all open inspections after a new hold.
 pub(super) async fn watch(selector: &Selector) {
     let (mut cursor, mut holds) = (None, BTreeSet::new());
     let mut searched: BTreeMap<InspectionNo, Vec<PackedManifest>> = BTreeMap::new();
@@ -77,7 +77,7 @@ pub(super) async fn watch(selector: &Selector) {
     }
 }
 
-/// Tells the ledger of the held bills in an inspection's parties.
+/// Proposes a `NoteBill` command for each held bill found in an inspection's parties.
 pub(super) async fn note(selector: &Selector, case: &Inspection) -> Problems {
     let (mut bills, mut problems) = (BTreeSet::new(), Problems::default());
     if case.documents().all(|one| one.parties.is_empty()) {

@@ -1,4 +1,4 @@
-//! Matching declared values against a list, and the records of the hits.
+//! Matches declared values against a watch list and builds the hit records.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::lists::Indexed;
 
-/// The most numbers of either side that a hit shows.
+/// Applies separately to a hit's declared and listed identifiers.
 const NUMBERS_MAX: usize = 10;
 
 /// A declared value. Only a party has an address and a country.
@@ -42,7 +42,7 @@ impl Declared {
         }
     }
 
-    /// The numbers that are declared in the role of this party.
+    /// Returns the other values in `all` that have this party's role and look like identification numbers.
     pub(super) fn numbers_among(&self, all: &[Self]) -> Vec<String> {
         let same_role = all
             .iter()
@@ -95,7 +95,7 @@ impl Listed {
         }
     }
 
-    /// The part of a hit that is in the log.
+    /// Builds a partial entry from the fields that the log stores.
     pub(crate) fn logged(hit: &portcullis_domain::selection::ListHit) -> Self {
         Self {
             exact: hit.exact,
@@ -137,12 +137,12 @@ pub(crate) struct HitRecord {
     pub(crate) listed: Listed,
 }
 
-/// Tells a vessel's IMO number from its call sign.
+/// Whether `id` looks like an IMO number (seven digits) rather than a call sign.
 pub(super) fn is_imo_number(id: &str) -> bool {
     id.bytes().filter(u8::is_ascii_digit).count() == 7
 }
 
-/// The hits of a declared value, each with the key under which a dismissal outlasts new versions of the list.
+/// Returns the hits of a declared value, each with a dismissal key that is stable across list versions.
 pub(super) fn find(name: &ListName, list: &Indexed, declared: &Declared) -> Vec<(String, HitRecord)> {
     let is_local = |hit: &Hit<'_>| {
         matches!(
@@ -170,11 +170,11 @@ pub(super) fn find(name: &ListName, list: &Indexed, declared: &Declared) -> Vec<
         hits.extend(inside.filter(|hit| known.insert(std::ptr::from_ref(hit.entry))));
     }
     let mut hits = Vec::from_iter(hits.into_iter().map(|hit| ("identifier", hit)));
-    // A party is declared by its name or by its number, and nothing says which.
+    // The value may be a name or an identifier, so try both.
     if matches!(field, Field::Party(_)) {
         let details = [address.as_str(), country.as_str()];
         let by_name = list.name_hits(value, &details);
-        // The address may name another party, or hold the end of this one's name.
+        // The address may contain another party's name, or the overflow of this party's name.
         let mut by_address = match address.is_empty() {
             true => Vec::new(),
             false => list.name_hits(&format!("{value}\n{address}"), &details),
@@ -202,7 +202,7 @@ pub(super) fn find(name: &ListName, list: &Indexed, declared: &Declared) -> Vec<
             identifiers: Vec::new(),
             listed: Listed::of(hit),
         };
-        // The reference of a local entry may be its line number, which passes to another entry when rows move.
+        // Key local entries by name, because their id may be a line number that changes when rows move.
         let entry = if is_local(hit) {
             hit.entry.caption()
         } else {
@@ -213,7 +213,7 @@ pub(super) fn find(name: &ListName, list: &Indexed, declared: &Declared) -> Vec<
     found.collect()
 }
 
-/// The hit of a declared identifier on a partner's list, which says nothing about the entry, with its key for dismissals.
+/// Returns the dismissal key and record for a hit on a partner's list. Partners do not disclose details of the entry.
 pub(super) fn of_partner(list: &ListName, field: Field, value: &str) -> (String, HitRecord) {
     let identifier = portcullis_watchlist::normalize_identifier(value);
     let record = HitRecord {

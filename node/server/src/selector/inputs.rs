@@ -1,4 +1,4 @@
-//! The inputs of one inspection that need the personal data store: watch-list hits and the trader's history.
+//! Gathers the selection inputs that need the personal data store: watch-list hits and the trader's history.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -20,19 +20,19 @@ use super::lists::Indexed;
 use super::store_calls::{Problems, in_time};
 use crate::personal::{KnownHit, Lookup, PersonalData};
 
-/// What could be read.
+/// One inspection's selection inputs, and any problems reading them.
 #[derive(Debug, Default)]
 pub(super) struct Gathered {
-    /// Without the proof and `unscreened`.
+    /// The draw proof and `unscreened` are not set yet.
     pub(super) inputs: Inputs,
     pub(super) problems: Problems,
-    /// The trader's history was wanted and could not be read.
+    /// The trader's history was requested but could not be read.
     pub(super) lacks_history: bool,
     /// A name cannot be screened because it was erased, which no retry will change.
     pub(super) erased: bool,
 }
 
-/// Screens an inspection against `lists`, and reads its trader's history if that is wanted.
+/// Screens an inspection against `lists`, and reads its trader's history if `with_history` is set.
 pub(super) async fn gather(
     personal: &PersonalData,
     case: &Inspection,
@@ -54,7 +54,7 @@ pub(super) async fn gather(
         let importer = parties.iter().find(|party| party.role == PartyRole::Importer);
         let is_receiver = |role: PartyRole| role.in_words_of(Version::V3) == PartyRole::Importer;
         let consignee = parties.iter().find(|party| is_receiver(party.role));
-        // A carrier's history says nothing about the goods, and remarks are no trader.
+        // A carrier's history is unrelated to the goods, and `Other` holds remarks rather than a trader.
         let is_trader = |role| !matches!(role, PartyRole::Carrier | PartyRole::Other);
         let other = parties.iter().find(|party| is_trader(party.role));
         if let Some(trader) = importer.or(consignee).or(other) {
@@ -96,7 +96,7 @@ pub(super) async fn gather(
     gathered
 }
 
-/// The distinct values of its documents that are not parties: identifiers, vessels and goods descriptions.
+/// Returns the distinct identifiers, vessels and goods descriptions in an inspection's documents.
 pub(super) fn impersonal(case: &Inspection) -> Vec<Declared> {
     impersonal_of(&case.equipment, case.documents().map(|one| &**one), &case.routing())
 }
@@ -118,7 +118,7 @@ pub(super) fn impersonal_of<'a>(
     all
 }
 
-/// Mentions come last, so that a hit names the field of a value if it has one.
+/// Groups values by field. `Mention` comes last, so that a hit is attributed to a more specific field if possible.
 fn values_of<'a>(
     documents: impl Iterator<Item = &'a Manifest>,
     routing: &'a Routing,
@@ -140,11 +140,11 @@ fn values_of<'a>(
         goods.extend(manifest.goods.iter().map(|item| item.description.as_str()));
         routings.push(&manifest.routing);
     }
-    // Many vessels share a name, so it counts only where no IMO number tells them apart.
+    // Many vessels share a name, so screen a name only if no document gives its IMO number.
     let all_calls = || routings.iter().flat_map(|one| one.inbound.iter().chain(&one.outbound));
     let numbered = all_calls().filter(|call| hits::is_imo_number(&call.vessel_id));
     let numbered = BTreeSet::from_iter(numbered.map(|call| search_key(&call.vessel_name)));
-    // "M/V DAWN 042W" is the numbered "DAWN", but "DAWN / DUSK" also names another vessel.
+    // If "DAWN" has an IMO number, that covers "M/V DAWN 042W" but not "DAWN / DUSK", which names a second vessel.
     let is_numbered = |text: &str| {
         numbered.contains(&search_key(text))
             || numbered.iter().any(|known| {
@@ -173,7 +173,8 @@ fn values_of<'a>(
     values
 }
 
-/// Whether a value has a hit that is neither dismissed nor logged for this inspection. In doubt it has.
+/// Whether a value has a hit that is neither dismissed nor logged for this inspection. A hit counts as new if the
+/// lookup fails.
 pub(super) async fn has_new_hit(
     personal: &PersonalData,
     (name, list): (&ListName, &Indexed),
@@ -223,7 +224,7 @@ pub(super) async fn record_new(
         puts.push(store(personal, list, key, record));
     }
     let stored = join_all(puts).await;
-    // Even after a timeout: a container with a new hit must not stay released.
+    // Treat timeouts as failures too, because a container with a new hit must not stay released.
     problems.failed |= stored.iter().any(Option::is_none);
     stored.into_iter().flatten().collect()
 }

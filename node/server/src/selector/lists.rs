@@ -1,4 +1,4 @@
-//! The cluster's watch lists, indexed in memory. Every node keeps them, so that a new leader can screen at once.
+//! In-memory indexes of the cluster's watch lists. Every node builds them, so that a new leader can screen immediately.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::pin;
@@ -27,15 +27,14 @@ use crate::memory::{self, LOAD_RESERVE, Shortage};
 use crate::personal::{Lookup, PersonalData};
 
 const INTERVAL: Duration = Duration::from_secs(1);
-/// A list counts as unreadable after this many failed reads, until one succeeds. A slow read is no failure.
+/// A list counts as unreadable after this many failed reads, until one succeeds. Slow reads do not count.
 const UNREADABLE_AFTER_READS: u64 = 6;
-/// How long selection waits for an index, so that a small list applies from its import on.
+/// How long selection waits for a new index, so that a small list takes effect as soon as it is imported.
 const PAUSE: Duration = Duration::from_secs(1);
-/// The longest interval between two attempts at a list that does not fit.
+/// The backoff for retrying a list that does not fit in memory.
 const RETRY: Backoff = Backoff::new(Duration::from_secs(2), Duration::from_secs(300));
-/// The memory that an entry with three names takes while it is loaded.
+/// The estimated memory for loading an entry with three names.
 const BYTES_PER_ENTRY: u64 = 1500;
-/// The most names without a hit that are remembered for one list.
 const CLEAN_NAMES_MAX: usize = 50_000;
 
 /// The content of a watch-list record: the files as they were uploaded, and the threshold.
@@ -49,7 +48,7 @@ pub(crate) struct Files {
 }
 
 impl Files {
-    /// The lowest score of a name hit.
+    /// Returns the minimum score for a name to match.
     pub(crate) fn lowest_score(&self) -> u8 {
         match u8::try_from(self.threshold) {
             Ok(threshold @ 1..=100) => threshold,
@@ -57,7 +56,8 @@ impl Files {
         }
     }
 
-    /// The digest of a single file; otherwise that of the sorted digests. Names and order do not count.
+    /// Returns the digest of the only file, or else the digest of the sorted file digests. File names and order have no
+    /// effect.
     pub(crate) fn version(&self) -> Digest {
         let mut digests: Vec<_> = self.files.iter().map(|file| Digest::of(&file.content).0).collect();
         digests.sort_unstable();
@@ -88,9 +88,9 @@ enum TextKind {
 /// One version of a list, ready for queries.
 pub(crate) struct Indexed {
     pub(crate) index: Index,
-    /// The lowest score of a name hit.
+    /// The minimum score for a name to match.
     pub(crate) threshold: u8,
-    /// Digests of texts without a hit: most containers repeat the parties of earlier ones.
+    /// Digests of texts that had no hit. Most containers repeat the parties of earlier containers.
     clean: Mutex<BTreeSet<(TextKind, Digest)>>,
 }
 
@@ -103,18 +103,18 @@ impl Indexed {
         }
     }
 
-    /// The hits of a declared name, or of a text with names in it. A text without letters or digits has none.
-    /// `details`: the party's address and country.
+    /// Matches a party's name, or a text that contains names. `details` holds the party's address and country. Text
+    /// without letters or digits never matches.
     pub(super) fn name_hits(&self, name: &str, details: &[&str]) -> Vec<Hit<'_>> {
         self.hits(name, details, TextKind::Party)
     }
 
-    /// The hits of a text that is about something else than a party.
+    /// Matches names in free text, such as a goods description.
     pub(super) fn prose_hits(&self, text: &str) -> Vec<Hit<'_>> {
         self.hits(text, &[], TextKind::Prose)
     }
 
-    /// The listed vessels that a vessel field names.
+    /// Matches a vessel field against the listed vessels.
     pub(super) fn vessel_hits(&self, text: &str) -> Vec<Hit<'_>> {
         self.hits(text, &[], TextKind::Vessel)
     }
@@ -146,7 +146,7 @@ impl Indexed {
     }
 }
 
-/// A text in overlapping pieces that are short enough for a query.
+/// Splits `text` into overlapping chunks that fit the query length limit.
 fn pieces(text: &str) -> Vec<String> {
     let (letters, half) = (Vec::from_iter(text.chars()), MAX_NAME_CHARS / 2);
     let starts = (0..letters.len().saturating_sub(half).max(1)).step_by(half);
@@ -172,28 +172,28 @@ fn build(content: Vec<u8>) -> Result<Option<Indexed>, Shortage> {
     }))
 }
 
-/// Whether this node can screen with a list.
+/// The load state of a list on this node.
 #[derive(Clone)]
 pub(crate) enum ListState {
-    /// Selection waits for it.
+    /// Loading has just started, and selection waits.
     Loading,
-    /// Its index takes longer than [`PAUSE`], so selection goes on.
+    /// Loading has taken longer than [`INDEX_WAIT`], so selection no longer waits.
     Building,
     Ready(Arc<Indexed>),
     Unreadable,
     TooLarge(Shortage),
 }
 
-/// The lists of this node. Clones share them.
+/// This node's watch-list indexes. Clones share state.
 #[derive(Clone)]
 pub(crate) struct Lists(Arc<Shared>);
 
 type Versions = BTreeMap<ListName, (ListVersion, Arc<Indexed>)>;
 
 struct Shared {
-    /// By record.
+    /// Keyed by record id.
     states: watch::Sender<BTreeMap<Digest, ListState>>,
-    /// The last version of each list that was ready. It stands in while a newer one is built.
+    /// The last ready version of each list, used while a newer one is being built.
     previous: Mutex<Versions>,
     wanted: Notify,
     /// Parsing takes several times the memory of the files, so a node parses one list at a time.
@@ -212,7 +212,7 @@ impl Default for Lists {
 }
 
 impl Lists {
-    /// The state of a list of the ledger.
+    /// Returns a list's state, and triggers loading if the list is unknown.
     pub(crate) fn state(&self, list: &ListVersion) -> ListState {
         let state = self.0.states.borrow().get(&list.record).cloned();
         state.unwrap_or_else(|| {
@@ -221,7 +221,8 @@ impl Lists {
         })
     }
 
-    /// The version of a list to screen with, and its state: the previous version while this one is being built.
+    /// Returns the version to screen with and its state. Falls back to the previous version while `list` is being
+    /// built.
     pub(super) fn in_use(&self, list: &ListVersion) -> (ListVersion, ListState) {
         match (self.state(list), self.previous().get(&list.name)) {
             (ListState::Building, Some((version, indexed))) => (version.clone(), ListState::Ready(Arc::clone(indexed))),
@@ -233,14 +234,14 @@ impl Lists {
         self.0.previous.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The memory that the lists of the ledger which are not loaded yet will take, in bytes.
+    /// Estimates the memory needed by lists that are still loading.
     pub(crate) fn memory_promised(&self, ledger: &Ledger) -> u64 {
         let lists = ledger.watch_lists().map(|one| &one.list);
         let pending = lists.filter(|list| matches!(self.state(list), ListState::Loading | ListState::Building));
         pending.map(|list| u64::from(list.entries) * BYTES_PER_ENTRY).sum()
     }
 
-    /// The lists on which one of these names or numbers has a hit, and whether any list of the ledger could not be checked.
+    /// Returns the lists that match any of these names or identifiers, and whether any list could not be checked.
     pub(crate) fn screen_names(&self, ledger: &Ledger, names: &[&str]) -> (Vec<ListName>, bool) {
         let (mut with_hit, mut unchecked) = (Vec::new(), false);
         for list in ledger.watch_lists().map(|one| &one.list) {
@@ -256,7 +257,7 @@ impl Lists {
         (with_hit, unchecked)
     }
 
-    /// The state of a list once it has loaded, or after `within`.
+    /// Waits up to `time_limit` for a list to load, and returns its state.
     pub(crate) async fn loaded(&self, list: &ListVersion, within: Duration) -> ListState {
         let mut changes = self.changes();
         let wait = async {
@@ -272,12 +273,12 @@ impl Lists {
         self.0.states.subscribe()
     }
 
-    /// Has the selector check every open inspection again.
+    /// Makes the selector recheck every open inspection.
     pub(super) fn recheck(&self) {
         self.0.states.send_modify(|_| {});
     }
 
-    /// Runs work on whole files without delaying any other task. None if it panicked.
+    /// Runs blocking parse work, one job at a time, without stalling other tasks. Returns `None` if `work` panics.
     pub(crate) async fn parse<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
         let permit = Arc::clone(&self.0.parsing).acquire_owned().await;
         let task = tokio::spawn(async move {
@@ -287,10 +288,10 @@ impl Lists {
         task.await.ok()
     }
 
-    /// Loads each version that the ledger names, and drops the others.
+    /// Loads the list versions that are in the ledger, and drops all others.
     pub(super) async fn follow(&self, consensus: &Consensus, personal: &PersonalData) {
         let (mut loads, mut loading) = (FuturesUnordered::new(), BTreeSet::new());
-        // After a restart of this task, nothing is being loaded.
+        // A restart of this task cancels its loads, so discard all states except `Ready`.
         let states = &self.0.states;
         states.send_modify(|states| states.retain(|_, state| matches!(state, ListState::Ready(_))));
         loop {
@@ -306,7 +307,7 @@ impl Lists {
                         loads.push(self.load(record, personal));
                     }
                 }
-                // A list without a state reads as loading, so nobody waits for this change.
+                // No notification is needed, because a list without a state already reads as `Loading`.
                 false
             });
             tokio::select! {
@@ -320,7 +321,7 @@ impl Lists {
         }
     }
 
-    /// Notes the versions that are ready, and frees those that no longer stand in for one.
+    /// Records ready versions as fallbacks, and frees fallbacks that are no longer needed.
     fn keep_previous(&self, lists: &[ListVersion]) {
         let kept = lists.iter().filter_map(|list| {
             let state = self.0.states.borrow().get(&list.record).cloned();
@@ -357,13 +358,13 @@ impl Lists {
             };
             tracing::error!(%record, %shortage, "a watch list is not indexed; remove a list, or raise the memory limit");
             self.set(record, ListState::TooLarge(shortage));
-            // By then the previous version is freed.
+            // The previous version is freed during this delay, which may make enough room.
             sleep(backoff.next_delay()).await;
             content = self.fetch(record, personal).await;
         }
     }
 
-    /// Builds the index of a record and sets its state, unless it does not fit.
+    /// Indexes a record and updates its state. If memory is insufficient, returns the shortage instead.
     async fn index(&self, record: Digest, content: Vec<u8>) -> Option<Shortage> {
         match self.parse(move || build(content)).await {
             Some(Ok(Some(indexed))) => self.set(record, ListState::Ready(Arc::new(indexed))),
@@ -376,7 +377,7 @@ impl Lists {
         None
     }
 
-    /// Retries until the record is read; none if its list was replaced meanwhile.
+    /// Retries until the record is read. Returns `None` if its list is replaced first.
     async fn fetch(&self, record: Digest, personal: &PersonalData) -> Option<Vec<u8>> {
         let mut failures = 0;
         while self.0.states.borrow().contains_key(&record) {
@@ -467,7 +468,7 @@ mod tests {
 
     #[test]
     fn a_record_is_screened_at_its_threshold_and_an_older_one_at_the_default() {
-        // 0 is not encoded, so that record has the bytes of an earlier release.
+        // Protobuf omits a 0, so that record is identical to one from an earlier release.
         for (threshold, used, hits) in [(0, DEFAULT_THRESHOLD, 1), (99, 99, 0)] {
             let files = vec![pb::WatchlistFile {
                 name: "local.csv".to_owned(),

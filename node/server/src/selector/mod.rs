@@ -1,5 +1,5 @@
-//! The selector computes the inputs of a selection that the ledger cannot: the proof of the draw, watch-list hits and the trader's
-//! history. It runs on the leader and proposes them; the ledger decides.
+//! Computes the selection inputs that the ledger cannot compute itself: the proof of the random draw, watch-list hits
+//! and the trader's history. The leader proposes these inputs, and the ledger makes the selection.
 
 mod alarms;
 mod departures;
@@ -80,7 +80,7 @@ pub(crate) fn start(
 }
 
 impl Selector {
-    /// Works for one term. Nothing is kept between terms: a new leader checks every open inspection.
+    /// Runs for one leader term. No state carries over, so a new leader checks every open inspection.
     async fn lead(&self, ended: CancellationToken) {
         let (publish, key) = watch::channel(None);
         let (publish_delayed, delayed) = watch::channel(BTreeSet::new());
@@ -99,7 +99,7 @@ impl Selector {
         ended.run_until_cancelled(work).await;
     }
 
-    /// Whether each command was applied.
+    /// Proposes `commands` and returns whether each was applied.
     async fn propose(&self, commands: Vec<ClusterCommand>) -> Vec<bool> {
         let command = |command| unstamped(CommandBody::Cluster(command), String::new());
         let outcomes = self

@@ -40,7 +40,7 @@ const TRADER_ID_MAX: usize = 35;
 
 type Links = BTreeMap<ListName, (Arc<Link>, AbortOnDropHandle<()>)>;
 
-/// The leader's connections to the partners of the ledger. Clones share them.
+/// The leader's connections to the partner agencies registered in the ledger. Clones share state.
 #[derive(Clone)]
 pub(super) struct Partners {
     consensus: Consensus,
@@ -50,7 +50,7 @@ pub(super) struct Partners {
     links: Arc<Mutex<Links>>,
 }
 
-/// Ends the sessions at the end of a term.
+/// Aborts all sessions when it is dropped at the end of a leader term.
 struct Term<'a>(&'a Partners);
 
 impl Drop for Term<'_> {
@@ -70,7 +70,8 @@ impl Partners {
         }
     }
 
-    /// Adds the new hits of an inspection to its inputs, and the partners that have not responded in time.
+    /// Checks an inspection with every partner. Adds new hits to `gathered`, and marks partners that did not respond in
+    /// time as unchecked.
     pub(super) async fn check(
         &self,
         personal: &PersonalData,
@@ -94,7 +95,7 @@ impl Partners {
         let failing: Vec<bool> = links.iter().map(|link| link.problem().is_some()).collect();
         let answers = join_all(asked).await;
         for ((link, answer), failing) in links.iter().zip(answers).zip(failing) {
-            // While the partner is unavailable, cached hits stand, but its list may have grown since.
+            // While the partner is unavailable, cached hits remain valid, but its list may have gained entries.
             let stale = failing && link.problem().is_some();
             let name = ListName::new(format!("{PARTNER_LIST_PREFIX}{}", link.name));
             let (Some((edition, listed)), Ok(name)) = (answer, name) else {
@@ -120,14 +121,14 @@ impl Partners {
             if stale || problems.any() {
                 link.give_up(inputs);
             } else if hits.is_empty() {
-                // With a new hit it is settled only by a later check, which finds that hit in the log.
+                // An inspection with a new hit is only marked as checked later, once that hit is in the log.
                 link.settle(case, edition);
             }
             inputs.hits.extend(hits);
         }
     }
 
-    /// Follows the ledger's partners and keeps their alarms, for one term.
+    /// Maintains the partner links and their alarms for one leader term.
     pub(super) async fn lead(&self, selector: &Selector) {
         let _term = Term(self);
         loop {
@@ -143,7 +144,8 @@ impl Partners {
         }
     }
 
-    /// A link for each partner of the ledger. Starts those that are new or changed, and ends the others.
+    /// Returns a link for each partner in the ledger. Starts sessions for new or changed partners, and aborts obsolete
+    /// ones.
     fn links(&self) -> Vec<Arc<Link>> {
         let partners: BTreeMap<_, _> = self.consensus.peek(|ledger| {
             let each = ledger.partners();
@@ -194,8 +196,8 @@ async fn identifiers(personal: &PersonalData, case: &Inspection) -> (Vec<(Field,
     (values, problems)
 }
 
-/// A party is declared by name or by number, and nothing says which. Several words without a digit would only waste quota,
-/// and a short number would match one of any scheme.
+/// Guesses whether a party value is an identifier rather than a name. Querying several words without a digit would
+/// waste quota, and a short number could match an unrelated numbering scheme.
 fn may_be_identifier(value: &str) -> bool {
     let is_name = value.split_whitespace().count() > 1 && !value.chars().any(char::is_numeric);
     let length = normalize_identifier(value).len();
@@ -203,7 +205,8 @@ fn may_be_identifier(value: &str) -> bool {
     !is_name && !is_short_number && length <= TRADER_ID_MAX
 }
 
-/// An alarm keeps its text while it stands, so another cause raises it anew.
+/// Returns the commands that update a partner's alarm. If the cause changes, the alarm is cleared and raised again to
+/// update its text.
 fn alarm_changes(ledger: &Ledger, link: &Link) -> Vec<ClusterCommand> {
     let alarm = AlarmKey::Partner(link.name.clone());
     let standing = ledger.alarms().get(&alarm).filter(|one| one.returned_at.is_none());
@@ -219,7 +222,7 @@ fn alarm_changes(ledger: &Ledger, link: &Link) -> Vec<ClusterCommand> {
     if known || since.elapsed() < ALARM_AFTER || (standing.is_none() && ledger.alarms().is_full()) {
         return Vec::new();
     }
-    // The partner wrote part of this text.
+    // Sanitize the text, because part of it comes from the partner.
     let printable = |c: char| if c.is_ascii() && !c.is_control() { c } else { '?' };
     let detail = format!("{start} ({})", problem.detail);
     let detail = detail.chars().map(printable).take(TEXT_MAX).collect();

@@ -1,4 +1,4 @@
-//! Connections to other nodes, of which a drill can hold back what is sent.
+//! Fault injection for outbound connections to other nodes: partitions, latency and expired certificates.
 
 use std::collections::VecDeque;
 use std::io;
@@ -21,14 +21,12 @@ use tower::ServiceExt as _;
 use super::{Faults, Harm};
 use crate::platform::Stream;
 
-/// A connection over which nothing goes is tried after so long, by the system.
 const KEEPALIVE: Duration = Duration::from_secs(10);
-/// Between two looks whether a node is still cut off.
 const LOOK: Duration = Duration::from_millis(50);
-/// So much is on its way to a node at most, bytes.
+/// Writes block once a connection has this much delayed data.
 const ON_ITS_WAY: usize = 1 << 20;
 
-/// Connects to an address where this node is expected, if its number is known.
+/// Connects to an address. The second argument is the expected node, if known.
 pub(crate) type Dial =
     Arc<dyn Fn(Uri, Option<NodeId>) -> BoxFuture<'static, io::Result<Box<dyn Stream>>> + Send + Sync>;
 
@@ -53,7 +51,7 @@ impl Faults {
         }))
     }
 
-    /// Connects to other nodes in whatever way `dial` does.
+    /// Wraps `dial` in a connector with fault injection.
     pub(crate) fn connector(&self, dial: Dial) -> Connector {
         let faults = self.clone();
         Arc::new(move |address, node| {
@@ -71,7 +69,7 @@ impl Faults {
         })
     }
 
-    /// Whether the certificate of that node is to be judged as if it had ended.
+    /// Whether a drill requires treating `node`'s certificate as expired.
     pub(crate) fn is_certificate_over(&self, node: Option<NodeId>) -> bool {
         self.now(|harm| matches!(harm, Harm::CertificateOver(of) if is_among(node, of)).then_some(()))
             .is_some()
@@ -89,12 +87,12 @@ impl Faults {
     }
 }
 
-/// An empty list stands for all nodes.
+/// An empty list matches all nodes.
 fn is_among(node: Option<NodeId>, nodes: &[NodeId]) -> bool {
     nodes.is_empty() || node.is_some_and(|node| nodes.contains(&node))
 }
 
-/// A connection to a node, and what is on its way there.
+/// A connection whose writes can be delayed or blocked by injected faults.
 struct Held {
     stream: Box<dyn Stream>,
     node: Option<NodeId>,
@@ -116,7 +114,6 @@ impl Held {
         }
     }
 
-    /// Ready when that time has come.
     fn wait(&mut self, until: Instant, cx: &mut Context<'_>) -> Poll<()> {
         let wake = self.wake.get_or_insert_with(|| Box::pin(sleep_until(until)));
         if wake.deadline() != until {
@@ -127,7 +124,7 @@ impl Held {
         Poll::Ready(())
     }
 
-    /// Ready when nothing is on its way any more.
+    /// Writes delayed data as it becomes due. Ready once the queue is empty.
     fn arrive(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         while let Some((due, _)) = self.late.front() {
             let due = *due;
@@ -160,7 +157,7 @@ impl AsyncWrite for Held {
             return Pin::new(&mut self.stream).poll_write(cx, buf);
         }
         if self.faults.is_certificate_over(self.node) {
-            // Only a new connection looks at certificates.
+            // Force a reconnect, because certificates are only checked in the handshake.
             return Poll::Ready(Err(io::ErrorKind::ConnectionReset.into()));
         }
         let by = loop {
@@ -172,7 +169,7 @@ impl AsyncWrite for Held {
                 }
                 Link::Slow(by) => break by,
                 Link::Clear if self.late.is_empty() => return Pin::new(&mut self.stream).poll_write(cx, buf),
-                // Behind what is on its way.
+                // Queue behind the delayed data to preserve the order.
                 Link::Clear => break Duration::ZERO,
             }
         };
@@ -243,7 +240,7 @@ mod tests {
         assert_eq!(
             (&read, begun.elapsed()),
             (b"free", Duration::ZERO),
-            "another node is cut off"
+            "the partition affects a different node"
         );
 
         faults.set(0, DRILL, Harm::CutOff(Vec::new()), late);

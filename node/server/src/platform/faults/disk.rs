@@ -11,7 +11,7 @@ use portcullis_consensus::{Disk, DiskFile, Lock, RandomAccess};
 use super::{Faults, Harm, process};
 
 impl Faults {
-    /// That disk, as slow and as full as drills make it.
+    /// Wraps `disk` with fault injection.
     pub fn disk(&self, disk: Arc<dyn Disk>) -> Arc<dyn Disk> {
         Arc::new(Slowed {
             disk,
@@ -19,7 +19,7 @@ impl Faults {
         })
     }
 
-    /// Takes the time that a slow disk takes until something is durable, and fails as a broken one does. What was written stays whole.
+    /// Applies any injected delay or error to a sync. Written data is never corrupted.
     fn settle(&self) -> io::Result<()> {
         if self.now(|harm| (*harm == Harm::FailingDisk).then_some(())).is_some() {
             return Err(io::Error::other("input/output error, made by a drill"));

@@ -1,20 +1,20 @@
-//! Harm that a node does to itself in the name of a drill.
+//! Fault injection for drills.
 //!
-//! A node has of its machine only what its [`Platform`](crate::platform::Platform) gives it, and that is where harm is done: no
-//! right on the machine and no tool is needed, and it is the same in a container. Each fault is a lease. It is over when its time
-//! is, when the drill is, or when somebody says so, whichever comes first, and nobody has to be there for it.
+//! A node reaches its machine only through its [`Platform`](crate::platform::Platform), so faults are injected there.
+//! This needs no privileges or external tools, and also works in a container. Each fault is a lease: it ends when it
+//! expires, the drill ends or it is cancelled, whichever comes first. No operator has to clean up.
 //!
-//! | file | idea |
+//! | module | purpose |
 //! |---|---|
-//! | `mod` | which faults there are now, and what they have done |
-//! | `connections` | what is asked of other nodes is held back, or their certificates are over |
-//! | `disk` | a disk that takes its time, is full, or fails |
-//! | `process` | the process stands still, or ends |
+//! | `mod` | tracks active faults and how often they were triggered |
+//! | `connections` | delayed or blocked requests to other nodes, and expired certificates |
+//! | `disk` | a slow, full or failing disk |
+//! | `process` | stalls or terminates the process |
 
-#[allow(clippy::disallowed_methods, reason = "connections of a real machine")]
+#[allow(clippy::disallowed_methods, reason = "opens real network connections")]
 mod connections;
 mod disk;
-#[allow(clippy::disallowed_methods, reason = "a real process stands still")]
+#[allow(clippy::disallowed_methods, reason = "stalls the real process")]
 mod process;
 
 use std::path::Path;
@@ -32,44 +32,42 @@ pub use self::process::{ANSWERED, is_supervised};
 use crate::clock::WallClock;
 use crate::platform::{HowFull, Space};
 
-/// The longest that a fault lasts unless it is prolonged.
+/// The maximum duration of a fault, unless it is renewed.
 pub const LASTS_MAX: Duration = Duration::from_secs(60);
-/// A node that stands still cannot be asked to go on.
+/// The maximum duration of a stall, which cannot be cancelled because the node handles no requests.
 pub const STALL_MAX: Duration = Duration::from_secs(20);
-/// Between two looks whether the drill is still under way.
 const LOOK: Duration = Duration::from_millis(250);
-/// So many faults are remembered.
 const KEPT: usize = 64;
 
-/// What a node can do to itself.
+/// The effect of a fault that a node injects into itself.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Harm {
-    /// It does not reach these nodes; none at all if the list is empty.
+    /// Blocks outbound traffic to these nodes, or to all nodes if the list is empty.
     CutOff(Vec<NodeId>),
-    /// What it asks of other nodes arrives so much later.
+    /// Delays requests to other nodes.
     SlowLink(Duration),
-    /// Its disk takes so much longer until something is durable.
+    /// Delays each disk sync.
     SlowDisk(Duration),
-    /// Its disk says that it is full.
+    /// Reports the disk as full.
     FullDisk,
-    /// Its clock is so far off, milliseconds, ahead if positive.
+    /// Skews the clock by this many milliseconds. Positive is ahead.
     ClockOff(i64),
-    /// It stands still.
+    /// Freezes the process.
     Stall,
-    /// It ends, and somebody has to start it again.
+    /// Kills the process. A supervisor must restart it.
     End,
-    /// The same in order, as for an upgrade.
+    /// Shuts the process down gracefully, as for an upgrade. A supervisor must restart it.
     Stop,
-    /// Its disk makes nothing durable, and says so.
+    /// Fails every disk sync.
     FailingDisk,
-    /// It judges the certificates of these nodes as if they had ended; those of all if the list is empty.
+    /// Treats the certificates of these nodes as expired, or those of all nodes if the list is empty.
     CertificateOver(Vec<NodeId>),
-    /// It ends, after the caller has deleted its personal data store.
+    /// Kills the process after the caller has deleted the personal data store.
     LoseStore,
 }
 
 impl Harm {
-    /// Whether some node has to do this to itself for such a fault of a plan.
+    /// Whether some node must inject this effect to carry out the `planned` fault of a drill.
     pub(crate) fn is_part_of(&self, does: Does) -> bool {
         match (self, does) {
             (Self::SlowLink(by), Does::SlowLink(ms)) | (Self::SlowDisk(by), Does::SlowDisk(ms)) => {
@@ -89,22 +87,22 @@ impl Harm {
     }
 }
 
-/// A fault, and what it has done.
+/// An injected fault.
 #[derive(Debug, Clone)]
 pub struct Fault {
-    /// Its number on this node.
+    /// The fault's id on this node.
     pub number: u64,
-    /// The drill in whose name it is.
+    /// The drill that injected the fault.
     pub drill: EntryNo,
-    /// What.
+    /// The fault's effect.
     pub harm: Harm,
-    /// When it is over.
+    /// When the fault expires.
     pub ends: Instant,
-    /// How often it has kept something from happening as usual.
+    /// The number of operations that the fault has affected.
     pub touched: u64,
 }
 
-/// The faults of a node. Without any, asking costs next to nothing.
+/// A node's injected faults. Checks are nearly free while no fault is active.
 #[derive(Debug, Clone, Default)]
 pub struct Faults {
     inner: Arc<Inner>,
@@ -114,7 +112,7 @@ pub struct Faults {
 struct Inner {
     any: AtomicBool,
     last: AtomicU64,
-    /// Somebody has stopped the drill that began with this entry.
+    /// The log entry that started the most recently stopped drill.
     stopped: AtomicU64,
     faults: Mutex<Vec<Fault>>,
 }
@@ -124,7 +122,8 @@ impl Faults {
         self.inner.faults.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Begins a fault, or prolongs the one that has this number. Says which number it has; none if that one is over already.
+    /// Injects a fault if `number` is 0, and otherwise renews that fault. Returns the fault's number, or `None` if the
+    /// fault to renew has already ended.
     pub fn set(&self, number: u64, drill: EntryNo, harm: Harm, lasts: Duration) -> Option<u64> {
         let now = Instant::now();
         let mut faults = self.faults();
@@ -167,7 +166,7 @@ impl Faults {
         fault.into_iter().for_each(|fault| fault.touched += 1);
     }
 
-    /// Takes everything back, and does nothing more in the name of this drill.
+    /// Ends all faults and marks `drill` as stopped, so that it injects no more. Returns the number of faults ended.
     pub fn stop(&self, drill: Option<EntryNo>) -> u32 {
         if let Some(drill) = drill {
             self.inner.stopped.store(drill.0, Ordering::Release);
@@ -175,13 +174,13 @@ impl Faults {
         self.end(None)
     }
 
-    /// Whether somebody has stopped that drill here.
+    /// Whether `drill` was stopped on this node.
     pub fn is_stopped(&self, drill: EntryNo) -> bool {
-        // No drill begins with the first entry: that one founds the cluster.
+        // The initial value 0 never matches a drill, because the first entry bootstraps the cluster.
         self.inner.stopped.load(Ordering::Acquire) == drill.0
     }
 
-    /// Takes everything back; `but` is the drill that may go on. Says how many faults there were.
+    /// Ends all faults except those of the drill `except`. Returns the number of faults ended.
     pub fn end(&self, but: Option<EntryNo>) -> u32 {
         let now = Instant::now();
         let mut faults = self.faults();
@@ -195,7 +194,7 @@ impl Faults {
         u32::try_from(count).unwrap_or(u32::MAX)
     }
 
-    /// Takes back what is done in the name of a drill that the log knows to be over, until `stop`.
+    /// Ends the faults of drills that have finished according to the ledger, until `stop` is cancelled.
     pub(crate) async fn follow(self, consensus: Consensus, stop: CancellationToken) {
         while tokio::time::timeout(LOOK, stop.cancelled()).await.is_err() {
             if self.any() {
@@ -205,7 +204,7 @@ impl Faults {
         }
     }
 
-    /// Whether this node does anything to itself now.
+    /// Whether any fault is active.
     pub fn any(&self) -> bool {
         if !self.inner.any.load(Ordering::Acquire) {
             return false;
@@ -213,17 +212,17 @@ impl Faults {
         let now = Instant::now();
         let faults = self.faults();
         let any = faults.iter().any(|fault| fault.ends > now);
-        // Still under the lock, or a fault that begins now would be overlooked.
+        // Store while holding the lock, or a concurrently injected fault could be missed.
         self.inner.any.store(any, Ordering::Release);
         any
     }
 
-    /// Those that there are and have been since this process started, the newest last.
+    /// Returns the active and recent faults, oldest first.
     pub fn list(&self) -> Vec<Fault> {
         self.faults().clone()
     }
 
-    /// The first one now that `of` gives something for.
+    /// Returns the result of `select` for the first active fault that it matches, and counts that fault as triggered.
     fn now<T>(&self, of: impl Fn(&Harm) -> Option<T>) -> Option<T> {
         if !self.any() {
             return None;
@@ -237,7 +236,7 @@ impl Faults {
         })
     }
 
-    /// A clock that a drill can put wrong.
+    /// Wraps a clock so that drills can skew it.
     pub fn wall(&self, right: WallClock) -> WallClock {
         let faults = self.clone();
         Arc::new(move || {
@@ -249,7 +248,7 @@ impl Faults {
         })
     }
 
-    /// A disk that a drill can make look full.
+    /// Wraps a disk space function so that drills can report the disk as full.
     pub fn space(&self, right: HowFull) -> HowFull {
         let faults = self.clone();
         Arc::new(move |folder: &Path| {
@@ -282,13 +281,13 @@ mod tests {
         tokio::time::advance(SECOND / 2).await;
         assert_eq!(faults.set(number, DRILL, Harm::ClockOff(-5_000), SECOND), Some(number));
         tokio::time::advance(SECOND / 2 + SECOND / 4).await;
-        assert_eq!(wall(), 95_000, "it was prolonged");
+        assert_eq!(wall(), 95_000, "the fault was renewed");
         tokio::time::advance(SECOND).await;
         assert_eq!(wall(), 100_000);
         assert_eq!(
             faults.set(number, DRILL, Harm::ClockOff(-5_000), SECOND),
             None,
-            "it is over for good"
+            "an expired fault cannot be renewed"
         );
 
         faults.set(0, DRILL, Harm::ClockOff(1), SECOND);

@@ -1,35 +1,35 @@
-//! A process that stands still, or ends.
+//! Faults that stall or terminate the process.
 
 use std::time::Duration;
 
 use rustix::process::{Signal, getpid, kill_process};
 use tokio::time::{Instant, sleep};
 
-/// A process stands still or ends so long after it was asked to, so that its answer gets out.
+/// The delay before a process fault takes effect, so that the response to the request is sent first.
 pub const ANSWERED: Duration = Duration::from_millis(100);
 /// The exit code that shells and container engines show for SIGKILL.
 const KILLED: i32 = 137;
-/// Says that whoever started this process starts it again: for supervisors that leave no trace of their own.
+/// Declares that this process is restarted on exit. For supervisors that cannot be detected.
 const SUPERVISED: &str = "PORTCULLIS_SUPERVISED";
 
-/// Whether somebody starts this process again when it ends: systemd, Kubernetes, or whoever says so.
+/// Whether this process is restarted on exit: it runs under systemd or Kubernetes, or `PORTCULLIS_SUPERVISED` is set.
 pub fn is_supervised() -> bool {
     let says = |name| std::env::var(name).unwrap_or_default();
-    // Children of a service inherit its other variables, and nobody starts those again.
+    // Compare the PID, because a service's children inherit systemd's variables but are not restarted.
     let by_systemd = says("SYSTEMD_EXEC_PID") == std::process::id().to_string();
     by_systemd || !says("KUBERNETES_SERVICE_HOST").is_empty() || !matches!(says(SUPERVISED).as_str(), "" | "0")
 }
 
-/// Waits on this thread.
 pub(super) fn wait(time: Duration) {
     std::thread::sleep(time);
 }
 
-/// Keeps every thread that runs tasks from doing so, and tells of each that it did.
+/// Blocks every runtime worker thread for `time`, then calls `on_stalled` once per blocked thread.
 pub(super) fn stall(time: Duration, stood: impl Fn() + Clone + Send + 'static) {
     let threads = tokio::runtime::Handle::current().metrics().num_workers();
     let until = Instant::now() + ANSWERED + time;
-    // One that stands still takes no further task, so each of these finds a thread of its own; those that are left over find the time gone.
+    // A blocked worker runs no other task, so these spread over all workers. Surplus tasks run after the deadline and
+    // do nothing.
     for _ in 0..4 * threads {
         let stood = stood.clone();
         tokio::spawn(async move {
@@ -43,17 +43,17 @@ pub(super) fn stall(time: Duration, stood: impl Fn() + Clone + Send + 'static) {
     }
 }
 
-/// Ends this process as it stands: nothing is finished or told.
+/// Kills this process without any cleanup.
 pub(super) fn end() {
     tokio::spawn(async {
         sleep(ANSWERED).await;
         let _ = kill_process(getpid(), Signal::KILL);
-        // The first process of a container is spared by signals from within it.
+        // A container's init process ignores SIGKILL sent from inside the container.
         std::process::exit(KILLED);
     });
 }
 
-/// Asks this process to stop, as its supervisor would.
+/// Sends SIGTERM to this process, as its supervisor would.
 pub(super) fn stop() {
     tokio::spawn(async {
         sleep(ANSWERED).await;

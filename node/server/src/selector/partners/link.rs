@@ -1,4 +1,5 @@
-//! What the leader knows about one partner: selections queue identifiers here, and the session answers them in batches.
+//! The query queue and result cache for one partner. Selections queue identifiers, and the session task resolves them
+//! in batches.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -12,12 +13,11 @@ use portcullis_domain::sharing::Partner;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout_at};
 
-/// The most queued identifiers. Inspections beyond that are checked after the queue has drained.
+/// Inspections that do not fit in the queue are checked after it has drained.
 const QUEUED_MAX: usize = 50_000;
-/// The most cached results.
 const RESULTS_MAX: usize = 500_000;
 
-/// Why a partner cannot be asked.
+/// The reason why a partner cannot be queried.
 #[derive(Debug, Clone)]
 pub(super) struct Problem {
     /// One of a few fixed texts.
@@ -30,7 +30,7 @@ pub(super) struct Link {
     pub(super) partner: Partner,
     /// How long a new container waits for a result.
     pub(super) wait: Duration,
-    /// Notifies when results or a failure have come.
+    /// Wakes waiting queries when results arrive or the session fails.
     state: watch::Sender<State>,
     pub(super) queued: Notify,
 }
@@ -38,16 +38,17 @@ pub(super) struct Link {
 #[derive(Default)]
 struct State {
     edition: Option<Digest>,
-    /// Whether an identifier is listed in this edition, by its digest. A trader costs quota once for each edition.
+    /// Whether each identifier is listed in this edition, keyed by digest. Caching means that a trader uses quota only
+    /// once per edition.
     results: BTreeMap<Digest, bool>,
-    /// The declarations of each inspection whose hits in this edition are all in the log.
+    /// Inspections whose hits in this edition are all logged, with the documents that were checked.
     settled: BTreeMap<InspectionNo, Vec<PackedManifest>>,
     queue: BTreeSet<String>,
-    /// The latest problem, and since when there has been one.
+    /// The start of the current outage, and the latest problem.
     problem: Option<(Instant, Problem)>,
-    /// The circuit breaker: after a timeout, nobody waits until the queue has drained.
+    /// Set after a timeout or failure. Queries then return without waiting until the queue has drained.
     open: bool,
-    /// An inspection is recorded as not checked.
+    /// Set when an inspection is recorded as unchecked.
     owed: bool,
 }
 
@@ -69,7 +70,7 @@ impl Link {
         }
     }
 
-    /// Changes the state without waking anybody.
+    /// Updates the state without notifying subscribers.
     fn quietly<T>(&self, change: impl FnOnce(&mut State) -> T) -> T {
         let mut result = None;
         self.state.send_if_modified(|state| {
@@ -79,7 +80,8 @@ impl Link {
         result.expect("the closure has run")
     }
 
-    /// The edition, and for each identifier whether it is listed; none if that is not known within `wait`.
+    /// Returns the edition and whether each identifier is listed, or `None` if the results are not available within
+    /// `wait`.
     pub(super) async fn ask(&self, identifiers: &[String], wait: Duration) -> Option<(Digest, Vec<bool>)> {
         let (deadline, mut changes) = (Instant::now() + wait, self.state.subscribe());
         loop {
@@ -95,7 +97,7 @@ impl Link {
         }
     }
 
-    /// Marks these inputs as not checked, and has the inspection checked again later.
+    /// Records this partner as unchecked in `inputs`, and schedules a recheck.
     pub(super) fn give_up(&self, inputs: &mut Inputs) {
         inputs.unchecked.push(self.name.clone());
         self.quietly(|state| state.owed = true);
@@ -127,7 +129,7 @@ impl Link {
         self.state.borrow().problem.clone()
     }
 
-    /// Forgets all results.
+    /// Switches to a new edition of the partner's list and clears the cached results.
     pub(super) fn begin_edition(&self, edition: Digest) {
         self.state.send_modify(|state| {
             state.edition = Some(edition);
@@ -136,12 +138,12 @@ impl Link {
         });
     }
 
-    /// Up to `most` queued identifiers. They stay queued until they are answered.
+    /// Returns up to `limit` queued identifiers. They stay queued until their results are recorded.
     pub(super) fn batch(&self, most: usize) -> Vec<String> {
         self.state.borrow().queue.iter().take(most).cloned().collect()
     }
 
-    /// The partner works, and these are its results, if any.
+    /// Caches results, which may be empty, and marks the partner as healthy.
     pub(super) fn answered(&self, identifiers: &[String], listed: &[bool]) {
         self.state.send_modify(|state| {
             if state.results.len() >= RESULTS_MAX {
@@ -160,19 +162,19 @@ impl Link {
         self.state.send_modify(|state| {
             let since = state.problem.as_ref().map_or_else(Instant::now, |(since, _)| *since);
             (state.problem, state.open) = (Some((since, problem)), true);
-            // The rest would be spent on containers that may have left. One stays, to test the partner with.
+            // Retain one identifier as a probe. The others would spend quota on containers that may have left by then.
             state.queue = state.queue.pop_first().into_iter().collect();
         });
     }
 
-    /// Whether it is time to check the unchecked inspections again. True once for each time that there are some.
+    /// Returns true and clears the flag if a recheck is pending and the circuit breaker is closed.
     pub(super) fn take_owed(&self) -> bool {
         self.quietly(|state| !state.open && std::mem::take(&mut state.owed))
     }
 }
 
 impl State {
-    /// Queues the identifiers that have no result.
+    /// Returns the cached results if all are present. Otherwise queues the missing identifiers.
     fn look_up(&mut self, identifiers: &[String]) -> Option<(Digest, Vec<bool>)> {
         let failing = self.open && self.problem.is_some();
         let mut listed = Vec::new();

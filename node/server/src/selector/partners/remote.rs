@@ -1,4 +1,4 @@
-//! Connections to another agency's nodes, under a certificate and a CA that are used for nothing else.
+//! Connects to a partner agency's nodes, using a dedicated certificate and CA.
 
 use std::path::Path;
 use std::time::Duration;
@@ -43,7 +43,7 @@ pub(super) async fn connect(section: &PartnerSection, address: &str, data_dir: &
     Ok(Client::new(PacedChannel::new(channel)).max_decoding_message_size(IDENTIFIERS_MAX * TAG_BYTES + 1024))
 }
 
-/// One call, which times out on silence.
+/// Awaits a call with an idle timeout.
 pub(super) async fn call<T>(
     activity: &Activity,
     call: impl Future<Output = Result<Response<T>, Status>>,
@@ -72,7 +72,7 @@ fn visitor(section: &PartnerSection, data_dir: &Path) -> Result<Option<Visitor>,
     Ok(Some(visitor.with_rules(rules.collect())))
 }
 
-/// The innermost cause: the outer ones only say "transport error".
+/// Returns the innermost error message, because the outer ones are just "transport error".
 fn chain(error: tonic::transport::Error) -> String {
     anyhow::Error::new(error).root_cause().to_string()
 }

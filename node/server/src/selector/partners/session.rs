@@ -1,4 +1,4 @@
-//! The task that keeps one partner's edition current and sends it the queued identifiers.
+//! The session task for one partner. Fetches new editions of the partner's list and queries the queued identifiers.
 
 use std::convert::Infallible;
 use std::path::PathBuf;
@@ -21,7 +21,7 @@ use super::link::{Link, Problem};
 use super::remote::{self, Client};
 use crate::selector::Lists;
 
-/// The interval of asking for a new edition, and of checking unchecked inspections again.
+/// How often to poll for a new edition and to retry unchecked inspections.
 const POLL: Duration = Duration::from_secs(3);
 const RETRY: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(10));
 
@@ -65,7 +65,8 @@ pub(super) async fn run(link: Arc<Link>, section: Option<PartnerSection>, lists:
             tracing::warn!(partner = %session.link.name, cause = problem.cause, detail = ?problem.detail, "a partner check failed");
             backoff.reset();
         }
-        // One node that is down says nothing about the others, and must not hide the cause that they report.
+        // Report "unreachable" only after trying every address, so that one failed node does not mask the others'
+        // errors.
         let round_over = session.failures.is_multiple_of(nodes);
         if problem.cause != UNREACHABLE || round_over {
             session.link.failed(problem);
@@ -127,7 +128,7 @@ impl Session {
         Ok(response.remaining as usize)
     }
 
-    /// Whether each identifier is listed; none if the edition was out of date and has been replaced.
+    /// Returns whether each identifier is listed, or `None` if the edition was stale and has been replaced.
     async fn query(&mut self, client: &mut Client, batch: &[String]) -> Result<Option<Vec<bool>>, Problem> {
         let Some(edition) = self.edition.as_ref().filter(|_| !batch.is_empty()) else {
             return Ok(Some(Vec::new()));
